@@ -64,3 +64,17 @@ test('each text stands for one byte-string, and each byte-string has one text', 
     }),
   );
 });
+
+test('a large value takes about as much processor time as with btoa', () => {
+  const bytes = '\x00\xff\xfe\x80'.repeat(256 * 1024);
+  const costMs = (encode: (bytes: string) => string): number => {
+    const before = process.cpuUsage();
+    encode(bytes);
+    const { user, system } = process.cpuUsage(before);
+    return (user + system) / 1_000;
+  };
+  // The minimum leaves out garbage collection and compilation.
+  const leastMs = (encode: (bytes: string) => string): number =>
+    Math.min(...Array.from({ length: 7 }, () => costMs(encode)));
+  expect(leastMs(toBase64)).toBeLessThan(3 * leastMs(btoa) + 3);
+});

@@ -98,3 +98,15 @@ test('a line that is lost, doubled or moved is noticed', () => {
   expect(readBackup(Buffer.from(twice))).toBe('its footer counts 3 lines, and it has 4');
   expect(readBackup(Buffer.from(moved))).toMatch(/its checksum is .*footer \(line 5\) says/);
 });
+
+test('the reader keeps only the last line, so a file may be larger than any string', () => {
+  let passed = 0;
+  const reader = backupReader({ begin: () => undefined, add: () => void (passed += 1) });
+  const text = file().toString();
+  const passedAfterEach = text.split(/(?<=\n)/).map((line) => {
+    reader.feed(Buffer.from(line));
+    return passed;
+  });
+  // The header, three lines and the footer. The last line must wait, because it may be the footer.
+  expect(passedAfterEach).toEqual([0, 0, 1, 2, 3]);
+});

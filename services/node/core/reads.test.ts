@@ -103,3 +103,20 @@ test('a connection that is gone is answered nothing, wherever its reads wait', (
   expect(ids(reads.failed(failing))).toEqual([4]);
   expect([shares.reads, shares.bytes]).toEqual([0, 0]);
 });
+
+test('an event does not check the reads that wait for a later revision', () => {
+  const reads = new Reads();
+  let checks = 0;
+  for (let id = 1; id <= 100; id++) {
+    reads.awaitRevision({
+      ...read(id),
+      get minRevision() {
+        checks += 1;
+        return 1_000;
+      },
+    });
+  }
+  checks = 0;
+  expect(answerable(reads, 1, 999)).toEqual([]);
+  expect(checks).toBeLessThanOrEqual(1);
+});

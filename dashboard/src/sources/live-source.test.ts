@@ -1,0 +1,21 @@
+import { LiveSource } from './live-source.js';
+
+const realFetch = globalThis.fetch;
+
+/** An assignment has no effect in the environment of the tests. */
+function setFetch(value: typeof fetch): void {
+  Object.defineProperty(globalThis, 'fetch', { value, configurable: true });
+}
+
+afterEach(() => {
+  setFetch(realFetch);
+});
+
+test('without the proxy, an action says that its outcome is unknown', async () => {
+  setFetch(() => Promise.resolve(Response.json({ control: true })));
+  const source = await LiveSource.open('token');
+  setFetch(() => Promise.reject(new TypeError('Failed to fetch')));
+
+  await expect(source.act({ type: 'heal' })).rejects.toThrow('unknown whether this was done');
+  await expect(source.keys(0, '')).rejects.toThrow('the proxy does not answer');
+});

@@ -16,7 +16,7 @@ import type { Templates } from '../lib/resources.js';
 import { templatesOf } from '../lib/synthesis.js';
 import { files } from './checkers.js';
 import { INSTANCE, PACKAGE } from './host.js';
-import { deafAlarms, fixedByUse } from './operation.js';
+import { deafAlarms, fixedByUse, policiesWithoutGrant } from './operation.js';
 
 const AGENT = readFileSync(join(INSTANCE, 'amazon-cloudwatch-agent.json'), 'utf8');
 const BACKUP = readFileSync(join(INSTANCE, 'backup.sh'), 'utf8');
@@ -73,6 +73,19 @@ describe('runbooks', () => {
       },
     };
     assert.deepEqual(fixedByUse(wrong, RUNBOOKS), ['the-volume']);
+  });
+});
+
+describe('a volume that is encrypted with a key of the customer', () => {
+  test('can be attached by its host', () => {
+    for (const templates of [minimal, made('production')]) {
+      assert.deepEqual(policiesWithoutGrant(templates), []);
+    }
+  });
+
+  test('planted: without kms:CreateGrant, no host can attach it', () => {
+    const text = JSON.stringify(minimal).replaceAll('kms:CreateGrant', 'kms:DescribeKey');
+    assert.equal(policiesWithoutGrant(JSON.parse(text) as Templates).length, 3);
   });
 });
 

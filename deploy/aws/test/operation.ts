@@ -95,3 +95,11 @@ export function fixedByUse({ data, hosts }: Templates, runbooks: string): string
     return replaced.includes(resource?.Type ?? '') ? [exported.Name] : [];
   });
 }
+
+/** Policies that allow attaching a volume, but not the grant that EC2 needs for a customer-managed key. */
+export function policiesWithoutGrant({ hosts }: Templates): string[] {
+  return Object.entries(hosts.Resources).flatMap(([id, resource]) => {
+    const text = JSON.stringify(resource);
+    return text.includes('"ec2:AttachVolume"') && !text.includes('"kms:CreateGrant"') ? [id] : [];
+  });
+}

@@ -1,0 +1,108 @@
+/** Bugs that stopped the service although a majority was healthy. */
+import type { SourceBug } from '../bug.js';
+
+export const AVAILABILITY: readonly SourceBug[] = [
+  {
+    name: 'lost-entries-not-resent',
+    what: 'The leader ignores a follower that lost entries which it had acknowledged.',
+    file: 'core/raft/replication.ts',
+    edits: [
+      {
+        text: 'if (reply.lost === true && answersProbe) peer.matchIndex = logIndex(0);',
+        replacement: '',
+      },
+    ],
+    test: {
+      file: 'core/raft/lost-entries.test.ts',
+      name: 'gets them again from the same leader, and is counted again',
+    },
+  },
+  {
+    name: 'unlimited-sessions',
+    what: 'The cluster opens any number of sessions.',
+    file: 'services/node/core/request-handler.ts',
+    edits: [
+      {
+        text: 'store.sessionCount + opening, sessionsMax',
+        replacement: 'store.sessionCount + opening, Infinity',
+      },
+    ],
+    test: {
+      file: 'services/node/core/request-handler.test.ts',
+      name: 'sessions in all, those that are being opened included',
+    },
+  },
+  {
+    name: 'all-sessions-expire-at-once',
+    what: 'The leader ends all idle sessions in one event.',
+    file: 'services/leader/core/expiry.ts',
+    edits: [{ text: 'checked < EXPIRIES_MAX', replacement: 'checked < Infinity' }],
+    test: {
+      file: 'services/leader/core/expiry.test.ts',
+      name: 'no look is at more than it may be',
+    },
+  },
+  {
+    name: 'base64-in-a-loop',
+    what: 'A loop in JavaScript encodes binary values, and blocks the node.',
+    file: 'core/kv/base64.ts',
+    edits: [
+      {
+        text: 'return btoa(bytes);',
+        replacement: `const digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
+          let text = '';
+          for (let at = 0; at < bytes.length; at += 3) {
+            const bits = (bytes.charCodeAt(at) << 16) | (bytes.charCodeAt(at + 1) << 8) | bytes.charCodeAt(at + 2);
+            for (let i = 0; i < 4; i++) text += at + i > bytes.length ? '=' : digits[(bits >> (18 - 6 * i)) & 63];
+          }
+          return text;`,
+      },
+    ],
+    test: {
+      file: 'core/kv/base64.test.ts',
+      name: 'a large value takes about as much processor time as with btoa',
+    },
+  },
+  {
+    name: 'snapshot-slices-in-lines',
+    what: 'A slice of a snapshot has a limit in lines, but none in bytes.',
+    file: 'core/storage/snapshots.ts',
+    edits: [{ text: 'next(asked, CHARS)', replacement: 'next(asked, Infinity)' }],
+    test: {
+      file: 'core/storage/log-memory.test.ts',
+      name: 'a slice of a snapshot is bounded in bytes, however long its lines are',
+    },
+  },
+  {
+    name: 'connections-take-all-files',
+    what: 'The limits of connections ignore how many files the process may open.',
+    file: 'runtime/lifecycle/open-files.ts',
+    edits: [{ text: 'if (filesOf(asked) <= files) return asked;', replacement: 'return asked;' }],
+    test: {
+      file: 'runtime/lifecycle/open-files.test.ts',
+      name: 'the ports leave files for the process itself, whatever its limit',
+    },
+  },
+  {
+    name: 'emfile-fails-the-disk',
+    what: 'A lack of file descriptors counts as a failed disk.',
+    file: 'services/node/process/disk.ts',
+    edits: [
+      { text: 'if (!isOutOfDescriptors(error)) return failure;', replacement: 'return failure;' },
+    ],
+    test: {
+      file: 'services/node/process/disk.test.ts',
+      name: 'without a file descriptor an operation waits until there is one, and fails nothing',
+    },
+  },
+  {
+    name: 'last-address-unused',
+    what: 'A peer is unreachable while its name does not resolve.',
+    file: 'runtime/rpc/transport/host-names.ts',
+    edits: [{ text: 'if (known.length === 0) return answer;', replacement: 'return answer;' }],
+    test: {
+      file: 'runtime/rpc/transport/host-names.test.ts',
+      name: 'the address that answered is dialled before others that only resolved',
+    },
+  },
+];

@@ -1,0 +1,116 @@
+/** Bugs that gave a wrong picture of the health of a cluster. */
+import type { SourceBug } from '../bug.js';
+
+export const HEALTH: readonly SourceBug[] = [
+  {
+    name: 'refused-node-healthy',
+    what: 'A node does not report that its peers refuse it.',
+    file: 'services/node/core/node-health.ts',
+    edits: [
+      {
+        text: 'if (first === undefined || admitted + 1 > voters / 2) return null;',
+        replacement: 'return null;',
+      },
+    ],
+    test: {
+      file: 'services/node/core/members.test.ts',
+      name: 'those that refuse it matter once the others are no majority with it',
+    },
+  },
+  {
+    name: 'page-healthy-without-proxy',
+    what: 'The page shows the last status as current after it lost its proxy.',
+    file: 'dashboard/src/state/silence.ts',
+    edits: [{ text: 'return {', replacement: 'return status; return {' }],
+    test: {
+      file: 'dashboard/src/state/silence.test.ts',
+      name: 'nothing in a picture looks alive once nobody vouches for it',
+    },
+  },
+  {
+    name: 'page-failed-to-fetch',
+    what: 'Without its proxy, the page answers an action with "Failed to fetch".',
+    file: 'dashboard/src/sources/live-source.ts',
+    edits: [
+      { text: 'throw new Error(unanswered, { cause: error });', replacement: 'throw error;' },
+    ],
+    test: {
+      file: 'dashboard/src/sources/live-source.test.ts',
+      name: 'without the proxy, an action says that its outcome is unknown',
+    },
+  },
+  {
+    name: 'slow-election-unreported',
+    what: 'kill leader gives up if the election takes longer than the proxy keeps a write.',
+    file: 'tools/cluster/failover.ts',
+    edits: [
+      {
+        text: 'if (!isWaiting || performance.now() > endMs) throw error;',
+        replacement: 'throw error;',
+      },
+    ],
+    test: {
+      file: 'testing/cluster/health.long.test.ts',
+      name: 'a leader that is killed is told of, however long the election takes',
+    },
+  },
+  {
+    name: 'doctor-needs-endpoints',
+    what: 'doctor asks RELEVO_ENDPOINTS even on a host that has only NODES.',
+    file: 'services/client/cli/verbs/doctor.ts',
+    edits: [
+      {
+        text: 'addresses: nodes.map(({ host, port }) => endpointText(host, port)),',
+        replacement: 'addresses: settings.endpoints,',
+      },
+    ],
+    test: {
+      file: 'testing/cluster/doctor.long.test.ts',
+      name: 'the settings that a proxy has are enough, with TLS as well',
+    },
+  },
+  {
+    name: 'doctor-skips-clocks',
+    what: 'doctor does not check the clocks if the cluster uses TLS.',
+    file: 'services/client/cli/verbs/doctor.ts',
+    edits: [
+      {
+        text: 'answerFindings({ targets, expected }',
+        replacement: 'answerFindings({ targets, expected, tlsDirectory }',
+      },
+      {
+        text: 'const clocks = answers.map(',
+        replacement: 'const clocks = (tlsDirectory === null ? answers : []).map(',
+      },
+    ],
+    test: {
+      file: 'testing/cluster/doctor.long.test.ts',
+      name: 'the settings that a proxy has are enough, with TLS as well',
+    },
+  },
+  {
+    name: 'scrape-without-certificate',
+    what: 'The example for Prometheus cannot read the metrics of a cluster with TLS.',
+    file: 'deploy/monitoring/prometheus/scrape-tls.yml',
+    edits: [
+      { text: 'cert_file:', replacement: '# cert_file:' },
+      { text: 'key_file:', replacement: '# key_file:' },
+    ],
+    test: {
+      file: 'testing/ops/scrape.test.ts',
+      name: 'scrape-tls.yml reads the metrics of a cluster that is with certificates',
+    },
+  },
+  {
+    name: 'readyz-needs-certificate',
+    what: '/readyz requires a client certificate, which load balancers do not have.',
+    file: 'runtime/telemetry/http.ts',
+    edits: [
+      { text: '!HEALTH_PATHS.has(path) && hasNoCertificate', replacement: 'hasNoCertificate' },
+    ],
+    test: {
+      file: 'testing/security/who-may-connect.test.ts',
+      name: 'tells nobody whether the process is well, and nothing else',
+    },
+  },
+];

@@ -1,0 +1,7 @@
+import type { SourceBug } from '../bug.js';
+import { AVAILABILITY } from './availability.js';
+import { HEALTH } from './health.js';
+import { MEMORY } from './memory.js';
+import { WRITES } from './writes.js';
+
+export const SOURCE_BUGS: readonly SourceBug[] = [...AVAILABILITY, ...MEMORY, ...WRITES, ...HEALTH];

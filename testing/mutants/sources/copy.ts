@@ -1,0 +1,65 @@
+/** A copy of the repository, in which bugs are planted and tests run. */
+import { buildSync } from 'esbuild';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { plant, type NamedTest, type SourceBug } from './bug.js';
+import type { Report } from './outcome.js';
+
+/** Copies the sources with their uncommitted changes, and the build. The packages are shared. */
+export function copyRepository(root: string, copy: string): void {
+  const listed = execFileSync('git', ['ls-files', '-z', '-co', '--exclude-standard'], {
+    cwd: root,
+    encoding: 'utf8',
+  });
+  const files = listed.split('\0').filter((file) => file !== '' && existsSync(join(root, file)));
+  for (const file of [...files, 'dist']) {
+    cpSync(join(root, file), join(copy, file), { recursive: true });
+  }
+  symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'), 'junction');
+}
+
+/** Runs only these tests, one after the other. Throws if Jest ends without a report. */
+export function runTests(copy: string, tests: readonly NamedTest[]): Report {
+  const report = join(copy, 'report.json');
+  rmSync(report, { force: true });
+  const names = tests.map(({ name }) => name.replaceAll(/[^\w ]/g, '\\$&'));
+  const words = [
+    ...['--experimental-vm-modules', 'node_modules/jest/bin/jest.js', '--runInBand'],
+    // A test that fails may leave a socket or a timer open.
+    '--forceExit',
+    // The configuration would leave out the long tests.
+    '--testPathIgnorePatterns=/node_modules/',
+    ...['--testTimeout=120000', `--cacheDirectory=${join(copy, 'results')}`],
+    ...['--json', `--outputFile=${report}`, `--testNamePattern=(^| )(${names.join('|')})$`],
+    ...['--runTestsByPath', ...new Set(tests.map(({ file }) => file))],
+  ];
+  const { stderr } = spawnSync(process.execPath, words, { cwd: copy, encoding: 'utf8' });
+  if (!existsSync(report)) throw new Error(`Jest ended without a report:\n${stderr}`);
+  return JSON.parse(readFileSync(report, 'utf8')) as Report;
+}
+
+/** Plants the bug, runs its test, and removes the bug again. */
+export function runWithBug(copy: string, bug: SourceBug): Report {
+  const source = readFileSync(join(copy, bug.file), 'utf8');
+  try {
+    writeSource(copy, bug.file, plant(bug, source));
+    return runTests(copy, [bug.test]);
+  } finally {
+    writeSource(copy, bug.file, source);
+  }
+}
+
+/** Also compiles the file as scripts/build.js does, because the processes that tests start run the build. */
+function writeSource(copy: string, file: string, text: string): void {
+  writeFileSync(join(copy, file), text);
+  const outfile = join(copy, 'dist', file.replace(/\.ts$/, '.js'));
+  if (!existsSync(outfile)) return;
+  buildSync({
+    entryPoints: [join(copy, file)],
+    outfile,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20',
+  });
+}

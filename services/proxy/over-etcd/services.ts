@@ -128,15 +128,20 @@ function forClients(method: string, response: Uint8Array, clientUrls: string[]):
 
 /** For one message of a stream: what belongs to a call ends with its answer, and not with the stream. */
 async function withOwnEnd<Answer>(
-  { metadata, getPeer, getDeadline }: Pick<CallEnd, 'metadata' | 'getPeer' | 'getDeadline'>,
+  call: Pick<CallEnd, 'metadata' | 'getPeer' | 'getDeadline'>,
   signal: AbortSignal,
   answer: (own: CallEnd) => Promise<Answer>,
 ): Promise<Answer> {
-  const own = Object.assign(new EventEmitter(), { metadata, cancelled: signal.aborted });
+  const own = Object.assign(new EventEmitter(), {
+    metadata: call.metadata,
+    cancelled: signal.aborted,
+    getPeer: () => call.getPeer(),
+    getDeadline: () => call.getDeadline(),
+  });
   const end = (): void => void own.emit('cancelled');
   signal.addEventListener('abort', end);
   try {
-    return await answer(Object.assign(own, { getPeer, getDeadline }));
+    return await answer(own);
   } finally {
     signal.removeEventListener('abort', end);
     end();

@@ -20,10 +20,10 @@ export interface WatchOptions {
   readonly isOrdered: boolean;
 }
 
-/** The first releases that do this. */
+/** The first releases that always do this. The fixes in 3.4.25 and 3.5.8 were incomplete. */
 const ORDERED: readonly (readonly [minor: number, patch: number])[] = [
-  [4, 25],
-  [5, 8],
+  [4, 31],
+  [5, 13],
 ];
 
 /** `version`: such as `3.5.7`. */
@@ -79,6 +79,14 @@ export class MemberWatch {
     if (credit === 0) this.#send('progressRequest', new Uint8Array(0));
     this.#credit += credit;
     if (this.#credit > 0) this.#stream.resume();
+  }
+
+  /** Asks for the progress if the watch is behind this revision. Only the member's answer moves the position. */
+  catchUp(revision: number): void {
+    const isBehind = this.#isBegun && this.#next <= revision;
+    if (isBehind && this.#options.isOrdered && this.#credit > 0) {
+      this.#send('progressRequest', new Uint8Array(0));
+    }
   }
 
   cancel(): void {

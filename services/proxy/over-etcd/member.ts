@@ -32,6 +32,7 @@ import { metadataFor, remedyFor, type OwnLogin } from './login.js';
 import { hasOrderedProgress, MemberWatch } from './member-watch.js';
 import { SESSION_TTL, SessionExpired, type WriteSessions } from './write-sessions.js';
 import { RecordsGone } from './once.js';
+import { ProgressRounds } from './progress-rounds.js';
 
 /** How often a member is asked for its state, in ms; and while there is no leader. */
 const LOOK_MS = 150;
@@ -82,6 +83,7 @@ export class EtcdMember {
   #isClosed = false;
   /** By the id of their request. */
   readonly #watches = new Map<number, MemberWatch>();
+  readonly #progress = new ProgressRounds(this.#watches);
   /** The bytes of requests without an answer. */
   pendingBytes = 0;
   /** Why it does not report its state, as it was logged; empty: it does. */
@@ -264,6 +266,7 @@ export class EtcdMember {
       this.#options.heard(status);
       if (!this.#isUp) this.#connected(client, status);
       this.#events.state(this.#stateFrom(status));
+      this.#progress.step(status.header?.revision ?? 0, performance.now());
     } catch (error) {
       if (this.#client !== client) return;
       this.#explain(error);

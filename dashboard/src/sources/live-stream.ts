@@ -21,6 +21,8 @@ export class LiveStream {
   #heardAt = performance.now();
   #openedAt = performance.now();
   #lastId = '';
+  /** The stream is opened again on request, and not after an error. */
+  #isRenewing = false;
   /** The time of the newest status, ms. */
   #atMs = 0;
   /** The page's time minus the proxy's time, ms. It changes when the proxy restarts. */
@@ -49,6 +51,12 @@ export class LiveStream {
     stream.onmessage = (message: MessageEvent<string>) => {
       this.#heard(message);
     };
+    // The proxy ends the stream to check the rights of the user again.
+    stream.addEventListener('renew', () => {
+      stream.close();
+      this.#isRenewing = true;
+      this.#stream = this.#open();
+    });
     stream.onerror = () => {
       this.#events.silence(performance.now() - this.#heardAt);
     };
@@ -66,6 +74,7 @@ export class LiveStream {
     }
     this.#lastId = lastEventId;
     this.#heardAt = now;
+    this.#isRenewing = false;
     this.#atMs = status.atMs + this.#aheadMs;
     this.#events.silence(null);
     // Nodes send old events again to a restarted proxy.
@@ -78,7 +87,8 @@ export class LiveStream {
     const now = performance.now();
     const silentMs = now - this.#heardAt;
     const { readyState } = this.#stream;
-    if (readyState !== EventSource.OPEN || silentMs > SILENT_MS) this.#events.silence(silentMs);
+    const isBroken = readyState !== EventSource.OPEN && !this.#isRenewing;
+    if (isBroken || silentMs > SILENT_MS) this.#events.silence(silentMs);
     if (readyState === EventSource.CLOSED && now - this.#openedAt > AGAIN_MS) {
       this.#stream = this.#open();
     }

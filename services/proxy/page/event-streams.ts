@@ -18,6 +18,8 @@ const LINGER_MS = 5_000;
 export const PAGES_MAX = 32;
 /** Then the page opens a new stream, and its user is checked again. */
 const ADMITTED_MS = 60_000;
+/** The last event of such a stream. Without it, the page would report that the proxy does not answer. */
+const RENEW = 'event: renew\ndata:\n\n';
 
 interface Page {
   readonly response: ServerResponse;
@@ -122,8 +124,9 @@ export class EventStreams {
     const texts = new Map<number, string>();
     const needsUser = this.#needsUser();
     for (const page of this.#pages) {
+      if (page.response.writableEnded) continue;
       // The page opens a new stream, and the browser asks for the user.
-      if (needsUser && performance.now() >= page.admittedUntil) page.response.end();
+      if (needsUser && performance.now() >= page.admittedUntil) page.response.end(RENEW);
       else if (!page.isFull) this.#tell(texts, page);
     }
   }

@@ -26,7 +26,20 @@ export interface EtcdApiParts {
 export const ONLY_ETCD =
   "this proxy stands in front of an etcd cluster; use etcdctl or another client of etcd's API";
 
+export interface User {
+  readonly name: string;
+  readonly password: string;
+}
+
+/** Decides who may see the dashboard. */
+export interface Viewers {
+  /** `user` null: a viewer without a login. Rejects if the cluster does not answer. */
+  admits(user: User | null): Promise<boolean>;
+}
+
 export interface Backend {
+  /** Only for etcd. With the nodes of Relevo, the dashboard logs in as their client. */
+  readonly viewers?: Viewers;
   /** The nodes, ascending by id, with their addresses for clients. */
   readonly list: readonly { readonly id: number; readonly address: string }[];
   /** Until a node was connected, only a name. */

@@ -189,7 +189,7 @@ export class RunningProxy {
     const cluster = this.#cluster.bind(this);
     this.#server.addService(AdminService, adminService(this.#adminParts()));
     this.#page = pageServer({
-      ...{ config, log: this.#log.line, nameOf, held, transport },
+      ...{ config, log: this.#log.line, nameOf, held, transport, viewers: this.#nodes.viewers },
       nodes: () => this.#nodes.list,
       ...{ identity: this.#identities.client, view: () => this.view() },
       cluster,

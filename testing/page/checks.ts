@@ -1,6 +1,7 @@
 /** What the page has to do, one check after another, on a real cluster and in its playground. */
 import assert from 'node:assert/strict';
 import { ended, type Check } from './check.js';
+import { ETCD_CHECKS } from './etcd-checks.js';
 import { LECTURE_CHECKS } from './lecture-checks.js';
 import { LESSON_CHECKS } from './lesson-checks.js';
 import { LIVE_CHECKS } from './live-checks.js';
@@ -28,6 +29,7 @@ const isAccessible: Check = {
 
 export const CHECKS: readonly Check[] = [
   ...LIVE_CHECKS,
+  ...ETCD_CHECKS,
   ...PLAYGROUND_CHECKS,
   ...LESSON_CHECKS,
   ...LECTURE_CHECKS,

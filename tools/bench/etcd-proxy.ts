@@ -18,6 +18,7 @@ export interface ProxyHost {
 export interface ProxyPlace {
   /** For clients: `host:port`. */
   readonly address: string;
+  readonly httpPort: number;
   /** Not started yet. */
   readonly process: ClusterProcess;
 }
@@ -44,5 +45,5 @@ export async function proxyFor(
     workingDirectory: directory,
     logFile: join(directory, 'log'),
   });
-  return { address: `${host?.address ?? '127.0.0.1'}:${port}`, process };
+  return { address: `${host?.address ?? '127.0.0.1'}:${port}`, httpPort, process };
 }

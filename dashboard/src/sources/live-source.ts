@@ -19,6 +19,7 @@ interface About {
   readonly proxy: string;
   readonly control: boolean;
   readonly processes: boolean;
+  readonly overEtcd?: true;
 }
 
 const FORK_FILES_MAX = 40;
@@ -54,6 +55,7 @@ export class LiveSource implements Source {
   }
 
   get readOnly(): string | null {
+    if (this.about.overEtcd) return 'read-only: use etcdctl to change an etcd cluster';
     if (!this.about.control) return 'read-only: the setting CONTROL of the proxy is off';
     return this.#token === null
       ? 'read-only: the token is missing. Open the complete address that npm start printed, including the part after #'

@@ -92,6 +92,12 @@ export const frame = computed<Frame | null>(() => {
   return isLost.value ? { ...newest, status: unheard(newest.status) } : newest;
 });
 
+/** The members of an etcd cluster report less than nodes of Relevo. The views leave out what is unknown. */
+export const isOverEtcd = computed(() => {
+  const now = source.value;
+  return (now instanceof LiveSource ? now.about : frame.value?.status)?.overEtcd === true;
+});
+
 /** The lines up to the selected time. */
 export const shownLines = computed<readonly FeedLine[]>(() => {
   const at = cursor.value;
@@ -224,7 +230,7 @@ export function recording(): string {
 export async function forkLive(): Promise<void> {
   const live = source.value;
   const now = frame.value;
-  if (!(live instanceof LiveSource) || now === null) return;
+  if (!(live instanceof LiveSource) || now === null || isOverEtcd.value) return;
   say('reading the data files of every node …');
   const files = await live.forkedNodes(now.status).catch((error: unknown) => {
     say(`cannot read the files: ${messageOf(error)}`);

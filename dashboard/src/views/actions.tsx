@@ -218,8 +218,8 @@ const ENDS: ReadonlySet<Act['type']> = new Set([
 
 /** Asks the user first if the action makes a running cluster lose its quorum. */
 export async function confirmed(what: Act): Promise<void> {
-  const isLive = kind.value === 'live';
-  if (isLive && ENDS.has(what.type) && 'node' in what && losesQuorum(what.node)) {
+  const changesLive = kind.value === 'live' && source.value?.readOnly === null;
+  if (changesLive && ENDS.has(what.type) && 'node' in what && losesQuorum(what.node)) {
     const question = `Without ${nameOf(what.node)} there is no majority, so writes stop. Continue?`;
     if (!window.confirm(question)) {
       say('cancelled');

@@ -6,6 +6,7 @@ import {
   isDemo,
   isHelpOpen,
   isLost,
+  isOverEtcd,
   isPresenting,
   kind,
   lesson,
@@ -56,8 +57,13 @@ export function App() {
   );
 }
 
+/** The page does not read the keys and files of etcd. */
+const isOffered = (name: View): boolean => name !== 'data' || !isOverEtcd.value;
+const shownView = (): View => (isOffered(view.value) ? view.value : 'cluster');
+
 function main() {
-  switch (view.value) {
+  const hasDetails = !isOverEtcd.value;
+  switch (shownView()) {
     case 'cluster':
       return isPresenting.value ? (
         <div class="cluster">
@@ -66,22 +72,24 @@ function main() {
           </section>
           <section class="tables" aria-label="state">
             <NewestEvents />
-            <Logs />
-            {lesson.value === null && <Actions />}
+            {hasDetails && <Logs />}
+            {hasDetails && lesson.value === null && <Actions />}
           </section>
         </div>
       ) : (
         <div class="cluster">
           <section class="picture" aria-label="the cluster">
             <Ring />
-            <Actions />
+            {hasDetails && <Actions />}
           </section>
           <section class="tables" aria-label="state">
             <StateTable />
-            <div class="beside">
-              <Logs />
-              <Links />
-            </div>
+            {hasDetails && (
+              <div class="beside">
+                <Logs />
+                <Links />
+              </div>
+            )}
             <Feed />
           </section>
         </div>
@@ -103,14 +111,18 @@ function Header() {
   return (
     <header>
       <h1 title={place}>
-        Relevo <span class="quiet">{kind.value ?? ''}</span>
+        Relevo{' '}
+        <span class="quiet">
+          {kind.value ?? ''}
+          {isOverEtcd.value && ', in front of etcd'}
+        </span>
       </h1>
       <nav aria-label="views">
-        {(isPresenting.value ? VIEWS_PRESENTED : VIEWS).map((name) => (
+        {(isPresenting.value ? VIEWS_PRESENTED : VIEWS).filter(isOffered).map((name) => (
           <button
             key={name}
             type="button"
-            aria-current={view.value === name ? 'page' : undefined}
+            aria-current={shownView() === name ? 'page' : undefined}
             onClick={() => (view.value = name)}
           >
             {words.views[name]}
@@ -118,7 +130,7 @@ function Header() {
         ))}
       </nav>
       <Health />
-      <Lamp />
+      {!isOverEtcd.value && <Lamp />}
       {!isPresenting.value && <Sources />}
       <button
         type="button"
@@ -165,7 +177,7 @@ function Sources() {
           {translated('live cluster')}
         </button>
       )}
-      {now === 'live' && (
+      {now === 'live' && !isOverEtcd.value && (
         <button
           type="button"
           onClick={() => void forkLive()}

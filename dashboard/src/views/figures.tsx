@@ -2,10 +2,13 @@
 import { useMemo } from 'preact/hooks';
 import type { Frame } from '../sources/source.js';
 import { leadershipOf } from '../state/timeline.js';
-import { cursor, frames, version } from '../state/store.js';
+import { cursor, frames, isOverEtcd, version } from '../state/store.js';
 
 const WINDOW_MS = 60_000;
 const POINTS = 120;
+
+/** Members of etcd do not report these times. */
+const NOT_IN_ETCD: ReadonlySet<string> = new Set(['commit', 'sync']);
 
 interface Series {
   readonly name: string;
@@ -16,9 +19,10 @@ interface Series {
 
 export function Figures() {
   const series = useMemo(() => seriesOf(recent()), [version.value, cursor.value]);
+  const known = series.filter(({ name }) => !(isOverEtcd.value && NOT_IN_ETCD.has(name)));
   return (
     <div class="figures">
-      {series.map((each) => (
+      {known.map((each) => (
         <Plot key={each.name} series={each} />
       ))}
     </div>
@@ -66,6 +70,12 @@ function seriesOf(all: readonly Frame[]): readonly Series[] {
       unit: 'ms',
       why: 'average time until a majority has an entry on disk',
       values: commitTimes(some),
+    },
+    {
+      name: 'writes',
+      unit: '/s',
+      why: 'writes answered through the proxy',
+      values: over(rate((frame) => proxy(frame)?.writes ?? 0)),
     },
     {
       name: 'reads',

@@ -1,6 +1,6 @@
 /** The keyboard shortcuts, and a legend. */
 import { useEffect, useRef } from 'preact/hooks';
-import { isHelpOpen } from '../state/store.js';
+import { isHelpOpen, isOverEtcd } from '../state/store.js';
 
 const KEYS: readonly (readonly [string, string])[] = [
   ['space', 'play or pause'],
@@ -24,6 +24,9 @@ const KEYS: readonly (readonly [string, string])[] = [
   ['esc', 'close this help, or clear the selection'],
 ];
 
+/** These keys change or copy a cluster, which is not possible with etcd. */
+const ACTING: ReadonlySet<string> = new Set(['s', 'k', 't', 'x', 'd', 'a', 'w', 'f']);
+
 /** A modal dialog, because the browser then returns the focus to the previous element. */
 export function Help() {
   const dialog = useRef<HTMLDialogElement>(null);
@@ -36,7 +39,7 @@ export function Help() {
     <dialog ref={dialog} class="help" aria-label="help" onClose={() => (isHelpOpen.value = false)}>
       <h2>Keyboard</h2>
       <dl>
-        {KEYS.map(([key, what]) => (
+        {KEYS.filter(([key]) => !(isOverEtcd.value && ACTING.has(key))).map(([key, what]) => (
           <div key={key}>
             <dt>
               <kbd>{key}</kbd>

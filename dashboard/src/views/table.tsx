@@ -1,9 +1,46 @@
 /** The state of each node in figures. Screen readers use this table instead of the ring. */
-import type { MemberStatus, TimerStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { frame, kind, nameOf, selected } from '../state/store.js';
+import type { ComponentChild } from 'preact';
+import type {
+  MemberStatus,
+  NodeStatus,
+  TimerStatus,
+} from '../../../proto/generated/relevo/v1/status.js';
+import { frame, isOverEtcd, kind, nameOf, selected } from '../state/store.js';
 import { isSteady, leftMs } from './timers.js';
 import { iconOf, msText, standingOf, termClass } from './words.js';
 import { translated } from './translations.js';
+
+interface Column {
+  readonly name: string;
+  readonly class?: string;
+  /** Members of etcd report it too. */
+  readonly inEtcd?: true;
+  cell(status: NodeStatus, member: MemberStatus, atMs: number): ComponentChild;
+}
+
+const COLUMNS: readonly Column[] = [
+  {
+    name: 'term',
+    inEtcd: true,
+    cell: ({ term }) => <span class={`chip ${termClass(term)}`}>{term}</span>,
+  },
+  { name: 'voted for', cell: ({ votedFor }) => (votedFor === 0 ? '–' : nameOf(votedFor)) },
+  { name: 'votes', cell: (_status, member) => votesText(member) },
+  { name: 'log', cell: ({ lastIndex }) => lastIndex },
+  { name: 'durable', cell: ({ durableIndex }) => durableIndex },
+  { name: 'committed', inEtcd: true, cell: ({ commitIndex }) => commitIndex },
+  { name: 'applied', inEtcd: true, cell: ({ appliedIndex }) => appliedIndex },
+  { name: 'snapshot', cell: ({ snapshot }) => snapshot?.index ?? '–' },
+  {
+    name: 'timers',
+    class: 'timers-cell',
+    cell: (_status, member, atMs) =>
+      member.state === 'up' ? <Timers member={member} atMs={atMs} /> : '–',
+  },
+];
+
+const columns = (): readonly Column[] =>
+  COLUMNS.filter(({ inEtcd }) => inEtcd ?? !isOverEtcd.value);
 
 export function StateTable() {
   const now = frame.value;
@@ -16,15 +53,11 @@ export function StateTable() {
           <tr>
             <th scope="col">node</th>
             <th scope="col">role</th>
-            <th scope="col">term</th>
-            <th scope="col">voted for</th>
-            <th scope="col">votes</th>
-            <th scope="col">log</th>
-            <th scope="col">durable</th>
-            <th scope="col">committed</th>
-            <th scope="col">applied</th>
-            <th scope="col">snapshot</th>
-            <th scope="col">timers</th>
+            {columns().map(({ name }) => (
+              <th key={name} scope="col">
+                {name}
+              </th>
+            ))}
           </tr>
         </thead>
         <tbody>
@@ -57,25 +90,15 @@ function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
         )}
       </td>
       {status === undefined ? (
-        <td colSpan={9} class="quiet">
+        <td colSpan={columns().length} class="quiet">
           no report yet
         </td>
       ) : (
-        <>
-          <td>
-            <span class={`chip ${termClass(status.term)}`}>{status.term}</span>
+        columns().map((column) => (
+          <td key={column.name} class={column.class}>
+            {column.cell(status, member, atMs)}
           </td>
-          <td>{status.votedFor === 0 ? '–' : nameOf(status.votedFor)}</td>
-          <td>{votesText(member)}</td>
-          <td>{status.lastIndex}</td>
-          <td>{status.durableIndex}</td>
-          <td>{status.commitIndex}</td>
-          <td>{status.appliedIndex}</td>
-          <td>{status.snapshot?.index ?? '–'}</td>
-          <td class="timers-cell">
-            {member.state === 'up' ? <Timers member={member} atMs={atMs} /> : '–'}
-          </td>
-        </>
+        ))
       )}
     </tr>
   );

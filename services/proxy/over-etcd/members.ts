@@ -16,6 +16,7 @@ import { OwnLogin } from './login.js';
 import { EtcdMember } from './member.js';
 import { nudge, type Survivor } from './nudge.js';
 import { BackendSecurity } from './security.js';
+import { EtcdViewers } from './viewers.js';
 import { SESSION_TTL, WriteSessions } from './write-sessions.js';
 
 /** A member is asked for its state more often than that. */
@@ -41,6 +42,7 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   #lastId = 0;
   /** By the id for the router. */
   readonly #nodes = new Map<number, EtcdMember>();
+  readonly viewers = new EtcdViewers(this.#nodes);
   /** The ids that the members have in etcd. They stay known when a member is lost. */
   readonly #memberIds = new Map<number, string>();
   /** As the cluster lists them. */

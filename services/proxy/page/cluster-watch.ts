@@ -13,11 +13,10 @@ import type {
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { RouterView } from '../core/types.js';
 import { Examination } from './examination.js';
-import { NodeWatch, type WatchedNode } from './node-watch.js';
+import { NodeWatch, type NodeReports, type WatchedNode } from './node-watch.js';
+import { RouterReports } from './router-reports.js';
 import type { Supervisor } from './supervisor.js';
 
-/** A node reports every second. After this time without a report it counts as silent. */
-const SILENT_MS = 1_600;
 const LINES_KEPT = 1_000;
 
 /** The nodes of the cluster, and how they can be reached. */
@@ -34,6 +33,8 @@ export interface Processes {
 
 export interface WatchOptions extends Processes {
   readonly proxyName: string;
+  /** Members of etcd report neither their links nor enough to check Raft's properties. */
+  readonly isOverEtcd: boolean;
   readonly view: () => RouterView;
   readonly cluster: () => ClusterView;
 }
@@ -41,7 +42,7 @@ export interface WatchOptions extends Processes {
 export class ClusterWatch {
   readonly #options: WatchOptions;
   readonly #beganAt = performance.now();
-  #watches: readonly NodeWatch[] = [];
+  #watches: readonly NodeReports[] = [];
   readonly #examination = new Examination();
   readonly #feed: FeedLine[] = [];
   /** How many lines the feed has had in total. */
@@ -65,15 +66,20 @@ export class ClusterWatch {
 
   /** Follows the changes of the members. */
   #watchMembers(): void {
-    const { nodes, identity, token } = this.#options;
-    const members = nodes();
+    const members = this.#options.nodes();
     for (const watch of this.#watches)
       if (!members.some(({ id }) => id === watch.id)) watch.close();
     this.#watches = members.map(
-      (node) =>
-        this.#watches.find(({ id }) => id === node.id) ??
-        new NodeWatch(node, { identity, token }, (report) => this.#heard(node.id, report)),
+      (node) => this.#watches.find(({ id }) => id === node.id) ?? this.#watch(node),
     );
+  }
+
+  #watch(node: WatchedNode): NodeReports {
+    const { identity, token, cluster, isOverEtcd } = this.#options;
+    const told = (report: NodeReport): void => this.#heard(node.id, report);
+    return isOverEtcd
+      ? new RouterReports(node.id, () => cluster().nodes, told)
+      : new NodeWatch(node, { identity, token }, told);
   }
 
   end(): void {
@@ -100,7 +106,7 @@ export class ClusterWatch {
 
   status(): ClusterStatus {
     if (this.isWatching) this.#watchMembers();
-    const { view, cluster, proxyName } = this.#options;
+    const { view, cluster, proxyName, isOverEtcd } = this.#options;
     const { health, nodes: judged } = cluster();
     const { leader, queued, nodes } = view();
     const sum = (of: (node: (typeof nodes)[number]) => number): number =>
@@ -112,7 +118,7 @@ export class ClusterWatch {
         return { ...this.#member(watch), problem: known?.problemText ?? '' };
       }),
       health,
-      links: this.#links(),
+      links: isOverEtcd ? [] : this.#links(),
       flights: [],
       proxies: [
         {
@@ -123,12 +129,15 @@ export class ClusterWatch {
       broken: this.#examination.broken,
       examined: this.#examination.examined,
       faults: this.#faults(),
+      ...(isOverEtcd && { overEtcd: true }),
     };
   }
 
   #heard(node: number, report: NodeReport): void {
     const incarnation = report.status?.incarnation ?? '';
-    if (report.status !== undefined) this.#examination.heard(report.status);
+    if (report.status !== undefined && !this.#options.isOverEtcd) {
+      this.#examination.heard(report.status);
+    }
     const known = this.#lives.get(node);
     const isNewLife = known?.incarnation !== incarnation;
     const offset = isNewLife ? this.#now() - report.atMs : known.offset;
@@ -147,12 +156,12 @@ export class ClusterWatch {
     if (this.#feed.length > LINES_KEPT) this.#feed.shift();
   }
 
-  #member({ id, report, silentMs }: NodeWatch): Omit<MemberStatus, 'problem'> {
+  #member({ id, report, silentMs, isSilent }: NodeReports): Omit<MemberStatus, 'problem'> {
     const { supervisor, nameOf } = this.#options;
     const owned = supervisor?.stateOf(id) ?? null;
     // The supervisor knows that the process runs, but not whether the node answers.
     const isNew = owned === 'up' && report === null;
-    const heard = silentMs > SILENT_MS && !isNew ? 'silent' : 'up';
+    const heard = isSilent && !isNew ? 'silent' : 'up';
     return {
       node: id,
       name: supervisor?.nameOf(id) ?? report?.status?.name ?? nameOf(id),
@@ -168,7 +177,7 @@ export class ClusterWatch {
       this.#watches
         .filter((to) => to !== from)
         .map((to) => {
-          const isFresh = from.silentMs <= SILENT_MS && this.#runs(from);
+          const isFresh = !from.isSilent && this.#runs(from);
           const { cutTo = [], connected = [], sent = [] } = (isFresh ? from.report : null) ?? {};
           return {
             ...{ from: from.id, to: to.id, cut: cutTo.includes(to.id) },
@@ -181,19 +190,19 @@ export class ClusterWatch {
 
   /** Nodes that run but no longer write anything, and the reason. */
   failed(): readonly (readonly [node: number, why: string])[] {
-    return this.#watches.flatMap(({ id, report, silentMs }) => {
+    return this.#watches.flatMap(({ id, report, isSilent }) => {
       const why = report?.status?.failure ?? '';
-      return why === '' || silentMs > SILENT_MS ? [] : [[id, why] as const];
+      return why === '' || isSilent ? [] : [[id, why] as const];
     });
   }
 
-  #runs({ id }: NodeWatch): boolean {
+  #runs({ id }: NodeReports): boolean {
     return this.#options.supervisor?.stateOf(id) !== 'down';
   }
 
   #faults(): string[] {
-    const inflicted = this.#watches.flatMap(({ id, report, silentMs }) =>
-      silentMs > SILENT_MS ? [] : (report?.faults ?? []).map((fault) => `#${id} ${fault}`),
+    const inflicted = this.#watches.flatMap(({ id, report, isSilent }) =>
+      isSilent ? [] : (report?.faults ?? []).map((fault) => `#${id} ${fault}`),
     );
     const paused = this.#watches
       .filter(({ id }) => this.#options.supervisor?.stateOf(id) === 'paused')

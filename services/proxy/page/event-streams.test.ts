@@ -34,7 +34,10 @@ class OpenPage extends EventEmitter {
 
   isOver = false;
 
-  end(): void {
+  lastText = '';
+
+  end(text = ''): void {
+    this.lastText = text;
     this.isOver = true;
   }
 
@@ -56,6 +59,7 @@ beforeEach(() => {
   needsUser = false;
   jest.useFakeTimers();
   watch = new ClusterWatch({
+    isOverEtcd: false,
     // Nobody listens there: what counts is whether somebody is asked.
     nodes: () => [{ id: 1, address: '127.0.0.1:1' }],
     ...{ identity: null, proxyName: 'proxy', supervisor: null, token: () => undefined },
@@ -124,4 +128,5 @@ test('when authentication is enabled, pages without a user end', () => {
   streams.add(after.response, '');
   jest.advanceTimersByTime(1_000);
   expect([before.isOver, after.isOver]).toEqual([true, false]);
+  expect(before.lastText).toMatch(/^event: renew\n/);
 });

@@ -5,6 +5,7 @@ import { networkTransport, Relevo, type Transport } from '../../client/index.js'
 import type { ProxyConfig } from '../../../runtime/config/index.js';
 import { HAND_OVER_MS_MAX, askNode, type ClusterView } from '../../../runtime/rpc/admin.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import type { Viewers } from '../backend.js';
 import type { UnaryAnswers } from '../unary-answers.js';
 import type { ProxyLog } from '../log.js';
 import type { RouterView } from '../core/types.js';
@@ -33,10 +34,11 @@ export interface PageOptions {
   readonly identity: TlsIdentity | null;
   readonly view: () => RouterView;
   readonly cluster: () => ClusterView;
+  readonly viewers: Viewers | undefined;
 }
 
 export function pageServer(options: PageOptions): PageServer {
-  const { config, log, nameOf, nodes, transport, held, identity, view, cluster } = options;
+  const { config, log, nameOf, nodes, transport, held, identity, view, cluster, viewers } = options;
   const { supervisorSocket } = config.page;
   const supervisor =
     supervisorSocket === null
@@ -46,12 +48,12 @@ export function pageServer(options: PageOptions): PageServer {
         );
   const addressOf = (node: number): string | undefined =>
     nodes().find(({ id }) => id === node)?.address;
-  const login = new PageLogin(transport);
+  const login = new PageLogin(transport, viewers);
   const token = (): string | undefined => login.token;
   const processes = { nodes, identity, token, supervisor, nameOf };
   const watch: ClusterWatch = new ClusterWatch({
     ...processes,
-    ...{ view, cluster, proxyName: config.name },
+    ...{ view, cluster, proxyName: config.name, isOverEtcd: config.backend !== null },
   });
   const means: Means = {
     ...processes,
@@ -77,6 +79,8 @@ export function pageServer(options: PageOptions): PageServer {
   };
   let isAuthEnabled = false;
   const needsUser = (): boolean => {
+    // The states of etcd's members do not say whether it has users, so each viewer is checked.
+    if (viewers !== undefined) return true;
     const states = view().nodes.flatMap(({ state }) => state ?? []);
     // Without a state, what the last one said still holds.
     if (states.length > 0) isAuthEnabled = states.some(({ authEnabled }) => authEnabled);

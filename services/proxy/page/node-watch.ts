@@ -6,6 +6,8 @@ import type { NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 
 const REDIAL_MS = 500;
+/** A node reports every second. After this time without a report it counts as silent. */
+const SILENT_MS = 1_600;
 
 export interface WatchedNode {
   readonly id: number;
@@ -17,6 +19,9 @@ export interface NodeAccess {
   readonly identity: TlsIdentity | null;
   readonly token: () => string | undefined;
 }
+
+/** What the page knows about one node. */
+export type NodeReports = Pick<NodeWatch, 'id' | 'report' | 'silentMs' | 'isSilent' | 'close'>;
 
 export class NodeWatch {
   readonly id: number;
@@ -46,6 +51,10 @@ export class NodeWatch {
   /** Milliseconds since the newest report. */
   get silentMs(): number {
     return performance.now() - this.#heardAt;
+  }
+
+  get isSilent(): boolean {
+    return this.silentMs > SILENT_MS;
   }
 
   close(): void {

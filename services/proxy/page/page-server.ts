@@ -16,6 +16,7 @@ import type { ProxyConfig } from '../../../runtime/config/index.js';
 import { performance } from 'node:perf_hooks';
 import { beginningOf } from '../../../runtime/rpc/shown-files.js';
 import { send, type KeepOpen } from '../../../runtime/telemetry/index.js';
+import { ONLY_ETCD } from '../backend.js';
 import type { ProxyLog } from '../log.js';
 import { askNode, parseAct, perform, type ActAnswer, type LiveAct, type Means } from './acts.js';
 import type { ClusterWatch } from './cluster-watch.js';
@@ -26,9 +27,6 @@ import type { PageLogin } from './page-login.js';
 import { OnceOnly } from './once-only.js';
 import { builtPage } from './static-files.js';
 
-/** Members of etcd do not report what the page shows. */
-const NO_PAGE =
-  'There is no dashboard for an etcd cluster. See /metrics, or run: relevo cluster --endpoints HOST:PORT';
 const BODY_BYTES_MAX = 128 * 1024;
 /** These requests ask nodes, and may wait for one that does not answer. Their timeouts end before `ANSWER_MS_MAX`. */
 const ASKS_NODES: ReadonlySet<string> = new Set(['act', 'keys', 'files']);
@@ -52,7 +50,7 @@ export interface PageParts {
   readonly means: Means;
   readonly watch: ClusterWatch;
   readonly login: PageLogin;
-  /** Authentication is enabled. */
+  /** Whether `login` must check each request. */
   readonly needsUser: () => boolean;
 }
 
@@ -80,12 +78,7 @@ export class PageServer {
 
   /** Returns false if the page is turned off. */
   answer(request: IncomingMessage, response: ServerResponse, keepOpen: KeepOpen): boolean {
-    const { page, backend } = this.#parts.config;
-    if (!page.isShown) return false;
-    if (backend !== null) {
-      text(response, 404, NO_PAGE);
-      return true;
-    }
+    if (!this.#parts.config.page.isShown) return false;
     for (const [name, value] of Object.entries(SECURITY)) response.setHeader(name, value);
     const url = new URL(request.url ?? '/', 'http://page.invalid');
     const visit = { request, response, url, keepOpen };
@@ -96,6 +89,10 @@ export class PageServer {
     return true;
   }
 
+  get #isOverEtcd(): boolean {
+    return this.#parts.config.backend !== null;
+  }
+
   #answerUser(visit: Visit): void {
     const { request, response } = visit;
     this.#parts.login.admits(request.headers.authorization).then(
@@ -104,7 +101,8 @@ export class PageServer {
         if (isAdmitted) this.#answerAny(visit);
         else {
           response.setHeader('www-authenticate', 'Basic realm="relevo", charset="UTF-8"');
-          text(response, 401, 'the dashboard needs a user with the role root');
+          const who = this.#isOverEtcd ? 'who may see the status of etcd' : 'with the role root';
+          text(response, 401, `the dashboard needs a user ${who}`);
         }
       },
       (error: unknown) => text(response, 503, String(error)),
@@ -123,6 +121,8 @@ export class PageServer {
   #denialFor(request: IncomingMessage, { pathname, searchParams }: URL): Denial | null {
     // The files of the page contain no data of the cluster.
     if (!pathname.startsWith('/api/') || pathname === '/api/about') return null;
+    const [, , what = ''] = pathname.split('/');
+    if (this.#isOverEtcd && ASKS_NODES.has(what)) return { status: 403, text: ONLY_ETCD };
     if (pathname === '/api/act') return this.#guard.mayAct(request);
     return this.#guard.mayLook(request, searchParams);
   }
@@ -181,11 +181,12 @@ export class PageServer {
 
   #about() {
     const { config, means } = this.#parts;
-    const { control } = config.page;
+    const control = config.page.control && !this.#isOverEtcd;
     return {
       cluster: config.clusterName,
       proxy: config.name,
       control,
+      ...(this.#isOverEtcd && { overEtcd: true }),
       processes: control && means.supervisor !== null,
       nodes: means.nodes().map(({ id }) => ({ id, name: means.nameOf(id) })),
     };

@@ -174,6 +174,11 @@ export interface ClusterStatus {
   health?: ClusterHealth | undefined;
   /** Only in simulated clusters. */
   conditions?: SimulatedConditions | undefined;
+  /**
+   * True if the members are those of an etcd cluster. Their statuses have only role, term, leader,
+   * commit_index and applied_index. Links and figures are unknown, and no property is checked.
+   */
+  overEtcd?: boolean | undefined;
 }
 
 /** What the user of a simulated cluster can set. */
@@ -1471,6 +1476,7 @@ function createBaseClusterStatus(): ClusterStatus {
     faults: [],
     health: undefined,
     conditions: undefined,
+    overEtcd: undefined,
   };
 }
 
@@ -1505,6 +1511,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.conditions !== undefined) {
       SimulatedConditions.encode(message.conditions, writer.uint32(82).fork()).join();
+    }
+    if (message.overEtcd !== undefined) {
+      writer.uint32(88).bool(message.overEtcd);
     }
     return writer;
   },
@@ -1600,6 +1609,14 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             }
 
             message.conditions = SimulatedConditions.decode(reader, reader.uint32());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.overEtcd = reader.bool();
             continue;
           }
         }

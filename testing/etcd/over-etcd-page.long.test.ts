@@ -158,6 +158,14 @@ function commandsOf(heading: string): string[] {
     expect(await run(metrics)).toMatch(/^relevo_cluster_serves\{.*\} 1$/m);
   }, 60_000);
 
+  test('passes on locks and maintenance calls', async () => {
+    await carryOut(commandsOf('Install it on a host').slice(-1));
+    const etcdctl = 'etcdctl --endpoints 127.0.0.1:2379';
+    expect(await run(`${etcdctl} lock name echo locked`)).toBe('locked\n');
+    expect(await run(`${etcdctl} defrag`)).toContain('Finished');
+    expect(await run(`${etcdctl} snapshot save ${join(folder, 'snapshot')}`)).toContain('saved');
+  }, 60_000);
+
   test('starts two proxies, and clients see both', async () => {
     const [addresses = '', proxy = '', list = ''] = commandsOf('Two proxies');
     exported.push(replaced(addresses));

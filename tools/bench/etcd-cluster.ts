@@ -23,6 +23,8 @@ export interface EtcdClusterOptions {
   readonly program?: string;
   /** Default: three free places on this host. */
   readonly hosts?: readonly EtcdHost[];
+  /** More arguments for each member, by its place from 0. */
+  readonly flags?: (at: number) => readonly string[];
 }
 
 export class EtcdCluster {
@@ -55,7 +57,7 @@ export class EtcdCluster {
   static async start(
     root: string,
     version: string,
-    { program = 'etcd', hosts }: EtcdClusterOptions = {},
+    { program = 'etcd', hosts, flags = () => [] }: EtcdClusterOptions = {},
   ): Promise<EtcdCluster> {
     mkdirSync(root, { recursive: true });
     const directory = mkdtempSync(join(root, 'etcd-'));
@@ -68,6 +70,7 @@ export class EtcdCluster {
       ...['--listen-peer-urls', `http://${peer}`],
       ...['--initial-advertise-peer-urls', `http://${peer}`],
       ...['--initial-cluster', list, '--initial-cluster-state', 'new'],
+      ...flags(i),
     ]);
     const clients = places.map(({ client }) => client);
     const cluster = new EtcdCluster(version, clients, commands, directory);

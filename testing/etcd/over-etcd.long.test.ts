@@ -1,0 +1,294 @@
+/** A proxy in front of three real members of etcd. The variable ETCD names another program than the installed `etcd`. */
+import { tmpdir } from 'node:os';
+import process from 'node:process';
+import { Client, credentials } from '@grpc/grpc-js';
+import { RequestKind } from '../../core/call/frames.js';
+import {
+  Event,
+  Headed,
+  LeaseResponse,
+  StatusResponse,
+  WatchResponse,
+} from '../../proto/generated/etcd/passing.js';
+import { WatchCreateRequest, WatchService } from '../../proto/generated/etcd/rpc.js';
+import { loadProxyConfig } from '../../runtime/config/index.js';
+import { callIn } from '../../services/proxy/over-etcd/call.js';
+import { hasOrderedProgress } from '../../services/proxy/over-etcd/member-watch.js';
+import { startProxy, type Decorate } from '../../services/proxy/process.js';
+import { answers, EtcdCluster } from '../../tools/bench/etcd-cluster.js';
+import { EtcdConnection } from '../../tools/bench/etcd-connection.js';
+import { choosePort } from '../../tools/cluster/ports.js';
+import { until } from '../cluster/temporary.js';
+import { definitionOf } from './connection.js';
+import { Relay } from './relay.js';
+
+const program = process.env['ETCD'] ?? 'etcd';
+const version = EtcdCluster.installed(program) ?? '';
+const title =
+  version === ''
+    ? 'NOT RUN: etcd is not installed: apt-get install etcd-server'
+    : `in front of etcd ${version}`;
+const TEST_MS_MAX = 60_000;
+const NO_BYTES = new Uint8Array(0);
+
+const endings: (() => unknown)[] = [];
+afterEach(async () => {
+  for (const end of endings.splice(0).reverse()) await end();
+}, TEST_MS_MAX);
+
+async function startEtcd(flags: (at: number) => string[] = () => []): Promise<EtcdCluster> {
+  const etcd = await EtcdCluster.start(tmpdir(), version, { program, flags });
+  endings.push(() => etcd.stop());
+  return etcd;
+}
+
+async function clientOf(address = '') {
+  const connection = await EtcdConnection.open(address);
+  endings.push(() => connection.close());
+  const call = (method: string, request: object = {}): Promise<Buffer> => {
+    const { path, requestSerialize } = definitionOf(method);
+    return connection.call(path, requestSerialize(request));
+  };
+  /** Returns the revision. */
+  const put = async (key: string, lease = 0): Promise<number> =>
+    Headed.decode(await call('KV/Put', { key: Buffer.from(key), lease })).header?.revision ?? 0;
+  return { call, put, status: async () => StatusResponse.decode(await call('Maintenance/Status')) };
+}
+
+async function proxyBefore(
+  members: readonly string[],
+  settings: Record<string, string> = {},
+  decorate?: Decorate,
+) {
+  const port = await choosePort(0, 'random', new Set());
+  const httpPort = await choosePort(0, 'random', new Set([port]));
+  const environment = {
+    BACKEND: `etcd://${members.join()}`,
+    PROXY_PORT: `${port}`,
+    PROXY_HTTP_PORT: `${httpPort}`,
+    ...settings,
+  };
+  const proxy = await startProxy(
+    loadProxyConfig([], environment, tmpdir()),
+    () => undefined,
+    decorate,
+  );
+  endings.push(() => proxy.stop());
+  await until('the proxy knows all members', () =>
+    proxy.view().nodes.every(({ state }) => state?.voters === 3),
+  );
+  const address = `127.0.0.1:${port}`;
+  return { proxy, address, client: await clientOf(address) };
+}
+
+/** Returns a list that grows: the key of each event, `progress` for a message without events, and `ended`. */
+async function watch(address: string, keys: Partial<WatchCreateRequest>): Promise<string[]> {
+  const client = new Client(address, credentials.createInsecure());
+  const { path, requestSerialize } = WatchService.watch;
+  const stream = client.makeBidiStreamRequest(path, requestSerialize, (bytes) =>
+    WatchResponse.decode(bytes),
+  );
+  endings.push(
+    () => client.close(),
+    () => stream.cancel(),
+  );
+  const seen: string[] = [];
+  let isCreated = false;
+  stream.on('error', () => seen.push('ended'));
+  stream.on('data', ({ created, canceled, events }: WatchResponse) => {
+    isCreated ||= created;
+    seen.push(...events.map((event) => Buffer.from(Event.decode(event).kv?.key ?? []).toString()));
+    if (canceled) seen.push('ended');
+    else if (!created && events.length === 0) seen.push('progress');
+  });
+  const value = { ...WatchCreateRequest.decode(NO_BYTES), ...keys };
+  stream.write({ requestUnion: { $case: 'createRequest', value } });
+  await until('the watch is created', () => isCreated);
+  return seen;
+}
+
+/** Notes which member serves the only watch, and from which revision another member would continue it. */
+function watchPlace() {
+  const place = { member: -1, next: 0 };
+  const decorate: Decorate = (ports) => ({
+    ...ports,
+    toNode: (node, requests) => {
+      if (requests.some(({ kind }) => kind === RequestKind.watch)) place.member = node - 1;
+      ports.toNode(node, requests);
+    },
+    toClient: (connection, replies) => {
+      for (const call of replies.flatMap(({ position }) => callIn(position) ?? [])) {
+        place.next = WatchCreateRequest.decode(call.message).startRevision;
+      }
+      ports.toClient(connection, replies);
+    },
+  });
+  return { place, decorate };
+}
+
+/** The first member leads. The others start no election for 50 s, which is longer than a request waits. */
+async function withSlowElections(settings: Record<string, string>) {
+  const etcd = await startEtcd((at) =>
+    at === 0
+      ? ['--election-timeout=3000']
+      : ['--election-timeout=50000', '--initial-election-tick-advance=false'],
+  );
+  const relays = await Promise.all(etcd.addresses.map((address) => Relay.open(address)));
+  for (const relay of relays) endings.push(() => relay.close());
+  const { client } = await proxyBefore(
+    relays.map(({ address }) => address),
+    settings,
+  );
+  await client.put('before');
+  const survivor = await clientOf(etcd.addresses[1]);
+  const leadership = async () => {
+    const { leader, raftTerm } = await survivor.status();
+    return { leader, raftTerm };
+  };
+  const questions = (): number => relays.reduce((sum, relay) => sum + relay.metricsRequests, 0);
+  return { etcd, relays, client, survivor, leadership, questions, before: await leadership() };
+}
+
+(version === '' ? describe.skip : describe)(title, () => {
+  const slowTest = (name: string, run: () => Promise<void>): void => test(name, run, TEST_MS_MAX);
+
+  slowTest('without NUDGE, the members wait for their election timeout', async () => {
+    const { etcd, client, leadership, questions, before } = await withSlowElections({
+      QUEUE_TIMEOUT: '3s',
+      REQUEST_TIMEOUT: '4s',
+    });
+    await etcd.member(0).kill();
+    await expect(client.put('after')).rejects.toThrow();
+    expect(await leadership()).toEqual(before);
+    expect(questions()).toBe(0);
+  });
+
+  slowTest('NUDGE replaces a dead leader before any election timeout', async () => {
+    const { etcd, client, leadership, before } = await withSlowElections({ NUDGE: 'true' });
+    await etcd.member(0).kill();
+    await client.put('after');
+    expect((await leadership()).raftTerm).toBeGreaterThan(before.raftTerm);
+  });
+
+  slowTest('NUDGE does not depose a leader that only the proxy has lost', async () => {
+    const { relays, survivor, leadership, questions, before } = await withSlowElections({
+      NUDGE: 'true',
+    });
+    relays[0]?.close();
+    // The proxy asks one member at a time. So it has acted on the answers of both when it asks for the third time.
+    await until('the proxy has asked both other members', () => questions() >= 3);
+    await survivor.put('after');
+    expect(await leadership()).toEqual(before);
+  });
+
+  slowTest('an idle watch survives a compaction and the death of its member', async () => {
+    // Older releases need this flag (docs/over-etcd.md).
+    const etcd = await startEtcd(() =>
+      hasOrderedProgress(version) ? [] : ['--experimental-watch-progress-notify-interval=1s'],
+    );
+    const { place, decorate } = watchPlace();
+    const { address, client } = await proxyBefore(etcd.addresses, {}, decorate);
+    const seen = await watch(address, { key: Buffer.from('idle') });
+    await client.put('other');
+    const revision = await client.put('other');
+    await client.call('KV/Compact', { revision });
+    await until('the watch has passed the compacted revision', () => place.next > revision);
+    await etcd.member(place.member).kill();
+    await client.put('idle');
+    await until('the watch has a message', () => seen.length > 0);
+    expect(seen).toEqual(['idle']);
+  });
+
+  slowTest(
+    'a watch of all keys gets each event once, and no record, when its member dies',
+    async () => {
+      const etcd = await startEtcd();
+      const { place, decorate } = watchPlace();
+      const { address, client } = await proxyBefore(etcd.addresses, {}, decorate);
+      const seen = await watch(address, { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
+      const keys = Array.from({ length: 60 }, (_, at) => `key-${at}`);
+      for (const key of keys) {
+        await Promise.all([client.put(key), key === 'key-30' && etcd.member(place.member).kill()]);
+      }
+      await until('the watch has all events', () => seen.length >= keys.length);
+      expect(seen).toEqual(keys);
+    },
+  );
+
+  slowTest('a lease is renewed while the leader dies, and keeps its key', async () => {
+    const etcd = await startEtcd();
+    const { proxy, address, client } = await proxyBefore(etcd.addresses);
+    await client.call('Lease/LeaseGrant', { ID: 7, TTL: 30 });
+    await client.put('leased', 7);
+    const seen = await watch(address, { key: Buffer.from('leased') });
+    await etcd.member(proxy.view().leader - 1).kill();
+    expect(LeaseResponse.decode(await client.call('Lease/LeaseKeepAlive', { ID: 7 })).ttl).toBe(30);
+    expect(seen).toEqual([]);
+    await client.call('Lease/LeaseRevoke', { ID: 7 });
+    await until('the key is deleted', () => seen.includes('leased'));
+  });
+
+  slowTest('a full cluster refuses puts in its own words, and clients can make room', async () => {
+    const etcd = await startEtcd();
+    const { client: early } = await proxyBefore(etcd.addresses);
+    await early.put('first');
+    const alarm = { memberID: (await early.status()).leader, alarm: 'NOSPACE' };
+    for (const key of ['0', '1']) await early.put(key);
+    await early.call('Maintenance/Alarm', { ...alarm, action: 'ACTIVATE' });
+    // This proxy can't get a lease for its records.
+    const { client: late } = await proxyBefore(etcd.addresses);
+    for (const [at, client] of [early, late].entries()) {
+      const key = Buffer.from(String(at));
+      await expect(client.put('more')).rejects.toThrow('etcdserver: mvcc: database space exceeded');
+      const { header } = Headed.decode(await client.call('KV/DeleteRange', { key }));
+      await client.call('KV/Compact', { revision: header?.revision });
+      await expect(client.call('KV/Range', { key, revision: 1 })).rejects.toThrow(
+        'etcdserver: mvcc: required revision has been compacted',
+      );
+    }
+    await late.call('Maintenance/Alarm', { ...alarm, action: 'DEACTIVATE' });
+    for (const client of [early, late]) await client.put('more');
+  });
+
+  slowTest('the dashboard gives nobody more rights than etcd', async () => {
+    const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
+    const direct = await clientOf(etcd.addresses[0]);
+    const token = 'a-token-of-the-page-that-is-long-enough';
+    const { proxy } = await proxyBefore(etcd.addresses, {
+      BACKEND_USER: 'root:secret',
+      CONTROL: 'true',
+      PAGE_TOKEN: token,
+    });
+    const statusOf = async (path: string, user = ''): Promise<number> => {
+      const response = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/${path}`, {
+        method: path === 'act' ? 'POST' : 'GET',
+        headers: { 'x-page-token': token, authorization: `Basic ${btoa(user)}` },
+      });
+      await response.body?.cancel();
+      return response.status;
+    };
+    expect(await statusOf('state')).toBe(200);
+    for (const path of ['keys', 'files/1', 'act']) expect(await statusOf(path)).toBe(403);
+
+    await direct.call('Auth/UserAdd', { name: 'root', password: 'secret', options: {} });
+    await direct.call('Auth/UserGrantRole', { user: 'root', role: 'root' });
+    await direct.call('Auth/AuthEnable');
+    // Older releases give their status to everybody.
+    const expected = await Promise.all([direct.status(), direct.call('Cluster/MemberList')]).then(
+      () => 200,
+      () => 401,
+    );
+    for (const address of etcd.addresses) {
+      await until('the member has users', async () => !(await answers(address)));
+    }
+    for (const path of ['about', 'state', 'past', 'events']) {
+      expect(await statusOf(path)).toBe(expected);
+      expect(await statusOf(path, 'root:wrong')).toBe(expected);
+      expect(await statusOf(path, 'root:secret')).toBe(200);
+    }
+    expect(await statusOf('keys', 'root:secret')).toBe(403);
+
+    await etcd.stop();
+    expect(await statusOf('state')).toBe(expected);
+  });
+});

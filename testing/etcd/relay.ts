@@ -1,0 +1,38 @@
+/** A TCP relay in front of one address. A test uses it to cut a single route, and to see the HTTP requests on it. */
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { pipeline } from 'node:stream';
+
+export class Relay {
+  /** `host:port`. */
+  address = '';
+  /** How many requests for `/metrics` have passed. */
+  metricsRequests = 0;
+  readonly #server = createServer({ noDelay: true });
+  readonly #sockets = new Set<Socket>();
+
+  /** `target`: `host:port`. */
+  static async open(target: string): Promise<Relay> {
+    const relay = new Relay();
+    const server = relay.#server.on('connection', (socket) => relay.#pass(socket, target));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    relay.address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    return relay;
+  }
+
+  /** Ends all connections, and refuses new ones. */
+  close(): void {
+    this.#server.close();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #pass(socket: Socket, target: string): void {
+    const [host = '', port] = target.split(':');
+    this.#sockets.add(socket);
+    const onward = connect({ host, port: Number(port), noDelay: true });
+    pipeline(socket, onward, socket, () => this.#sockets.delete(socket));
+    socket.on('data', (data: Buffer) => {
+      if (data.includes('GET /metrics')) this.metricsRequests += 1;
+    });
+  }
+}

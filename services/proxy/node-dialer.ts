@@ -30,6 +30,7 @@ export interface DialOptions {
   /** Null: connections without TLS. */
   readonly identity: TlsIdentity | null;
   readonly names: HostNames;
+  readonly fastHttp2: boolean;
   /** Where the node may answer, as `host:port`. Attempts try them in turn. */
   readonly addresses: () => readonly string[];
 }

@@ -188,7 +188,7 @@ export class Nodes implements Backend {
       {
         name: this.#config.name,
         clusterId: () => (this.#isLed ? this.#clusterId : this.#config.clusterName),
-        ...{ identity: this.#identity, names: this.#hosts },
+        ...{ identity: this.#identity, names: this.#hosts, fastHttp2: this.#config.fastHttp2 },
         addresses: () => this.#addressesOf(id),
       },
       {

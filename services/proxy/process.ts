@@ -20,7 +20,6 @@ import { callerOf } from '../../runtime/rpc/login.js';
 import { AdminService } from '../../proto/generated/relevo/v1/admin.js';
 import { KvService } from '../../proto/generated/relevo/v1/kv.js';
 import {
-  bodyDeadline,
   ClientStreams,
   ConnectionLimit,
   GrpcServer,
@@ -64,7 +63,7 @@ import {
   type RouterPorts,
   type RouterView,
 } from './core/types.js';
-import { unaryLimits } from './unary-limits.js';
+import { explainRefusal } from './unary-limits.js';
 
 const SERVICES = ['relevo.v1.Session', 'relevo.v1.Kv', 'relevo.v1.Admin', ...ETCD_SERVICES];
 /** How long requests in flight may take to finish when the proxy stops. */
@@ -376,19 +375,21 @@ function clientServer(
   log: ReportLog,
   http1: (socket: Socket) => void,
 ): GrpcServer {
-  const { port, requestBytesMax, requestTimeoutMs } = config;
-  const words = unaryLimits({ messageBytesMax: MESSAGE_BYTES_MAX, requestBytesMax });
+  const { port, requestBytesMax, requestTimeoutMs, fastHttp2 } = config;
+  const sizes = { messageBytesMax: MESSAGE_BYTES_MAX, requestBytesMax };
   return new GrpcServer(
     {
       ...SERVER_OPTIONS,
       // etcd's clients accept messages of any size. UnaryAnswers limits what this process holds.
       'grpc.max_send_message_length': HELD_BYTES_MAX,
-      interceptors: [words, bodyDeadline(requestTimeoutMs)],
     },
     {
       limits: { ...SESSION_LIMITS, ...clients },
       identity,
       http1,
+      fastHttp2,
+      bodyTimeoutMs: requestTimeoutMs,
+      explain: (refusal) => explainRefusal(refusal, sizes),
       turnedAway: (report) => log.line('warn', 'connections rejected', { port, ...report }),
     },
   );

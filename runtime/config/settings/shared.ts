@@ -129,6 +129,14 @@ export const SERVICE_SETTINGS = {
     reason: 'The format of log lines. auto: pretty (easy to read) on a terminal, otherwise json.',
     parser: parsers.choice(['json', 'pretty', 'auto']),
   }),
+  fastHttp2: setting('FAST_HTTP2', {
+    default: 'true',
+    reason:
+      "Uses Relevo's own HTTP/2 code for gRPC calls. With false, all calls of this process go " +
+      'through the library grpc-js, which is several times slower. The protocol and the limits ' +
+      'are the same, so each process can have its own value.',
+    parser: parsers.truth,
+  }),
   reflection: setting('REFLECTION', {
     default: 'false',
     reason:

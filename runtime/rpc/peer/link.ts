@@ -45,6 +45,8 @@ export interface PeerLinkOptions {
   readonly identity?: TlsIdentity | null;
   /** Default: the resolver that this process shares. */
   readonly names?: HostNames;
+  /** False: the stream goes through grpc-js. */
+  readonly fastHttp2?: boolean;
 }
 
 const DEFAULTS: Required<PeerLinkOptions> = {
@@ -55,6 +57,7 @@ const DEFAULTS: Required<PeerLinkOptions> = {
   pendingBytesMax: 64 * 1024 * 1024,
   identity: null,
   names: HOST_NAMES,
+  fastHttp2: true,
 };
 
 /** How many reconnects, and with what wait between them, may pass before a loss of unknown cause is reported. */
@@ -140,7 +143,7 @@ export class PeerLink {
 
   #redial(): void {
     const ours = this.#greeting();
-    const { identity, names, greetingTimeoutMs } = this.#options;
+    const { identity, names, greetingTimeoutMs, fastHttp2 } = this.#options;
     const known = this.#addresses();
     const last = known.indexOf(this.#lastAddress);
     // After a loss, the address that worked shows best what has happened to the peer.
@@ -154,7 +157,7 @@ export class PeerLink {
     const route = { address, path: PEER_PATH, channel: PEER_CHANNEL_OPTIONS, names };
     const security = peerSecurity(identity, ours.toNodeId);
     const stream = dialStream<PeerMessage>(
-      { ...route, security, greetingTimeoutMs },
+      { ...route, security, greetingTimeoutMs, fastHttp2 },
       {
         encode: (messages, push) => {
           this.#queuedBytes = 0;

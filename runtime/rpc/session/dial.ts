@@ -45,6 +45,8 @@ export interface DialOptions {
   readonly greetingTimeoutMs?: number;
   /** A larger request gets the answer `refused` here, because the other side would end the stream. */
   readonly requestBytesMax?: number;
+  /** False: the stream goes through grpc-js. Default: true. */
+  readonly fastHttp2?: boolean;
   /** Default: a plaintext connection. */
   readonly identity?: TlsIdentity | null;
   /** Default: the resolver that this process shares. */
@@ -65,6 +67,7 @@ export function dialSession(
     greetingTimeoutMs = GREETING_TIMEOUT_MS,
     requestBytesMax = ITEM_BYTES_MAX,
     identity = null,
+    fastHttp2 = true,
     names,
   } = options;
   const security = dialSecurity(identity, address);
@@ -79,7 +82,7 @@ export function dialSession(
     return requests.filter(fits);
   };
   const stream: DialedSession = dialStream(
-    { address, path: SESSION_PATH, security, names, greetingTimeoutMs },
+    { address, path: SESSION_PATH, security, names, greetingTimeoutMs, fastHttp2 },
     {
       encode: (requests, push) => encodeRequests(withoutTooLarge(requests), push),
       received: (message) => receive(stream, message, greeting, events),

@@ -1,5 +1,5 @@
 /** The session streams between clients, proxies and nodes. Their frames are in `core/call/frames.ts`. */
-export { bodyDeadline, interceptorOf } from '../transport/body-deadline.js';
+export { CallError, ClientConnection } from '../http2/client-connection.js';
 export {
   CHANNEL_OPTIONS,
   MESSAGE_BYTES_MAX,

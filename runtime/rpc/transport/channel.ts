@@ -8,7 +8,7 @@ import {
 } from '@grpc/grpc-js';
 import type { ConnectionGateLimits } from './connection-gate.js';
 import type { GrpcServerLimits } from './grpc-server.js';
-import type { SessionLimits } from './session-guard.js';
+import type { SessionLimits } from './session-limits.js';
 
 // We log errors ourselves, from the gRPC statuses. grpc-js would log them a second time.
 setLogVerbosity(logVerbosity.NONE);
@@ -39,15 +39,25 @@ export const GREETING_TIMEOUT_MS = 5_000;
  */
 const WINDOW_BYTES = 2 * MIB;
 
-/** For the calling side. Each dial is one attempt with one stream. The caller decides when to dial again. */
+/** For the calling side. */
+export const CLIENT_LIMITS = {
+  windowBytes: WINDOW_BYTES,
+  messageBytesMax: MESSAGE_BYTES_MAX,
+  // The trailers have the text of an error.
+  headerListBytesMax: 64 * KIB,
+  // The connections of a dead process are reset. Keepalive finds hosts and links that vanish.
+  keepaliveMs: 5_000,
+  keepaliveTimeoutMs: 3_000,
+} as const;
+
+/** The same for grpc-js. Each dial is one attempt with one stream. The caller decides when to dial again. */
 export const CHANNEL_OPTIONS: ChannelOptions = {
   // Each dial gets its own connection, without the state or the backoff of an earlier one.
   'grpc.use_local_subchannel_pool': 1,
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 500,
-  // The connections of a dead process are reset. Keepalive finds hosts and links that vanish.
-  'grpc.keepalive_time_ms': 5_000,
-  'grpc.keepalive_timeout_ms': 3_000,
+  'grpc.keepalive_time_ms': CLIENT_LIMITS.keepaliveMs,
+  'grpc.keepalive_timeout_ms': CLIENT_LIMITS.keepaliveTimeoutMs,
   // Connect directly to the address: no proxy from the environment, no DNS TXT records, no retries.
   'grpc.enable_http_proxy': 0,
   'grpc.service_config_disable_resolution': 1,

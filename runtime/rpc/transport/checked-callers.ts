@@ -2,7 +2,7 @@
 import type { ServerInterceptor } from '@grpc/grpc-js';
 import type { CertificateNames } from '../../tls/index.js';
 import { checkCaller } from '../login.js';
-import { interceptorOf } from './body-deadline.js';
+import { interceptorOf } from './unary-errors.js';
 
 /** `certified`: the names in the certificate of a caller; undefined without TLS. `takesPassedOn`: see checkCaller. */
 export function checkedCallers(

@@ -1,5 +1,13 @@
-/** A gRPC server for open ports: ConnectionGate accepts the connections, and SessionGuard watches each session. */
+/**
+ * A gRPC server for open ports. ConnectionGate accepts the connections. The fast path (`../http2/`) or grpc-js then
+ * serves them, with the same handlers and limits.
+ */
 import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
+import type { Method, Services } from '../http2/server-call.js';
+import { ServerConnection, type ServerLimits } from '../http2/server-connection.js';
+import { checkCaller } from '../login.js';
+import { PREFACE } from './first-bytes.js';
+import { bodyDeadline, explainedErrors, type Explain } from './unary-errors.js';
 import { certificateNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
 import type { X509Certificate } from 'node:crypto';
 import type { Http2Server, ServerHttp2Session } from 'node:http2';
@@ -9,7 +17,8 @@ import {
   type ConnectionGateEvents,
   type ConnectionGateLimits,
 } from './connection-gate.js';
-import { SessionGuard, type SessionLimits } from './session-guard.js';
+import { SessionGuard } from './session-guard.js';
+import type { SessionLimits } from './session-limits.js';
 import { RejectionLog, type RejectionReport } from './rejection-log.js';
 import { checkedCallers } from './checked-callers.js';
 
@@ -17,6 +26,12 @@ export type GrpcServerLimits = ConnectionGateLimits & SessionLimits;
 
 export interface GrpcServerOptions {
   readonly limits: GrpcServerLimits;
+  /** False: grpc-js reads and writes the connections. Default: true. */
+  readonly fastHttp2?: boolean;
+  /** Time limit for the request of a unary call. Default: 30,000. */
+  readonly bodyTimeoutMs?: number;
+  /** Default: the errors of gRPC stay as they are. */
+  readonly explain?: Explain;
   /** The TLS identity of this server. Default: plaintext connections. */
   readonly identity?: TlsIdentity | null;
   /** Nodes and proxies pass on calls of others to this port. Default: false. */
@@ -27,38 +42,95 @@ export interface GrpcServerOptions {
   readonly turnedAway?: (report: RejectionReport) => void;
 }
 
+/** Serves a connection whose preface has arrived. `cut` reports why it was closed, if the client broke a rule. */
+type Serve = (socket: Socket, cut: (why: string) => void) => void;
+
 export class GrpcServer extends Server {
-  readonly #door: ConnectionGate;
+  readonly #gate: ConnectionGate;
   /** The names in each caller's certificate, by the `getPeer()` of its calls. */
   readonly #certified: Map<string, CertificateNames>;
+  readonly #methods = new Map<string, Method>();
+  readonly #fastConnections = new Set<ServerConnection>();
+  /** Called when the last of them has closed. */
+  #onDrained: (() => void) | null = null;
 
-  constructor(options: ServerOptions, face: GrpcServerOptions) {
-    const { limits, identity = null, turnedAway = () => undefined, http1 } = face;
-    const { takesPassedOn = false } = face;
+  constructor(options: Omit<ServerOptions, 'interceptors'>, port: GrpcServerOptions) {
+    const { limits, identity = null, turnedAway = () => undefined, http1 } = port;
+    const {
+      takesPassedOn = false,
+      fastHttp2 = true,
+      bodyTimeoutMs = 30_000,
+      explain = () => null,
+    } = port;
     const certified = new Map<string, CertificateNames>();
     const callers = checkedCallers((peer) => certified.get(peer), takesPassedOn);
-    super({ ...options, interceptors: [callers, ...(options.interceptors ?? [])] });
+    super({
+      ...options,
+      interceptors: [callers, explainedErrors(explain), bodyDeadline(bodyTimeoutMs)],
+    });
     this.#certified = certified;
     const refusals = new RejectionLog(turnedAway);
-    const injector = this.createConnectionInjector(ServerCredentials.createInsecure());
-    let entering: Socket | null = null;
-    http2ServerOf(this).on('session', (session: ServerHttp2Session) => {
-      if (entering === null) throw new Error('a session began without a connection');
-      const { remoteAddress = 'unknown' } = entering;
-      new SessionGuard(session, entering, limits, (why) => refusals.add(remoteAddress, why));
-    });
+    const { responseBytesMax, ...others } = limitsIn(options);
+    const services = { methods: this.#methods, responseBytesMax, bodyTimeoutMs, explain };
+    const serve = fastHttp2
+      ? this.#fastPath({ ...limits, ...others }, services, takesPassedOn)
+      : this.#grpcJsPath(limits);
     const events: ConnectionGateEvents = {
       entered: (socket, certificate) => {
         if (certificate !== null && !this.#remember(socket, certificate)) return;
-        // grpc-js emits `session` before injectConnection returns.
-        entering = socket;
-        injector.injectConnection(socket);
-        entering = null;
+        const { remoteAddress = 'unknown' } = socket;
+        serve(socket, (why) => refusals.add(remoteAddress, why));
       },
       turnedAway: (address, why) => refusals.add(address, why),
       http1,
     };
-    this.#door = new ConnectionGate(limits, events, identity);
+    this.#gate = new ConnectionGate(limits, events, identity);
+  }
+
+  /** `addService` calls this for each method. */
+  override register<Request, Response>(
+    ...method: Parameters<typeof Server.prototype.register<Request, Response>>
+  ): boolean {
+    if (!super.register(...method)) return false;
+    const [path, handle, serialize, deserialize, type] = method;
+    const requestStream = type === 'bidi' || type === 'clientStream';
+    const responseStream = type === 'bidi' || type === 'serverStream';
+    this.#methods.set(path, {
+      handle,
+      serialize,
+      deserialize,
+      requestStream,
+      responseStream,
+    } as unknown as Method);
+    return true;
+  }
+
+  #fastPath(limits: ServerLimits, services: Services, takesPassedOn: boolean): Serve {
+    return (socket, cut) => {
+      socket.read(PREFACE.length);
+      const names = this.#certified.get(`${socket.remoteAddress}:${socket.remotePort}`);
+      const connection = new ServerConnection(socket, limits, services, {
+        checkCaller: (metadata) => checkCaller(metadata, names, takesPassedOn),
+        cut,
+      });
+      this.#fastConnections.add(connection);
+      socket.once('close', () => {
+        this.#fastConnections.delete(connection);
+        if (this.#fastConnections.size === 0) this.#onDrained?.();
+      });
+    };
+  }
+
+  #grpcJsPath(limits: SessionLimits): Serve {
+    const injector = this.createConnectionInjector(ServerCredentials.createInsecure());
+    const server = http2ServerOf(this);
+    return (socket, cut) => {
+      const guard = (session: ServerHttp2Session) => new SessionGuard(session, socket, limits, cut);
+      // grpc-js emits `session` before injectConnection returns.
+      server.on('session', guard);
+      injector.injectConnection(socket);
+      server.off('session', guard);
+    };
   }
 
   /** Returns the node id in the caller's certificate, or null. `peer` is the `getPeer()` of its call. */
@@ -68,12 +140,12 @@ export class GrpcServer extends Server {
 
   /** Number of open connections, including those without a session yet. */
   get connections(): number {
-    return this.#door.size;
+    return this.#gate.size;
   }
 
   /** Port 0 takes any free port. Resolves to the port; rejects with the system's error. */
   listen(host: string, port: number): Promise<number> {
-    return this.#door.listen(host, port);
+    return this.#gate.listen(host, port);
   }
 
   /**
@@ -92,14 +164,35 @@ export class GrpcServer extends Server {
   }
 
   override tryShutdown(callback: (error?: Error) => void): void {
-    this.#door.close();
-    super.tryShutdown(callback);
+    this.#gate.close();
+    this.#onDrained = () => super.tryShutdown(callback);
+    if (this.#fastConnections.size === 0) this.#onDrained();
+    for (const connection of this.#fastConnections) connection.drain();
   }
 
   override forceShutdown(): void {
-    this.#door.close();
+    this.#gate.close();
+    for (const connection of this.#fastConnections) connection.destroy('the server stops');
     super.forceShutdown();
   }
+}
+
+/** The fast path takes these limits from the options of grpc-js, so that both have the same. */
+function limitsIn(options: ServerOptions) {
+  const valueOf = (name: string): number => {
+    const value: unknown = options[`grpc.${name}`];
+    if (typeof value !== 'number')
+      throw new TypeError(`the option grpc.${name} is missing; see SERVER_OPTIONS`);
+    return value;
+  };
+  return {
+    streamsMax: valueOf('max_concurrent_streams'),
+    messageBytesMax: valueOf('max_receive_message_length'),
+    responseBytesMax: valueOf('max_send_message_length'),
+    keepaliveMs: valueOf('keepalive_time_ms'),
+    keepaliveTimeoutMs: valueOf('keepalive_timeout_ms'),
+    idleMs: valueOf('max_connection_idle_ms'),
+  };
 }
 
 /**

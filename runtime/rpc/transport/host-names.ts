@@ -125,3 +125,9 @@ async function systemLookup(host: string): Promise<readonly string[]> {
 
 /** The resolver that this process shares. Connections use it by default. */
 export const HOST_NAMES = new HostNames();
+
+/** The text for an error of `addressesOf`. */
+export function unresolved(error: unknown): string {
+  const why = error instanceof Error ? error.message : String(error);
+  return `its name does not resolve (${why}); check the name, and the name server of this host`;
+}

@@ -7,16 +7,27 @@ import {
   Metadata,
   status,
   type ChannelOptions,
-  type ClientDuplexStream,
   type ServerDuplexStream,
   type ServiceError,
 } from '@grpc/grpc-js';
+import { ClientConnection } from '../http2/client-connection.js';
 import type { HostNames } from './host-names.js';
 import type { Security } from './security.js';
 import { openClient, rememberPeer } from './target.js';
 
 export type IncomingCall = ServerDuplexStream<Buffer, Buffer>;
-type Call = ClientDuplexStream<Buffer, Buffer> | IncomingCall;
+
+/** The gRPC call under a stream. */
+interface Call {
+  /** `sent` may be called at once. It is not called if the call breaks. */
+  write(message: Buffer, sent: () => void): void;
+  pause(): void;
+  resume(): void;
+}
+
+/** The calling side closes the connection. The answering side sends a status, and leaves the connection to the caller. */
+type Ending =
+  { readonly hangUp: () => void } | { readonly finish: (reason: EndReason | null) => void };
 
 /** Why a stream is ended: a gRPC status, and a sentence with the cause and the remedy. */
 export interface EndReason {
@@ -53,8 +64,7 @@ export class MessageStream<Item> {
   isOver = false;
   readonly #call: Call;
   readonly #owner: StreamOwner<Item>;
-  /** Closes the connection. Null on the answering side, where the caller closes it. */
-  readonly #hangUp: (() => void) | null;
+  readonly #ending: Ending;
   readonly #greetingTimer: NodeJS.Timeout;
   #items: Item[] = [];
   #first: Buffer | null = null;
@@ -70,20 +80,22 @@ export class MessageStream<Item> {
     address: string,
     greetingTimeoutMs: number,
     owner: StreamOwner<Item>,
-    hangUp: (() => void) | null,
+    ending: Ending,
   ) {
     this.#call = call;
     this.address = address;
     this.#owner = owner;
-    this.#hangUp = hangUp;
+    this.#ending = ending;
     this.#greetingTimer = setTimeout(() => {
-      const remedy = hangUp === null ? '; the first message of a stream has to carry one' : '';
+      const remedy = 'finish' in ending ? '; the first message of a stream has to carry one' : '';
       const details = `no greeting came within ${greetingTimeoutMs} ms${remedy}`;
       this.end({ code: status.DEADLINE_EXCEEDED, details });
     }, greetingTimeoutMs);
-    call.on('data', (message: Buffer) => {
-      if (!this.isOver) owner.received(message);
-    });
+  }
+
+  /** A message has arrived on the call. */
+  receive(message: Buffer): void {
+    if (!this.isOver) this.#owner.received(message);
   }
 
   /** Encoded bytes that the other side has not received. If they grow, it does not keep up. */
@@ -155,7 +167,8 @@ export class MessageStream<Item> {
    * calling side closes the connection at once.
    */
   end(reason: EndReason | null = null): void {
-    if (this.#hangUp !== null) {
+    const ending = this.#ending;
+    if ('hangUp' in ending) {
       this.lose(reason);
       return;
     }
@@ -165,10 +178,7 @@ export class MessageStream<Item> {
     this.isOver = true;
     clearTimeout(this.#greetingTimer);
     this.#owner.ended(reason);
-    this.#onDrained = () => {
-      if (reason === null) this.#call.end();
-      else this.#call.emit('error', reason);
-    };
+    this.#onDrained = () => ending.finish(reason);
     this.#endIfDrained();
   }
 
@@ -186,7 +196,7 @@ export class MessageStream<Item> {
     clearTimeout(this.#greetingTimer);
     this.#onDrained = null;
     this.drop();
-    if (!wasOver) this.#hangUp?.();
+    if (!wasOver && 'hangUp' in this.#ending) this.#ending.hangUp();
   }
 
   /** Drops everything that was not passed to the transport yet. */
@@ -208,10 +218,10 @@ export class MessageStream<Item> {
 
   #write(message: Buffer): void {
     this.#inFlightBytes += message.length;
-    // Not called if the stream breaks.
     this.#call.write(message, () => {
       this.#inFlightBytes -= message.length;
-      if (this.#waiting.length > 0) this.#writeWaiting();
+      // Later, because `#writeWaiting` may be the caller.
+      if (this.#waiting.length > 0) queueMicrotask(() => this.#writeWaiting());
       if (this.#onDrained !== null) this.#endIfDrained();
     });
   }
@@ -241,7 +251,9 @@ export interface Dialling {
   /** `host:port`. */
   readonly address: string;
   readonly path: string;
-  /** Default: CHANNEL_OPTIONS. */
+  /** False: the call goes through grpc-js. */
+  readonly fastHttp2: boolean;
+  /** For grpc-js. Default: CHANNEL_OPTIONS. */
   readonly channel?: ChannelOptions;
   readonly security: Security;
   /** Default: the resolver that this process shares. */
@@ -251,16 +263,40 @@ export interface Dialling {
 
 /** Makes one attempt to connect. Never throws: `ended` reports errors, in a later turn. */
 export function dialStream<Item>(
+  dialling: Dialling,
+  owner: StreamOwner<Item>,
+): MessageStream<Item> {
+  if (!dialling.fastHttp2) return dialWithGrpcJs(dialling, owner);
+  const { address, path, security, names, greetingTimeoutMs } = dialling;
+  const connection = new ClientConnection(address, { tls: security, names });
+  const call = connection.open(path, {
+    received: (message) => {
+      if (!stream.isGreeted) rememberPeer(address, connection.remoteAddress, names);
+      stream.receive(message);
+    },
+    ended: (end) => stream.lose(end),
+  });
+  const hangUp = (): void => connection.destroy('this side has closed the connection');
+  const stream: MessageStream<Item> = new MessageStream(call, address, greetingTimeoutMs, owner, {
+    hangUp,
+  });
+  return stream;
+}
+
+function dialWithGrpcJs<Item>(
   { address, path, channel, security, names, greetingTimeoutMs }: Dialling,
   owner: StreamOwner<Item>,
 ): MessageStream<Item> {
   const client = openClient(Client, address, security, names, channel);
   const metadata = new Metadata({ waitForReady: false });
   const call = client.makeBidiStreamRequest(path, passThrough, passThrough, metadata);
-  const stream = new MessageStream(call, address, greetingTimeoutMs, owner, () => {
-    call.cancel();
-    client.close();
+  const stream = new MessageStream(call, address, greetingTimeoutMs, owner, {
+    hangUp: () => {
+      call.cancel();
+      client.close();
+    },
   });
+  call.on('data', (message: Buffer) => stream.receive(message));
   call.once('data', () => rememberPeer(address, call.getPeer(), names));
   call.on('error', (error: ServiceError) => stream.lose(error));
   // grpc-js emits `end` before the `error` event with the status.
@@ -273,7 +309,10 @@ export function answerStream<Item>(
   greetingTimeoutMs: number,
   owner: StreamOwner<Item>,
 ): MessageStream<Item> {
-  const stream = new MessageStream(call, call.getPeer(), greetingTimeoutMs, owner, null);
+  const stream = new MessageStream(call, call.getPeer(), greetingTimeoutMs, owner, {
+    finish: (reason) => (reason === null ? call.end() : call.emit('error', reason)),
+  });
+  call.on('data', (message: Buffer) => stream.receive(message));
   call.on('end', () => stream.end());
   whenBroken(call, () => stream.lose(null));
   return stream;

@@ -1,13 +1,16 @@
 /** TLS for the calling side: the certificate to present, and the check of the other side's certificate. */
-import { credentials, type ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js';
 import { nodeOf, type TlsIdentity } from '../../tls/index.js';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 
-export interface Security {
-  readonly credentials: ChannelCredentials;
-  /** To be added to the channel's other options. */
-  readonly options: ChannelOptions;
-}
+/** Options of `tls.connect`; null: a plaintext connection. */
+export type Security = {
+  readonly ca?: Buffer;
+  readonly cert?: Buffer;
+  readonly key?: Buffer;
+  /** The name to send. It must not be an IP address (RFC 6066). */
+  readonly servername: string;
+  readonly checkServerIdentity: (name: string, shown: PeerCertificate) => Error | undefined;
+} | null;
 
 type Judge = (certificate: PeerCertificate) => Error | undefined;
 
@@ -32,15 +35,14 @@ export function peerSecurity(identity: TlsIdentity | null, nodeId: number): Secu
   });
 }
 
-/** The server name to send. By default grpc-js may send an IP address, which RFC 6066 does not allow. */
-const NO_NAME = { 'grpc.ssl_target_name_override': 'relevo.invalid' };
-
 function securityOf(identity: TlsIdentity | null, judge: Judge): Security {
-  if (identity === null) return { credentials: credentials.createInsecure(), options: {} };
+  if (identity === null) return null;
   const { authority, key, certificate } = identity.material;
-  const [ca, own, chain] = [authority, key, certificate].map((text) => Buffer.from(text));
-  const verify = {
-    checkServerIdentity: (_name: string, shown: PeerCertificate) => judge(shown),
+  return {
+    ca: Buffer.from(authority),
+    cert: Buffer.from(certificate),
+    key: Buffer.from(key),
+    servername: 'relevo.invalid',
+    checkServerIdentity: (_name, shown) => judge(shown),
   };
-  return { credentials: credentials.createSsl(ca, own, chain, verify), options: NO_NAME };
 }

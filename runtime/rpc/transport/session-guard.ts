@@ -1,42 +1,12 @@
 /**
- * Closes HTTP/2 sessions that are abusive or stalled. Node itself ends a session after 8 CONTINUATION frames, 1,000
+ * Closes sessions of grpc-js that are abusive or stalled. Node itself ends a session after 8 CONTINUATION frames, 1,000
  * malformed or empty frames, or 1,000 unread answers to PINGs. The cases here are those that Node allows, or for which
  * it ends the session without a reason and keeps the connection open (nghttp2's limit for resets is 1,000 at once).
  */
 import { constants, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { Budget } from './budget.js';
-
-export interface SessionLimits {
-  /** Time limit from the preface to the client's SETTINGS. */
-  readonly settingsTimeoutMs: number;
-  /** Time limit from the start of the connection to its first call. */
-  readonly firstCallTimeoutMs: number;
-  /** Maximum size of a request's headers in bytes, counted as in RFC 9113, 6.5.2. */
-  readonly headerListBytesMax: number;
-  /** The flow-control window for received data, of a stream and of the connection. */
-  readonly windowBytes: number;
-  /** A stream is ended if its reader takes none of the pending data for this time. */
-  readonly stalledReaderMs: number;
-}
-
-/** How long a caller may take to end its half of the stream after it has the answer, ms. */
-const HALF_CLOSED_MS = 1_000;
-/** PING and SETTINGS frames. gRPC clients send a PING for each measurement of a busy link, and every 10 s. */
-const CONTROL_BURST = 500;
-const CONTROL_PER_SECOND = 50;
-/**
- * Limits calls that are reset by the caller (CVE-2023-44487), because each costs up to 2 ms. Honest clients reset calls
- * when a deadline expires: a few at a time, or all calls of a connection at once. These are at most 128.
- */
-const RESET_BURST = 160;
-const RESETS_PER_SECOND = 30;
-/**
- * One PING for this many sent bytes, or for each answered call, is a measurement of the link and not a flood: Go clients may send one
- * after each answer and each event of a watch. The answer to a PING itself has 17 bytes.
- */
-const BYTES_PER_CONTROL = 64;
+import { FrameBudget, HALF_CLOSED_MS, REASONS, type SessionLimits } from './session-limits.js';
 
 /** What the reader of a stream leaves pending. */
 interface Unread {
@@ -55,10 +25,7 @@ export class SessionGuard {
   readonly #limits: SessionLimits;
   readonly #cut: (why: string) => void;
   readonly #unread = new Map<ServerHttp2Stream, Unread>();
-  readonly #control = new Budget(CONTROL_BURST, CONTROL_PER_SECOND, performance.now());
-  readonly #resets = new Budget(RESET_BURST, RESETS_PER_SECOND, performance.now());
-  /** The value of `bytesWritten` when the budget was last refilled. */
-  #sentAtRefill = 0;
+  readonly #budget = new FrameBudget();
   #ending = false;
 
   /** `cut` is called with the reason when the guard ends the session. */
@@ -85,12 +52,10 @@ export class SessionGuard {
     const session = this.#session;
     const { settingsTimeoutMs, firstCallTimeoutMs, stalledReaderMs } = this.#limits;
     const settings = setTimeout(() => {
-      const why = `no SETTINGS came within ${settingsTimeoutMs} ms of the preface`;
-      this.#end(constants.NGHTTP2_SETTINGS_TIMEOUT, why);
+      this.#end(constants.NGHTTP2_SETTINGS_TIMEOUT, REASONS.noSettings(this.#limits));
     }, settingsTimeoutMs);
     const call = setTimeout(() => {
-      const why = `no call came within ${firstCallTimeoutMs} ms; connect again when there is one`;
-      this.#end(constants.NGHTTP2_NO_ERROR, why);
+      this.#end(constants.NGHTTP2_NO_ERROR, REASONS.noCall(this.#limits));
     }, firstCallTimeoutMs);
     const looks = setInterval(() => this.#endStalled(performance.now()), stalledReaderMs / LOOKS);
     looks.unref();
@@ -143,22 +108,13 @@ export class SessionGuard {
     const { NGHTTP2_NO_ERROR, NGHTTP2_ENHANCE_YOUR_CALM } = constants;
     const wasReset =
       stream.rstCode !== NGHTTP2_NO_ERROR && stream.rstCode !== NGHTTP2_ENHANCE_YOUR_CALM;
-    if (!wasReset) this.#control.earn();
-    if (!wasReset || this.#ending || this.#resets.spend(performance.now())) return;
-    const why = 'too many calls were reset before they were answered; give them longer deadlines';
-    this.#end(NGHTTP2_ENHANCE_YOUR_CALM, why);
+    if (!wasReset) this.#budget.answered();
+    else if (!this.#budget.allowsReset()) this.#end(NGHTTP2_ENHANCE_YOUR_CALM, REASONS.resets);
   }
 
   readonly #spend = (): void => {
-    if (this.#ending || this.#control.spend(performance.now())) return;
-    const sent = this.#socket.bytesWritten;
-    if (sent - this.#sentAtRefill > CONTROL_BURST * BYTES_PER_CONTROL) {
-      this.#sentAtRefill = sent;
-      this.#control.refill();
-      return;
-    }
-    // gRPC clients know this text, and send fewer PINGs after it.
-    this.#end(constants.NGHTTP2_ENHANCE_YOUR_CALM, 'too_many_pings');
+    if (!this.#budget.allowsControl(this.#socket))
+      this.#end(constants.NGHTTP2_ENHANCE_YOUR_CALM, REASONS.pings);
   };
 
   #end(code: number, why: string): void {

@@ -2,9 +2,15 @@
  * Makes grpc-js resolve `host:port` through `HostNames`. Its own resolver fails when the name server fails. It also
  * keeps no older answer, because each of our dials uses a new channel.
  */
-import { experimental, status, type ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js';
+import {
+  credentials,
+  experimental,
+  status,
+  type ChannelCredentials,
+  type ChannelOptions,
+} from '@grpc/grpc-js';
 import { CHANNEL_OPTIONS } from './channel.js';
-import { HOST_NAMES, HostNames } from './host-names.js';
+import { HOST_NAMES, HostNames, unresolved } from './host-names.js';
 import type { Security } from './security.js';
 
 const SCHEME = 'relevo';
@@ -21,12 +27,19 @@ type ClientClass<Kind> = new (
 export function openClient<Kind>(
   ClientOf: ClientClass<Kind>,
   address: string,
-  { credentials, options }: Security,
+  security: Security,
   names: HostNames = HOST_NAMES,
   channel: ChannelOptions = CHANNEL_OPTIONS,
 ): Kind {
+  const options = security === null ? {} : { 'grpc.ssl_target_name_override': security.servername };
   const all = { ...channel, [NAMES_OPTION]: names, ...options };
-  return new ClientOf(`${SCHEME}:${address}`, credentials, all);
+  return new ClientOf(`${SCHEME}:${address}`, credentialsOf(security), all);
+}
+
+function credentialsOf(security: Security): ChannelCredentials {
+  if (security === null) return credentials.createInsecure();
+  const { ca, key, cert, checkServerIdentity } = security;
+  return credentials.createSsl(ca, key, cert, { checkServerIdentity });
 }
 
 /** Remembers the address that answered. `peer`: the `getPeer()` of a call that the other side has answered. */
@@ -70,8 +83,7 @@ class NameResolver implements experimental.Resolver {
     this.#endpoints().then(
       (endpoints) => answer(experimental.statusOrFromValue(endpoints)),
       (error: unknown) => {
-        const why = error instanceof Error ? error.message : String(error);
-        const details = `its name does not resolve (${why}); check the name, and the name server of this host`;
+        const details = unresolved(error);
         answer(experimental.statusOrFromError({ code: status.UNAVAILABLE, details }));
       },
     );

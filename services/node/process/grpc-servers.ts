@@ -7,7 +7,6 @@ import {
   PEER_SERVER_OPTIONS,
 } from '../../../runtime/rpc/peer/index.js';
 import {
-  bodyDeadline,
   GrpcServer,
   SERVER_OPTIONS,
   SESSION_LIMITS,
@@ -44,18 +43,18 @@ export function grpcServers(config: NodeConfig, identities: Identities, log: Nod
   if (limits.warning !== null) log('warn', 'few open files', { message: limits.warning });
   const turnedAway = (port: number) => (report: RejectionReport) =>
     log('warn', 'connections rejected', { port, ...report });
-  const clients = new GrpcServer(
-    { ...SERVER_OPTIONS, interceptors: [bodyDeadline(config.requestTimeoutMs)] },
-    {
-      limits: { ...SESSION_LIMITS, ...limits.clients },
-      identity: identities.server,
-      takesPassedOn: true,
-      turnedAway: turnedAway(config.port),
-    },
-  );
+  const clients = new GrpcServer(SERVER_OPTIONS, {
+    limits: { ...SESSION_LIMITS, ...limits.clients },
+    identity: identities.server,
+    fastHttp2: config.fastHttp2,
+    bodyTimeoutMs: config.requestTimeoutMs,
+    takesPassedOn: true,
+    turnedAway: turnedAway(config.port),
+  });
   const peers = new PeerGrpcServer(PEER_SERVER_OPTIONS, {
     limits: { ...PEER_PORT_LIMITS, ...limits.peers },
     identity: identities.peer,
+    fastHttp2: config.fastHttp2,
     turnedAway: turnedAway(config.peerPort),
   });
   return { clients, peers };

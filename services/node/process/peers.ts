@@ -28,7 +28,7 @@ import { fromWire, toWire } from '../wire/peer-codec.js';
 
 export interface PeersConfig extends Pick<
   NodeConfig,
-  'nodeId' | 'name' | 'clusterId' | 'nodeList' | 'nodes'
+  'nodeId' | 'name' | 'clusterId' | 'nodeList' | 'nodes' | 'fastHttp2'
 > {
   readonly storeId: string;
   readonly capacity: number;
@@ -185,7 +185,7 @@ export class Peers {
       () => this.#addressesOf(peer),
       () => this.#greeting(peer),
       events,
-      { identity, names },
+      { identity, names, fastHttp2: this.#config.fastHttp2 },
     );
   }
 

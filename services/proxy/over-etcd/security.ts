@@ -1,8 +1,7 @@
 /** TLS for the connections to etcd. */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { credentials } from '@grpc/grpc-js';
+import { checkServerIdentity } from 'node:tls';
 import type { EtcdBackend } from '../../../runtime/config/index.js';
 import type { Security } from '../../../runtime/rpc/session/index.js';
 import type { ProxyLog } from '../log.js';
@@ -38,16 +37,13 @@ export class BackendSecurity {
 
   /** For a connection to `address` (`host:port`). */
   for(address: string): Security {
-    if (!this.#config.isSecure) return { credentials: credentials.createInsecure(), options: {} };
-    const { ca = null, key = null, cert = null } = this.files;
+    if (!this.#config.isSecure) return null;
     const host = address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
-    const verify = {
-      checkServerIdentity: (_name: string, shown: PeerCertificate) =>
-        checkServerIdentity(host, shown),
+    return {
+      ...this.files,
+      servername: isIP(host) === 0 ? host : 'etcd.invalid',
+      checkServerIdentity: (_name, shown) => checkServerIdentity(host, shown),
     };
-    // An IP address is no server name (RFC 6066).
-    const options = isIP(host) === 0 ? {} : { 'grpc.ssl_target_name_override': 'etcd.invalid' };
-    return { credentials: credentials.createSsl(ca, key, cert, verify), options };
   }
 }
 

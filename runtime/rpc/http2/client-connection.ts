@@ -1,0 +1,256 @@
+/** The calling side of a connection. It makes one attempt to connect, and never repeats a call. */
+import { connect, isIP, Socket, type LookupFunction } from 'node:net';
+import { connect as connectTls, type ConnectionOptions } from 'node:tls';
+import { experimental, status } from '@grpc/grpc-js';
+import { CLIENT_LIMITS } from '../transport/channel.js';
+import { PREFACE } from '../transport/first-bytes.js';
+import { HOST_NAMES, unresolved, type HostNames } from '../transport/host-names.js';
+import { Connection, statusOf } from './connection.js';
+import type { FrameReader } from './frame-reader.js';
+import { ErrorCode, Flag, FrameType, INT31_MAX, NO_BYTES, Setting } from './frames.js';
+import { encodeRequest, OK, readStatus } from './headers.js';
+import { encodeFields, HeaderDecoder, type Field } from './hpack.js';
+import { Stream, type CallStatus, type StreamListener } from './stream.js';
+
+export interface ClientOptions {
+  /** Default: a plaintext connection. */
+  readonly tls?: ConnectionOptions | null;
+  /** Default: the resolver that this process shares. */
+  readonly names?: HostNames | undefined;
+  /** The largest answer. Default: 4 MiB. */
+  readonly messageBytesMax?: number;
+}
+
+export interface CallEvents {
+  received(message: Buffer): void;
+  /** The last event. Never called before `open` has returned. */
+  ended(end: CallStatus): void;
+}
+
+/** A call has ended with a status other than OK. */
+export class CallError extends Error implements CallStatus {
+  readonly code: number;
+  readonly details: string;
+
+  constructor({ code, details }: CallStatus) {
+    super(details);
+    this.code = code;
+    this.details = details;
+  }
+}
+
+const TICK_MS = 1_000;
+const NO_FIELDS: readonly Field[] = [];
+const NO_STATUS: CallStatus = {
+  code: status.INTERNAL,
+  details: 'the call ended without an answer',
+};
+const TOO_LATE: CallStatus = { code: status.DEADLINE_EXCEEDED, details: 'Deadline exceeded' };
+
+export class ClientConnection extends Connection {
+  /** Why it takes no more calls; null: it takes them. */
+  refusal: CallStatus | null = null;
+  readonly #address: string;
+  readonly #isSecure: boolean;
+  readonly #decoder = new HeaderDecoder(CLIENT_LIMITS.headerListBytesMax, readStatus);
+  /** The header block of each method, by path. */
+  readonly #blocks = new Map<string, Buffer>();
+  /** Calls that wait until the server accepts more streams, with their header blocks. */
+  readonly #waiting = new Map<Stream, Buffer>();
+
+  /** `address`: `host:port`. Calls may begin at once. If the connection fails, they end as UNAVAILABLE. */
+  constructor(address: string, options: ClientOptions = {}) {
+    const {
+      tls = null,
+      names = HOST_NAMES,
+      messageBytesMax = CLIENT_LIMITS.messageBytesMax,
+    } = options;
+    super(dial(address, tls, names), { ...CLIENT_LIMITS, messageBytesMax }, TICK_MS, [
+      Setting.enablePush,
+      0,
+    ]);
+    this.#address = address;
+    this.#isSecure = tls !== null;
+  }
+
+  /** The IP address that has answered. */
+  get remoteAddress(): string {
+    return this.socket.remoteAddress ?? '';
+  }
+
+  /** Begins a call. `path`: such as `/etcdserverpb.KV/Put`. */
+  open(path: string, events: CallEvents, metadata = NO_FIELDS): Stream {
+    const stream = new Stream(this);
+    stream.listener = new ClientCall(this, stream, events);
+    const block = this.#blockOf(path, metadata);
+    if (this.refusal !== null) setImmediate(() => stream.close(this.refusal));
+    else if (this.#waiting.size === 0 && this.#hasRoom) this.#begin(stream, block);
+    else this.#waiting.set(stream, block);
+    return stream;
+  }
+
+  /** Makes a unary call. Rejects with a CallError. `timeoutMs` 0: no time limit. */
+  call(path: string, request: Uint8Array, metadata = NO_FIELDS, timeoutMs = 0): Promise<Buffer> {
+    return new Promise((resolve, reject) => {
+      let response: Buffer | null = null;
+      const timer =
+        timeoutMs === 0 ? undefined : setTimeout(() => this.end(stream, TOO_LATE), timeoutMs);
+      const events: CallEvents = {
+        received: (message) => {
+          response = message;
+        },
+        ended: (end) => {
+          clearTimeout(timer);
+          if (end === OK && response !== null) resolve(response);
+          else reject(new CallError(end === OK ? NO_STATUS : end));
+        },
+      };
+      const stream = this.open(path, events, metadata);
+      stream.write(request, null, true);
+    });
+  }
+
+  /** Ends a call with this status. If the server has not ended it, it is cancelled there. */
+  end(stream: Stream, end: CallStatus): void {
+    if (stream.id === 0) this.#waiting.delete(stream);
+    const isOver = stream.hasSentEnd && stream.hasReceivedEnd;
+    if (isOver || !this.streams.has(stream.id)) this.remove(stream, end);
+    else this.reset(stream.id, ErrorCode.cancel, end);
+  }
+
+  finished(): void {
+    // The call goes on until the server ends it.
+  }
+
+  protected headers({ stream: id, flags, bytes, start, end }: FrameReader): void {
+    const found = this.#decoder.decode(bytes, start, end);
+    const stream = this.streamOf(id);
+    if (!(stream?.listener instanceof ClientCall) || (flags & Flag.endStream) === 0) return;
+    stream.listener.status = found ?? NO_STATUS;
+    this.deliver(stream, NO_BYTES, 0, 0, true);
+  }
+
+  protected override wasReset(stream: Stream, code: number): void {
+    // After a complete answer, a reset only says that the server reads no more (RFC 9113, 8.1).
+    if (!stream.hasReceivedEnd) super.wasReset(stream, code);
+  }
+
+  protected control({ type, content }: FrameReader): void {
+    if (type === FrameType.settings) this.removed();
+    if (type !== FrameType.goAway) return;
+    const code = content.readUInt32BE(4);
+    const text = content.toString('utf8', 8).replace(/\p{Cc}/gu, ' ');
+    const details = `the server closes the connection${text === '' ? '' : `: ${text}`}`;
+    const known = statusOf(code);
+    const why =
+      code === ErrorCode.inadequateSecurity
+        ? { ...known, details: `${known.details}: ${text}` }
+        : { code: status.UNAVAILABLE, details };
+    const lastStream = code === ErrorCode.none ? content.readInt32BE(0) & INT31_MAX : 0;
+    this.#refuse(why);
+    for (const stream of this.streams.values())
+      if (stream.id > lastStream) this.remove(stream, why);
+    this.removed();
+  }
+
+  protected removed(): void {
+    if (this.refusal !== null && this.streams.size === 0) this.destroy(this.refusal.details);
+    if (this.#waiting.size === 0) return;
+    for (const [stream, block] of this.#waiting) {
+      if (!this.#hasRoom) return;
+      this.#waiting.delete(stream);
+      this.#begin(stream, block);
+    }
+  }
+
+  protected override close(why: CallStatus): void {
+    this.#refuse(why);
+    super.close(why);
+  }
+
+  #refuse(why: CallStatus): void {
+    this.refusal ??= why;
+    const waiting = [...this.#waiting.keys()];
+    this.#waiting.clear();
+    for (const stream of waiting) stream.close(why);
+  }
+
+  /** SETTINGS arrive only after the certificate of the server was checked, so no call is sent to a stranger. */
+  get #hasRoom(): boolean {
+    return this.hasSettings && this.streams.size < Math.min(this.theirStreamsMax, STREAMS_MAX);
+  }
+
+  #begin(stream: Stream, block: Buffer): void {
+    this.add(stream, this.lastStream === 0 ? 1 : this.lastStream + 2);
+    this.sendHeaders(stream, block, false);
+    this.schedule(stream);
+    if (stream.id === INT31_MAX)
+      this.#refuse({
+        code: status.UNAVAILABLE,
+        details: 'the connection has used all its stream ids',
+      });
+  }
+
+  #blockOf(path: string, metadata: readonly Field[]): Buffer {
+    let block = this.#blocks.get(path);
+    if (block === undefined) {
+      block = encodeRequest(path, this.#address, this.#isSecure);
+      this.#blocks.set(path, block);
+    }
+    return metadata.length === 0 ? block : Buffer.concat([block, encodeFields(metadata)]);
+  }
+}
+
+/** Also if the server has no limit: headers have no flow control, and must fit into the buffer of the connection. */
+const STREAMS_MAX = 1_024;
+
+class ClientCall implements StreamListener {
+  status = NO_STATUS;
+
+  constructor(
+    readonly connection: ClientConnection,
+    readonly stream: Stream,
+    readonly events: CallEvents,
+  ) {}
+
+  received(message: Buffer): void {
+    this.events.received(message);
+  }
+
+  halfClosed(): void {
+    this.connection.end(this.stream, this.status);
+  }
+
+  unreadable(problem: CallStatus): void {
+    this.connection.end(this.stream, problem);
+  }
+
+  closed(why: CallStatus | null): void {
+    this.events.ended(why ?? NO_STATUS);
+  }
+}
+
+/** Never throws: the socket emits the error. */
+function dial(address: string, tls: ConnectionOptions | null, names: HostNames): Socket {
+  const { host = '', port = 0 } = experimental.splitHostPort(address) ?? {};
+  const lookup: LookupFunction = (_host, _options, found) => {
+    names.addressesOf(host).then(
+      (all) =>
+        found(
+          null,
+          all.map((each) => ({ address: each, family: isIP(each) })),
+        ),
+      (error: unknown) => found(new Error(unresolved(error)), []),
+    );
+  };
+  try {
+    if (host === '' || port === 0) throw new Error(`'${address}' is not host:port`);
+    const options = { host, port, lookup, autoSelectFamily: true };
+    const socket =
+      tls === null ? connect(options) : connectTls({ ...options, ...tls, ALPNProtocols: ['h2'] });
+    socket.setNoDelay(true).write(PREFACE);
+    return socket;
+  } catch (error) {
+    return new Socket().destroy(error as Error);
+  }
+}

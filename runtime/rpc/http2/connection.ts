@@ -1,0 +1,355 @@
+/** What both sides of an HTTP/2 connection do: settings, flow control, keepalive and errors. Source: RFC 9113. */
+import type { Socket } from 'node:net';
+import process from 'node:process';
+import { status } from '@grpc/grpc-js';
+import { FrameReader } from './frame-reader.js';
+import {
+  ConnectionError,
+  DEFAULT_WINDOW_BYTES,
+  ErrorCode,
+  Flag,
+  FRAME_BYTES_MAX,
+  FrameBuffer,
+  FrameType,
+  INT31_MAX,
+  NO_BYTES,
+  readSettings,
+  Setting,
+} from './frames.js';
+import { EMPTY_TABLE } from './hpack.js';
+import type { CallStatus, Carrier, Stream } from './stream.js';
+
+export interface Http2Limits {
+  /** The flow-control window for received data, of each stream and of the connection. More than 64 KiB. */
+  readonly windowBytes: number;
+  /** The largest message that this side accepts. */
+  readonly messageBytesMax: number;
+  readonly headerListBytesMax: number;
+  /** The time between two PINGs, and the time limit for the answer. */
+  readonly keepaliveMs: number;
+  readonly keepaliveTimeoutMs: number;
+}
+
+/** If the kernel has not taken this many bytes, messages wait in their streams. */
+const CONGESTED_BYTES = 256 * 1024;
+/** Other frames have no flow control. If the other side causes them and reads nothing, the connection ends here. */
+const UNREAD_BYTES_MAX = 8 * CONGESTED_BYTES;
+/** After this many frames, other connections get their turn. A header block counts once for each 64 bytes. */
+const FRAMES_PER_TURN = 4_096;
+/** How long the other side may take to read a GOAWAY. */
+const CLOSING_MS = 1_000;
+
+export abstract class Connection implements Carrier {
+  readonly limits: Http2Limits;
+  sendWindow = DEFAULT_WINDOW_BYTES;
+  isClosed = false;
+  protected readonly socket: Socket;
+  protected readonly streams = new Map<number, Stream>();
+  /** The id of the newest stream. Only clients open streams. */
+  protected lastStream = 0;
+  /** Frames of streams up to this one may have been sent before the other side knew that we reset them. */
+  protected lastReset = 0;
+  protected hasSettings = false;
+  /** How many streams the other side accepts at a time. */
+  protected theirStreamsMax = Infinity;
+  readonly #reader = new FrameReader();
+  readonly #output = new FrameBuffer();
+  /** Streams that wait for room, in the order of their turns. */
+  readonly #scheduled = new Set<Stream>();
+  readonly #timer: NodeJS.Timeout;
+  #theirWindowBytes = DEFAULT_WINDOW_BYTES;
+  /** Since the last WINDOW_UPDATE of the connection. */
+  #receivedBytes = 0;
+  #frames = 0;
+  #isFlushDue = false;
+  #isTableSizeDue = false;
+  #sincePingMs = 0;
+  #awaitsPing = false;
+
+  /** `tickMs`: how often time limits are checked. They count ticks, so a pause of this process ends no connection. */
+  constructor(
+    socket: Socket,
+    limits: Http2Limits,
+    tickMs: number,
+    setting: readonly [number, number],
+  ) {
+    this.socket = socket;
+    this.limits = limits;
+    const { windowBytes, headerListBytesMax } = limits;
+    this.output().addSettings([
+      setting,
+      [Setting.initialWindowSize, windowBytes],
+      [Setting.maxHeaderListSize, headerListBytesMax],
+    ]);
+    this.output().addNumber(FrameType.windowUpdate, 0, windowBytes - DEFAULT_WINDOW_BYTES);
+    this.#timer = setInterval(() => this.tick(tickMs), tickMs).unref();
+    socket.on('data', (bytes: Buffer) => this.#receive(bytes));
+    socket.on('drain', this.#flush);
+    // If all addresses of a host fail, the error has a code but no message.
+    socket.on('error', (error: NodeJS.ErrnoException) =>
+      this.destroy(error.message || String(error.code)),
+    );
+    for (const event of ['end', 'close'])
+      socket.on(event, () => this.destroy('the connection was closed'));
+  }
+
+  /** A complete header block has arrived. */
+  protected abstract headers(frame: FrameReader): void;
+  /** A frame has arrived that carries no part of a call. `frame.type` says which. It may throw a ConnectionError. */
+  protected abstract control(frame: FrameReader): void;
+  /** A stream no longer counts as open. `wasAborted`: the other side reset it, or broke its rules, before its end. */
+  protected abstract removed(wasAborted: boolean): void;
+  abstract finished(stream: Stream): void;
+
+  output(): FrameBuffer {
+    if (!this.#isFlushDue) {
+      this.#isFlushDue = true;
+      process.nextTick(this.#flush);
+    }
+    return this.#output;
+  }
+
+  room(): number {
+    const isCongested = this.#output.length >= CONGESTED_BYTES;
+    return isCongested ? 0 : Math.min(this.sendWindow, FRAME_BYTES_MAX);
+  }
+
+  schedule(stream: Stream): void {
+    if (!stream.hasUnsent || stream.sendWindow <= 0) return;
+    this.#scheduled.add(stream);
+    this.output();
+  }
+
+  sendHeaders({ id }: Stream, block: Buffer, isLast: boolean): void {
+    this.output().addHeaders(
+      id,
+      this.#isTableSizeDue ? Buffer.concat([EMPTY_TABLE, block]) : block,
+      isLast,
+    );
+    this.#isTableSizeDue = false;
+  }
+
+  /** Closes the connection now. Open calls end as UNAVAILABLE, with this text. */
+  destroy(details: string): void {
+    this.close({ code: status.UNAVAILABLE, details });
+    this.socket.destroy();
+  }
+
+  /** Tells the other side why the connection ends, and closes it. */
+  protected goAway(code: number, details: string, lastStream = 0): void {
+    if (this.isClosed) return;
+    this.#output.addGoAway(lastStream, code, details);
+    this.socket.end(this.#output.bytes.subarray(0, this.#output.length));
+    setTimeout(() => this.socket.destroy(), CLOSING_MS).unref();
+    this.close({ code: status.UNAVAILABLE, details });
+  }
+
+  /** Ends all calls. Nothing is sent or handled afterwards. */
+  protected close(why: CallStatus): void {
+    this.isClosed = true;
+    clearInterval(this.#timer);
+    const streams = [...this.streams.values()];
+    this.streams.clear();
+    this.#scheduled.clear();
+    for (const stream of streams) stream.close(why);
+  }
+
+  protected add(stream: Stream, id: number): void {
+    stream.id = this.lastStream = id;
+    stream.sendWindow = this.#theirWindowBytes;
+    this.streams.set(id, stream);
+  }
+
+  protected remove(stream: Stream, why: CallStatus | null): void {
+    const wasAborted = why !== null && stream.listener !== null;
+    const wasOpen = this.streams.delete(stream.id);
+    if (this.#scheduled.size > 0) this.#scheduled.delete(stream);
+    stream.close(why);
+    if (wasOpen) this.removed(wasAborted);
+  }
+
+  /** Sends RST_STREAM. `why`: for the listener, if the other side is the cause. */
+  protected reset(id: number, code: number, why: CallStatus | null = statusOf(code)): void {
+    this.output().addNumber(FrameType.reset, id, code);
+    this.lastReset = Math.max(this.lastReset, id);
+    const stream = this.streams.get(id);
+    if (stream !== undefined) this.remove(stream, why);
+  }
+
+  /** Returns undefined if the stream is closed. Throws a ConnectionError if it was never opened. */
+  protected streamOf(id: number): Stream | undefined {
+    if (id <= this.lastStream && id % 2 === 1) return this.streams.get(id);
+    throw new ConnectionError(ErrorCode.protocol, `stream ${id} was never opened`);
+  }
+
+  /** Passes received bytes to their stream. */
+  protected deliver(
+    stream: Stream,
+    bytes: Buffer,
+    start: number,
+    end: number,
+    isLast: boolean,
+  ): void {
+    stream.promisedBytes -= end - start;
+    if (stream.hasReceivedEnd) this.reset(stream.id, ErrorCode.streamClosed);
+    else if (stream.receiveWindow < 0) this.reset(stream.id, ErrorCode.flowControl);
+    else if (stream.promisedBytes < 0 || (isLast && stream.promisedBytes > 0))
+      this.reset(stream.id, ErrorCode.protocol);
+    else if (stream.listener !== null) {
+      stream.hasReceivedEnd = isLast;
+      stream.receive(bytes, start, end);
+    } else if (isLast) this.remove(stream, null);
+    // The call is answered. Some clients read the answer only after they have sent everything.
+    else stream.openWindow();
+  }
+
+  protected tick(ms: number): void {
+    // An idle connection keeps no buffer.
+    if (this.#output.length === 0) this.#output.bytes = NO_BYTES;
+    const { keepaliveMs, keepaliveTimeoutMs } = this.limits;
+    this.#sincePingMs += ms;
+    if (this.#sincePingMs < (this.#awaitsPing ? keepaliveTimeoutMs : keepaliveMs)) return;
+    if (this.#awaitsPing) {
+      this.destroy(`no answer to a PING came within ${keepaliveTimeoutMs} ms`);
+      return;
+    }
+    this.#awaitsPing = true;
+    this.#sincePingMs = 0;
+    this.output().add(FrameType.ping, 0, 0, Buffer.alloc(8));
+  }
+
+  readonly #flush = (): void => {
+    const { socket } = this;
+    const output = this.#output;
+    // A stream that is added again comes again, after the others.
+    for (const stream of this.#scheduled) {
+      if (this.room() <= 0) break;
+      this.#scheduled.delete(stream);
+      if (stream.sendFrame() && stream.hasUnsent) this.#scheduled.add(stream);
+    }
+    this.#isFlushDue = false;
+    if (this.isClosed || output.length === 0 || socket.writableNeedDrain) return;
+    const frames = output.bytes.subarray(0, output.length);
+    output.length = 0;
+    socket.write(frames);
+    // The buffer can be used again only if the kernel has taken all of it.
+    if (socket.writableLength > 0) output.bytes = NO_BYTES;
+    if (this.#scheduled.size > 0) this.output();
+  };
+
+  #receive(bytes: Buffer): void {
+    const frame = this.#reader;
+    if (!this.isClosed) frame.add(bytes);
+    try {
+      while (!this.isClosed && frame.next()) this.#handle(frame);
+    } catch (error) {
+      if (!(error instanceof ConnectionError)) throw error;
+      this.goAway(error.code, error.message);
+    }
+    if (this.#frames < FRAMES_PER_TURN) return;
+    this.#frames = 0;
+    this.socket.pause();
+    setImmediate(() => this.socket.resume());
+  }
+
+  #handle(frame: FrameReader): void {
+    const { type } = frame;
+    this.#frames += type === FrameType.data ? 1 : 1 + ((frame.end - frame.start) >> 6);
+    if (!this.hasSettings && type !== FrameType.settings) {
+      throw new ConnectionError(ErrorCode.protocol, 'the first frame must be SETTINGS');
+    }
+    if (this.#output.length > UNREAD_BYTES_MAX) {
+      throw new ConnectionError(
+        ErrorCode.enhanceYourCalm,
+        `more than ${UNREAD_BYTES_MAX} bytes of frames were not read`,
+      );
+    }
+    if (type === FrameType.data) this.#data(frame);
+    else if (type === FrameType.headers) this.headers(frame);
+    else if (type === FrameType.windowUpdate) this.#windowUpdate(frame);
+    else if (type === FrameType.reset) this.#wasReset(frame);
+    else {
+      const isAck = (frame.flags & Flag.ack) !== 0;
+      if (type === FrameType.settings && !isAck) this.#settings(readSettings(frame.content));
+      if (type === FrameType.ping && !isAck) this.output().add(type, Flag.ack, 0, frame.content);
+      if (type === FrameType.ping && isAck) this.#awaitsPing = false;
+      this.control(frame);
+    }
+  }
+
+  #data(frame: FrameReader): void {
+    const { stream: id, length, start, end } = frame;
+    const isLast = (frame.flags & Flag.endStream) !== 0;
+    // Only the windows of the streams hold data back, so that a paused stream does not stop the others.
+    this.#receivedBytes += length;
+    if (this.#receivedBytes >= this.limits.windowBytes / 2) {
+      this.output().addNumber(FrameType.windowUpdate, 0, this.#receivedBytes);
+      this.#receivedBytes = 0;
+    }
+    if (start === end && !isLast) this.control(frame);
+    const stream = this.streamOf(id);
+    if (stream !== undefined) {
+      stream.receiveWindow -= length;
+      this.deliver(stream, frame.bytes, start, end, isLast);
+    } else if (id > this.lastReset) this.reset(id, ErrorCode.streamClosed);
+  }
+
+  protected wasReset(stream: Stream, code: number): void {
+    this.remove(stream, statusOf(code));
+  }
+
+  #wasReset({ stream: id, bytes, start }: FrameReader): void {
+    const stream = this.streamOf(id);
+    if (stream !== undefined) this.wasReset(stream, bytes.readUInt32BE(start));
+  }
+
+  #windowUpdate({ stream: id, bytes, start }: FrameReader): void {
+    const increment = bytes.readInt32BE(start) & INT31_MAX;
+    const stream = id === 0 ? null : this.streamOf(id);
+    if (stream === undefined) return;
+    const window = ((stream ?? this).sendWindow += increment);
+    if (increment === 0 || window > INT31_MAX) {
+      const code = increment === 0 ? ErrorCode.protocol : ErrorCode.flowControl;
+      if (stream === null)
+        throw new ConnectionError(code, `the window can't grow by ${increment} bytes`);
+      this.reset(id, code);
+    } else if (stream !== null) this.schedule(stream);
+    else if (this.#scheduled.size > 0) this.output();
+  }
+
+  #settings(settings: ReadonlyMap<number, number>): void {
+    this.hasSettings = true;
+    this.theirStreamsMax = settings.get(Setting.maxConcurrentStreams) ?? this.theirStreamsMax;
+    this.#isTableSizeDue ||= settings.has(Setting.headerTableSize);
+    const windowBytes = settings.get(Setting.initialWindowSize) ?? this.#theirWindowBytes;
+    for (const stream of this.streams.values()) {
+      stream.sendWindow += windowBytes - this.#theirWindowBytes;
+      if (stream.sendWindow > INT31_MAX) {
+        throw new ConnectionError(
+          ErrorCode.flowControl,
+          `the window of stream ${stream.id} is too large`,
+        );
+      }
+      this.schedule(stream);
+    }
+    this.#theirWindowBytes = windowBytes;
+    this.output().add(FrameType.settings, Flag.ack, 0, NO_BYTES);
+  }
+}
+
+/** The status of a call whose stream was reset with this code ("gRPC over HTTP2", section "Errors"). */
+export function statusOf(code: number): CallStatus {
+  return (
+    RESETS[code] ?? { code: status.INTERNAL, details: `Received RST_STREAM with code ${code}` }
+  );
+}
+
+const RESETS: Readonly<Record<number, CallStatus>> = {
+  [ErrorCode.refusedStream]: { code: status.UNAVAILABLE, details: 'Stream refused by server' },
+  [ErrorCode.cancel]: { code: status.CANCELLED, details: 'Call cancelled' },
+  [ErrorCode.enhanceYourCalm]: { code: status.RESOURCE_EXHAUSTED, details: 'A limit was exceeded' },
+  [ErrorCode.inadequateSecurity]: {
+    code: status.PERMISSION_DENIED,
+    details: 'Protocol not secure enough',
+  },
+};

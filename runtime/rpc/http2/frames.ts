@@ -1,0 +1,180 @@
+/** The numbers of HTTP/2 (RFC 9113, sections 4, 6 and 7), and a buffer for the frames that a connection sends. */
+
+export const FrameType = {
+  data: 0,
+  headers: 1,
+  priority: 2,
+  reset: 3,
+  settings: 4,
+  pushPromise: 5,
+  ping: 6,
+  goAway: 7,
+  windowUpdate: 8,
+  continuation: 9,
+} as const;
+
+export const Flag = { ack: 1, endStream: 1, endHeaders: 4, padded: 8, priority: 32 } as const;
+
+export const Setting = {
+  headerTableSize: 1,
+  enablePush: 2,
+  maxConcurrentStreams: 3,
+  initialWindowSize: 4,
+  maxFrameSize: 5,
+  maxHeaderListSize: 6,
+} as const;
+
+export const ErrorCode = {
+  none: 0,
+  protocol: 1,
+  flowControl: 3,
+  settingsTimeout: 4,
+  streamClosed: 5,
+  frameSize: 6,
+  refusedStream: 7,
+  cancel: 8,
+  compression: 9,
+  enhanceYourCalm: 11,
+  inadequateSecurity: 12,
+} as const;
+
+export const FRAME_HEADER_BYTES = 9;
+/** The largest payload of a frame, in both directions. Every implementation accepts this size. */
+export const FRAME_BYTES_MAX = 16_384;
+/** A flow-control window before any SETTINGS or WINDOW_UPDATE. */
+export const DEFAULT_WINDOW_BYTES = 65_535;
+/** The largest window, and the largest id of a stream. */
+export const INT31_MAX = 0x7fff_ffff;
+export const NO_BYTES = Buffer.alloc(0);
+
+/** The other side broke the protocol or a limit. The connection ends with a GOAWAY that has this code and text. */
+export class ConnectionError extends Error {
+  constructor(
+    readonly code: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+const BUFFER_BYTES_MIN = 1_024;
+
+/** Collects frames, so that one system call sends all of them. */
+export class FrameBuffer {
+  bytes = NO_BYTES;
+  length = 0;
+
+  /** Adds the header of a frame. Returns the position in `bytes` at which the caller must write all of its payload. */
+  begin(type: number, flags: number, stream: number, payloadBytes: number): number {
+    const at = this.length;
+    this.length += FRAME_HEADER_BYTES + payloadBytes;
+    if (this.length > this.bytes.length) {
+      const larger = Buffer.allocUnsafe(Math.max(BUFFER_BYTES_MIN, 2 * this.length));
+      this.bytes.copy(larger, 0, 0, at);
+      this.bytes = larger;
+    }
+    const { bytes } = this;
+    writeUint32(bytes, at, (payloadBytes << 8) | type);
+    bytes[at + 4] = flags;
+    writeUint32(bytes, at + 5, stream);
+    return at + FRAME_HEADER_BYTES;
+  }
+
+  add(type: number, flags: number, stream: number, payload: Uint8Array): void {
+    const at = this.begin(type, flags, stream, payload.length);
+    this.bytes.set(payload, at);
+  }
+
+  /** For RST_STREAM and WINDOW_UPDATE. */
+  addNumber(type: number, stream: number, value: number): void {
+    const at = this.begin(type, 0, stream, 4);
+    writeUint32(this.bytes, at, value);
+  }
+
+  /** Adds a HEADERS frame, and CONTINUATION frames if the block is too long for it. */
+  addHeaders(stream: number, block: Buffer, isLast: boolean): void {
+    let type: number = FrameType.headers;
+    let flags = isLast ? Flag.endStream : 0;
+    let rest = block;
+    while (rest.length > FRAME_BYTES_MAX) {
+      this.add(type, flags, stream, rest.subarray(0, FRAME_BYTES_MAX));
+      [type, flags, rest] = [FrameType.continuation, 0, rest.subarray(FRAME_BYTES_MAX)];
+    }
+    this.add(type, flags | Flag.endHeaders, stream, rest);
+  }
+
+  addSettings(settings: readonly (readonly [id: number, value: number])[]): void {
+    let at = this.begin(FrameType.settings, 0, 0, 6 * settings.length);
+    for (const [id, value] of settings) {
+      at = this.bytes.writeUInt32BE(value, this.bytes.writeUInt16BE(id, at));
+    }
+  }
+
+  addGoAway(lastStream: number, code: number, text: string): void {
+    const payload = Buffer.concat([Buffer.alloc(8), Buffer.from(text)]);
+    writeUint32(payload, 0, lastStream);
+    writeUint32(payload, 4, code);
+    this.add(FrameType.goAway, 0, 0, payload);
+  }
+}
+
+/** Like `writeUInt32BE`, without its checks of the arguments. */
+export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >>> 24;
+  bytes[at + 1] = value >>> 16;
+  bytes[at + 2] = value >>> 8;
+  bytes[at + 3] = value;
+}
+
+/** Throws a ConnectionError if a frame of this type can't have this stream or length (RFC 9113, section 6). */
+export function checkFrame(type: number, flags: number, stream: number, length: number): void {
+  const isOfConnection =
+    type === FrameType.settings || type === FrameType.ping || type === FrameType.goAway;
+  const isOfBoth = type === FrameType.windowUpdate || type > FrameType.continuation;
+  if (type === FrameType.pushPromise || (!isOfBoth && isOfConnection !== (stream === 0))) {
+    const text = `a frame of type ${type} is not allowed on stream ${stream}`;
+    throw new ConnectionError(ErrorCode.protocol, text);
+  }
+  if (length > FRAME_BYTES_MAX || !isValidLength(type, flags, length)) {
+    const text = `a frame of type ${type} can't have ${length} bytes`;
+    throw new ConnectionError(ErrorCode.frameSize, text);
+  }
+}
+
+function isValidLength(type: number, flags: number, length: number): boolean {
+  switch (type) {
+    case FrameType.priority:
+      return length === 5;
+    case FrameType.reset:
+    case FrameType.windowUpdate:
+      return length === 4;
+    case FrameType.settings:
+      return (flags & Flag.ack) === 0 ? length % 6 === 0 : length === 0;
+    case FrameType.ping:
+      return length === 8;
+    case FrameType.goAway:
+      return length >= 8;
+    default:
+      return true;
+  }
+}
+
+/** The values in a SETTINGS frame, by their id. Throws a ConnectionError if one is out of range (RFC 9113, 6.5.2). */
+export function readSettings(payload: Buffer): ReadonlyMap<number, number> {
+  const settings = new Map<number, number>();
+  for (let at = 0; at < payload.length; at += 6) {
+    const id = payload.readUInt16BE(at);
+    const value = payload.readUInt32BE(at + 2);
+    const isWindow = id === Setting.initialWindowSize;
+    const isWrong =
+      (isWindow && value > INT31_MAX) ||
+      (id === Setting.enablePush && value > 1) ||
+      (id === Setting.maxFrameSize && (value < FRAME_BYTES_MAX || value >= 2 ** 24));
+    if (isWrong) {
+      const code = isWindow ? ErrorCode.flowControl : ErrorCode.protocol;
+      throw new ConnectionError(code, `the setting ${id} can't be ${value}`);
+    }
+    settings.set(id, value);
+  }
+  return settings;
+}

@@ -1,0 +1,184 @@
+/** Header compression (RFC 7541). The decoder is complete. The encoder keeps no table, so its blocks can be reused. */
+import { ConnectionError, ErrorCode, NO_BYTES } from './frames.js';
+import { CODE_BITS, STATIC_TABLE, type Field } from './hpack-tables.js';
+
+export type { Field };
+
+/** The default size of the dynamic table, which this side never changes. */
+const TABLE_BYTES_MAX = 4_096;
+/** How many decoded blocks are cached, and how long they may be. */
+const CACHED_MAX = 4;
+const CACHED_BYTES_MAX = 512;
+
+/** Sets the size of the other side's table to 0. It must begin the first block after that side has changed its limit. */
+export const EMPTY_TABLE = Buffer.of(0x20);
+
+const sizeOf = ([name, value]: Field): number => name.length + value.length + 32;
+const malformed = (why: string): ConnectionError =>
+  new ConnectionError(ErrorCode.compression, `a header block is malformed: ${why}`);
+
+/** Decodes the header blocks of one connection, which must all pass through it, in order. */
+export class HeaderDecoder<Head> {
+  readonly #listBytesMax: number;
+  readonly #interpret: (fields: readonly Field[]) => Head;
+  /** The newest field is the last. */
+  readonly #table: Field[] = [];
+  #tableBytes = 0;
+  #tableBytesMax = TABLE_BYTES_MAX;
+  /** Most calls repeat the bytes of an earlier call. Each change of the table replaces this list by an empty one. */
+  #cache: { readonly block: Uint8Array; readonly head: Head }[] = [];
+  #bytes: Buffer = NO_BYTES;
+  #at = 0;
+  #end = 0;
+
+  /** Equal blocks may share one result of `interpret`, so nobody may change it. */
+  constructor(listBytesMax: number, interpret: (fields: readonly Field[]) => Head) {
+    this.#listBytesMax = listBytesMax;
+    this.#interpret = interpret;
+  }
+
+  /** Returns null if the fields are larger than `listBytesMax`. Throws a ConnectionError if the block is malformed. */
+  decode(bytes: Buffer, start: number, end: number): Head | null {
+    const cache = this.#cache;
+    for (const { block, head } of cache) if (isSame(block, bytes, start, end)) return head;
+    [this.#bytes, this.#at, this.#end] = [bytes, start, end];
+    const fields = this.#fields();
+    this.#bytes = NO_BYTES;
+    if (fields === null) return null;
+    const head = this.#interpret(fields);
+    if (cache === this.#cache && end - start <= CACHED_BYTES_MAX) {
+      if (cache.length === CACHED_MAX) cache.shift();
+      cache.push({ block: new Uint8Array(bytes.subarray(start, end)), head });
+    }
+    return head;
+  }
+
+  #fields(): Field[] | null {
+    const fields: Field[] = [];
+    let listBytes = 0;
+    while (this.#at < this.#end) {
+      const first = this.#bytes[this.#at] ?? 0;
+      if (first >> 5 === 1) {
+        if (listBytes > 0) throw malformed('the size of the table changes after a field');
+        this.#resize(this.#integer(5));
+        continue;
+      }
+      const field = first >= 0x80 ? this.#indexed(this.#integer(7)) : this.#literal(first >= 0x40);
+      listBytes += sizeOf(field);
+      // The rest is still decoded, because it may change the table.
+      if (listBytes <= this.#listBytesMax) fields.push(field);
+    }
+    return listBytes <= this.#listBytesMax ? fields : null;
+  }
+
+  #indexed(index: number): Field {
+    const age = index - STATIC_TABLE.length;
+    const field = age > 0 ? this.#table.at(-age) : STATIC_TABLE[index - 1];
+    if (field === undefined) throw malformed(`no field has the index ${index}`);
+    return field;
+  }
+
+  #literal(isAdded: boolean): Field {
+    const index = this.#integer(isAdded ? 6 : 4);
+    const field: Field = [index === 0 ? this.#text() : this.#indexed(index)[0], this.#text()];
+    if (isAdded) {
+      this.#table.push(field);
+      this.#tableBytes += sizeOf(field);
+      this.#resize(this.#tableBytesMax);
+    }
+    return field;
+  }
+
+  #resize(bytesMax: number): void {
+    if (bytesMax > TABLE_BYTES_MAX) throw malformed(`it asks for a table of ${bytesMax} bytes`);
+    this.#tableBytesMax = bytesMax;
+    while (this.#tableBytes > bytesMax) this.#tableBytes -= sizeOf(this.#table.shift() as Field);
+    this.#cache = [];
+  }
+
+  /** An integer in the last `bits` of a byte, and in further bytes if it does not fit (section 5.1). */
+  #integer(bits: number): number {
+    const max = (1 << bits) - 1;
+    let value = this.#byte() & max;
+    if (value < max) return value;
+    for (let shift = 0; shift <= 21; shift += 7) {
+      const byte = this.#byte();
+      value += (byte & 0x7f) << shift;
+      if (byte < 0x80) return value;
+    }
+    throw malformed('a number is too large');
+  }
+
+  #byte(): number {
+    if (this.#at >= this.#end) throw malformed('it ends within a field');
+    return this.#bytes[this.#at++] ?? 0;
+  }
+
+  #text(): string {
+    const isHuffman = (this.#bytes[this.#at] ?? 0) >= 0x80;
+    const length = this.#integer(7);
+    const start = this.#at;
+    this.#at += length;
+    if (this.#at > this.#end) throw malformed('it ends within a text');
+    if (isHuffman) return decodeHuffman(this.#bytes, start, this.#at);
+    return this.#bytes.toString('latin1', start, this.#at);
+  }
+}
+
+/** Faster than `Buffer.compare` for short blocks. */
+function isSame(block: Uint8Array, bytes: Buffer, start: number, end: number): boolean {
+  if (block.length !== end - start) return false;
+  for (let at = 0; at < block.length; at += 1) if (block[at] !== bytes[start + at]) return false;
+  return true;
+}
+
+const END_MARK = 256;
+/** `SYMBOLS[bits]`: the symbols whose codes have this length, in the order of their codes. */
+const SYMBOLS = Array.from({ length: Math.max(...CODE_BITS) + 1 }, (_, bits) =>
+  CODE_BITS.flatMap((length, symbol) => (length === bits ? [symbol] : [])),
+);
+
+/** The code is canonical: the codes of one length are consecutive numbers, and follow the shorter ones. */
+function decodeHuffman(bytes: Buffer, start: number, end: number): string {
+  const text = Buffer.allocUnsafe(2 * (end - start));
+  let length = 0;
+  let bits = 0;
+  // The bits so far, minus the first code of their length.
+  let place = 0;
+  for (let at = 8 * start; at < 8 * end; at += 1) {
+    place = 2 * place + (((bytes[at >> 3] ?? 0) >> (7 - (at & 7))) & 1);
+    const symbols = SYMBOLS[++bits] as number[];
+    if (place >= symbols.length) place -= symbols.length;
+    else {
+      if (symbols[place] === END_MARK) throw malformed('a text contains the end mark');
+      text[length++] = symbols[place] as number;
+      bits = place = 0;
+    }
+  }
+  const padding = (1 << bits) - 1;
+  if (bits > 7 || ((bytes[end - 1] ?? 0) & padding) !== padding) throw malformed('wrong padding');
+  return text.toString('latin1', 0, length);
+}
+
+/** Encodes fields with the static table only. Names must be in lower case, and values in Latin-1. */
+export function encodeFields(fields: readonly Field[]): Buffer {
+  return Buffer.from(fields.map(encodeField).join(''), 'latin1');
+}
+
+function encodeField([name, value]: Field): string {
+  const whole = STATIC_TABLE.findIndex((each) => each[0] === name && each[1] === value);
+  if (whole >= 0) return String.fromCharCode(0x80 + whole + 1);
+  const index = STATIC_TABLE.findIndex((each) => each[0] === name) + 1;
+  return encodeInteger(index, 4) + (index === 0 ? encodeText(name) : '') + encodeText(value);
+}
+
+const encodeText = (text: string): string => encodeInteger(text.length, 7) + text;
+
+function encodeInteger(value: number, bits: number): string {
+  const max = (1 << bits) - 1;
+  if (value < max) return String.fromCharCode(value);
+  const bytes = [max];
+  let rest = value - max;
+  for (; rest >= 0x80; rest >>= 7) bytes.push((rest & 0x7f) | 0x80);
+  return String.fromCharCode(...bytes, rest);
+}

@@ -1,0 +1,256 @@
+/** One call at a server. Handlers are written for grpc-js, so it behaves like a call of grpc-js, with the same errors. */
+import { EventEmitter } from 'node:events';
+import process from 'node:process';
+import { Duplex } from 'node:stream';
+import { status, type Metadata } from '@grpc/grpc-js';
+import { lateBody, type Explain } from '../transport/unary-errors.js';
+import { encodeTrailers, NOT_GRPC, OK, RESPONSE_HEADERS, type RequestHead } from './headers.js';
+import type { CallStatus, Carrier, Stream, StreamListener } from './stream.js';
+
+type HandlerError = Partial<CallStatus> & { readonly message?: string };
+type Respond = (error: HandlerError | null, response?: unknown, metadata?: Metadata) => void;
+
+export interface Method {
+  readonly requestStream: boolean;
+  readonly responseStream: boolean;
+  readonly deserialize: (message: Buffer) => unknown;
+  readonly serialize: (response: unknown) => Uint8Array;
+  readonly handle: (call: ServerCall | StreamingCall, respond: Respond) => void;
+}
+
+export interface Services {
+  /** By path. */
+  readonly methods: ReadonlyMap<string, Method>;
+  readonly responseBytesMax: number;
+  /** Time limit for the request of a call that has only one. */
+  readonly bodyTimeoutMs: number;
+  readonly explain: Explain;
+}
+
+/** What a call needs from its connection. */
+export interface CallOrigin extends Pick<Carrier, 'sendHeaders'> {
+  /** `host:port` of the client. */
+  readonly peer: string;
+  readonly services: Services;
+}
+
+/** A timer with a longer delay would fire at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** The handler of a unary call gets this object. It emits `cancelled` at the end of every call. */
+export class ServerCall extends EventEmitter implements StreamListener {
+  request: unknown;
+  cancelled = false;
+  /** Calls with equal headers share it. */
+  readonly metadata: Metadata;
+  readonly #origin: CallOrigin;
+  readonly #stream: Stream;
+  readonly #head: RequestHead;
+  readonly #method: Method | undefined;
+  #streaming: StreamingCall | null = null;
+  #deadline = Infinity;
+  #timer: NodeJS.Timeout | undefined;
+  #bodyMs = 0;
+  #hasSentHeaders = false;
+  #isEnded = false;
+
+  constructor(origin: CallOrigin, stream: Stream, head: RequestHead) {
+    super();
+    this.metadata = head.metadata;
+    this.#origin = origin;
+    this.#stream = stream;
+    this.#head = head;
+    this.#method = origin.services.methods.get(head.path);
+  }
+
+  start(): void {
+    const { isGrpc, path, timeout, timeoutMs } = this.#head;
+    this.#stream.listener = this;
+    if (!isGrpc) this.#stream.finish(NOT_GRPC);
+    else if (this.#method === undefined)
+      this.#fail(status.UNIMPLEMENTED, `The server does not implement the method ${path}`);
+    else if (Number.isNaN(timeoutMs))
+      this.unreadable({
+        code: status.INTERNAL,
+        details: `Invalid grpc-timeout value "${timeout}"`,
+      });
+    else {
+      if (timeoutMs <= TIMER_MS_MAX) {
+        this.#deadline = Date.now() + timeoutMs;
+        this.#timer = setTimeout(
+          () => this.#fail(status.DEADLINE_EXCEEDED, 'Deadline exceeded'),
+          timeoutMs,
+        );
+      }
+      if (this.#method.requestStream) this.#run(this.#method);
+    }
+  }
+
+  getPeer(): string {
+    return this.#origin.peer;
+  }
+
+  /** In ms since 1970; Infinity: there is none. */
+  getDeadline(): number {
+    return this.#deadline;
+  }
+
+  tick(ms: number): void {
+    if (this.#stream.hasReceivedEnd || this.#streaming !== null) return;
+    const { bodyTimeoutMs } = this.#origin.services;
+    this.#bodyMs += ms;
+    if (this.#bodyMs > bodyTimeoutMs) this.end(lateBody(bodyTimeoutMs));
+  }
+
+  received(message: Buffer): void {
+    if (this.#isEnded) return;
+    let request: unknown;
+    try {
+      request = this.#method?.deserialize(message);
+    } catch {
+      this.unreadable({ code: status.INTERNAL, details: 'Error deserializing request' });
+      return;
+    }
+    if (this.#streaming !== null) {
+      if (!this.#streaming.push(request)) this.#stream.pause();
+    } else if (this.request === undefined) this.request = request;
+    else this.#wrongCount('a second');
+  }
+
+  halfClosed(): void {
+    if (this.#streaming !== null) this.#streaming.push(null);
+    else if (this.request === undefined) this.#wrongCount('no');
+    else if (this.#method !== undefined) this.#run(this.#method);
+  }
+
+  unreadable(problem: CallStatus): void {
+    const isUnary = this.#method?.requestStream === false && !this.#method.responseStream;
+    const isFirst = isUnary && this.request === undefined;
+    this.end((isFirst ? this.#origin.services.explain(problem) : null) ?? problem);
+  }
+
+  closed(): void {
+    this.cancelled = this.#isEnded = true;
+    if (this.#timer !== undefined) clearTimeout(this.#timer);
+    const streaming = this.#streaming;
+    if (streaming === null) this.emit('cancelled');
+    // Its handler may be in the middle of a write.
+    else process.nextTick(() => streaming.cancel());
+  }
+
+  /** `sent`: see `Stream.write`. */
+  send(response: unknown, sent: (() => void) | null): void {
+    if (this.#isEnded || this.#method === undefined) return;
+    let message: Uint8Array;
+    try {
+      message = this.#method.serialize(response);
+    } catch {
+      this.#fail(status.INTERNAL, 'Error serializing response');
+      return;
+    }
+    const { responseBytesMax } = this.#origin.services;
+    if (message.length > responseBytesMax) {
+      this.#fail(
+        status.RESOURCE_EXHAUSTED,
+        `Sent message larger than max (${message.length} vs. ${responseBytesMax})`,
+      );
+      return;
+    }
+    if (!this.#hasSentHeaders) this.#origin.sendHeaders(this.#stream, RESPONSE_HEADERS, false);
+    this.#hasSentHeaders = true;
+    this.#stream.write(message, sent);
+  }
+
+  end(end: CallStatus): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    const trailers = encodeTrailers(end);
+    this.#stream.finish(
+      this.#hasSentHeaders ? trailers : Buffer.concat([RESPONSE_HEADERS, trailers]),
+    );
+  }
+
+  #run({ requestStream, responseStream, handle }: Method): void {
+    if (requestStream || responseStream) this.#streaming = new StreamingCall(this, this.#stream);
+    try {
+      handle(this.#streaming ?? this, (error, response, metadata) => {
+        if (error === null) this.send(response, null);
+        const end = error === null ? OK : statusOfError(error);
+        this.end(metadata === undefined ? end : { ...end, metadata });
+      });
+    } catch {
+      this.#fail(status.UNKNOWN, 'Unknown error');
+    }
+  }
+
+  #wrongCount(count: string): void {
+    this.#fail(
+      status.UNIMPLEMENTED,
+      `Received ${count} request message for server streaming method ${this.#head.path}`,
+    );
+  }
+
+  #fail(code: number, details: string): void {
+    this.end({ code, details });
+  }
+}
+
+/** The handler of a call with many messages gets this object. It emits `error` on it to end the call with a status. */
+class StreamingCall extends Duplex {
+  readonly request: unknown;
+  readonly metadata: Metadata;
+  cancelled = false;
+  readonly #call: ServerCall;
+  readonly #stream: Stream;
+  #status = OK;
+
+  constructor(call: ServerCall, stream: Stream) {
+    super({ objectMode: true });
+    this.request = call.request;
+    this.metadata = call.metadata;
+    this.#call = call;
+    this.#stream = stream;
+    this.on('error', (error) => {
+      this.#status = statusOfError(error);
+      this.end();
+    });
+  }
+
+  getPeer(): string {
+    return this.#call.getPeer();
+  }
+
+  getDeadline(): number {
+    return this.#call.getDeadline();
+  }
+
+  cancel(): void {
+    this.cancelled = true;
+    this.emit('cancelled');
+    this.destroy();
+  }
+
+  override _read(): void {
+    this.#stream.resume();
+  }
+
+  override _write(response: unknown, _encoding: string, sent: () => void): void {
+    this.#call.send(response, sent);
+  }
+
+  override _final(done: () => void): void {
+    done();
+    this.#call.end(this.#status);
+  }
+}
+
+function statusOfError({
+  code,
+  details,
+  message = 'Unknown Error',
+  metadata,
+}: HandlerError): CallStatus {
+  // The errors of Node have a text as their code.
+  if (typeof code !== 'number') return { code: status.UNKNOWN, details: message, metadata };
+  return { code, details: details ?? message, metadata };
+}

@@ -1,0 +1,284 @@
+/**
+ * One HTTP/2 stream, which carries the messages of one gRPC call in both directions, with flow control. Sources: RFC
+ * 9113, sections 5.1 and 5.2; "gRPC over HTTP2" (PROTOCOL-HTTP2.md of gRPC).
+ */
+import { gunzip, inflate } from 'node:zlib';
+import { status, type Metadata } from '@grpc/grpc-js';
+import {
+  Flag,
+  FRAME_BYTES_MAX,
+  FrameType,
+  NO_BYTES,
+  writeUint32,
+  type FrameBuffer,
+} from './frames.js';
+
+/** How a call ends. */
+export interface CallStatus {
+  readonly code: number;
+  readonly details: string;
+  readonly metadata?: Metadata | null | undefined;
+}
+
+export interface StreamListener {
+  /** The message may be a view of more bytes. */
+  received(message: Buffer): void;
+  /** The other side has sent all its messages. */
+  halfClosed(): void;
+  /** A message is too large, or can't be decompressed. No message follows. */
+  unreadable(problem: CallStatus): void;
+  /** The last event. `why` null: this side has ended the call. */
+  closed(why: CallStatus | null): void;
+}
+
+/** What a stream needs from its connection. */
+export interface Carrier {
+  readonly limits: { readonly windowBytes: number; readonly messageBytesMax: number };
+  sendWindow: number;
+  /** How many bytes of DATA one frame may have now. */
+  room(): number;
+  /** Frames that are added to it are sent in this turn of the event loop. */
+  output(): FrameBuffer;
+  /** Calls `sendFrame` of the stream whenever there is room, until it returns false. */
+  schedule(stream: Stream): void;
+  sendHeaders(stream: Stream, block: Buffer, isLast: boolean): void;
+  /** The stream has sent its last frame. */
+  finished(stream: Stream): void;
+}
+
+interface Unsent {
+  bytes: Uint8Array;
+  readonly isLast: boolean;
+  readonly sent: (() => void) | null;
+}
+
+/** Before each message: one byte that says whether it is compressed, and four with its length. */
+const PREFIX_BYTES = 5;
+/** Further messages wait for the next turn of the event loop, so that other streams are served too. */
+const MESSAGES_PER_TURN = 256;
+
+export class Stream {
+  /** 0 while a client waits until it may open the stream. */
+  id = 0;
+  /** Null after its last event. */
+  listener: StreamListener | null = null;
+  /** The value of `grpc-encoding`. */
+  encoding = 'identity';
+  sendWindow = 0;
+  receiveWindow: number;
+  hasSentEnd = false;
+  hasReceivedEnd = false;
+  /** The bytes that `content-length` still promises; NaN without this header. */
+  promisedBytes = NaN;
+  /** For how long the other side has read less than a frame, or has not closed a call that is over. */
+  stalledMs = 0;
+  readonly #carrier: Carrier;
+  readonly #unsent: Unsent[] = [];
+  #sentSinceStall = 0;
+  #trailers: Buffer | null = null;
+  /** Received bytes that are not delivered yet, from `#start` to `#end`. Bytes before `#end` never change. */
+  #unread: Buffer = NO_BYTES;
+  #start = 0;
+  #end = 0;
+  #isPaused = false;
+  /** True while messages are delivered, decompressed or postponed, and after the last one. */
+  #isBusy = false;
+
+  constructor(carrier: Carrier) {
+    this.#carrier = carrier;
+    this.receiveWindow = carrier.limits.windowBytes;
+  }
+
+  get hasUnsent(): boolean {
+    return this.#unsent.length > 0;
+  }
+
+  /**
+   * Sends a message. `sent` is called when flow control has let all of it pass, which may be at once, and never if the
+   * stream breaks. `isLast`: a client ends its half of the stream with it.
+   */
+  write(message: Uint8Array, sent: (() => void) | null, isLast = false): void {
+    if (this.listener === null) return;
+    const length = PREFIX_BYTES + message.length;
+    if (this.hasUnsent || length > this.sendWindow || length > this.#carrier.room()) {
+      const prefix = new Uint8Array(PREFIX_BYTES);
+      writeUint32(prefix, 1, message.length);
+      if (message.length > 0) this.#unsent.push({ bytes: prefix, isLast: false, sent: null });
+      this.#unsent.push({ bytes: message.length > 0 ? message : prefix, isLast, sent });
+      this.#carrier.schedule(this);
+      return;
+    }
+    const output = this.#carrier.output();
+    const at = output.begin(FrameType.data, isLast ? Flag.endStream : 0, this.id, length);
+    output.bytes[at] = 0;
+    writeUint32(output.bytes, at + 1, message.length);
+    output.bytes.set(message, at + PREFIX_BYTES);
+    this.#count(length, isLast);
+    sent?.();
+  }
+
+  /** A server ends the call with this header block, after all its messages. */
+  finish(trailers: Buffer): void {
+    if (this.listener === null) return;
+    this.#trailers = trailers;
+    if (this.hasUnsent) return;
+    this.#carrier.sendHeaders(this, trailers, true);
+    this.#count(0, true);
+  }
+
+  /** Sends one frame of what waits. Returns false if nothing waits, or if the window of this stream is used up. */
+  sendFrame(): boolean {
+    const [first] = this.#unsent;
+    if (first === undefined || this.sendWindow <= 0) return false;
+    const part = first.bytes.subarray(0, Math.min(this.sendWindow, this.#carrier.room()));
+    first.bytes = first.bytes.subarray(part.length);
+    const isDone = first.bytes.length === 0;
+    const isLast = isDone && first.isLast;
+    this.#carrier.output().add(FrameType.data, isLast ? Flag.endStream : 0, this.id, part);
+    if (isDone) this.#unsent.shift();
+    this.#sentSinceStall += part.length;
+    if (this.#sentSinceStall >= FRAME_BYTES_MAX || !this.hasUnsent) {
+      this.#sentSinceStall = this.stalledMs = 0;
+    }
+    this.#count(part.length, isLast);
+    if (isDone) first.sent?.();
+    if (this.#trailers !== null) this.finish(this.#trailers);
+    return true;
+  }
+
+  /** Delivers no messages until `resume`. The other side can send one more window. */
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.#deliverUnread();
+  }
+
+  /** Takes the content of a DATA frame. The connection has set `receiveWindow` and `hasReceivedEnd` before. */
+  receive(bytes: Buffer, start: number, end: number): void {
+    const from = this.#start === this.#end ? this.#deliver(bytes, start, end) : start;
+    if (from < end && this.listener !== null) this.#keep(bytes, from, end);
+    this.#deliverUnread();
+  }
+
+  /** Drops what is not sent or delivered, and gives the listener its last event. */
+  close(why: CallStatus | null): void {
+    const { listener } = this;
+    this.listener = null;
+    if (this.hasUnsent) this.#unsent.length = 0;
+    this.#unread = NO_BYTES;
+    listener?.closed(why);
+  }
+
+  #count(sentBytes: number, isLast: boolean): void {
+    this.sendWindow -= sentBytes;
+    this.#carrier.sendWindow -= sentBytes;
+    if (!isLast) return;
+    this.hasSentEnd = true;
+    this.#carrier.finished(this);
+  }
+
+  /** The buffer grows with the bytes that have arrived, and not with the length that a prefix claims. */
+  #keep(bytes: Buffer, start: number, end: number): void {
+    if (this.#end + end - start > this.#unread.length) {
+      const kept = this.#end - this.#start;
+      const needed = kept + end - start;
+      const claimed =
+        kept < PREFIX_BYTES ? 0 : PREFIX_BYTES + this.#unread.readUInt32BE(this.#start + 1);
+      const larger = Buffer.allocUnsafe(
+        claimed >= needed ? Math.min(claimed, 4 * needed) : 2 * needed,
+      );
+      this.#unread.copy(larger, 0, this.#start, this.#end);
+      [this.#unread, this.#start, this.#end] = [larger, 0, kept];
+    }
+    this.#end += bytes.copy(this.#unread, this.#end, start, end);
+  }
+
+  #deliverUnread(): void {
+    if (this.#start < this.#end) {
+      this.#start = this.#deliver(this.#unread, this.#start, this.#end);
+      if (this.#start === this.#end) [this.#unread, this.#start, this.#end] = [NO_BYTES, 0, 0];
+    }
+    if (this.#isPaused || this.#isBusy || this.listener === null) return;
+    if (this.hasReceivedEnd) {
+      this.#isBusy = true;
+      this.listener.halfClosed();
+    } else this.openWindow();
+  }
+
+  /** Lets the other side send more, if it has used half of its window. */
+  openWindow(): void {
+    const { windowBytes } = this.#carrier.limits;
+    if (this.receiveWindow > windowBytes / 2) return;
+    this.#carrier
+      .output()
+      .addNumber(FrameType.windowUpdate, this.id, windowBytes - this.receiveWindow);
+    this.receiveWindow = windowBytes;
+  }
+
+  /** Delivers the complete messages in these bytes. Returns the position of the rest. */
+  #deliver(bytes: Buffer, start: number, end: number): number {
+    const { messageBytesMax } = this.#carrier.limits;
+    let at = start;
+    for (let count = 1; end - at >= PREFIX_BYTES; count += 1) {
+      if (this.#isPaused || this.#isBusy || this.listener === null) break;
+      const length = bytes.readUInt32BE(at + 1);
+      if (length > messageBytesMax) {
+        this.#fail(
+          status.RESOURCE_EXHAUSTED,
+          `Received message larger than max (${length} vs ${messageBytesMax})`,
+        );
+        break;
+      }
+      const next = at + PREFIX_BYTES + length;
+      if (next > end) break;
+      const message = bytes.subarray(at + PREFIX_BYTES, next);
+      this.#isBusy = true;
+      if (bytes[at] === 1 && this.encoding !== 'identity') this.#decompress(message);
+      else {
+        this.listener.received(message);
+        if (count < MESSAGES_PER_TURN) this.#isBusy = false;
+        else setImmediate(() => this.#continue());
+      }
+      at = next;
+    }
+    return at;
+  }
+
+  #continue(): void {
+    this.#isBusy = false;
+    this.#deliverUnread();
+  }
+
+  /** The texts of the errors are those of grpc-js. */
+  #decompress(message: Buffer): void {
+    const { encoding } = this;
+    if (encoding !== 'gzip' && encoding !== 'deflate') {
+      this.#fail(
+        status.UNIMPLEMENTED,
+        `Received message compressed with unsupported encoding "${encoding}"`,
+      );
+      return;
+    }
+    const maxOutputLength = this.#carrier.limits.messageBytesMax;
+    (encoding === 'gzip' ? gunzip : inflate)(message, { maxOutputLength }, (error, plain) => {
+      if (error === null) {
+        this.listener?.received(plain);
+        this.#continue();
+      } else if ('code' in error && error.code === 'ERR_BUFFER_TOO_LARGE') {
+        this.#fail(
+          status.RESOURCE_EXHAUSTED,
+          `Received message that decompresses to a size larger than ${maxOutputLength}`,
+        );
+      } else this.#fail(status.INTERNAL, 'Failed to decompress message');
+    });
+  }
+
+  #fail(code: number, details: string): void {
+    this.#isBusy = true;
+    this.listener?.unreadable({ code, details });
+  }
+}

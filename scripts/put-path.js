@@ -42,7 +42,8 @@ async function measure() {
   });
   let callers;
   try {
-    callers = await CallerProcess.start('relevo', cluster.endpoints);
+    callers = new CallerProcess('relevo', cluster.endpoints);
+    await callers.fill();
     return await countCalls(await processesOf(cluster, callers), callers);
   } finally {
     await callers?.close();

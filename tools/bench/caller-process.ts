@@ -3,41 +3,37 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Done, Task } from './callers.js';
-import type { LoopOptions, LoopResult } from './closed-loop.js';
-import type { Kind, System } from './operations.js';
+import type { LoopOptions, LoopResult } from './loops.js';
+import type { ClientKind, Kind } from './operations.js';
 
 const PROGRAM = fileURLToPath(new URL('./callers.js', import.meta.url));
 
 export class CallerProcess {
   readonly #child: ChildProcess;
+  readonly #target: Omit<Task, 'kind' | 'loop'>;
 
-  private constructor(child: ChildProcess) {
-    this.#child = child;
-  }
-
-  static async start(system: System, endpoints: readonly string[]): Promise<CallerProcess> {
-    const callers = new CallerProcess(fork(PROGRAM));
-    await callers.#do({ type: 'connect', system, endpoints });
-    return callers;
+  constructor(client: ClientKind, endpoints: readonly string[], valueBytes = 100) {
+    this.#child = fork(PROGRAM);
+    this.#target = { client, endpoints, valueBytes };
   }
 
   get pid(): number {
     return this.#child.pid ?? 0;
   }
 
+  /** Writes a value to every key. */
   async fill(): Promise<void> {
-    await this.#do({ type: 'fill' });
+    await this.#do({ ...this.#target, kind: 'put', loop: null });
   }
 
   async loop(kind: Kind, options: LoopOptions): Promise<LoopResult> {
-    const result = await this.#do({ type: 'loop', kind, options });
-    if (result === null)
-      throw new Error('the process of the callers did not report its event loop');
+    const result = await this.#do({ ...this.#target, kind, loop: options });
+    if (result === null) throw new Error('the process of the callers sent no result');
     return result;
   }
 
   async close(): Promise<void> {
-    await this.#do({ type: 'close' });
+    if (!this.#child.connected) return;
     this.#child.disconnect();
     await once(this.#child, 'exit');
   }

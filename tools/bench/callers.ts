@@ -1,25 +1,30 @@
 /**
- * The process that runs all clients of one system (CallerProcess starts it). Each system has its own process, so that
+ * The process that runs all callers of one system (CallerProcess starts it). Each system has its own process, so that
  * compiled code and garbage of one client library do not affect the other's results. It runs one task after the other.
  */
+import { execFileSync } from 'node:child_process';
 import process from 'node:process';
-import { closedLoop, type LoopOptions, type LoopResult } from './closed-loop.js';
-import { connect, KEYS, type Kind, type Operations, type System } from './operations.js';
+import { etcdClient, relevoClient } from './clients.js';
+import { GO_CALLERS } from './go-programs.js';
+import { runLoop, type LoopOptions, type LoopResult, type Operation } from './loops.js';
+import { keyCount, operationOf, type ClientKind, type Kind } from './operations.js';
 
-export type Task =
-  | { readonly type: 'connect'; readonly system: System; readonly endpoints: readonly string[] }
-  /** Writes a value to every key. */
-  | { readonly type: 'fill' }
-  | { readonly type: 'loop'; readonly kind: Kind; readonly options: LoopOptions }
-  | { readonly type: 'close' };
+export interface Task {
+  readonly client: ClientKind;
+  readonly endpoints: readonly string[];
+  readonly valueBytes: number;
+  readonly kind: Kind;
+  /** Null: one operation for each key. */
+  readonly loop: LoopOptions | null;
+}
 
 export type Done =
   | { readonly type: 'done'; readonly result: LoopResult | null }
   | { readonly type: 'failed'; readonly message: string };
 
 const FILLERS = 100;
-
-let operations: Operations | null = null;
+/** An open loop gets connections for this many calls at a time. */
+const OPEN_CALLERS = 1_000;
 
 process.on('message', (task: Task) => {
   work(task).then(
@@ -30,21 +35,28 @@ process.on('message', (task: Task) => {
 process.on('disconnect', () => process.exit());
 
 async function work(task: Task): Promise<LoopResult | null> {
-  if (task.type === 'connect') {
-    operations = await connect(task.system, task.endpoints);
-    return null;
+  const { endpoints, valueBytes, kind, loop } = task;
+  const keys = keyCount(valueBytes);
+  if (task.client === 'go' && loop !== null) {
+    const input = JSON.stringify({ endpoints, valueBytes, kind, keys, ...loop });
+    return JSON.parse(execFileSync(GO_CALLERS, { input, encoding: 'utf8' })) as LoopResult;
   }
-  if (operations === null) throw new Error('there is no connection yet');
-  if (task.type === 'loop') return closedLoop(task.options, operations[task.kind]);
-  if (task.type === 'fill') await fill(operations);
-  else await operations.close();
-  return null;
+  const callers = loop === null ? FILLERS : 'callers' in loop ? loop.callers : OPEN_CALLERS;
+  const client =
+    task.client === 'relevo' ? await relevoClient(endpoints) : etcdClient(endpoints, callers);
+  try {
+    const operation = await operationOf(kind, client, valueBytes);
+    return await (loop === null ? forEachKey(keys, operation) : runLoop(loop, operation));
+  } finally {
+    await client.close();
+  }
 }
 
-async function fill({ put }: Operations): Promise<void> {
+async function forEachKey(keys: number, operation: Operation): Promise<null> {
   let next = 0;
   const filler = async (): Promise<void> => {
-    while (next < KEYS) await put(next++);
+    while (next < keys) await operation(next++);
   };
   await Promise.all(Array.from({ length: FILLERS }, filler));
+  return null;
 }

@@ -1,7 +1,6 @@
 /**
- * A minimal gRPC client for unary calls. It writes and reads HTTP/2 frames directly on a socket, with many
- * concurrent streams and no header compression. So the comparison measures etcd and not its client: this one takes a
- * few microseconds per request, @grpc/grpc-js 150. RFC 9113 (HTTP/2), RFC 7541 (HPACK), etcd's rpc.proto.
+ * A minimal gRPC client for unary calls, for tests. It shares no code with the HTTP/2 of the servers, so it can't share
+ * their mistakes. Sources: RFC 9113 (HTTP/2), RFC 7541 (HPACK), etcd's rpc.proto.
  */
 import { connect, type Socket } from 'node:net';
 import { once } from 'node:events';

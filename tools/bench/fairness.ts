@@ -6,7 +6,7 @@ import { Cluster } from '../cluster/index.js';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CallerProcess } from './caller-process.js';
-import type { LoopResult } from './closed-loop.js';
+import type { LoopResult } from './loops.js';
 import type { Finding } from './finding.js';
 import type { Kind } from './operations.js';
 
@@ -37,8 +37,8 @@ export async function measureFairness(options: FairnessOptions): Promise<Finding
   mkdirSync(root, { recursive: true });
   const dataDirectory = mkdtempSync(join(root, 'fairness-'));
   const cluster = await Cluster.start({ dataDirectory, nodes: 3, ports: 'random' });
-  const client = await CallerProcess.start('relevo', cluster.endpoints);
-  const busy = await CallerProcess.start('relevo', cluster.endpoints);
+  const client = new CallerProcess('relevo', cluster.endpoints);
+  const busy = new CallerProcess('relevo', cluster.endpoints);
   try {
     await client.fill();
     const findings: Finding[] = [];

@@ -9,7 +9,7 @@ import type { ClusterNode } from '../cluster/index.js';
 import type { Finding } from './finding.js';
 import { GrowthCluster } from './growth-cluster.js';
 import { CALLERS, Load } from './growth-load.js';
-import { loopDelay } from './loop-delay.js';
+import { loopDelay } from './metrics.js';
 import { usageOf } from './process-usage.js';
 
 export interface GrowthOptions {
@@ -228,8 +228,8 @@ async function snapshot(many: GrowthCluster, options: GrowthOptions): Promise<Fi
     {
       what: `put p99 while a snapshot of ${many.keys} keys is written, compared with no snapshot (${CALLERS} callers)`,
       figure: `${ratio.toFixed(2)} x (${p99(during).toFixed(1)} ms, ${p99(without).toFixed(1)} ms), ${seconds(took)} long`,
-      target: '<= 3 x',
-      held: ratio <= 3,
+      target: '<= 2 x',
+      held: ratio <= 2,
     },
     {
       what: 'event loop delay of the slowest node (p99 / maximum), without and with the snapshot',

@@ -1,56 +1,78 @@
-/** The operations of a benchmark. Both systems get the same ones, each through its own client. */
-import { Relevo } from '../../services/client/index.js';
-import { EtcdConnection } from './etcd-connection.js';
+/** The kinds of load of a benchmark. */
+import type { BenchClient } from './clients.js';
+import type { Operation } from './loops.js';
 
-export type System = 'relevo' | 'etcd';
-export type Kind = 'put' | 'get' | 'getStale';
+export const TITLES = {
+  put: 'put',
+  get: 'get, linearizable',
+  getStale: 'get, stale',
+  mix95: '95 % gets, 5 % puts',
+  mix50: '50 % gets, 50 % puts',
+  txn: 'compare and put',
+  watched: 'put, until 1,000 watches have it',
+  unwatched: 'put, beside 10,000 idle watches',
+} as const;
 
-/** `n` selects the key. */
-export type Operations = Readonly<Record<Kind, (n: number) => Promise<unknown>>> & {
-  close(): Promise<void>;
-};
+export type Kind = keyof typeof TITLES;
+/** Relevo's library, the small client of etcd's API, or etcd's own client for Go. */
+export type ClientKind = 'relevo' | 'etcd' | 'go';
 
-export const KEYS = 10_000;
-const VALUE = Buffer.alloc(100, 'v');
-
-/** Keys of eight bytes, created in advance so that this work is not measured. */
-const keys = Array.from({ length: KEYS }, (_, n) => Buffer.from(`k${String(n).padStart(7, '0')}`));
-
-/** Spreads consecutive numbers over all keys. */
-function keyOf(n: number): Buffer {
-  return keys[(n * 7919) % KEYS] as Buffer;
+export function canRun(client: ClientKind, kind: Kind): boolean {
+  if (client === 'go') return kind === 'put' || kind === 'get';
+  return client === 'etcd' || (kind !== 'watched' && kind !== 'unwatched');
 }
 
-/** `endpoints`: the proxies of Relevo, or the members of etcd. */
-export function connect(system: System, endpoints: readonly string[]): Promise<Operations> {
-  return system === 'relevo' ? connectRelevo(endpoints) : connectEtcd(endpoints);
+const HOT_WATCHES = 1_000;
+const IDLE_WATCHES = 10_000;
+
+/** 10,000, or fewer if their values would have more than 64 MB. */
+export const keyCount = (valueBytes: number): number =>
+  Math.min(10_000, Math.ceil(64e6 / valueBytes));
+
+/** Keys of eight bytes. */
+const keysOf = (letter: string, length: number): Buffer[] =>
+  Array.from({ length }, (_, n) => Buffer.from(letter + String(n).padStart(7, '0')));
+
+export async function operationOf(
+  kind: Kind,
+  client: BenchClient,
+  valueBytes: number,
+): Promise<Operation> {
+  const value = Buffer.alloc(valueBytes, 'v');
+  const keys = keysOf('k', keyCount(valueBytes));
+  // Spreads consecutive numbers over all keys.
+  const keyOf = (n: number): Buffer => keys[(n * 7_919) % keys.length] as Buffer;
+  const put: Operation = (n) => client.put(keyOf(n), value);
+  const get: Operation = (n) => client.get(keyOf(n), false);
+  switch (kind) {
+    case 'put':
+      return put;
+    case 'get':
+      return get;
+    case 'getStale':
+      return (n) => client.get(keyOf(n), true);
+    case 'mix95':
+      return (n) => (n % 20 === 0 ? put(n) : get(n));
+    case 'mix50':
+      return (n) => (n % 2 === 0 ? put(n) : get(n));
+    case 'txn':
+      return (n) => client.update(keyOf(n), value);
+    case 'watched':
+      return watchedPut(client, value);
+    case 'unwatched':
+      await client.watch(keysOf('w', IDLE_WATCHES), () => undefined);
+      return put;
+  }
 }
 
-async function connectRelevo(endpoints: readonly string[]): Promise<Operations> {
-  const relevo = await Relevo.connect(endpoints);
-  return {
-    put: (n) => relevo.put(keyOf(n), VALUE),
-    get: (n) => relevo.get(keyOf(n)),
-    getStale: (n) => relevo.get(keyOf(n), { consistency: 'stale' }),
-    close: () => relevo.close(),
-  };
-}
-
-/** Opens one minimal connection to each member, and uses them in turn. */
-async function connectEtcd(endpoints: readonly string[]): Promise<Operations> {
-  const connections = await Promise.all(endpoints.map((address) => EtcdConnection.open(address)));
-  const inTurn = (n: number): EtcdConnection => {
-    const connection = connections[n % connections.length];
-    if (connection === undefined) throw new Error('etcd has no connection');
-    return connection;
-  };
-  return {
-    put: (n) => inTurn(n).put(keyOf(n), VALUE),
-    get: (n) => inTurn(n).range(keyOf(n), false),
-    getStale: (n) => inTurn(n).range(keyOf(n), true),
-    close: () => {
-      for (const connection of connections) connection.close();
-      return Promise.resolve();
-    },
-  };
+/** Each put ends when 1,000 more events have arrived. So the rate of events is 1,000 times that of the puts. */
+async function watchedPut(client: BenchClient, value: Buffer): Promise<Operation> {
+  const key = Buffer.from('hot');
+  const waiting: (() => void)[] = [];
+  let arrived = 0;
+  await client.watch(Array<Buffer>(HOT_WATCHES).fill(key), (events) => {
+    for (arrived += events; arrived >= HOT_WATCHES; arrived -= HOT_WATCHES) waiting.shift()?.();
+  });
+  return () =>
+    Promise.all([client.put(key, value), new Promise<void>((seen) => waiting.push(seen))]);
 }

@@ -1,55 +1,77 @@
-/** A system under test: Relevo or etcd, with the same interface. */
-import { Cluster } from '../cluster/index.js';
+/** The systems of a benchmark: Relevo, etcd, and etcd behind a proxy. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { CallerProcess } from './caller-process.js';
-import { EtcdCluster } from './etcd-cluster.js';
-import type { System } from './operations.js';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Cluster } from '../cluster/index.js';
+import { answers, EtcdCluster } from './etcd-cluster.js';
+import { proxyFor } from './etcd-proxy.js';
 
 export interface Subject {
   readonly name: string;
-  /** All processes of the system, and the process of its callers. */
+  /** Whether Relevo's own client can use it. */
+  readonly isRelevo: boolean;
+  readonly endpoints: readonly string[];
   readonly processes: readonly { readonly name: string; readonly pid: number }[];
-  readonly callers: CallerProcess;
-  stop(): Promise<void>;
+  stop(): Promise<unknown>;
 }
 
-/** Starts three nodes and a proxy with default settings. `root` is a folder on a real disk. */
-export async function startRelevo(root: string): Promise<Subject> {
+/** Starts three nodes and a proxy. `root` is a folder on a real disk. */
+export async function startRelevo(
+  root: string,
+  settings: Readonly<Record<string, string>> = {},
+): Promise<Subject & { readonly cluster: Cluster }> {
   mkdirSync(root, { recursive: true });
   const dataDirectory = mkdtempSync(join(root, 'relevo-'));
-  const cluster = await Cluster.start({ dataDirectory, nodes: 3, ports: 'random' });
-  const all = [...cluster.nodes, ...cluster.proxies];
-  const processes = all.map(({ name, process }) => ({ name, pid: process.pid ?? 0 }));
-  return subjectOf('relevo', 'relevo', processes, cluster.endpoints, async () => {
-    await cluster.stopAll();
-    rmSync(dataDirectory, { recursive: true, force: true });
-  });
-}
-
-/** Starts three members with default settings. */
-export async function startEtcd(root: string, version: string): Promise<Subject> {
-  const cluster = await EtcdCluster.start(root, version);
-  const processes = cluster.processIds.map((pid, i) => ({ name: `m${i}`, pid }));
-  return subjectOf('etcd', 'etcd', processes, cluster.addresses, () => cluster.stop());
-}
-
-/** `system`: whose API the callers use. */
-export async function subjectOf(
-  name: string,
-  system: System,
-  processes: Subject['processes'],
-  endpoints: readonly string[],
-  stop: () => Promise<void>,
-): Promise<Subject> {
-  const callers = await CallerProcess.start(system, endpoints);
+  // An idle cluster would write a snapshot while another system is measured. Snapshots under load stay as they are.
+  const environment = { QUIET_SNAPSHOT: '24h', ...settings };
+  const cluster = await Cluster.start({ dataDirectory, nodes: 3, ports: 'random', environment });
+  const leader = await cluster.leader();
+  const nodes = cluster.nodes.map(({ name, process }) => ({
+    name: name === leader ? 'leader' : 'follower',
+    pid: process.pid ?? 0,
+  }));
   return {
-    name,
-    processes: [...processes, { name: 'client', pid: callers.pid }],
-    callers,
+    name: 'Relevo',
+    isRelevo: true,
+    cluster,
+    endpoints: cluster.endpoints,
+    processes: [{ name: 'proxy', pid: cluster.proxies[0]?.process.pid ?? 0 }, ...nodes],
     stop: async () => {
-      await callers.close();
-      await stop();
+      await cluster.stopAll();
+      rmSync(dataDirectory, { recursive: true, force: true });
     },
   };
 }
+
+/** Starts three members with default settings. */
+export async function startEtcd(
+  root: string,
+  program: string,
+): Promise<Subject & { readonly cluster: EtcdCluster }> {
+  const cluster = await EtcdCluster.start(root, String(EtcdCluster.installed(program)), {
+    program,
+  });
+  return {
+    name: 'etcd',
+    isRelevo: false,
+    cluster,
+    endpoints: cluster.addresses,
+    processes: membersOf(cluster),
+    stop: () => cluster.stop(),
+  };
+}
+
+export async function startProxyFor(
+  etcd: EtcdCluster,
+  name: string,
+  settings: Readonly<Record<string, string>>,
+): Promise<Subject> {
+  const { address, process } = await proxyFor(etcd, name, settings);
+  await process.start();
+  while (!(await answers(address))) await pause(50);
+  const processes = [{ name: 'proxy', pid: process.pid ?? 0 }, ...membersOf(etcd)];
+  return { name, isRelevo: false, endpoints: [address], processes, stop: () => process.stop() };
+}
+
+const membersOf = ({ processIds }: EtcdCluster): Subject['processes'] =>
+  processIds.map((pid) => ({ name: 'member', pid }));

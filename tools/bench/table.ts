@@ -1,61 +1,87 @@
-/** Formats the results as a table. If etcd was measured too, adds the ratios to it. */
-import Table from 'cli-table3';
-import type { LoopResult } from './closed-loop.js';
+/** The results of a comparison as a table. Each figure is the median of the rounds; brackets have the lowest and the highest. */
+import type { Row } from './comparison.js';
 
-export interface Row {
-  readonly title: string;
-  readonly callers: number;
-  readonly subject: string;
-  readonly result: LoopResult;
-  /** For each process: the share of one processor during the case, and its resident memory after it. */
-  readonly usage: readonly {
-    readonly name: string;
-    readonly cpuPercent: number | null;
-    readonly memoryMiB: number | null;
-  }[];
+const CLIENTS = { relevo: 'own client', etcd: 'etcd API', go: 'Go client' } as const;
+
+export function median(values: readonly number[]): number {
+  const sorted = values.toSorted((a, b) => a - b);
+  return ((sorted[(sorted.length - 1) >> 1] ?? NaN) + (sorted[sorted.length >> 1] ?? NaN)) / 2;
+}
+
+/** At least three digits, and no more than two after the point. */
+export function figure(value: number): string {
+  const digits = value >= 100 ? 0 : value >= 10 ? 1 : 2;
+  return Number.isFinite(value)
+    ? value.toLocaleString('en', { minimumFractionDigits: digits, maximumFractionDigits: digits })
+    : '-';
+}
+
+export const systemOf = ({ subject, client }: Row): string =>
+  subject === 'etcd' && client === 'etcd' ? subject : `${subject}, ${CLIENTS[client]}`;
+
+/** The rate in each round, divided by etcd's in that round. Empty for etcd itself, and if etcd was not measured. */
+export function ratiosOf(row: Row, rows: readonly Row[]): number[] {
+  const client = row.client === 'go' ? 'go' : 'etcd';
+  const etcd = rows.find(
+    (each) => each.title === row.title && each.subject === 'etcd' && each.client === client,
+  );
+  if (etcd === undefined || etcd === row) return [];
+  return row.rounds.map(({ rate }, round) => rate / (etcd.rounds[round]?.rate ?? NaN));
+}
+
+/** A table in Markdown, with aligned columns. The first line is its head. */
+export function markdown([head = [], ...body]: readonly (readonly string[])[]): string {
+  const widths = head.map((_, at) =>
+    Math.max(...[head, ...body].map((line) => line[at]?.length ?? 0)),
+  );
+  return [head, widths.map((width) => '-'.repeat(width)), ...body]
+    .map((line) => `| ${line.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join(' | ')} |`)
+    .join('\n');
 }
 
 export function tableOf(rows: readonly Row[]): string {
-  const table = new Table({
-    head: ['case', 'callers', 'system', 'per second', 'p50 ms', 'p99 ms', 'failed', 'cpu % / MiB'],
-    style: { head: [], border: [] },
-  });
-  for (const row of rows) {
-    const { rate, p50, p99, failed } = row.result;
-    table.push([
-      row.title,
-      row.callers,
-      row.subject,
-      Math.round(rate).toLocaleString('en'),
-      p50.toFixed(2),
-      p99.toFixed(2),
-      failed,
-      row.usage.map(usageText).join(', '),
-    ]);
-  }
-  return [table.toString(), ...ratios(rows)].join('\n');
+  const head = [
+    'case',
+    'system',
+    'per second',
+    'x etcd',
+    'p50, p99, p99.9 ms',
+    'failed',
+    'CPU µs per operation',
+    'per second, a core each',
+  ];
+  return markdown([
+    head,
+    ...rows.map((row, at) => [
+      rows[at - 1]?.title === row.title ? '' : row.title,
+      ...cellsOf(row, rows),
+    ]),
+  ]);
 }
 
-function usageText({ name, cpuPercent, memoryMiB }: Row['usage'][number]): string {
-  if (cpuPercent === null || memoryMiB === null) return name;
-  return `${name} ${cpuPercent.toFixed(0)}/${memoryMiB.toFixed(0)}`;
+function cellsOf(row: Row, rows: readonly Row[]): string[] {
+  const { rounds, processes } = row;
+  const cpuUs = processes.map((_, at) => median(rounds.map((round) => round.cpuUs[at] ?? NaN)));
+  const cpuOf = (name: string): string =>
+    `${name} ${cpuUs
+      .filter((_, at) => processes[at] === name)
+      .map(figure)
+      .join(' ')}`;
+  return [
+    systemOf(row),
+    spread(rounds.map(({ rate }) => rate)),
+    spread(ratiosOf(row, rows)),
+    (['p50', 'p99', 'p999'] as const)
+      .map((name) => figure(median(rounds.map((round) => round[name]))))
+      .join(', '),
+    String(rounds.reduce((sum, { failed }) => sum + failed, 0)),
+    [...new Set(processes)].map(cpuOf).join(', '),
+    // The busiest server limits the rate.
+    figure(1e6 / Math.max(...cpuUs.slice(1))),
+  ];
 }
 
-/** One line for each case: the ratio of the rates, and that of the median latencies. */
-function ratios(rows: readonly Row[]): string[] {
-  const lines: string[] = [];
-  for (const row of rows.filter(({ subject }) => subject !== 'etcd')) {
-    const other = rows.find(
-      ({ title, callers, subject }) =>
-        title === row.title && callers === row.callers && subject === 'etcd',
-    );
-    if (other === undefined) continue;
-    const rate = (row.result.rate / other.result.rate).toFixed(2);
-    const p50 = (row.result.p50 / other.result.p50).toFixed(2);
-    lines.push(
-      `${row.subject}: ${row.title}, ${row.callers} callers: ${rate} x etcd's rate, ` +
-        `${p50} x its median latency`,
-    );
-  }
-  return lines;
+function spread(values: readonly number[]): string {
+  if (values.length <= 1) return values.map(figure).join();
+  return `${figure(median(values))} (${figure(Math.min(...values))} to ${figure(Math.max(...values))})`;
 }

@@ -1,0 +1,142 @@
+/** The clients of a benchmark. They have the same interface, so all systems get the same operations. */
+import {
+  Compare_CompareResult,
+  Compare_CompareTarget,
+  TxnRequest,
+  WatchRequest,
+} from '../../proto/generated/etcd/rpc.js';
+import { ClientConnection } from '../../runtime/rpc/session/index.js';
+import {
+  fieldBytes,
+  WireReader,
+  writeData,
+  writeNumber,
+} from '../../runtime/rpc/transport/wire.js';
+import { Relevo } from '../../services/client/index.js';
+
+export interface BenchClient {
+  put(key: Buffer, value: Buffer): Promise<unknown>;
+  get(key: Buffer, isStale: boolean): Promise<unknown>;
+  /** A transaction that puts the value if the key exists. */
+  update(key: Buffer, value: Buffer): Promise<unknown>;
+  /** Opens a watch for each key, and resolves when all are open. They end with the client. */
+  watch(keys: readonly Buffer[], changed: (events: number) => void): Promise<void>;
+  close(): Promise<void>;
+}
+
+export async function relevoClient(endpoints: readonly string[]): Promise<BenchClient> {
+  const relevo = await Relevo.connect(endpoints);
+  const stale = { consistency: 'stale' } as const;
+  return {
+    put: (key, value) => relevo.put(key, value),
+    get: (key, isStale) => relevo.get(key, isStale ? stale : undefined),
+    update: (key, value) =>
+      relevo.txn({
+        compares: [{ key, target: 'version', result: 'greater', number: 0 }],
+        success: [{ kind: 'put', key, value }],
+      }),
+    watch: () => Promise.reject(new Error("watches are measured over etcd's API")),
+    close: () => relevo.close(),
+  };
+}
+
+/** A proxy accepts 128 calls at a time on one connection. */
+const CALLERS_PER_CONNECTION = 112;
+const NO_BYTES = new Uint8Array(0);
+const SERIALIZABLE_TAG = 7 << 3;
+const CREATED_TAG = 3 << 3;
+const EVENT_TAG = (11 << 3) | 2;
+
+/**
+ * A client of etcd's API that costs a few microseconds for a call, so that the figures show the server. It uses the
+ * endpoints in turn, as etcd's own client does.
+ */
+export function etcdClient(endpoints: readonly string[], callers: number): BenchClient {
+  const length = Math.ceil(callers / CALLERS_PER_CONNECTION / endpoints.length);
+  const connections = Array.from({ length }, () =>
+    endpoints.map((address) => new ClientConnection(address)),
+  ).flat();
+  let turn = 0;
+  const next = (): ClientConnection => connections[turn++ % connections.length] as ClientConnection;
+  return {
+    put: (key, value) => next().call('/etcdserverpb.KV/Put', encodeKey(key, value, 0)),
+    get: (key, isStale) =>
+      next().call('/etcdserverpb.KV/Range', encodeKey(key, NO_BYTES, Number(isStale))),
+    update: (key, value) => next().call('/etcdserverpb.KV/Txn', encodeUpdate(key, value)),
+    watch: async (keys, changed) => {
+      const shareOf = (place: number) => keys.filter((_, n) => n % connections.length === place);
+      await Promise.all(connections.map((each, place) => watchAll(each, shareOf(place), changed)));
+    },
+    close: () => {
+      for (const connection of connections) connection.destroy('the benchmark is over');
+      return Promise.resolve();
+    },
+  };
+}
+
+/** A PutRequest, or a RangeRequest. */
+function encodeKey(key: Uint8Array, value: Uint8Array, serializable: number): Buffer {
+  const bytes = Buffer.allocUnsafe(
+    fieldBytes(key.length) + fieldBytes(value.length) + 2 * serializable,
+  );
+  const at = writeData(bytes, writeData(bytes, 0, 0x0a, key), 0x12, value);
+  writeNumber(bytes, at, SERIALIZABLE_TAG, serializable);
+  return bytes;
+}
+
+function encodeUpdate(key: Buffer, value: Buffer): Uint8Array {
+  const put = { key, value, lease: 0, prevKv: false, ignoreValue: false, ignoreLease: false };
+  return TxnRequest.encode({
+    compare: [
+      {
+        key,
+        rangeEnd: NO_BYTES,
+        target: Compare_CompareTarget.VERSION,
+        result: Compare_CompareResult.GREATER,
+        targetUnion: { $case: 'version', value: 0 },
+      },
+    ],
+    success: [{ request: { $case: 'requestPut', value: put } }],
+    failure: [],
+  }).finish();
+}
+
+/** Counts the events without decoding them. */
+function watchAll(
+  connection: ClientConnection,
+  keys: readonly Buffer[],
+  changed: (events: number) => void,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let created = 0;
+    const stream = connection.open('/etcdserverpb.Watch/Watch', {
+      received: (message) => {
+        let events = 0;
+        for (const reader = new WireReader(message); reader.position < message.length;) {
+          const tag = reader.varint();
+          if (tag === EVENT_TAG) events += 1;
+          if (tag === CREATED_TAG && ++created === keys.length) resolve();
+          reader.skip(tag);
+        }
+        changed(events);
+      },
+      ended: ({ details }) => reject(new Error(details)),
+    });
+    for (const key of keys) {
+      const value = {
+        key,
+        rangeEnd: NO_BYTES,
+        startRevision: 0,
+        progressNotify: false,
+        filters: [],
+        prevKv: false,
+        watchId: 0,
+        fragment: false,
+      };
+      stream.write(
+        WatchRequest.encode({ requestUnion: { $case: 'createRequest', value } }).finish(),
+        null,
+      );
+    }
+  });
+}

@@ -1,0 +1,107 @@
+/** Measures systems side by side. They take turns in each round, so that other work on the host affects all of them. */
+import { CallerProcess } from './caller-process.js';
+import type { Load, LoopResult } from './loops.js';
+import { canRun, TITLES, type ClientKind, type Kind } from './operations.js';
+import { usageOf } from './process-usage.js';
+import type { Subject } from './subject.js';
+
+export interface Plan {
+  readonly clients: readonly ClientKind[];
+  readonly kinds: readonly Kind[];
+  readonly loads: readonly Load[];
+  readonly valueBytes: number;
+  readonly rounds: number;
+  readonly seconds: number;
+  /** Seconds of load for each kind, before the first measurement: V8 compiles code only while it runs. */
+  readonly warmUp: number;
+}
+
+export interface Round extends LoopResult {
+  /** Processor time for one operation in µs, in the order of `Row.processes`. NaN on systems other than Linux. */
+  readonly cpuUs: readonly number[];
+}
+
+export interface Row {
+  /** The kind and the size of the load. */
+  readonly title: string;
+  readonly subject: string;
+  readonly client: ClientKind;
+  /** The client is the first. */
+  readonly processes: readonly string[];
+  readonly rounds: Round[];
+}
+
+interface Entrant {
+  readonly subject: Subject;
+  readonly client: ClientKind;
+  readonly callers: CallerProcess;
+}
+
+const WARM_UP_CALLERS = 100;
+const RAMP_MS = 500;
+
+export async function compare(
+  subjects: readonly Subject[],
+  plan: Plan,
+  say: (text: string) => void,
+): Promise<Row[]> {
+  const entrants = subjects.flatMap((subject) => {
+    const clients = plan.clients.map((client) =>
+      client === 'relevo' && !subject.isRelevo ? 'etcd' : client,
+    );
+    return [...new Set(clients)].map((client) => ({
+      subject,
+      client,
+      callers: new CallerProcess(client, subject.endpoints, plan.valueBytes),
+    }));
+  });
+  try {
+    const rows: Row[] = [];
+    for (const { callers } of entrants) await callers.fill();
+    for (const kind of plan.kinds) {
+      const able = entrants.filter(({ client }) => canRun(client, kind));
+      say(`warming up ${TITLES[kind]} ...`);
+      const warmUp = { callers: WARM_UP_CALLERS, warmUpMs: 0, measureMs: 1_000 * plan.warmUp };
+      for (const { callers } of able) await callers.loop(kind, warmUp);
+      for (const load of plan.loads) {
+        say(`measuring  ${titleOf(kind, load)} ...`);
+        rows.push(...(await measureCase(able, kind, load, plan)));
+      }
+    }
+    return rows;
+  } finally {
+    for (const { callers } of entrants) await callers.close();
+  }
+}
+
+async function measureCase(
+  entrants: readonly Entrant[],
+  kind: Kind,
+  load: Load,
+  plan: Plan,
+): Promise<Row[]> {
+  const turns = entrants.map((entrant) => ({ ...entrant, rounds: [] as Round[] }));
+  const options = { ...load, warmUpMs: RAMP_MS, measureMs: 1_000 * plan.seconds };
+  for (let round = 0; round < plan.rounds; round += 1) {
+    for (const { subject, callers, rounds } of round % 2 === 0 ? turns : turns.toReversed()) {
+      const cpuMs = (): number[] =>
+        [callers, ...subject.processes].map(({ pid }) => usageOf(pid)?.cpuMs ?? NaN);
+      const before = cpuMs();
+      const result = await callers.loop(kind, options);
+      const cpuUs = cpuMs().map((ms, at) => (1_000 * (ms - (before[at] ?? 0))) / result.operations);
+      rounds.push({ ...result, cpuUs });
+    }
+  }
+  return turns.map(({ subject, client, rounds }) => ({
+    title: titleOf(kind, load),
+    subject: subject.name,
+    client,
+    processes: ['client', ...subject.processes.map(({ name }) => name)],
+    rounds,
+  }));
+}
+
+function titleOf(kind: Kind, load: Load): string {
+  if ('perSecond' in load) return `${TITLES[kind]}, ${load.perSecond.toLocaleString('en')} /s`;
+  return `${TITLES[kind]}, ${load.callers.toLocaleString('en')} caller${load.callers === 1 ? '' : 's'}`;
+}

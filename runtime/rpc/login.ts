@@ -33,17 +33,21 @@ export function hostOf(peer: string): string {
   return peer.slice(0, peer.lastIndexOf(':'));
 }
 
+/** Calls of one connection that have equal headers share their metadata, which no handler changes. */
+let last: { metadata: Metadata; peer: string; caller: KnownCaller } | null = null;
+
 /** The client of this call, even if another process passes the call on. */
 export function callerOf(call: Call): KnownCaller {
   const { metadata } = call;
-  const [token] = [...metadata.get(TOKEN), ...metadata.get(FROM_HTTP)];
-  const [origin = hostOf(call.getPeer())] = metadata.get(ORIGIN);
+  const peer = call.getPeer();
+  if (last?.metadata === metadata && last.peer === peer) return last.caller;
+  const token = metadata.get(TOKEN)[0] ?? metadata.get(FROM_HTTP)[0];
   const certificate = certificateIn(metadata);
-  return {
-    origin: String(origin),
-    ...(typeof token === 'string' && token !== '' && { token }),
-    ...(certificate !== undefined && { certificate }),
-  };
+  let caller: KnownCaller = { origin: String(metadata.get(ORIGIN)[0] ?? hostOf(peer)) };
+  if (typeof token === 'string' && token !== '') caller = { origin: caller.origin, token };
+  if (certificate !== undefined) caller = { certificate, ...caller };
+  last = { metadata, peer, caller };
+  return caller;
 }
 
 /** The name in the client's certificate; undefined: it has none, or is itself a node or proxy. */

@@ -1,4 +1,6 @@
 /** Runs a `ClientSession`: gives it the time and a connection, and turns its results into promises. */
+// The global `performance` is a getter, which costs time at each call.
+import { performance } from 'node:perf_hooks';
 import { RequestKind, type Reply, type Request, type Welcome } from '../../core/call/frames.js';
 import { IdMap } from '../../core/call/id-map.js';
 import { RelevoError } from './error.js';
@@ -16,11 +18,18 @@ import { hasSlept } from './sleep-watch.js';
 import type { Link, Transport } from './transport.js';
 import type { Peer } from './types.js';
 
+/** What a call needs of an AbortSignal. */
+export interface CancelSignal {
+  readonly aborted: boolean;
+  addEventListener(type: 'abort', listener: () => void): void;
+  removeEventListener(type: 'abort', listener: () => void): void;
+}
+
 interface Caller {
   readonly read: (done: Done) => unknown;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
-  readonly signal: AbortSignal | undefined;
+  readonly signal: CancelSignal | undefined;
   readonly onAbort: () => void;
   /** Null if the caller gets the whole answer at once. */
   readonly reader: Reader | null;
@@ -50,7 +59,7 @@ export interface CallSettings {
   readonly minRevision: number;
   /** The id of a write that was sent before; null: a new call. */
   readonly requestId: RequestId | null;
-  readonly signal: AbortSignal | undefined;
+  readonly signal: CancelSignal | undefined;
   /** Gets all messages of a long answer, one at a time. The result follows. */
   readonly onMessage?: MessageReader;
   /** The login of the user who calls; absent: that of this client. Empty: none. */
@@ -155,6 +164,7 @@ export class Calls {
       const onAbort = (): void => this.#handle({ type: 'cancel', callId });
       const reader = onMessage === undefined ? null : new Reader(onMessage);
       this.#callers.set(callId, { read, resolve, reject, signal, onAbort, reader });
+      signal?.addEventListener('abort', onAbort);
       const streams = reader !== null;
       this.#handle({
         type: 'call',
@@ -166,7 +176,6 @@ export class Calls {
         requestId,
         streams,
       });
-      signal?.addEventListener('abort', onAbort, { once: true });
     });
   }
 

@@ -1,6 +1,12 @@
 /** Relevo's client library: `const relevo = await Relevo.connect('127.0.0.1:2379')`. */
 export { Relevo } from './relevo.js';
-export { Calls, PLAIN_CALL, type CallSettings, type OpenWatch } from './calls.js';
+export {
+  Calls,
+  PLAIN_CALL,
+  type CallSettings,
+  type CancelSignal,
+  type OpenWatch,
+} from './calls.js';
 export { ONCE } from './core/session-types.js';
 export { RelevoError } from './error.js';
 export { newSecret, newToken, proofOf } from './password.js';

@@ -2,8 +2,9 @@
  * The proxy's own client, for callers without a session. It calls the same router directly, without a network. Its
  * connections have negative ids, because the ids of streams are positive.
  */
+import process from 'node:process';
 import type { Link, LinkEvents, Transport } from '../client/index.js';
-import type { Reply, Welcome } from '../../core/call/frames.js';
+import type { Reply, Request, Welcome } from '../../core/call/frames.js';
 import type { RouterEvent } from './core/types.js';
 
 export class OwnClient implements Transport {
@@ -32,9 +33,20 @@ export class OwnClient implements Transport {
     setImmediate(() => {
       this.#links.get(connection)?.connected(this.#welcome());
     });
+    let unsent: Request[] = [];
+    const flush = (): void => {
+      const requests = unsent;
+      unsent = [];
+      if (requests.length > 0) this.#handle({ type: 'client-requests', connection, requests });
+    };
     return {
-      send: (requests) => this.#handle({ type: 'client-requests', connection, requests }),
+      // The calls that arrive together become one event of the router.
+      send: (requests) => {
+        if (unsent.length === 0) process.nextTick(flush);
+        for (const request of requests) unsent.push(request);
+      },
       close: () => {
+        flush();
         if (this.#links.delete(connection)) this.#handle({ type: 'client-closed', connection });
       },
     };

@@ -67,7 +67,9 @@ export class UnaryAnswers {
             events.lost(reason, rejected);
           },
           replies: (replies) => {
-            const passed = replies.flatMap((reply) => collected.take(reply) ?? []);
+            const passed = replies
+              .map((reply) => collected.take(reply))
+              .filter((reply) => reply !== null);
             if (passed.length > 0) events.replies(passed);
           },
         });

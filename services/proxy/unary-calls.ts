@@ -4,14 +4,15 @@
  */
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import {
-  PLAIN_CALL,
   RelevoError,
   type CallSettings,
   type Calls,
+  type CancelSignal,
   type Done,
 } from '../client/index.js';
 import { callerOf, hostOf, type Caller } from '../../runtime/rpc/login.js';
 import { senderFields } from '../../runtime/rpc/session/index.js';
+import { decode, encode } from '../../runtime/rpc/transport/generated-codecs.js';
 import type { UnaryError } from '../../runtime/rpc/errors.js';
 import {
   Operation,
@@ -26,6 +27,7 @@ import { ANSWER_BYTES_MAX, type UnaryAnswers } from './unary-answers.js';
 export type Call = ServerUnaryCall<unknown, unknown>;
 /** What unary calls and streams have in common. */
 export type CallEnd = Pick<Call, 'cancelled' | 'getDeadline' | 'getPeer' | 'metadata'> & {
+  on(event: 'cancelled', listener: () => void): unknown;
   once(event: 'cancelled', listener: () => void): unknown;
 };
 export type WireOperation = NonNullable<Operation['kind']>;
@@ -119,30 +121,29 @@ export class UnaryCalls {
     { kind, operation, requestId }: Question,
     wanted: Case,
     settings: CallerSettings,
-    received: (bytes: number) => void = () => undefined,
   ): Promise<Answered<Case>> {
     const payload = this.#encode(operation, settings);
-    return this.#calls.call(kind, payload, { ...settings, requestId }, (done) => {
-      received(done.messages.reduce((sum, part) => sum + part.length, done.payload.length));
-      return { ...resultOf(done, wanted), servedBy: done.servedBy };
-    });
+    return this.#calls.call(kind, payload, { ...settings, requestId }, (done) =>
+      resultOf(done, wanted),
+    );
+  }
+
+  /** For an encoded Operation whose answer has one part. Resolves with what `read` returns. */
+  askEncoded<Result>(
+    call: CallEnd,
+    { kind, payload }: { readonly kind: number; readonly payload: Uint8Array },
+    read: (done: Done) => Result,
+  ): Promise<Result> {
+    const open = new OpenCall(this.#held, call);
+    const signed = this.#hasUsers()
+      ? Buffer.concat([payload, encode(Operation, senderFields(open))])
+      : payload;
+    return this.#send(open, kind, signed, read);
   }
 
   /** Reads a range of any size in parts. Resolves with the last result, whose pairs `take` has got too. */
-  async readInParts(
-    call: CallEnd,
-    { kind, operation }: Question,
-    take: TakePart,
-  ): Promise<Answered<'range'>> {
-    const onMessage: CallSettings['onMessage'] = (part, isFirst) => take(pairsOf(part), isFirst);
-    const settings = { ...settingsOf(call), onMessage };
-    const payload = this.#encode(operation, settings);
-    const { isWhole, ...last } = await this.#reads.call(kind, payload, settings, (done) => ({
-      ...resultOf({ ...done, messages: [] }, 'range'),
-      ...{ servedBy: done.servedBy, isWhole: done.messages.length === 0 },
-    }));
-    await take(last.pairs, isWhole);
-    return last;
+  readInParts(call: CallEnd, question: Question, take: TakePart): Promise<Answered<'range'>> {
+    return this.#readInParts(new OpenCall(this.#held, call), question, take);
   }
 
   /** The same for a unary call. `keep` returns how many bytes of the answer it has kept so far. */
@@ -151,11 +152,9 @@ export class UnaryCalls {
     question: Question,
     keep: (pairs: KeyValue[], isFirst: boolean) => number,
   ): Promise<Answered<'range'>> {
-    const answer = new HeldAnswer(this.#held, call);
-    answer.resize(0);
-    return this.readInParts(call, question, (pairs, isFirst) => {
-      answer.resize(keep(pairs, isFirst));
-    });
+    const open = new OpenCall(this.#held, call);
+    open.resize(0);
+    return this.#readInParts(open, question, (pairs, isFirst) => open.resize(keep(pairs, isFirst)));
   }
 
   /** For a call in another encoding than ours. Resolves with the payload of the result. */
@@ -164,29 +163,51 @@ export class UnaryCalls {
     { kind, requestId }: Pick<Question, 'kind' | 'requestId'>,
     payload: Uint8Array,
   ): Promise<Uint8Array> {
-    const answer = new HeldAnswer(this.#held, call);
-    answer.resize(0);
+    const open = new OpenCall(this.#held, call, requestId);
     // The payload has the login already.
-    const settings = { ...settingsOf(call), requestId, token: '' };
-    return this.#calls.call(kind, payload, settings, (done) => {
-      if (kind === RequestKind.write) answer.hold(done.payload.length);
-      else answer.resize(done.payload.length);
-      return done.payload;
+    open.token = '';
+    return this.#send(open, kind, payload, (done) => done.payload);
+  }
+
+  async #readInParts(
+    open: OpenCall,
+    { kind, operation }: Question,
+    take: TakePart,
+  ): Promise<Answered<'range'>> {
+    open.onMessage = (part, isFirst) => take(pairsOf(part), isFirst);
+    const done = await this.#reads.call(kind, this.#encode(operation, open), open, (last) => last);
+    const last = resultOf(done, 'range', []);
+    await take(last.pairs, done.messages.length === 0);
+    return last;
+  }
+
+  #send<Result>(
+    open: OpenCall,
+    kind: number,
+    payload: Uint8Array,
+    read: (done: Done) => Result,
+  ): Promise<Result> {
+    const refusal = open.refusalOf(0);
+    if (refusal !== null) return Promise.reject(refusal);
+    return this.#calls.call(kind, payload, open, (done) => {
+      const bytes = done.messages.reduce((sum, part) => sum + part.length, done.payload.length);
+      if (kind === RequestKind.write) open.hold(bytes);
+      else open.resize(bytes);
+      return read(done);
     });
   }
 
   #encode(kind: WireOperation, caller: CallerSettings): Uint8Array {
-    return Operation.encode({ kind, ...(this.#hasUsers() && senderFields(caller)) }).finish();
+    return encode(Operation, this.#hasUsers() ? { kind, ...senderFields(caller) } : { kind });
   }
 
   #askerOf(call: Call): Ask {
-    return async (question, wanted) => {
-      const answer = new HeldAnswer(this.#held, call);
-      answer.resize(0);
-      return this.ask(question, wanted, settingsOf(call), (bytes) => {
-        if (question.kind !== RequestKind.write) answer.resize(bytes);
-        else if (bytes <= ANSWER_BYTES_MAX) answer.hold(bytes);
-        else throw new RelevoError('too-large', 'unknown', WRITE_ANSWER_TOO_LARGE);
+    return ({ kind, operation, requestId }, wanted) => {
+      const open = new OpenCall(this.#held, call, requestId);
+      return this.#send(open, kind, this.#encode(operation, open), (done) => {
+        if (kind !== RequestKind.write || done.payload.length <= ANSWER_BYTES_MAX)
+          return resultOf(done, wanted);
+        throw new RelevoError('too-large', 'unknown', WRITE_ANSWER_TOO_LARGE);
       });
     };
   }
@@ -196,50 +217,72 @@ const WRITE_ANSWER_TOO_LARGE =
   `the answer is larger than one gRPC message (${ANSWER_BYTES_MAX} bytes). A write may have been ` +
   'carried out: read the keys to check, and request less data (set a limit, or omit previous pairs)';
 
-/** The memory of one answer, until its caller has received it. */
-class HeldAnswer {
-  readonly #held: UnaryAnswers;
-  readonly #address: string;
-  #bytes = 0;
-  #isOver = false;
+/** The settings of a call for somebody else. */
+export type CallerSettings = CallSettings & Pick<Caller, 'origin' | 'certificate'>;
 
-  constructor(held: UnaryAnswers, call: CallEnd) {
+/**
+ * A gRPC call until its end. It passes the caller's login, deadline and cancellation to the session, and counts the
+ * memory of the answer. It is its own signal, because an AbortController costs more than the rest of the call.
+ */
+class OpenCall implements CallerSettings, CancelSignal {
+  readonly timeoutMs: number;
+  readonly minRevision = 0;
+  readonly requestId: CallSettings['requestId'];
+  readonly signal: CancelSignal = this;
+  readonly origin: string;
+  readonly certificate: string | undefined;
+  token: string;
+  onMessage?: NonNullable<CallSettings['onMessage']>;
+  aborted: boolean;
+  readonly #held: UnaryAnswers;
+  #bytes = 0;
+  #onAbort: (() => void) | null = null;
+
+  constructor(held: UnaryAnswers, call: CallEnd, requestId: CallSettings['requestId'] = null) {
+    const { origin, certificate, token = '' } = callerOf(call);
+    this.origin = origin;
+    this.certificate = certificate;
+    this.token = token;
+    this.timeoutMs = timeoutOf(call);
+    this.requestId = requestId;
+    this.aborted = call.cancelled;
     this.#held = held;
-    this.#address = addressOf(call);
-    this.#isOver = call.cancelled;
     // gRPC emits this event at the end of every call, also after a complete answer.
-    call.once('cancelled', () => {
+    call.on('cancelled', () => {
       this.hold(0);
-      this.#isOver = true;
+      this.aborted = true;
+      this.#onAbort?.();
     });
+  }
+
+  addEventListener(_type: 'abort', listener: () => void): void {
+    this.#onAbort = listener;
+  }
+
+  removeEventListener(): void {
+    this.#onAbort = null;
+  }
+
+  /** Null if there is room for an answer of this size. */
+  refusalOf(bytes: number): RelevoError | null {
+    const problem = this.#held.problem(Math.max(0, bytes - this.#bytes), this.origin);
+    return problem === null ? null : new RelevoError('overloaded', 'not-done', problem);
   }
 
   /** Throws a RelevoError if there is no room. */
   resize(bytes: number): void {
-    const problem = this.#held.problem(Math.max(0, bytes - this.#bytes), this.#address);
-    if (problem !== null) throw new RelevoError('overloaded', 'not-done', problem);
+    const refusal = this.refusalOf(bytes);
+    if (refusal !== null) throw refusal;
     this.hold(bytes);
   }
 
   /** Without a limit: a write is already done, so the size of its answer must not make it fail. */
   hold(bytes: number): void {
-    if (this.#isOver) return;
-    this.#held.release(this.#bytes, this.#address);
-    this.#held.hold(bytes, this.#address);
+    if (this.aborted) return;
+    if (bytes > this.#bytes) this.#held.hold(bytes - this.#bytes, this.origin);
+    else this.#held.release(this.#bytes - bytes, this.origin);
     this.#bytes = bytes;
   }
-}
-
-/** The settings of a call for somebody else. */
-export type CallerSettings = CallSettings & Pick<Caller, 'origin' | 'certificate'>;
-
-/** The caller's deadline and cancellation also apply to the call through the session. */
-export function settingsOf(call: CallEnd): CallerSettings {
-  const cancelled = new AbortController();
-  // gRPC emits this at the end of every call. Without a reason, each would cost an exception with its stack.
-  call.once('cancelled', () => cancelled.abort('cancelled'));
-  const settings = { ...PLAIN_CALL, timeoutMs: timeoutOf(call), signal: cancelled.signal };
-  return { ...settings, ...callerOf(call) };
 }
 
 /** Until the caller's deadline, in milliseconds; 0: it has none. */
@@ -252,14 +295,18 @@ export function addressOf(call: Pick<Call, 'getPeer'>): string {
   return hostOf(call.getPeer());
 }
 
-function resultOf<Case extends keyof Results>(done: Done, wanted: Case): Results[Case] {
-  const { kind } = OperationResult.decode(done.payload);
+function resultOf<Case extends keyof Results>(
+  done: Done,
+  wanted: Case,
+  parts = done.messages,
+): Answered<Case> {
+  const { kind } = decode(OperationResult, done.payload);
   if (kind?.$case !== wanted) {
     const text = `a node sent the wrong type of answer (${kind?.$case ?? 'none'} instead of ${wanted})`;
     throw new RelevoError('malformed', 'unknown', `${text}; install the same release on all hosts`);
   }
-  if (kind.$case === 'range') addParts(kind.value, done.messages);
-  return kind.value as Results[Case];
+  if (kind.$case === 'range' && parts.length > 0) addParts(kind.value, parts);
+  return Object.assign(kind.value as Results[Case], { servedBy: done.servedBy });
 }
 
 function addParts(last: RangeResult, parts: readonly Uint8Array[]): void {
@@ -267,6 +314,6 @@ function addParts(last: RangeResult, parts: readonly Uint8Array[]): void {
 }
 
 function pairsOf(part: Uint8Array): KeyValue[] {
-  const { kind } = OperationResult.decode(part);
+  const { kind } = decode(OperationResult, part);
   return kind?.$case === 'range' ? kind.value.pairs : [];
 }

@@ -5,6 +5,7 @@ import {
   PeerMessages,
 } from '../../../proto/generated/relevo/v1/peer.js';
 import { BATCH_BYTES_MAX } from '../transport/channel.js';
+import { bufferOf, decode, encode } from '../transport/generated-codecs.js';
 import { plainBytes } from '../transport/wire.js';
 
 /** The first message of the node that dials. */
@@ -38,15 +39,11 @@ export function encodeMessages(
 
 /** Throws an Error of the generated codec. The bytes in the messages are views of `message`. */
 export function decodeMessages(message: Buffer): PeerMessages {
-  return PeerMessages.decode(plainBytes(message));
+  return decode(PeerMessages, plainBytes(message));
 }
 
 function encoded(messages: readonly PeerMessage[]): Buffer {
-  return bufferOf(PeerMessages.encode({ messages: messages as PeerMessage[] }).finish());
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  return bufferOf(encode(PeerMessages, { messages: messages as PeerMessage[] }));
 }
 
 /** Estimates the encoded size. Only the parts that can be long are counted exactly. */

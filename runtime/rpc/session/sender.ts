@@ -28,16 +28,17 @@ export function withSender(payload: Uint8Array, sender: Uint8Array, always: bool
   const kept: Uint8Array[] = [];
   try {
     const reader = new WireReader(payload);
-    let says = false;
+    let from = 0;
     while (reader.position < payload.length) {
       const start = reader.position;
       const tag = reader.narrow(UINT32_MAX);
       if (tag % 8 !== LENGTH_DELIMITED || tag < 8) return MALFORMED;
       reader.position = reader.end();
-      if (SENDER.has(Math.floor(tag / 8))) says = true;
-      else kept.push(payload.subarray(start, reader.position));
+      if (!SENDER.has(tag >>> 3)) continue;
+      kept.push(payload.subarray(from, start));
+      from = reader.position;
     }
-    return says || always ? Buffer.concat([...kept, sender]) : payload;
+    return from > 0 || always ? Buffer.concat([...kept, payload.subarray(from), sender]) : payload;
   } catch (error) {
     if (error instanceof MalformedMessage) return MALFORMED;
     throw error;

@@ -51,7 +51,7 @@ export function writeVarint(bytes: Uint8Array, at: number, value: number): numbe
   let end = at;
   let rest = value;
   while (rest >= TWO_TO_28) {
-    bytes[end++] = (rest % 0x80) | CONTINUED;
+    bytes[end++] = (rest & 0x7f) | CONTINUED;
     rest = Math.floor(rest / 0x80);
   }
   while (rest >= 0x80) {

@@ -42,6 +42,7 @@ import {
   type PayloadCodec,
   type PayloadResult,
 } from '../core/ports.js';
+import { decode, encode } from '../../../runtime/rpc/transport/generated-codecs.js';
 import { decodePlain, encodePlain } from './plain-payloads.js';
 
 type Unset<Type> = { readonly [Name in keyof Type]: Type[Name] | undefined };
@@ -81,14 +82,14 @@ export const plaintextPayloads: PayloadCodec = {
 
 /** Uses only the generated codec. */
 export function encodeAny(result: PayloadResult): Uint8Array {
-  return WireResult.encode(wireResult(result)).finish();
+  return encode(WireResult, wireResult(result));
 }
 
 /** Uses only the generated codec. */
 export function decodeAny(payload: Uint8Array): Payload {
   let wire: WireOperation;
   try {
-    wire = WireOperation.decode(payload);
+    wire = decode(WireOperation, payload);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new MalformedPayload(`the payload is not an Operation (kv.proto): ${reason}.`);
@@ -137,7 +138,7 @@ function encodeWatch(watch: Watch & Authorised): Uint8Array {
     ...{ withoutPuts: !puts, withoutDeletes: !deletes, resumed: isResumed },
     ...{ from: from?.revision ?? 0, nextKey: bytes(from?.key ?? '') },
   };
-  return WireOperation.encode({ kind: { $case: 'watch', value }, ...senderOf(watch) }).finish();
+  return encode(WireOperation, { kind: { $case: 'watch', value }, ...senderOf(watch) });
 }
 
 function progressOf(wire: WireProgress): RangeProgress {

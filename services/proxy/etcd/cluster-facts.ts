@@ -27,7 +27,8 @@ export class ClusterFacts {
   /** `member`: the node that answered. */
   header(member: number, revision: number): ResponseHeader {
     this.#answered = Math.max(this.#answered, revision);
-    const raftTerm = Math.max(0, ...this.states.map(({ term }) => term));
+    let raftTerm = 0;
+    for (const { state } of this.#view().nodes) raftTerm = Math.max(raftTerm, state?.term ?? 0);
     return { clusterId: this.#number, memberId: member, revision, raftTerm };
   }
 
@@ -37,7 +38,9 @@ export class ClusterFacts {
   }
 
   get states(): readonly NodeState[] {
-    return this.#view().nodes.flatMap(({ state }) => state ?? []);
+    return this.#view()
+      .nodes.map(({ state }) => state)
+      .filter((state) => state !== null);
   }
 
   /** The leader of the newest term; null: no node that is connected leads. */

@@ -3,21 +3,20 @@ import type { Server } from '@grpc/grpc-js';
 import {
   AuthService,
   ClusterService,
-  KVService,
   LeaseService,
   MaintenanceService,
-  WatchService,
 } from '../../../proto/generated/etcd/rpc.js';
 import type { EtcdApiParts } from '../backend.js';
 import { authService } from './auth-service.js';
 import { ClusterFacts } from './cluster-facts.js';
 import { clusterService, type Addresses } from './cluster-service.js';
 import type { Served } from './gateway.js';
-import { kvService } from './kv-service.js';
+import { KV_SERVICE, kvService } from './kv-service.js';
 import { leaseService } from './lease-service.js';
 import { maintenanceService } from './maintenance-service.js';
 import { addOwnershipServices } from './ownership-services.js';
-import { serveWatches, watchWords } from './watch-service.js';
+import { serveWatches } from './watch-service.js';
+import { WATCH_SERVICE, watchWords } from './watch-words.js';
 
 export type { KnownNode } from './cluster-service.js';
 export { etcdGateway } from './gateway.js';
@@ -40,8 +39,8 @@ export function addEtcdServices(server: Server, parts: EtcdParts): readonly Serv
   const facts = new ClusterFacts(view, clusterId);
   const words = watchWords(facts);
   const services = [
-    [KVService, kvService(calls, facts)],
-    [WatchService, { watch: serveWatches(watches, held, words) }],
+    [KV_SERVICE, kvService(calls, facts)],
+    [WATCH_SERVICE, { watch: serveWatches(watches, held, words) }],
     [LeaseService, leaseService(calls, facts)],
     [ClusterService, clusterService(calls, facts, parts, askLeader)],
     [MaintenanceService, maintenanceService(calls, facts, askLeader)],

@@ -86,23 +86,26 @@ const NEVER = Number.MAX_SAFE_INTEGER;
 
 function compareOf({ key, rangeEnd, target, result, targetUnion }: EtcdCompare): Compare {
   const common = {
-    ...{ key, rangeEnd },
+    key,
+    rangeEnd,
+    number: 0,
+    value: NO_BYTES,
     // An unknown number gives an error of the node.
     target: TARGETS[target] ?? CompareTarget.UNRECOGNIZED,
     result: RESULTS[result] ?? CompareResult.UNRECOGNIZED,
   };
   const given = targetUnion?.value;
   if (target === EtcdTarget.VALUE) {
-    return { ...common, number: 0, value: given instanceof Uint8Array ? given : NO_BYTES };
+    return { ...common, value: given instanceof Uint8Array ? given : NO_BYTES };
   }
   const number = typeof given === 'number' ? given : 0;
-  if (number >= 0) return { ...common, number, value: NO_BYTES };
+  if (number >= 0) return { ...common, number };
   // Our numbers have no sign. Every number of a key is greater than a negative one.
   const isAbove = result === EtcdResult.GREATER || result === EtcdResult.NOT_EQUAL;
   const always = isAbove
     ? CompareResult.COMPARE_RESULT_NOT_EQUAL
     : CompareResult.COMPARE_RESULT_EQUAL;
-  return { ...common, result: always, number: NEVER, value: NO_BYTES };
+  return { ...common, result: always, number: NEVER };
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -148,7 +151,10 @@ export function txnResponse(
 
 /** A transaction within another has this header. */
 const emptyHeader = (): ResponseHeader => ({
-  ...{ clusterId: 0, memberId: 0, revision: 0, raftTerm: 0 },
+  clusterId: 0,
+  memberId: 0,
+  revision: 0,
+  raftTerm: 0,
 });
 
 function responseOf(

@@ -13,7 +13,10 @@ import type { RangeRequest as OurRange } from '../../../proto/generated/relevo/v
 export function rangeOf(request: RangeRequest): OurRange {
   const { key, rangeEnd, countOnly } = request;
   return {
-    ...{ key, rangeEnd, countOnly, stale: false },
+    key,
+    rangeEnd,
+    countOnly,
+    stale: false,
     limit: limitFor(request),
     revision: Math.max(0, request.revision),
     // The values are also needed to sort by them.

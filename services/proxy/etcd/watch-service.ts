@@ -1,19 +1,14 @@
 /** etcdserverpb.Watch. Each watch is a call of the router, which goes on over lost nodes. */
 import { status, type ServerDuplexStream } from '@grpc/grpc-js';
-import { Event_EventType as EventType, type Event } from '../../../proto/generated/etcd/kv.js';
-import {
-  WatchCreateRequest_FilterType as Filter,
-  type WatchCreateRequest,
-  type WatchRequest,
-  type WatchResponse,
+import type {
+  WatchCreateRequest,
+  WatchRequest,
+  WatchResponse,
 } from '../../../proto/generated/etcd/rpc.js';
-import { Operation, OperationResult, type Change } from '../../../proto/generated/relevo/v1/kv.js';
 import { RelevoError, type Calls, type OpenWatch } from '../../client/index.js';
 import type { UnaryAnswers } from '../unary-answers.js';
 import { callerOf, type Caller } from '../../../runtime/rpc/login.js';
-import { senderFields } from '../../../runtime/rpc/session/index.js';
 import { addressOf } from '../unary-calls.js';
-import type { ClusterFacts } from './cluster-facts.js';
 import { failureOf } from './errors.js';
 
 /** The code of an error: the node at which a watch goes on does not know the login of the client. */
@@ -21,7 +16,6 @@ export const LOGIN_LOST = 'login-lost';
 /** For answers that concern no watch, or all of them. */
 const NO_WATCH = -1;
 const PROGRESS_EVERY_MS = 600_000;
-const ZERO = Uint8Array.of(0);
 
 type Stream = ServerDuplexStream<WatchRequest, unknown>;
 
@@ -58,21 +52,6 @@ export function serveWatches<Event>(
   words: WatchWords<Event>,
 ): (stream: Stream) => void {
   return (stream) => new WatchStream(stream, calls, held, words);
-}
-
-/** For the nodes of Relevo. */
-export function watchWords(facts: ClusterFacts): WatchWords<Event> {
-  return {
-    payloadFor,
-    newsIn,
-    revisionOf: ({ kv }) => kv?.modRevision ?? 0,
-    responseFor: (answer, revision) => {
-      return { header: facts.header(facts.speaker?.nodeId ?? 0, revision), ...answer };
-    },
-    get revision() {
-      return facts.revision;
-    },
-  };
 }
 
 interface Watching<Event> {
@@ -203,10 +182,11 @@ class WatchStream<Event> {
       const known = request.startRevision === 0 ? revision : this.#words.revision;
       this.#send({ watchId: id, created: true }, known);
     }
-    const events = [...watching.kept, ...news.events];
-    const isHeld = (event: Event): boolean => partial && this.#words.revisionOf(event) === revision;
-    watching.kept = request.fragment ? [] : events.filter(isHeld);
-    const due = request.fragment ? events : events.filter((event) => !isHeld(event));
+    const events = watching.kept.length === 0 ? news.events : [...watching.kept, ...news.events];
+    const isAllDue = request.fragment || !partial;
+    const isHeld = (event: Event): boolean => this.#words.revisionOf(event) === revision;
+    watching.kept = isAllDue ? [] : events.filter(isHeld);
+    const due = isAllDue ? events : events.filter((event) => !isHeld(event));
     watching.revision = partial ? revision - 1 : revision;
     const now = performance.now();
     const isProgress = request.progressNotify && now - watching.toldAt >= PROGRESS_EVERY_MS;
@@ -255,8 +235,9 @@ class WatchStream<Event> {
   }
 
   #send(response: Partial<WatchAnswer<Event>>, revision = this.#words.revision): void {
-    const rest = { created: false, canceled: false, compactRevision: 0, cancelReason: '' };
-    const whole = { watchId: 0, ...rest, fragment: false, events: [], ...response };
+    const { watchId = 0, created = false, canceled = false, compactRevision = 0 } = response;
+    const { cancelReason = '', fragment = false, events = [] } = response;
+    const whole = { watchId, created, canceled, compactRevision, cancelReason, fragment, events };
     const message = this.#words.responseFor(whole, revision);
     if (this.#stream.write(message) || this.#drained !== null) return;
     this.#drained = new Promise((resolve) => {
@@ -272,29 +253,6 @@ class WatchStream<Event> {
     this.#watches.clear();
     for (const { stop } of watches) stop.abort();
   }
-}
-
-function payloadFor(request: WatchCreateRequest, caller: Caller): Uint8Array {
-  const { key, rangeEnd, startRevision, prevKv: previous, filters } = request;
-  const value = {
-    ...{ key: key.length === 0 ? ZERO : key, rangeEnd, previous },
-    ...{ from: Math.max(0, startRevision), resumed: false, nextKey: new Uint8Array() },
-    ...{ withoutPuts: filters.includes(Filter.NOPUT) },
-    ...{ withoutDeletes: filters.includes(Filter.NODELETE) },
-  };
-  return Operation.encode({ kind: { $case: 'watch', value }, ...senderFields(caller) }).finish();
-}
-
-function newsIn(payload: Uint8Array): WatchNews<Event> {
-  const { kind } = OperationResult.decode(payload);
-  if (kind?.$case === 'watch') {
-    return { ...kind.value, events: kind.value.changes.map(eventOf), reason: '' };
-  }
-  throw new Error(`a node answered a watch with ${kind?.$case ?? 'nothing'}`);
-}
-
-function eventOf({ pair: kv, previous: prevKv }: Change): Event {
-  return { type: kv?.version === 0 ? EventType.DELETE : EventType.PUT, kv, prevKv };
 }
 
 function isZero(bytes: Uint8Array): boolean {

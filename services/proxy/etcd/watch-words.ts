@@ -1,0 +1,102 @@
+/** Translates watches between etcd's API and the nodes of Relevo. */
+import { Event, Event_EventType as EventType } from '../../../proto/generated/etcd/kv.js';
+import {
+  WatchCreateRequest_FilterType as Filter,
+  WatchResponse,
+  WatchService,
+  type WatchCreateRequest,
+} from '../../../proto/generated/etcd/rpc.js';
+import { Operation, OperationResult, type Change } from '../../../proto/generated/relevo/v1/kv.js';
+import type { Caller } from '../../../runtime/rpc/login.js';
+import { senderFields } from '../../../runtime/rpc/session/index.js';
+import { decode, encode } from '../../../runtime/rpc/transport/generated-codecs.js';
+import { fieldBytes, writeData } from '../../../runtime/rpc/transport/wire.js';
+import type { ClusterFacts } from './cluster-facts.js';
+import type { WatchAnswer, WatchNews, WatchWords } from './watch-service.js';
+
+export interface EncodedEvent {
+  readonly revision: number;
+  readonly bytes: Uint8Array;
+}
+
+/** `watchWords` encodes the responses. */
+export const WATCH_SERVICE = {
+  watch: { ...WatchService.watch, responseSerialize: (response: Buffer) => response },
+};
+
+const ZERO = Uint8Array.of(0);
+/** Of WatchResponse.events. */
+const EVENTS_TAG = 0x5a;
+const RECENT_MAX = 4;
+
+export function watchWords(facts: ClusterFacts): WatchWords<EncodedEvent> {
+  /** Watches of the same keys get equal messages, one after the other. Each is translated once. */
+  const recent: { readonly payload: Uint8Array; readonly news: WatchNews<EncodedEvent> }[] = [];
+  return {
+    payloadFor,
+    newsIn: (payload) => {
+      const known = recent.find(
+        (each) =>
+          each.payload.length === payload.length && Buffer.compare(each.payload, payload) === 0,
+      );
+      if (known !== undefined) return known.news;
+      const news = newsIn(payload);
+      if (recent.unshift({ payload, news }) > RECENT_MAX) recent.pop();
+      return news;
+    },
+    revisionOf: ({ revision }) => revision,
+    responseFor: (answer, revision) =>
+      encodeResponse(answer, facts.header(facts.speaker?.nodeId ?? 0, revision)),
+    get revision() {
+      return facts.revision;
+    },
+  };
+}
+
+function encodeResponse(
+  answer: WatchAnswer<EncodedEvent>,
+  header: WatchResponse['header'],
+): Buffer {
+  const { watchId, created, canceled, compactRevision, cancelReason, fragment, events } = answer;
+  const start = encode(WatchResponse, {
+    header,
+    watchId,
+    created,
+    canceled,
+    compactRevision,
+    cancelReason,
+    fragment,
+    events: [],
+  });
+  const response = Buffer.allocUnsafe(
+    events.reduce((sum, { bytes }) => sum + fieldBytes(bytes.length), start.length),
+  );
+  response.set(start);
+  let at = start.length;
+  for (const { bytes } of events) at = writeData(response, at, EVENTS_TAG, bytes);
+  return response;
+}
+
+function payloadFor(request: WatchCreateRequest, caller: Caller): Uint8Array {
+  const { key, rangeEnd, startRevision, prevKv: previous, filters } = request;
+  const value = {
+    ...{ key: key.length === 0 ? ZERO : key, rangeEnd, previous },
+    ...{ from: Math.max(0, startRevision), resumed: false, nextKey: new Uint8Array() },
+    ...{ withoutPuts: filters.includes(Filter.NOPUT) },
+    ...{ withoutDeletes: filters.includes(Filter.NODELETE) },
+  };
+  return Operation.encode({ kind: { $case: 'watch', value }, ...senderFields(caller) }).finish();
+}
+
+function newsIn(payload: Uint8Array): WatchNews<EncodedEvent> {
+  const { kind } = decode(OperationResult, payload);
+  if (kind?.$case !== 'watch')
+    throw new Error(`a node answered a watch with ${kind?.$case ?? 'nothing'}`);
+  const { revision, partial, oldest, changes } = kind.value;
+  return { revision, partial, oldest, events: changes.map(eventOf), reason: '' };
+}
+
+function eventOf({ pair: kv, previous: prevKv }: Change): EncodedEvent {
+  const type = kv?.version === 0 ? EventType.DELETE : EventType.PUT;
+  return { revision: kv?.modRevision ?? 0, bytes: encode(Event, { type, kv, prevKv }) };
+}

@@ -40,6 +40,7 @@ export interface EtcdBackend {
   readonly batchesPuts: boolean;
   /** Whether the proxy makes the cluster elect a new leader at once. */
   readonly nudges: boolean;
+  readonly fastHttp2: boolean;
   /** Of the proxy itself. */
   readonly user: { readonly name: string; readonly password: string } | null;
 }
@@ -146,6 +147,7 @@ function backendOf(values: ProxyValues, directory: string): EtcdBackend | null {
     key: pathOf(values.backendKey),
     batchesPuts: values.batchPuts,
     nudges: values.nudge,
+    fastHttp2: values.fastHttp2,
     user: values.backendUser,
   };
 }

@@ -150,56 +150,70 @@ async function withSlowElections(settings: Record<string, string>) {
 }
 
 (version === '' ? describe.skip : describe)(title, () => {
-  const slowTest = (name: string, run: () => Promise<void>): void => test(name, run, TEST_MS_MAX);
+  test(
+    'without NUDGE, the members wait for their election timeout',
+    async () => {
+      const { etcd, client, leadership, questions, before } = await withSlowElections({
+        QUEUE_TIMEOUT: '3s',
+        REQUEST_TIMEOUT: '4s',
+      });
+      await etcd.member(0).kill();
+      await expect(client.put('after')).rejects.toThrow();
+      expect(await leadership()).toEqual(before);
+      expect(questions()).toBe(0);
+    },
+    TEST_MS_MAX,
+  );
 
-  slowTest('without NUDGE, the members wait for their election timeout', async () => {
-    const { etcd, client, leadership, questions, before } = await withSlowElections({
-      QUEUE_TIMEOUT: '3s',
-      REQUEST_TIMEOUT: '4s',
-    });
-    await etcd.member(0).kill();
-    await expect(client.put('after')).rejects.toThrow();
-    expect(await leadership()).toEqual(before);
-    expect(questions()).toBe(0);
-  });
+  test(
+    'NUDGE replaces a dead leader before any election timeout',
+    async () => {
+      const { etcd, client, leadership, before } = await withSlowElections({ NUDGE: 'true' });
+      await etcd.member(0).kill();
+      await client.put('after');
+      expect((await leadership()).raftTerm).toBeGreaterThan(before.raftTerm);
+    },
+    TEST_MS_MAX,
+  );
 
-  slowTest('NUDGE replaces a dead leader before any election timeout', async () => {
-    const { etcd, client, leadership, before } = await withSlowElections({ NUDGE: 'true' });
-    await etcd.member(0).kill();
-    await client.put('after');
-    expect((await leadership()).raftTerm).toBeGreaterThan(before.raftTerm);
-  });
+  test(
+    'NUDGE does not depose a leader that only the proxy has lost',
+    async () => {
+      const { relays, survivor, leadership, questions, before } = await withSlowElections({
+        NUDGE: 'true',
+      });
+      relays[0]?.close();
+      // The proxy asks one member at a time. So it has acted on the answers of both when it asks for the third time.
+      await until('the proxy has asked both other members', () => questions() >= 3);
+      await survivor.put('after');
+      expect(await leadership()).toEqual(before);
+    },
+    TEST_MS_MAX,
+  );
 
-  slowTest('NUDGE does not depose a leader that only the proxy has lost', async () => {
-    const { relays, survivor, leadership, questions, before } = await withSlowElections({
-      NUDGE: 'true',
-    });
-    relays[0]?.close();
-    // The proxy asks one member at a time. So it has acted on the answers of both when it asks for the third time.
-    await until('the proxy has asked both other members', () => questions() >= 3);
-    await survivor.put('after');
-    expect(await leadership()).toEqual(before);
-  });
+  test(
+    'an idle watch survives a compaction and the death of its member',
+    async () => {
+      // Older releases need this flag (docs/over-etcd.md).
+      const etcd = await startEtcd(() =>
+        hasOrderedProgress(version) ? [] : ['--experimental-watch-progress-notify-interval=1s'],
+      );
+      const { place, decorate } = watchPlace();
+      const { address, client } = await proxyBefore(etcd.addresses, {}, decorate);
+      const seen = await watch(address, { key: Buffer.from('idle') });
+      await client.put('other');
+      const revision = await client.put('other');
+      await client.call('KV/Compact', { revision });
+      await until('the watch has passed the compacted revision', () => place.next > revision);
+      await etcd.member(place.member).kill();
+      await client.put('idle');
+      await until('the watch has a message', () => seen.length > 0);
+      expect(seen).toEqual(['idle']);
+    },
+    TEST_MS_MAX,
+  );
 
-  slowTest('an idle watch survives a compaction and the death of its member', async () => {
-    // Older releases need this flag (docs/over-etcd.md).
-    const etcd = await startEtcd(() =>
-      hasOrderedProgress(version) ? [] : ['--experimental-watch-progress-notify-interval=1s'],
-    );
-    const { place, decorate } = watchPlace();
-    const { address, client } = await proxyBefore(etcd.addresses, {}, decorate);
-    const seen = await watch(address, { key: Buffer.from('idle') });
-    await client.put('other');
-    const revision = await client.put('other');
-    await client.call('KV/Compact', { revision });
-    await until('the watch has passed the compacted revision', () => place.next > revision);
-    await etcd.member(place.member).kill();
-    await client.put('idle');
-    await until('the watch has a message', () => seen.length > 0);
-    expect(seen).toEqual(['idle']);
-  });
-
-  slowTest(
+  test(
     'a watch of all keys gets each event once, and no record, when its member dies',
     async () => {
       const etcd = await startEtcd();
@@ -213,82 +227,99 @@ async function withSlowElections(settings: Record<string, string>) {
       await until('the watch has all events', () => seen.length >= keys.length);
       expect(seen).toEqual(keys);
     },
+    TEST_MS_MAX,
   );
 
-  slowTest('a lease is renewed while the leader dies, and keeps its key', async () => {
-    const etcd = await startEtcd();
-    const { proxy, address, client } = await proxyBefore(etcd.addresses);
-    await client.call('Lease/LeaseGrant', { ID: 7, TTL: 30 });
-    await client.put('leased', 7);
-    const seen = await watch(address, { key: Buffer.from('leased') });
-    await etcd.member(proxy.view().leader - 1).kill();
-    expect(LeaseResponse.decode(await client.call('Lease/LeaseKeepAlive', { ID: 7 })).ttl).toBe(30);
-    expect(seen).toEqual([]);
-    await client.call('Lease/LeaseRevoke', { ID: 7 });
-    await until('the key is deleted', () => seen.includes('leased'));
-  });
-
-  slowTest('a full cluster refuses puts in its own words, and clients can make room', async () => {
-    const etcd = await startEtcd();
-    const { client: early } = await proxyBefore(etcd.addresses);
-    await early.put('first');
-    const alarm = { memberID: (await early.status()).leader, alarm: 'NOSPACE' };
-    for (const key of ['0', '1']) await early.put(key);
-    await early.call('Maintenance/Alarm', { ...alarm, action: 'ACTIVATE' });
-    // This proxy can't get a lease for its records.
-    const { client: late } = await proxyBefore(etcd.addresses);
-    for (const [at, client] of [early, late].entries()) {
-      const key = Buffer.from(String(at));
-      await expect(client.put('more')).rejects.toThrow('etcdserver: mvcc: database space exceeded');
-      const { header } = Headed.decode(await client.call('KV/DeleteRange', { key }));
-      await client.call('KV/Compact', { revision: header?.revision });
-      await expect(client.call('KV/Range', { key, revision: 1 })).rejects.toThrow(
-        'etcdserver: mvcc: required revision has been compacted',
+  test(
+    'a lease is renewed while the leader dies, and keeps its key',
+    async () => {
+      const etcd = await startEtcd();
+      const { proxy, address, client } = await proxyBefore(etcd.addresses);
+      await client.call('Lease/LeaseGrant', { ID: 7, TTL: 30 });
+      await client.put('leased', 7);
+      const seen = await watch(address, { key: Buffer.from('leased') });
+      await etcd.member(proxy.view().leader - 1).kill();
+      expect(LeaseResponse.decode(await client.call('Lease/LeaseKeepAlive', { ID: 7 })).ttl).toBe(
+        30,
       );
-    }
-    await late.call('Maintenance/Alarm', { ...alarm, action: 'DEACTIVATE' });
-    for (const client of [early, late]) await client.put('more');
-  });
+      expect(seen).toEqual([]);
+      await client.call('Lease/LeaseRevoke', { ID: 7 });
+      await until('the key is deleted', () => seen.includes('leased'));
+    },
+    TEST_MS_MAX,
+  );
 
-  slowTest('the dashboard gives nobody more rights than etcd', async () => {
-    const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
-    const direct = await clientOf(etcd.addresses[0]);
-    const token = 'a-token-of-the-page-that-is-long-enough';
-    const { proxy } = await proxyBefore(etcd.addresses, {
-      BACKEND_USER: 'root:secret',
-      CONTROL: 'true',
-      PAGE_TOKEN: token,
-    });
-    const statusOf = async (path: string, user = ''): Promise<number> => {
-      const response = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/${path}`, {
-        method: path === 'act' ? 'POST' : 'GET',
-        headers: { 'x-page-token': token, authorization: `Basic ${btoa(user)}` },
+  test(
+    'a full cluster refuses puts in its own words, and clients can make room',
+    async () => {
+      const etcd = await startEtcd();
+      const { client: early } = await proxyBefore(etcd.addresses);
+      await early.put('first');
+      const alarm = { memberID: (await early.status()).leader, alarm: 'NOSPACE' };
+      for (const key of ['0', '1']) await early.put(key);
+      await early.call('Maintenance/Alarm', { ...alarm, action: 'ACTIVATE' });
+      // This proxy can't get a lease for its records.
+      const { client: late } = await proxyBefore(etcd.addresses);
+      for (const [at, client] of [early, late].entries()) {
+        const key = Buffer.from(String(at));
+        await expect(client.put('more')).rejects.toThrow(
+          'etcdserver: mvcc: database space exceeded',
+        );
+        const { header } = Headed.decode(await client.call('KV/DeleteRange', { key }));
+        await client.call('KV/Compact', { revision: header?.revision });
+        await expect(client.call('KV/Range', { key, revision: 1 })).rejects.toThrow(
+          'etcdserver: mvcc: required revision has been compacted',
+        );
+      }
+      await late.call('Maintenance/Alarm', { ...alarm, action: 'DEACTIVATE' });
+      for (const client of [early, late]) await client.put('more');
+    },
+    TEST_MS_MAX,
+  );
+
+  test(
+    'the dashboard gives nobody more rights than etcd',
+    async () => {
+      const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
+      const direct = await clientOf(etcd.addresses[0]);
+      const token = 'a-token-of-the-page-that-is-long-enough';
+      const { proxy } = await proxyBefore(etcd.addresses, {
+        BACKEND_USER: 'root:secret',
+        CONTROL: 'true',
+        PAGE_TOKEN: token,
       });
-      await response.body?.cancel();
-      return response.status;
-    };
-    expect(await statusOf('state')).toBe(200);
-    for (const path of ['keys', 'files/1', 'act']) expect(await statusOf(path)).toBe(403);
+      const statusOf = async (path: string, user = ''): Promise<number> => {
+        const response = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/${path}`, {
+          method: path === 'act' ? 'POST' : 'GET',
+          headers: { 'x-page-token': token, authorization: `Basic ${btoa(user)}` },
+        });
+        await response.body?.cancel();
+        return response.status;
+      };
+      expect(await statusOf('state')).toBe(200);
+      for (const path of ['keys', 'files/1', 'act']) expect(await statusOf(path)).toBe(403);
 
-    await direct.call('Auth/UserAdd', { name: 'root', password: 'secret', options: {} });
-    await direct.call('Auth/UserGrantRole', { user: 'root', role: 'root' });
-    await direct.call('Auth/AuthEnable');
-    // Older releases give their status to everybody.
-    const expected = await Promise.all([direct.status(), direct.call('Cluster/MemberList')]).then(
-      () => 200,
-      () => 401,
-    );
-    for (const address of etcd.addresses) {
-      await until('the member has users', async () => !(await answers(address)));
-    }
-    for (const path of ['about', 'state', 'past', 'events']) {
-      expect(await statusOf(path)).toBe(expected);
-      expect(await statusOf(path, 'root:wrong')).toBe(expected);
-      expect(await statusOf(path, 'root:secret')).toBe(200);
-    }
-    expect(await statusOf('keys', 'root:secret')).toBe(403);
+      await direct.call('Auth/UserAdd', { name: 'root', password: 'secret', options: {} });
+      await direct.call('Auth/UserGrantRole', { user: 'root', role: 'root' });
+      await direct.call('Auth/AuthEnable');
+      // Older releases give their status to everybody.
+      const expected = await Promise.all([direct.status(), direct.call('Cluster/MemberList')]).then(
+        () => 200,
+        () => 401,
+      );
+      for (const address of etcd.addresses) {
+        await until('the member has users', async () => !(await answers(address)));
+      }
+      for (const path of ['about', 'state', 'past', 'events']) {
+        expect(await statusOf(path)).toBe(expected);
+        expect(await statusOf(path, 'root:wrong')).toBe(expected);
+        expect(await statusOf(path, 'root:secret')).toBe(200);
+      }
+      expect(await statusOf('keys', 'root:secret')).toBe(403);
 
-    await etcd.stop();
-    expect(await statusOf('state')).toBe(expected);
-  });
+      await etcd.stop();
+      expect(await statusOf('state')).toBe(expected);
+    },
+    TEST_MS_MAX,
+  );
 });

@@ -163,6 +163,11 @@ export class ClientConnection extends Connection {
     }
   }
 
+  /** etcd closes a connection that sends PINGs while it has no call. */
+  protected override tick(ms: number): void {
+    super.tick(this.streams.size + this.#waiting.size === 0 ? 0 : ms);
+  }
+
   protected override close(why: CallStatus): void {
     this.#refuse(why);
     super.close(why);

@@ -3,6 +3,7 @@ import {
   Compare_CompareResult as CompareResult,
   type Compare_CompareTarget as CompareTarget,
 } from '../../../proto/generated/etcd/rpc.js';
+import { encode } from '../../../runtime/rpc/transport/generated-codecs.js';
 
 /** An encoded comparison for a transaction: whether this number of a key has this value. */
 export function equal(
@@ -13,5 +14,5 @@ export function equal(
   rangeEnd: Uint8Array = new Uint8Array(0),
 ): Uint8Array {
   const result = CompareResult.EQUAL;
-  return Compare.encode({ key, rangeEnd, target, result, targetUnion: { $case, value } }).finish();
+  return encode(Compare, { key, rangeEnd, target, result, targetUnion: { $case, value } });
 }

@@ -18,10 +18,15 @@ export const NOBODY = 'nobody';
  * `token`: a login, or `NOBODY`, or empty for the proxy itself. etcd takes the name in a certificate for that of a user without a login,
  * but not with this header, which its own JSON gateway sends for the same reason.
  */
+export function fieldsFor(token: string): [name: string, value: string][] {
+  if (token === '') return [];
+  return [token === NOBODY ? ['grpcgateway-accept', 'relevo'] : ['token', token]];
+}
+
+/** The same for grpc-js. */
 export function metadataFor(token: string): Metadata {
   const metadata = new Metadata();
-  if (token === NOBODY) metadata.set('grpcgateway-accept', 'relevo');
-  else if (token !== '') metadata.set('token', token);
+  for (const [name, value] of fieldsFor(token)) metadata.set(name, value);
   return metadata;
 }
 

@@ -1,4 +1,5 @@
 /** One member of an etcd cluster, as a node of the router: its state, and the requests that it carries out. */
+import process from 'node:process';
 import {
   Client,
   connectivityState,
@@ -20,6 +21,7 @@ import { failure } from '../core/answers.js';
 import { StatusResponse } from '../../../proto/generated/etcd/passing.js';
 import {
   CHANNEL_OPTIONS,
+  ClientConnection,
   openClient,
   type HostNames,
   type Security,
@@ -28,7 +30,7 @@ import type { NodeEvents } from '../node-dialer.js';
 import type { ProxyLog } from '../log.js';
 import { callIn, type Ask, type EtcdCall } from './call.js';
 import { notConnected, onlyEtcd, replyFor, textOf } from './failures.js';
-import { metadataFor, remedyFor, type OwnLogin } from './login.js';
+import { fieldsFor, metadataFor, remedyFor, type OwnLogin } from './login.js';
 import { hasOrderedProgress, MemberWatch } from './member-watch.js';
 import { SESSION_TTL, SessionExpired, type WriteSessions } from './write-sessions.js';
 import { RecordsGone } from './once.js';
@@ -58,6 +60,7 @@ export interface MemberOptions {
   readonly name: () => string;
   readonly names: HostNames;
   readonly security: () => Security;
+  readonly fastHttp2: boolean;
   readonly sessions: WriteSessions;
   /** The id for the router of the member with this id in etcd; 0: unknown. */
   readonly nodeOf: (memberId: string) => number;
@@ -76,6 +79,10 @@ export class EtcdMember {
   readonly #events: NodeEvents;
   readonly #log: ProxyLog;
   #client: Client | null = null;
+  /** For the calls of the KV service, which are nearly all. Opened by the first of them. */
+  #fastConnection: ClientConnection | null = null;
+  /** The replies of this turn of the event loop, which become one event of the router. */
+  #replies: Reply[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isUp = false;
   /** Since it was last connected. */
@@ -115,9 +122,14 @@ export class EtcdMember {
 
   close(): void {
     this.#isClosed = true;
+    this.#hangUp();
+  }
+
+  #hangUp(): void {
     clearTimeout(this.#timer);
     this.#client?.close();
     this.#client = null;
+    this.#fastConnection?.destroy('the connection to the member was closed');
   }
 
   send(requests: readonly Request[]): void {
@@ -128,6 +140,9 @@ export class EtcdMember {
   ask(method: string, message: Uint8Array, token: string, timeoutMs: number): Promise<Uint8Array> {
     const client = this.#client;
     if (client === null) return Promise.reject(notConnected());
+    if (this.#options.fastHttp2 && method.startsWith('KV/')) {
+      return this.#connection().call(pathOf(method), message, fieldsFor(token), timeoutMs);
+    }
     const options: CallOptions = timeoutMs === 0 ? {} : { deadline: Date.now() + timeoutMs };
     return new Promise((resolve, reject) => {
       client.makeUnaryRequest(
@@ -143,6 +158,17 @@ export class EtcdMember {
         },
       );
     });
+  }
+
+  #connection(): ClientConnection {
+    if (this.#fastConnection?.refusal === null) return this.#fastConnection;
+    const { address, names, security } = this.#options;
+    this.#fastConnection = new ClientConnection(address, {
+      tls: security(),
+      names,
+      messageBytesMax: Infinity,
+    });
+    return this.#fastConnection;
   }
 
   /** Null if it is not connected. */
@@ -252,7 +278,13 @@ export class EtcdMember {
   #reply(reply: Reply): void {
     if (!this.#isUp) return;
     reply.servedBy = this.id;
-    this.#events.replies([reply]);
+    if (this.#replies.push(reply) === 1) process.nextTick(() => this.#flushReplies());
+  }
+
+  #flushReplies(): void {
+    const replies = this.#replies;
+    this.#replies = [];
+    if (replies.length > 0) this.#events.replies(replies);
   }
 
   /** Asks for its state, again and again. */
@@ -306,9 +338,8 @@ export class EtcdMember {
   }
 
   #lost(): void {
-    clearTimeout(this.#timer);
-    this.#client?.close();
-    this.#client = null;
+    this.#flushReplies();
+    this.#hangUp();
     this.status = null;
     this.#watches.clear();
     if (this.#isUp) {

@@ -170,6 +170,7 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
       newest: () => this.newest,
       voters: () => this.#members.filter(({ isLearner }) => !isLearner).length,
       login: this.#login,
+      fastHttp2: this.#config.fastHttp2,
       heard: (status: StatusResponse) => this.#heard(id, status),
     };
     const handle = this.#handle;

@@ -19,6 +19,7 @@ import {
   type RequestOp,
   type ResponseOp,
 } from '../../../proto/generated/etcd/passing.js';
+import { decode, encode } from '../../../runtime/rpc/transport/generated-codecs.js';
 import { equal } from '../etcd/equal.js';
 import type { Ask } from './call.js';
 import { unknownOutcome } from './failures.js';
@@ -26,6 +27,7 @@ import { recall } from './recall.js';
 import { RECORDS } from './records.js';
 
 const NO_BYTES = new Uint8Array(0);
+const ONE_KEY = RangeRequest.decode(NO_BYTES);
 /** How many operations etcd allows in a transaction within another, less one for the record. */
 const OPERATIONS_MAX = 125;
 
@@ -85,8 +87,8 @@ export class OnceWrite {
     if (known !== null) return known;
     this.#copies += 1;
     for (;;) {
-      const message = TxnRequest.encode(this.#transaction()).finish();
-      const response = TxnResponse.decode(await ask('KV/Txn', message));
+      const message = encode(TxnRequest, this.#transaction());
+      const response = decode(TxnResponse, await ask('KV/Txn', message));
       const faster = this.#known();
       if (faster !== null) return faster;
       if (this.#isOver) throw unknownOutcome();
@@ -137,15 +139,23 @@ export class OnceWrite {
     const { compare } = this.#wanted;
     const success = this.#marked('success');
     const { key, modRevision } = this.#record;
-    const range = { ...RangeRequest.decode(NO_BYTES), key };
-    const ours = { compare, success, failure: this.#marked('failure') };
+    const range = { ...ONE_KEY, key };
     return {
       compare: [
         equal(this.#owner.key, CompareTarget.CREATE, 'createRevision', this.#owner.createRevision),
         equal(key, CompareTarget.MOD, 'modRevision', modRevision),
       ],
-      success: this.#isFlat ? success : [{ request: { $case: 'txn', value: ours } }],
-      failure: [{ request: { $case: 'range', value: RangeRequest.encode(range).finish() } }],
+      success: this.#isFlat
+        ? success
+        : [
+            {
+              request: {
+                $case: 'txn',
+                value: { compare, success, failure: this.#marked('failure') },
+              },
+            },
+          ],
+      failure: [{ request: { $case: 'range', value: encode(RangeRequest, range) } }],
     };
   }
 
@@ -157,9 +167,9 @@ export class OnceWrite {
     const operations = this.#wanted[branch];
     const { key } = this.#record;
     const value = Buffer.from(`${this.#name} ${branch}`, 'latin1');
-    const options = { lease: this.#owner.lease, prevKv: false };
-    const put = { key, value, ...options, ignoreValue: false, ignoreLease: false };
-    const mark: RequestOp = { request: { $case: 'put', value: PutRequest.encode(put).finish() } };
+    const { lease } = this.#owner;
+    const put = { key, value, lease, prevKv: false, ignoreValue: false, ignoreLease: false };
+    const mark: RequestOp = { request: { $case: 'put', value: encode(PutRequest, put) } };
     const marks = this.#copies > 1 ? [mark] : markIfChanged(operations, mark);
     return [...operations, ...marks];
   }
@@ -183,9 +193,9 @@ export class OnceWrite {
 
 /** The response of this method. `place`: of its operation in the transaction. */
 export function responseOf(method: string, answer: TxnResponse, place = 0): Uint8Array {
-  if (method === 'KV/Txn') return TxnResponse.encode(answer).finish();
+  if (method === 'KV/Txn') return encode(TxnResponse, answer);
   const given = (answer.responses[place]?.response?.value ?? NO_BYTES) as Uint8Array;
-  return Buffer.concat([given, Headed.encode({ header: answer.header }).finish()]);
+  return Buffer.concat([given, encode(Headed, { header: answer.header })]);
 }
 
 /** More would make the transaction too long. */

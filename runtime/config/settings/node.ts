@@ -99,7 +99,7 @@ export const NODE_SETTINGS = {
     reason:
       'The cluster takes a snapshot after this many log entries, or after half as many entries ' +
       'as there are keys if that is more. Then it removes old log entries. This keeps restarts ' +
-      'short.',
+      'short. With many thousand writes a second, it waits for up to 20 s of them.',
     parser: parsers.integer(10, MANY),
   }),
   snapshotBytes: setting('SNAPSHOT_BYTES', {

@@ -92,7 +92,10 @@ export class LeaderDuties {
   look(view: LeaderView, now: number): LeaderDecision {
     this.lookAt = now + LOOK_EVERY_MS;
     const commands = [...this.#expire(view, now), ...this.#compaction(view, now)];
-    const marker = this.#snapshots.due(view.growth, now);
+    const { revisions, sparedMs } = this.#config.history;
+    const kept = view.history.revision - view.history.compactedRevision;
+    const spared = sparedMs === 0 ? 0 : kept - revisions * SLACK;
+    const marker = this.#snapshots.due(view.growth, now, spared);
     if (marker) this.#snapshots.proposed(view.growth);
     return { commands, marker };
   }

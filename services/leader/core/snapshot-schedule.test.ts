@@ -26,6 +26,14 @@ describe('SnapshotSchedule', () => {
     expect(isDue({ commandsSinceMarker: 500_000, keys: 1_000_000 })).toBe(true);
   });
 
+  test('a long history of young revisions delays it, but not beyond the limit in bytes', () => {
+    const isDueWith = (more: Partial<LogGrowth>): boolean =>
+      new SnapshotSchedule(LIMITS, 0).due(growth(more), 1, 150_000);
+    expect(isDueWith({ commandsSinceMarker: 299_999 })).toBe(false);
+    expect(isDueWith({ commandsSinceMarker: 300_000 })).toBe(true);
+    expect(isDueWith({ commandsSinceMarker: 1, bytesSinceMarker: LIMITS.bytesMax })).toBe(true);
+  });
+
   test('after so many bytes, or half as many as the last one had', () => {
     const some = { commandsSinceMarker: 1, bytesSinceMarker: 64 * 1024 * 1024 };
     expect(isDue(some)).toBe(true);

@@ -50,7 +50,11 @@ export class SnapshotSchedule {
     this.#quietSince = now;
   }
 
-  due(growth: LogGrowth, now: number): boolean {
+  /**
+   * `sparedRevisions`: those that the history keeps only because they are young. A snapshot has a line for each, so it
+   * waits for twice as many entries. Otherwise a busy cluster would write each version into several snapshots.
+   */
+  due(growth: LogGrowth, now: number, sparedRevisions = 0): boolean {
     if (growth.appliedIndex !== this.#lastApplied) {
       this.#lastApplied = growth.appliedIndex;
       this.#quietSince = now;
@@ -58,7 +62,8 @@ export class SnapshotSchedule {
     if (growth.writing || growth.commandsSinceMarker === 0) return false;
     if (this.#proposedAfter >= growth.markerIndex && this.#proposedAfter >= 0) return false;
     const full =
-      growth.commandsSinceMarker >= Math.max(this.#limits.entriesMax, growth.keys / 2) ||
+      growth.commandsSinceMarker >=
+        Math.max(this.#limits.entriesMax, growth.keys / 2, 2 * sparedRevisions) ||
       growth.bytesSinceMarker >= Math.max(this.#limits.bytesMax, growth.snapshotBytes / 2);
     const quiet = now - this.#quietSince >= this.#limits.quietMs + pause(growth.snapshotBytes);
     return full || quiet;

@@ -65,20 +65,14 @@ export function memberTexts({ storeId, name, address, capacity }: Member): strin
 
 /** `"name":"text"`, or `"name64":"base64"` if the bytes are not valid UTF-8. */
 export function bytesMember(name: string, bytes: ByteString): string {
-  if (isPlain(bytes)) return `"${name}":"${bytes}"`;
+  if (PLAIN.test(bytes)) return `"${name}":"${bytes}"`;
   const text = toText(bytes);
   if (text === null) return `"${name}64":"${toBase64(bytes)}"`;
   return `"${name}":${JSON.stringify(text)}`;
 }
 
-/** True for printable ASCII that JSON does not escape. */
-function isPlain(text: string): boolean {
-  for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i);
-    if (code < 0x20 || code > 0x7e || code === 0x22 || code === 0x5c) return false;
-  }
-  return true;
-}
+/** Printable ASCII that JSON does not escape. */
+const PLAIN = /^[ !#-[\]-~]*$/;
 
 function writeText(operation: WriteOperation): string {
   switch (operation.kind) {

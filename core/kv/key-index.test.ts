@@ -158,3 +158,16 @@ describe('KeyIndex', () => {
     expect(walked(map, keyOf(400), keyOf(100))).toEqual([]);
   });
 });
+
+test('appending keys in order builds the same map as setting them', () => {
+  const [appended, set] = [new KeyIndex<number>(), new KeyIndex<number>()];
+  const keys = Array.from({ length: 10_000 }, (_, n) => String(n).padStart(5, '0'));
+  for (const [n, key] of keys.entries()) {
+    appended.append(key, n);
+    set.set(key, n);
+  }
+  const factsOf = (index: KeyIndex<number>) =>
+    keys.map((key) => `${index.get(key)} ${index.count(key, null)}`);
+  expect(factsOf(appended)).toEqual(factsOf(set));
+  expect(appended.nodeCount).toBe(set.nodeCount);
+});

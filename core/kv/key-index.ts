@@ -99,6 +99,21 @@ export class KeyIndex<V> {
     if (split !== null) this.#root = parentOf(this.#root, split);
   }
 
+  /** Like `set`, but mostly without a search. `key` must come after all keys that the map ever had. */
+  append(key: string, value: V): void {
+    let last = this.#root;
+    while (last.kind === 'branch') last = last.children.at(-1) as Node<V>;
+    if (last.keys.length === FAN_OUT) {
+      this.set(key, value);
+      return;
+    }
+    last.keys.push(key);
+    last.values.push(value);
+    this.#size++;
+    for (let node = this.#root; node.kind === 'branch'; node = node.children.at(-1) as Node<V>)
+      node.size++;
+  }
+
   delete(key: string): boolean {
     return this.#remove(key, 1);
   }

@@ -3,7 +3,7 @@ import { CommandMalformed, decodeAnyCommand, decodeCommand } from './command-dec
 import { encodeCommand } from './command-encoding.js';
 import { Malformed } from './json-members.js';
 import { COUNT, numberOf, TEXT, textOf } from './plain-form.js';
-import { keyLine, parseAnyLine, parseStateLine } from './state-lines.js';
+import { keyLine, oldLine, parseAnyLine, parseStateLine } from './state-lines.js';
 
 /** What a reader makes of a text: a value, or that it is refused, and why. */
 function outcome(read: (text: string) => unknown, text: string): unknown {
@@ -65,7 +65,7 @@ describe('the plain form', () => {
       lease: count,
     });
     fc.assert(
-      fc.property(spoilt(pair.map(keyLine)), (text) => {
+      fc.property(spoilt(fc.oneof(pair.map(keyLine), pair.map(oldLine))), (text) => {
         expect(outcome(parseStateLine, text)).toEqual(outcome(parseAnyLine, text));
       }),
       { numRuns: 3000 },

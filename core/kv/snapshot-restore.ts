@@ -204,7 +204,7 @@ export class Restoration {
     if (this.#reading.lastOld !== null) throw new Malformed('is a key after older versions');
     if (pair.lease !== 0) this.#reading.leases.move(pair.key, 0, pair.lease);
     const item = new Item(pair);
-    this.#reading.live.set(pair.key, item);
+    this.#reading.live.append(pair.key, item);
     this.#reading.bytes += item.bytes;
     this.#reading.lastKey = pair.key;
   }

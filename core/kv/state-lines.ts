@@ -106,11 +106,15 @@ export function memberLine(node: number, member: Member): string {
   return `{"member":${node},${memberTexts(member)}}`;
 }
 
+const OLD = '{"old":';
+
 /** Throws `Malformed`. */
 export function parseStateLine(text: string): StateLine {
   const pair = plainPair(text);
   if (pair !== null) return { kind: 'key', pair };
-  return parseAnyLine(text);
+  const isOld = text.startsWith(OLD) && text.endsWith('}');
+  const version = isOld ? plainPair(text.slice(OLD.length, -1)) : null;
+  return version === null ? parseAnyLine(text) : { kind: 'old', version };
 }
 
 /** Does the same as `parseStateLine`, without the fast path. */
@@ -135,7 +139,7 @@ const PAIR = new RegExp(
     `(?:,"lease":${COUNT})?}$`,
 );
 
-/** A fast path for the line of a current key with a plain key and value. Returns null for any other line. */
+/** A fast path for a pair with a plain key and value. Returns null for any other line. */
 function plainPair(text: string): Pair | null {
   const found = PAIR.exec(text);
   if (found === null) return null;

@@ -69,26 +69,26 @@ export class LogCache {
   #encode(entries: readonly Entry[], from: number, to: number): void {
     const text = draft(entries, from, to);
     const first = this.last.index + 1;
-    const fits = this.#makeRoom(text.length * 3);
-    const bytes = fits ? this.#arena : encoder.encode(text);
-    const start = fits ? this.#arenaAt : 0;
-    const end = fits
-      ? start + encoder.encodeInto(text, bytes.subarray(start)).written
-      : bytes.length;
-    if (fits) this.#arenaAt = end;
+    const { bytes, start, end } = this.#store(text);
     const piece = this.#pieceAt(first, bytes, start);
     const chain = finish(bytes, start, end, to - from, this.last.chain, piece.starts);
     this.last = { index: first + to - from - 1, term: entries[to - 1]?.term ?? 0, chain };
   }
 
-  /** Replaces the arena if `most` bytes do not fit. Returns false if they are too many for any arena. */
-  #makeRoom(most: number): boolean {
-    if (most > ARENA_BYTES) return false;
-    if (most > this.#arena.length - this.#arenaAt) {
-      this.#arena = new Uint8Array(ARENA_BYTES);
-      this.#arenaAt = 0;
+  /** Encodes the text into the arena. It gets its own bytes if it is long, or does not fit because it is not ASCII. */
+  #store(text: string): { bytes: Uint8Array; start: number; end: number } {
+    if (text.length <= ARENA_BYTES / 8) {
+      if (text.length > this.#arena.length - this.#arenaAt) {
+        this.#arena = new Uint8Array(ARENA_BYTES);
+        this.#arenaAt = 0;
+      }
+      const start = this.#arenaAt;
+      const { read, written } = encoder.encodeInto(text, this.#arena.subarray(start));
+      this.#arenaAt += written;
+      if (read === text.length) return { bytes: this.#arena, start, end: this.#arenaAt };
     }
-    return true;
+    const bytes = encoder.encode(text);
+    return { bytes, start: 0, end: bytes.length };
   }
 
   #adopt(run: LineRun, from: number, count: number, last: Entry | undefined): void {

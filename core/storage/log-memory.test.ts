@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { logIndex, term, type Entry } from '../raft/index.js';
 import { StorageBench } from '../../simulator/cluster/index.js';
+import { decodeLines } from './record.js';
 
 const valueOf = (index: number, size: number): string =>
   `"put":{"key":"k${index}","value":"${'x'.repeat(size)}"}`;
@@ -84,7 +85,7 @@ test('a slice of a snapshot is bounded in bytes, however long its lines are', ()
 test('an entry without its text is equal to it, and only long texts are left out', () => {
   fc.assert(
     fc.property(
-      fc.array(fc.integer({ min: 0, max: 3_000 }), { minLength: 1, maxLength: 12 }),
+      fc.array(fc.integer({ min: 0, max: 200 }), { minLength: 1, maxLength: 12 }),
       (sizes) => {
         const bench = new StorageBench(1);
         bench.start();
@@ -93,7 +94,7 @@ test('an entry without its text is equal to it, and only long texts are left out
         const bytes = bench.storage.linesBetween(logIndex(1), logIndex(sizes.length)).length;
         for (const entry of appended) {
           const stored = bench.storage.withoutText(entry);
-          expect(stored === entry).toBe(bytes < 512 * sizes.length);
+          expect(stored === entry).toBe(bytes < 128 * sizes.length);
           const { index, term: entryTerm, body } = stored;
           const { kind, text, length } = body as Extract<Entry['body'], { kind: 'command' }>;
           expect({ index, term: entryTerm, body: { kind, text } }).toEqual(entry);
@@ -103,4 +104,14 @@ test('an entry without its text is equal to it, and only long texts are left out
     ),
     { numRuns: 50 },
   );
+});
+
+test('the lines in memory are right when texts that are not ASCII reach the end of a buffer', () => {
+  const bench = new StorageBench(1);
+  bench.start();
+  const body = { kind: 'command', text: `"text":"${'€'.repeat(9_000)}"` } as const;
+  const appended = entries(Array<number>(25).fill(0)).map((entry) => ({ ...entry, body }));
+  for (const entry of appended) bench.storage.append([entry]);
+  const lines = bench.storage.linesBetween(logIndex(1), logIndex(appended.length));
+  expect(decodeLines(bench.storage.chainAt(logIndex(0)), lines)).toEqual(appended);
 });

@@ -48,7 +48,7 @@ export class StoredEntry implements Entry {
 }
 
 /** From this average length on, the lines of a run are only in memory as bytes. */
-const LONG_LINE_BYTES = 512;
+const LONG_LINE_BYTES = 128;
 const OPENING_BYTES = 400;
 
 /**

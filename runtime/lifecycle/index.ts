@@ -17,3 +17,4 @@ export {
   type SharedFiles,
 } from './open-files.js';
 export { Pace } from './pace.js';
+export { limitHeapGrowth } from './heap-growth.js';

@@ -1,9 +1,9 @@
 /** Metrics that every process has: of its heap, its events and its certificates. */
-import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import type { Metrics } from '../telemetry/index.js';
 import type { TlsIdentity } from '../tls/index.js';
 import type { EventDurations } from './event-durations.js';
+import { afterFullCollections } from './heap-growth.js';
 
 /** `identities`: by role; null: its connections are plaintext, so it has no certificate. */
 export function addProcessMetrics(
@@ -27,9 +27,7 @@ export function addProcessMetrics(
 /** Adds the size of the heap, what a full collection left of it, and its limit, all in bytes. */
 function addHeapMetrics(metrics: Metrics): void {
   let liveBytes = getHeapStatistics().used_heap_size;
-  new PerformanceObserver((list) => {
-    if (list.getEntries().some(isFullCollection)) liveBytes = getHeapStatistics().used_heap_size;
-  }).observe({ entryTypes: ['gc'] });
+  afterFullCollections((bytes) => (liveBytes = bytes));
 
   metrics.gauge(
     'relevo_heap_used_bytes',
@@ -47,6 +45,3 @@ function addHeapMetrics(metrics: Metrics): void {
     () => getHeapStatistics().heap_size_limit,
   );
 }
-
-const isFullCollection = (entry: object): boolean =>
-  (entry as { detail?: { kind?: number } }).detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;

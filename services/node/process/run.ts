@@ -11,6 +11,7 @@ import {
 import {
   followReadiness,
   identityOf,
+  limitHeapGrowth,
   runService,
   secureHttp,
   type RunningService,
@@ -74,6 +75,8 @@ async function serveAgain(
   serve: () => Promise<ServingNode>,
 ): Promise<RunningService> {
   let serving = await serve();
+  // Only now, because more collections would slow the recovery.
+  limitHeapGrowth();
   let changing = Promise.resolve();
   let startedMs = -Infinity;
   const look = async (): Promise<void> => {

@@ -2,64 +2,31 @@
 // a follower, with the number of calls per put. `-- --functions` lists each function. The script starts a real cluster
 // in a temporary folder. V8 counts the calls in each process while the cluster is idle, and for the same time while one
 // client puts. The difference is what the puts called.
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { callsPerOperation } from './put-path/calls.js';
+import { DIST, takeReports, withCountedCluster } from './put-path/cluster.js';
 
 const MEASURE_MS = 2_000;
 const ONE_CALLER = { callers: 1, warmUpMs: 0, measureMs: MEASURE_MS };
-const POLL_MS = 5;
 
 const { values: options } = parseArgs({
   options: { functions: { type: 'boolean', default: false } },
 });
-const dist = new URL('../dist/', import.meta.url).href;
-const { Cluster } = await import(`${dist}tools/cluster/index.js`);
-const { CallerProcess } = await import(`${dist}tools/bench/caller-process.js`);
+const { CallerProcess } = await import(`${DIST}tools/bench/caller-process.js`);
 
-const folder = mkdtempSync(join(tmpdir(), 'relevo-put-path-'));
-const reports = join(folder, 'reports');
-try {
-  print(await measure());
-} finally {
-  rmSync(folder, { recursive: true, force: true });
-}
+print(await withCountedCluster({}, measure));
 
 /** Returns the calls per put, as `{ process, module, className, name, calls }`. */
-async function measure() {
-  mkdirSync(reports);
-  process.env.NODE_OPTIONS = `--import ${new URL('put-path/reporter.js', import.meta.url).href}`;
-  process.env.REPORTS = reports;
-  const cluster = await Cluster.start({
-    dataDirectory: join(folder, 'data'),
-    nodes: 3,
-    ports: 'random',
-    environment: { REPORTS: reports },
-  });
-  let callers;
+async function measure({ endpoints }, servers) {
+  const callers = new CallerProcess('relevo', endpoints);
+  const oneOfEach = new Map(servers.map((server) => [server.name, server])).values();
   try {
-    callers = new CallerProcess('relevo', cluster.endpoints);
-    await callers.fill();
-    return await countCalls(await processesOf(cluster, callers), callers);
+    await callers.loop('put', { ...ONE_CALLER, measureMs: 100 });
+    return await countCalls([{ name: 'client', pid: callers.pid }, ...oneOfEach], callers);
   } finally {
-    await callers?.close();
-    await cluster.stopAll();
+    await callers.close();
   }
-}
-
-async function processesOf(cluster, callers) {
-  const leader = await cluster.leader();
-  const follower = cluster.nodes.find(({ name }) => name !== leader);
-  return [
-    { name: 'client', pid: callers.pid },
-    { name: 'proxy', pid: cluster.proxies[0].process.pid },
-    { name: 'leader', pid: cluster.process(leader).pid },
-    { name: 'follower', pid: follower.process.pid },
-  ];
 }
 
 async function countCalls(processes, callers) {
@@ -71,27 +38,9 @@ async function countCalls(processes, callers) {
   if (failed > 0)
     throw new Error(`${failed} puts failed and ${operations} succeeded; run it again`);
   return processes.flatMap(({ name }, i) =>
-    callsPerOperation({ busy: busy[i], idle: idle[i], operations, root: dist })
+    callsPerOperation({ busy: busy[i], idle: idle[i], operations, root: DIST })
       .filter(({ module }) => !module.startsWith('tools/bench/'))
       .map((call) => ({ process: name, ...call })),
-  );
-}
-
-/** Returns V8's counts in each process since the last report. */
-function takeReports(processes) {
-  return Promise.all(
-    processes.map(async ({ pid }) => {
-      const path = join(reports, `${pid}.json`);
-      process.kill(pid, 'SIGUSR2');
-      while (!existsSync(path)) {
-        await pause(POLL_MS);
-        // Throws if the process has ended.
-        process.kill(pid, 0);
-      }
-      const report = JSON.parse(readFileSync(path, 'utf8'));
-      rmSync(path);
-      return report;
-    }),
   );
 }
 

@@ -12,7 +12,7 @@ export interface Plan {
   readonly valueBytes: number;
   readonly rounds: number;
   readonly seconds: number;
-  /** Seconds of load for each kind, before the first measurement: V8 compiles code only while it runs. */
+  /** Seconds of load before the first round of each case: V8 compiles code only while it runs. */
   readonly warmUp: number;
 }
 
@@ -37,7 +37,6 @@ interface Entrant {
   readonly callers: CallerProcess;
 }
 
-const WARM_UP_CALLERS = 100;
 const RAMP_MS = 500;
 
 export async function compare(
@@ -60,9 +59,6 @@ export async function compare(
     for (const { callers } of entrants) await callers.fill();
     for (const kind of plan.kinds) {
       const able = entrants.filter(({ client }) => canRun(client, kind));
-      say(`warming up ${TITLES[kind]} ...`);
-      const warmUp = { callers: WARM_UP_CALLERS, warmUpMs: 0, measureMs: 1_000 * plan.warmUp };
-      for (const { callers } of able) await callers.loop(kind, warmUp);
       for (const load of plan.loads) {
         say(`measuring  ${titleOf(kind, load)} ...`);
         rows.push(...(await measureCase(able, kind, load, plan)));
@@ -82,6 +78,8 @@ async function measureCase(
 ): Promise<Row[]> {
   const turns = entrants.map((entrant) => ({ ...entrant, rounds: [] as Round[] }));
   const options = { ...load, warmUpMs: RAMP_MS, measureMs: 1_000 * plan.seconds };
+  for (const { callers } of turns)
+    await callers.loop(kind, { ...options, measureMs: 1_000 * plan.warmUp });
   for (let round = 0; round < plan.rounds; round += 1) {
     for (const { subject, callers, rounds } of round % 2 === 0 ? turns : turns.toReversed()) {
       const cpuMs = (): number[] =>

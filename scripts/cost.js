@@ -1,0 +1,118 @@
+// `npm run cost` counts the work for each operation in a real cluster, and fails if a count is more than 10 % above
+// cost/baseline.json. `-- --note` writes that file. Unlike times, these counts hardly depend on the machine.
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import process from 'node:process';
+import { setTimeout as pause } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { callsPerOperation } from './put-path/calls.js';
+import { DIST, takeReports, withCountedCluster } from './put-path/cluster.js';
+
+const BASELINE = new URL('cost/baseline.json', import.meta.url);
+const GROWTH_MAX = 1.1;
+const BURSTS = 40;
+/** After a put, the commit index and the note in the log follow within this time. */
+const SETTLE_MS = 26;
+const NOT_RUN = 77;
+
+const { values: options } = parseArgs({ options: { note: { type: 'boolean' } } });
+if (!existsSync('/proc/self/io')) {
+  console.error('NOT RUN: this system has no /proc/self/io');
+  process.exit(NOT_RUN);
+}
+// This process is the client, so its calls count too.
+await import('./put-path/reporter.js');
+const { etcdClient, relevoClient } = await import(`${DIST}tools/bench/clients.js`);
+const { operationOf } = await import(`${DIST}tools/bench/operations.js`);
+
+// Heartbeats depend on time, and not on the operations.
+const settings = { ELECTION_TIMEOUT: '4500-6000ms', HEARTBEAT: '1500ms' };
+const counts = await withCountedCluster(settings, countAll);
+if (options.note) writeFileSync(BASELINE, `${JSON.stringify(counts, null, 2)}\n`);
+judge(counts, JSON.parse(readFileSync(BASELINE, 'utf8')));
+
+async function countAll({ endpoints }, servers) {
+  const processes = [{ name: 'client', pid: process.pid }, ...servers];
+  const found = {};
+  for (const [api, connect] of [
+    ['own client', relevoClient],
+    ['etcd API', etcdClient],
+  ]) {
+    const client = await connect(endpoints, 100);
+    for (const kind of ['put', 'get']) {
+      const operation = await operationOf(kind, client, 100);
+      for (const size of [100, 1]) {
+        const burst = async () => {
+          await Promise.all(Array.from({ length: size }, (_, n) => operation(n)));
+          if (kind === 'put') await pause(SETTLE_MS);
+        };
+        for (const [what, count] of Object.entries(await countCase(processes, burst, size))) {
+          found[`${api}, ${size} x ${kind}: ${what}`] = Math.round(count);
+        }
+      }
+    }
+    await client.close();
+  }
+  return found;
+}
+
+/** The counts for one burst of `size` operations, in all processes together. */
+async function countCase(processes, burst, size) {
+  await burst();
+  await takeReports(processes);
+  const roles = [...new Set(processes.map(({ name }) => name))];
+  const look = () => roles.map((role) => written(processes.filter(({ name }) => name === role)));
+  const samples = [look()];
+  while (samples.length <= BURSTS) {
+    await burst();
+    samples.push(look());
+  }
+  const total = (what) =>
+    sum(roles.map((_, role) => withoutTimers(samples.map((sample) => sample[role][what]))));
+  const io = {
+    'system calls that write': total('calls'),
+    'bytes written and sent': total('bytes'),
+  };
+  // Beside single operations, the calls of timers would count too.
+  return size === 1 ? io : { ...io, 'function calls': await functionCalls(processes, size) };
+}
+
+/** Timers add to some bursts, so this takes a low one of the differences between the totals. */
+function withoutTimers(totals) {
+  const differences = totals.slice(1).map((total, at) => total - totals[at]);
+  return differences.sort((a, b) => a - b)[BURSTS / 10];
+}
+
+/** To sockets and files. Each batch, and each sync of the log, is one such call. */
+function written(processes) {
+  const texts = processes.map(({ pid }) => readFileSync(`/proc/${pid}/io`, 'utf8'));
+  const field = (line) => sum(texts.map((text) => Number(line.exec(text)[1])));
+  return { calls: field(/syscw: (\d+)/), bytes: field(/wchar: (\d+)/) };
+}
+
+/** In Relevo and its packages. Only functions count that run for about each second operation, as in a follower. */
+async function functionCalls(processes, size) {
+  const half = size / 2;
+  const given = { idle: { result: [] }, operations: BURSTS * half, root: new URL('..', DIST).href };
+  const functions = (await takeReports(processes)).flatMap((busy) =>
+    callsPerOperation({ ...given, busy }),
+  );
+  const ofProduct = functions.filter(({ module }) => !module.startsWith('scripts/'));
+  return half * sum(ofProduct.map(({ calls }) => calls));
+}
+
+function sum(numbers) {
+  return numbers.reduce((total, each) => total + each, 0);
+}
+
+function judge(found, baseline) {
+  for (const [what, count] of Object.entries(found)) {
+    const ratio = count / baseline[what];
+    const holds = ratio > 0 && ratio <= GROWTH_MAX;
+    console.log(
+      `${what.padEnd(48)}${String(count).padStart(8)}  ${ratio.toFixed(2)} x${holds ? '' : '  FAILED'}`,
+    );
+    if (!holds) process.exitCode = 1;
+  }
+  if (process.exitCode === 1)
+    console.log('If the additional work is intended: npm run cost -- --note');
+}

@@ -132,7 +132,7 @@ export class ConnectionGate {
       socket.pause();
       socket.unshift(seen);
       gate.enter(socket, {
-        passed: (secure, certificate) => this.#awaitPreface(secure, address, certificate),
+        passed: (secure, certificate) => this.#awaitPreface(secure, address, certificate, socket),
         refused: (secure, why) => {
           const answer =
             secure.alpnProtocol === 'h2'
@@ -148,14 +148,21 @@ export class ConnectionGate {
     });
   }
 
-  #awaitPreface(socket: Socket, address: string, certificate: X509Certificate | null): void {
+  /** `tcp`: the socket under a TLS socket. */
+  #awaitPreface(
+    socket: Socket,
+    address: string,
+    certificate: X509Certificate | null,
+    tcp = socket,
+  ): void {
     const { http1 } = this.#events;
     const readFirst = (bytes: Buffer): FirstBytes => readFirstBytes(bytes, http1 !== undefined);
     this.#awaitFirst(socket, address, readFirst, (seen, kind) => {
       // From now on the HTTP/2 session reads the socket directly, in native code.
       socket.pause();
       socket.unshift(seen);
-      this.#outside.delete(socket);
+      // HTTP/1.1 with TLS has no graceful shutdown: `close` ends it.
+      this.#outside.delete(kind === 'http1' ? socket : tcp);
       if (kind === 'http1') http1?.(socket);
       else this.#events.entered(socket, certificate);
     });

@@ -19,6 +19,8 @@ export interface ClientOptions {
   readonly names?: HostNames | undefined;
   /** The largest answer. Default: 4 MiB. */
   readonly messageBytesMax?: number;
+  /** A connection on which the preface was sent. Default: it dials. */
+  readonly socket?: Socket;
 }
 
 export interface CallEvents {
@@ -65,10 +67,12 @@ export class ClientConnection extends Connection {
       names = HOST_NAMES,
       messageBytesMax = CLIENT_LIMITS.messageBytesMax,
     } = options;
-    super(dial(address, tls, names), { ...CLIENT_LIMITS, messageBytesMax }, TICK_MS, [
-      Setting.enablePush,
-      0,
-    ]);
+    super(
+      options.socket ?? dial(address, tls, names),
+      { ...CLIENT_LIMITS, messageBytesMax },
+      TICK_MS,
+      [Setting.enablePush, 0],
+    );
     this.#address = address;
     this.#isSecure = tls !== null;
   }
@@ -128,6 +132,12 @@ export class ClientConnection extends Connection {
     if (!(stream?.listener instanceof ClientCall) || (flags & Flag.endStream) === 0) return;
     stream.listener.status = found ?? NO_STATUS;
     this.deliver(stream, NO_BYTES, 0, 0, true);
+  }
+
+  /** A call whose answer is complete still delivers it. */
+  protected override lose(details: string): void {
+    for (const [id, stream] of this.streams) if (stream.hasReceivedEnd) this.streams.delete(id);
+    super.lose(details);
   }
 
   protected override wasReset(stream: Stream, code: number): void {

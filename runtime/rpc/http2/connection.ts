@@ -36,12 +36,15 @@ const CONGESTED_BYTES = 256 * 1024;
 const UNREAD_BYTES_MAX = 8 * CONGESTED_BYTES;
 /** After this many frames, other connections get their turn. A header block counts once for each 64 bytes. */
 const FRAMES_PER_TURN = 4_096;
+/** Frames that arrived together are handled together, up to this number. */
+const FRAMES_PER_TURN_MAX = 2 * FRAMES_PER_TURN;
 /** How long the other side may take to read a GOAWAY. */
 const CLOSING_MS = 1_000;
 
 export abstract class Connection implements Carrier {
   readonly limits: Http2Limits;
   sendWindow = DEFAULT_WINDOW_BYTES;
+  unsentBytes = 0;
   isClosed = false;
   protected readonly socket: Socket;
   protected readonly streams = new Map<number, Stream>();
@@ -87,10 +90,10 @@ export abstract class Connection implements Carrier {
     socket.on('drain', this.#flush);
     // If all addresses of a host fail, the error has a code but no message.
     socket.on('error', (error: NodeJS.ErrnoException) =>
-      this.destroy(error.message || String(error.code)),
+      this.lose(error.message || String(error.code)),
     );
     for (const event of ['end', 'close'])
-      socket.on(event, () => this.destroy('the connection was closed'));
+      socket.on(event, () => this.lose('the connection was closed'));
   }
 
   /** A complete header block has arrived. */
@@ -131,8 +134,23 @@ export abstract class Connection implements Carrier {
 
   /** Closes the connection now. Open calls end as UNAVAILABLE, with this text. */
   destroy(details: string): void {
+    const { bytes, length } = this.#output;
+    // The last answers of this turn, as far as the kernel takes them at once.
+    if (length > 0 && this.socket.writable) this.socket.write(bytes.subarray(0, length));
+    this.#output.length = 0;
+    this.#output.bytes = NO_BYTES;
     this.close({ code: status.UNAVAILABLE, details });
     this.socket.destroy();
+  }
+
+  /** The other side or the network has closed the connection. */
+  protected lose(details: string): void {
+    this.destroy(details);
+  }
+
+  /** Counts work that the size of a frame does not show, in the unit of FRAMES_PER_TURN. */
+  protected charge(frames: number): void {
+    this.#frames += frames;
   }
 
   /** Tells the other side why the connection ends, and closes it. */
@@ -241,7 +259,8 @@ export abstract class Connection implements Carrier {
     const frame = this.#reader;
     if (!this.isClosed) frame.add(bytes);
     try {
-      while (!this.isClosed && frame.next()) this.#handle(frame);
+      while (!this.isClosed && this.#frames < FRAMES_PER_TURN_MAX && frame.next())
+        this.#handle(frame);
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
       this.goAway(error.code, error.message);
@@ -249,6 +268,8 @@ export abstract class Connection implements Carrier {
     if (this.#frames < FRAMES_PER_TURN) return;
     this.#frames = 0;
     this.socket.pause();
+    // The socket keeps the rest, so that it reports its end only after that.
+    this.socket.unshift(frame.takeRest());
     setImmediate(() => this.socket.resume());
   }
 

@@ -41,6 +41,13 @@ export class FrameReader {
     this.#at = 0;
   }
 
+  /** Removes and returns the bytes after the current frame. */
+  takeRest(): Buffer {
+    const rest = this.#input.subarray(this.#at);
+    this.#input = NO_BYTES;
+    return rest;
+  }
+
   /** Returns false if no complete frame is left. Throws a ConnectionError if the frame is malformed. */
   next(): boolean {
     while (this.#cut()) {

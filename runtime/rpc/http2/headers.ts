@@ -58,7 +58,8 @@ export function readRequest(fields: readonly Field[]): RequestHead {
   let pseudo = 0;
   for (const [place, [name, value]] of fields.entries()) {
     // Pseudo-headers come first, and each comes once.
-    if (PSEUDO.has(name)) isValid &&= place === pseudo++ && !known.has(name);
+    if (PSEUDO.has(name))
+      isValid &&= place === pseudo++ && !known.has(name) && !NOT_IN_VALUE.test(value);
     else isValid &&= isValidField(name, value);
     if (!OF_TRANSPORT.has(name)) addMetadata(metadata, name, value);
     else if (!known.has(name)) known.set(name, value);
@@ -83,7 +84,7 @@ function isValidField(name: string, value: string): boolean {
   return NAME.test(name) && !OF_HTTP_1.has(name) && !NOT_IN_VALUE.test(value);
 }
 
-/** Ignores fields that HTTP allows and gRPC does not, as grpc-js does. */
+/** Ignores fields that HTTP allows and gRPC does not, as grpc-js does. Unlike it, this splits no value at commas. */
 function addMetadata(metadata: Metadata, name: string, value: string): void {
   if (!METADATA_NAME.test(name) || !METADATA_VALUE.test(value)) return;
   metadata.add(name, name.endsWith('-bin') ? Buffer.from(value, 'base64') : value);

@@ -13,7 +13,8 @@ const CACHED_BYTES_MAX = 512;
 /** Sets the size of the other side's table to 0. It must begin the first block after that side has changed its limit. */
 export const EMPTY_TABLE = Buffer.of(0x20);
 
-const sizeOf = ([name, value]: Field): number => name.length + value.length + 32;
+/** In bytes, as section 4.1 counts them. */
+export const sizeOf = ([name, value]: Field): number => name.length + value.length + 32;
 const malformed = (why: string): ConnectionError =>
   new ConnectionError(ErrorCode.compression, `a header block is malformed: ${why}`);
 

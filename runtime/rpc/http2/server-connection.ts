@@ -19,13 +19,15 @@ import {
   Setting,
 } from './frames.js';
 import { readRequest, type RequestHead } from './headers.js';
-import { HeaderDecoder } from './hpack.js';
+import { HeaderDecoder, sizeOf } from './hpack.js';
 import { ServerCall, type CallOrigin, type Services } from './server-call.js';
 import { Stream } from './stream.js';
 
 export interface ServerLimits extends Http2Limits, SessionLimits {
   /** Calls at a time. */
   readonly streamsMax: number;
+  /** New calls are refused while more bytes of answers than this wait for the client. */
+  readonly unsentBytesMax: number;
   /** A connection without a call is closed after this time. */
   readonly idleMs: number;
 }
@@ -68,6 +70,8 @@ export class ServerConnection extends Connection implements CallOrigin {
     this.#limits = limits;
     this.#events = events;
     this.#decoder = new HeaderDecoder(limits.headerListBytesMax, (fields) => {
+      // One byte of a block may stand for a field of 4 KiB (CVE-2016-6581).
+      this.charge(fields.reduce((bytes, field) => bytes + sizeOf(field), 0) >> 8);
       const head = readRequest(fields);
       events.checkCaller(head.metadata);
       return head;
@@ -119,7 +123,11 @@ export class ServerConnection extends Connection implements CallOrigin {
       this.#trailers(id, isLast && head?.kind === 'trailers');
       return;
     }
-    const hasRoom = this.streams.size < this.#limits.streamsMax && id <= this.#lastAccepted;
+    const { streamsMax, unsentBytesMax } = this.#limits;
+    const hasRoom =
+      this.streams.size < streamsMax &&
+      this.unsentBytes <= unsentBytesMax &&
+      id <= this.#lastAccepted;
     if (head?.kind !== 'request' || !hasRoom) {
       this.lastStream = id;
       this.control(frame);

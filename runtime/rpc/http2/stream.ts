@@ -35,6 +35,8 @@ export interface StreamListener {
 export interface Carrier {
   readonly limits: { readonly windowBytes: number; readonly messageBytesMax: number };
   sendWindow: number;
+  /** The bytes that wait in all its streams. */
+  unsentBytes: number;
   /** How many bytes of DATA one frame may have now. */
   room(): number;
   /** Frames that are added to it are sent in this turn of the event loop. */
@@ -50,6 +52,7 @@ interface Unsent {
   bytes: Uint8Array;
   readonly isLast: boolean;
   readonly sent: (() => void) | null;
+  next: Unsent | null;
 }
 
 /** Before each message: one byte that says whether it is compressed, and four with its length. */
@@ -73,7 +76,9 @@ export class Stream {
   /** For how long the other side has read less than a frame, or has not closed a call that is over. */
   stalledMs = 0;
   readonly #carrier: Carrier;
-  readonly #unsent: Unsent[] = [];
+  /** A linked list, because `shift` copies all of a long array. */
+  #firstUnsent: Unsent | null = null;
+  #lastUnsent: Unsent | null = null;
   #sentSinceStall = 0;
   #trailers: Buffer | null = null;
   /** Received bytes that are not delivered yet, from `#start` to `#end`. Bytes before `#end` never change. */
@@ -90,7 +95,7 @@ export class Stream {
   }
 
   get hasUnsent(): boolean {
-    return this.#unsent.length > 0;
+    return this.#firstUnsent !== null;
   }
 
   /**
@@ -103,8 +108,8 @@ export class Stream {
     if (this.hasUnsent || length > this.sendWindow || length > this.#carrier.room()) {
       const prefix = new Uint8Array(PREFIX_BYTES);
       writeUint32(prefix, 1, message.length);
-      if (message.length > 0) this.#unsent.push({ bytes: prefix, isLast: false, sent: null });
-      this.#unsent.push({ bytes: message.length > 0 ? message : prefix, isLast, sent });
+      if (message.length > 0) this.#enqueue(prefix, null, false);
+      this.#enqueue(message.length > 0 ? message : prefix, sent, isLast);
       this.#carrier.schedule(this);
       return;
     }
@@ -128,14 +133,15 @@ export class Stream {
 
   /** Sends one frame of what waits. Returns false if nothing waits, or if the window of this stream is used up. */
   sendFrame(): boolean {
-    const [first] = this.#unsent;
-    if (first === undefined || this.sendWindow <= 0) return false;
+    const first = this.#firstUnsent;
+    if (first === null || this.sendWindow <= 0) return false;
     const part = first.bytes.subarray(0, Math.min(this.sendWindow, this.#carrier.room()));
     first.bytes = first.bytes.subarray(part.length);
     const isDone = first.bytes.length === 0;
     const isLast = isDone && first.isLast;
     this.#carrier.output().add(FrameType.data, isLast ? Flag.endStream : 0, this.id, part);
-    if (isDone) this.#unsent.shift();
+    this.#carrier.unsentBytes -= part.length;
+    if (isDone) this.#dequeue(first);
     this.#sentSinceStall += part.length;
     if (this.#sentSinceStall >= FRAME_BYTES_MAX || !this.hasUnsent) {
       this.#sentSinceStall = this.stalledMs = 0;
@@ -168,9 +174,23 @@ export class Stream {
   close(why: CallStatus | null): void {
     const { listener } = this;
     this.listener = null;
-    if (this.hasUnsent) this.#unsent.length = 0;
+    while (this.#firstUnsent !== null) this.#dequeue(this.#firstUnsent);
     this.#unread = NO_BYTES;
     listener?.closed(why);
+  }
+
+  #enqueue(bytes: Uint8Array, sent: (() => void) | null, isLast: boolean): void {
+    const unsent: Unsent = { bytes, isLast, sent, next: null };
+    if (this.#lastUnsent === null) this.#firstUnsent = unsent;
+    else this.#lastUnsent.next = unsent;
+    this.#lastUnsent = unsent;
+    this.#carrier.unsentBytes += bytes.length;
+  }
+
+  #dequeue({ bytes, next }: Unsent): void {
+    this.#carrier.unsentBytes -= bytes.length;
+    this.#firstUnsent = next;
+    if (next === null) this.#lastUnsent = null;
   }
 
   #count(sentBytes: number, isLast: boolean): void {

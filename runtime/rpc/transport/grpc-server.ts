@@ -179,10 +179,10 @@ export class GrpcServer extends Server {
 
 /** The fast path takes these limits from the options of grpc-js, so that both have the same. */
 function limitsIn(options: ServerOptions) {
-  const valueOf = (name: string): number => {
-    const value: unknown = options[`grpc.${name}`];
+  const valueOf = (name: string, prefix = 'grpc'): number => {
+    const value: unknown = options[`${prefix}.${name}`];
     if (typeof value !== 'number')
-      throw new TypeError(`the option grpc.${name} is missing; see SERVER_OPTIONS`);
+      throw new TypeError(`the option ${prefix}.${name} is missing; see SERVER_OPTIONS`);
     return value;
   };
   return {
@@ -191,6 +191,7 @@ function limitsIn(options: ServerOptions) {
     responseBytesMax: valueOf('max_send_message_length'),
     keepaliveMs: valueOf('keepalive_time_ms'),
     keepaliveTimeoutMs: valueOf('keepalive_timeout_ms'),
+    unsentBytesMax: valueOf('max_session_memory', 'grpc-node') * 1024 * 1024,
     idleMs: valueOf('max_connection_idle_ms'),
   };
 }

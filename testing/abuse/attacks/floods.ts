@@ -30,12 +30,15 @@ interface Flood {
   /** Before it: a stream that it may speak of. */
   readonly opensStream: boolean;
   readonly frameOf: (number: number, path: string) => Buffer;
-  /** Null: Node ends the session without words of ours. */
+  /** Null: the text is not checked, because grpc-js sends none. */
   readonly told: string | null;
   readonly p99MsFloor?: number;
 }
 
 const NO_HEADERS_YET = 0;
+/** HPACK: a field that enters the table, and the byte that repeats it. */
+const STORED_FIELD = field('x', 'y'.repeat(4_000)).fill(0x40, 0, 1);
+const NEWEST_FIELD = 0xbe;
 
 const FLOODS: readonly Flood[] = [
   {
@@ -61,6 +64,43 @@ const FLOODS: readonly Flood[] = [
     name: 'empty-data-flood',
     opensStream: true,
     frameOf: () => data(1, Buffer.alloc(0)),
+    told: null,
+  },
+  {
+    // A window that grows by 0 makes the server reset the stream (CVE-2025-8671).
+    name: 'provoked-resets',
+    opensStream: false,
+    frameOf: (number, path) =>
+      Buffer.concat([
+        headers(1 + 2 * number, path),
+        frame(TYPE.windowUpdate, FLAG.none, 1 + 2 * number, Buffer.alloc(4)),
+      ]),
+    told: null,
+  },
+  {
+    // CVE-2019-9513
+    name: 'priority-flood',
+    opensStream: true,
+    frameOf: (number) => frame(TYPE.priority, FLAG.none, 1 + 2 * number, Buffer.alloc(5)),
+    told: null,
+  },
+  {
+    // Each block of 1,000 bytes stands for 4 MB of headers (CVE-2016-6581).
+    name: 'header-bomb',
+    opensStream: false,
+    frameOf: (number) =>
+      frame(
+        TYPE.headers,
+        FLAG.endHeaders,
+        1 + 2 * number,
+        number === 0 ? STORED_FIELD : Buffer.alloc(1_000, NEWEST_FIELD),
+      ),
+    told: null,
+  },
+  {
+    name: 'huffman-end-mark',
+    opensStream: false,
+    frameOf: () => frame(TYPE.headers, FLAG.endHeaders, 1, Buffer.from('0484ffffffff', 'hex')),
     told: null,
   },
 ];

@@ -7,6 +7,7 @@ import { backups } from './backups.js';
 import { apply, command } from './command.js';
 import { commandWords, promptLine } from './command-line.js';
 import { inspection, recovery } from './directories.js';
+import { http2Client, http2Server } from './http2.js';
 import { peerGreetings, peerMessages } from './peer-message.js';
 import { raft } from './raft.js';
 import { replica } from './replica.js';
@@ -24,6 +25,6 @@ export const TARGETS: readonly Target[] = [
   ...[sessionRequests, sessionReplies, payload, command, apply],
   ...[logLines, sealedLines, snapshotFile, restore, recovery, inspection],
   ...[peerMessages, peerGreetings, raft, replica, router, clientSession, clientResults, requestIds],
-  ...[settings, commandWords, promptLine, backups],
+  ...[settings, commandWords, promptLine, backups, http2Server, http2Client],
   ...PLANTED_TARGETS,
 ];

@@ -75,6 +75,7 @@ describe('RFC 7541', () => {
 
   test.each([
     ['index 0', '80'],
+    ['a list far above the limit', '82'.repeat(7_000)],
     ['a number without end', 'ffffffffffff'],
     ['a text beyond the block', '040561'],
     ['a larger table than allowed', '3fe21f'],

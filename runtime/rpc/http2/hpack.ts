@@ -6,6 +6,8 @@ export type { Field };
 
 /** The default size of the dynamic table, which this side never changes. */
 const TABLE_BYTES_MAX = 4_096;
+/** Headers of more than this multiple of their limit end the connection, and not only the call. */
+const EXCESS_MAX = 16;
 /** How many decoded blocks are cached, and how long they may be. */
 const CACHED_MAX = 4;
 const CACHED_BYTES_MAX = 512;
@@ -68,6 +70,12 @@ export class HeaderDecoder<Head> {
       listBytes += sizeOf(field);
       // The rest is still decoded, because it may change the table.
       if (listBytes <= this.#listBytesMax) fields.push(field);
+      else if (listBytes > EXCESS_MAX * this.#listBytesMax) {
+        throw new ConnectionError(
+          ErrorCode.enhanceYourCalm,
+          `the headers are far larger than ${this.#listBytesMax} bytes`,
+        );
+      }
     }
     return listBytes <= this.#listBytesMax ? fields : null;
   }

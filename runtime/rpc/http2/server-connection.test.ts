@@ -93,6 +93,14 @@ test('a refused call does not run', async () => {
   expect(calls).toBe(2);
 });
 
+test('a client may open too many streams at its start, but not without end', async () => {
+  const { connection, send } = serve(() => undefined);
+  await send(...ids(1_000).map((id) => call(id)));
+  expect(connection.isClosed).toBe(false);
+  await send(...ids(1_500, 2_001).map((id) => call(id)));
+  expect(connection.isClosed).toBe(true);
+});
+
 test('a line break in a pseudo-header is malformed', async () => {
   const { send, resets } = serve(echo);
   await send(call(1, encodeRequest('/unary', 'a\r\nb', false)));

@@ -39,6 +39,8 @@ export interface ServerEvents {
   cut(why: string): void;
 }
 
+/** A client may open any number of streams before it has read our SETTINGS. Node allows as many invalid frames. */
+const FREE_REFUSALS = 1_000;
 const TICK_MS_MAX = 1_000;
 /** The shortest time limit is checked this many times. */
 const TICKS_MIN = 4;
@@ -51,6 +53,7 @@ export class ServerConnection extends Connection implements CallOrigin {
   readonly #decoder: HeaderDecoder<RequestHead>;
   readonly #budget = new FrameBudget();
   #idleMs = 0;
+  #refusals = 0;
   /** After `drain`: the last stream that is answered. */
   #lastAccepted = INT31_MAX;
 
@@ -130,7 +133,7 @@ export class ServerConnection extends Connection implements CallOrigin {
       id <= this.#lastAccepted;
     if (head?.kind !== 'request' || !hasRoom) {
       this.lastStream = id;
-      this.control(frame);
+      if (head?.kind !== 'request' || ++this.#refusals > FREE_REFUSALS) this.control(frame);
       const code = hasRoom ? ErrorCode.protocol : ErrorCode.refusedStream;
       this.reset(id, head === null ? ErrorCode.enhanceYourCalm : code);
       return;

@@ -45,7 +45,7 @@ const UNARY: Readonly<Record<string, Unary>> = {
 };
 
 const STREAMING: readonly (readonly [path: string, type: string, handle: Streaming])[] = [
-  ['/chat', 'bidi', (call) => call.pipe(call as Writable)],
+  ['/chat', 'bidi', (call) => call.pipe<Writable>(call)],
   [
     '/count',
     'clientStream',

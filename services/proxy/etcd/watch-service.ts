@@ -241,10 +241,13 @@ class WatchStream<Event> {
     const message = this.#words.responseFor(whole, revision);
     if (this.#stream.write(message) || this.#drained !== null) return;
     this.#drained = new Promise((resolve) => {
-      this.#stream.once('drain', () => {
+      // Also when the stream ends, because unread messages count until then.
+      const done = (): void => {
+        this.#stream.off('drain', done).off('close', done);
         this.#drained = null;
         resolve();
-      });
+      };
+      this.#stream.on('drain', done).on('close', done);
     });
   }
 

@@ -262,7 +262,7 @@ export class RunningProxy {
     this.#unarySessions.close();
     await Promise.all([this.#ownCalls, this.#longReads].map((calls) => calls.close(STOP_LOOK_MS)));
     this.#streams.close();
-    this.#gateway?.closeAllConnections();
+    this.#gateway?.close().closeAllConnections();
     await shutDown(this.#server);
     this.#nodes.close();
     this.#events.close();

@@ -21,11 +21,10 @@ import { GATEWAY_PATHS } from './gateway-paths.js';
 
 /** More than the largest request, because base64 takes a third more. */
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
-const HEADERS_MS_MAX = 10_000;
 /** A request that arrives more slowly is ended, so that its body is not held for long. */
 const REQUEST_MS_MAX = 30_000;
-
-const LIMITS = { headersTimeout: HEADERS_MS_MAX, requestTimeout: REQUEST_MS_MAX };
+/** In a stream: how many lines of one object may end with a brace. The object is parsed again at each. */
+const INNER_ENDS_MAX = 16;
 
 /** A gRPC service and what carries it out. */
 export type Served = readonly [definition: ServiceDefinition, implementation: object];
@@ -60,17 +59,26 @@ const HTTP_STATUS: Readonly<Partial<Record<status, number>>> = {
 
 /**
  * Give it connections with `emit('connection', socket)`. `protoDirectory`: the folder with `etcd/rpc.proto`. `others`:
- * answers other paths, and returns false for those that it does not know.
+ * answers other paths, and returns false for those that it does not know. `requestMsMax`: the time for the body of a
+ * unary call. Headers get a third of it.
  */
 export function etcdGateway(
   services: readonly Served[],
   protoDirectory: string,
   others: (request: IncomingMessage, response: ServerResponse) => boolean,
+  requestMsMax = REQUEST_MS_MAX,
 ): Server {
   const methods = methodsOf(services, protoDirectory);
-  const server = createServer(LIMITS, (request, response) => {
+  // The body of a stream has no end, so Node must not limit its time.
+  const limits = {
+    headersTimeout: requestMsMax / 3,
+    requestTimeout: 0,
+    connectionsCheckingInterval: requestMsMax / 10,
+  };
+  const server = createServer(limits, (request, response) => {
     const path = (request.url ?? '').split('?', 1)[0] ?? '';
     const method = methods.get(path);
+    if (method?.definition.requestStream !== true) limitBody(request, response, requestMsMax);
     if (method === undefined) {
       if (!others(request, response))
         refuse(response, status.UNIMPLEMENTED, `there is no ${path}`, 404);
@@ -82,7 +90,19 @@ export function etcdGateway(
     } else if (method.definition.responseStream) answerStream(method, request, response);
     else answerUnary(method, request, response);
   });
+  // It has no port of its own. Node keeps track of connections, and checks their time limit, only after this event.
+  server.emit('listening');
   return server;
+}
+
+function limitBody(request: IncomingMessage, response: ServerResponse, ms: number): void {
+  const timer = setTimeout(() => {
+    if (request.complete) return;
+    const text = `the request's body was not complete after ${ms} ms; nothing was done, send it again`;
+    if (!response.headersSent) refuse(response, status.UNAVAILABLE, text, 408);
+    request.destroy();
+  }, ms).unref();
+  request.once('close', () => clearTimeout(timer));
 }
 
 function methodsOf(services: readonly Served[], directory: string): Map<string, Method> {
@@ -202,37 +222,52 @@ function answerStream(method: Method, request: IncomingMessage, response: Server
   /** The service has the request, or gets it as a stream. */
   let isCalled = requestStream;
   if (requestStream) method.handler(call);
+  const take = (text: string): void => {
+    if (isCalled && text.trim() === '') return;
+    const message = messageIn(method, text);
+    if (requestStream) stream.push(message);
+    else if (!isCalled) method.handler(Object.assign(call, { request: message }));
+    isCalled = true;
+  };
+  readObjects(request, take, (why) => fail(status.INVALID_ARGUMENT, why));
+  request.on('end', () => stream.push(null));
+}
+
+/** An object ends with a line, but may have several. `take` throws if the text is no complete object. */
+function readObjects(
+  request: IncomingMessage,
+  take: (text: string) => void,
+  fail: (why: string) => void,
+): void {
   let text = '';
-  request.setEncoding('utf8');
-  const take = (isEnd: boolean): void => {
-    if (text.trim() === '' && (isCalled || !isEnd)) return;
+  let failures = 0;
+  const giveUp = (why: string): void => {
+    fail(why);
+    if (!request.readableEnded) request.destroy();
+  };
+  const attempt = (isEnd: boolean): void => {
     try {
-      const message = messageIn(method, text);
-      if (requestStream) stream.push(message);
-      else if (!isCalled) method.handler(Object.assign(call, { request: message }));
-      isCalled = true;
-      text = '';
+      take(text);
+      [text, failures] = ['', 0];
     } catch (error) {
-      // An object may have several lines.
-      if (isEnd) fail(status.INVALID_ARGUMENT, String(error));
+      if (isEnd || ++failures > INNER_ENDS_MAX) giveUp(String(error));
     }
   };
+  let endsWithBrace = false;
+  request.setEncoding('utf8');
   request.on('data', (part: string) => {
-    const lines = part.split('\n');
-    const last = lines.pop() ?? '';
-    for (const line of lines) {
-      text += `${line}\n`;
-      take(false);
+    for (const line of part.split(/(?<=\n)/)) {
+      if (request.destroyed) return;
+      text += line;
+      if (line.trim() !== '') endsWithBrace = line.trimEnd().endsWith('}');
+      if (text.length > BODY_BYTES_MAX) giveUp('etcdserver: request is too large');
+      else if (endsWithBrace && line.endsWith('\n')) {
+        endsWithBrace = false;
+        attempt(false);
+      }
     }
-    text += last;
-    if (text.length <= BODY_BYTES_MAX) return;
-    fail(status.INVALID_ARGUMENT, 'etcdserver: request is too large');
-    request.destroy();
   });
-  request.on('end', () => {
-    take(true);
-    stream.push(null);
-  });
+  request.on('end', () => attempt(true));
 }
 
 /** Throws if the text is not a message of this method. */

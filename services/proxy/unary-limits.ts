@@ -12,18 +12,22 @@ export interface UnaryLimits {
   readonly requestBytesMax: number;
 }
 
+// As plain numbers, which is what arrives.
+const INTERNAL: number = status.INTERNAL;
+const RESOURCE_EXHAUSTED: number = status.RESOURCE_EXHAUSTED;
+
 /** Null: this is not one of the errors to replace. */
 export function explainRefusal(
-  { code, details: grpc }: { readonly code: status; readonly details: string },
+  { code, details: grpc }: { readonly code: number; readonly details: string },
   { messageBytesMax, requestBytesMax }: UnaryLimits,
 ): UnaryError | null {
-  if (code === status.INTERNAL) {
+  if (code === INTERNAL) {
     const message =
       'the request is not a valid message for this method (see the folder proto/), or has a number above ' +
       `2^53 - 1: ${grpc}`;
     return unaryError({ code: 'malformed', outcome: 'refused', message });
   }
-  if (code !== status.RESOURCE_EXHAUSTED) return null;
+  if (code !== RESOURCE_EXHAUSTED) return null;
   const message =
     `the request is larger than one gRPC message (${messageBytesMax} bytes; ${grpc}), and MAX_REQUEST_BYTES ` +
     `is ${requestBytesMax}. Split the request. Nothing was changed (${OUTCOME_TRAILER}: refused)`;

@@ -1,6 +1,7 @@
 /** What was reported durable is there after any crash, and nothing that was never appended is. */
 import fc from 'fast-check';
 import { logIndex, nodeId, term, type Entry, type LogIndex, type Vote } from '../raft/index.js';
+import { plainEntry } from '../raft/testing/plain-entry.js';
 import { commands, StorageBench, type RecoveredWithLines } from '../../simulator/cluster/index.js';
 import { RULES } from './rules.js';
 import type { StorageEvent } from './types.js';
@@ -140,7 +141,7 @@ class User {
   #append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       const known = this.#everAppended.get(entry.index) ?? new Set();
-      this.#everAppended.set(entry.index, known.add(JSON.stringify(entry)));
+      this.#everAppended.set(entry.index, known.add(plainEntry(entry)));
       if (entry.body.kind === 'snapshot') this.#markers.push(entry.index);
     }
     this.log.push(...entries);
@@ -217,7 +218,7 @@ class User {
     expect(last).toBeGreaterThanOrEqual(this.durable);
     for (const entry of entries) {
       const texts = this.#everAppended.get(entry.index);
-      expect([...(texts ?? [])]).toContain(JSON.stringify(entry));
+      expect([...(texts ?? [])]).toContain(plainEntry(entry));
       if (entry.index <= this.durable) expect(entry).toMatchObject(this.log[entry.index - 1] ?? {});
     }
     expect(entries.map(({ index }) => index)).toEqual(entries.map((_, at) => base.index + 1 + at));

@@ -1,4 +1,5 @@
 /** R38, rule 41: what a start makes of files that are not as they were written. */
+import { plainEntry } from '../raft/testing/plain-entry.js';
 import { commands, StorageBench, type RecoveredWithLines } from '../../simulator/cluster/index.js';
 import { segmentPath } from './paths.js';
 import { noteLine } from './note.js';
@@ -15,7 +16,7 @@ const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
 const summary = ({ entries, vote, snapshot, stateLines, identity }: RecoveredWithLines): string =>
-  JSON.stringify({ entries, vote, snapshot, stateLines, identity });
+  JSON.stringify({ entries: entries.map(plainEntry), vote, snapshot, stateLines, identity });
 
 function undamaged(bench: StorageBench): string {
   const before = bench.disk.snapshot();

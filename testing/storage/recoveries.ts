@@ -47,7 +47,8 @@ export class PromiseBroken extends Error {
 }
 
 /** An entry as a test compares it. */
-export const entryText = ({ term, body }: Entry): string => `${term} ${JSON.stringify(body)}`;
+export const entryText = ({ term, body }: Entry): string =>
+  `${term} ${JSON.stringify(body.kind === 'command' ? body.text : body)}`;
 
 export class Recoveries {
   readonly #expect: Expectation;

@@ -34,6 +34,11 @@ describe('SnapshotSchedule', () => {
     expect(isDueWith({ commandsSinceMarker: 1, bytesSinceMarker: LIMITS.bytesMax })).toBe(true);
   });
 
+  test('a short history does not delay the frequent snapshots that a setting asks for', () => {
+    const schedule = new SnapshotSchedule({ ...LIMITS, entriesMax: 100 }, 0);
+    expect(schedule.due(growth({ commandsSinceMarker: 100 }), 1, 20_000)).toBe(true);
+  });
+
   test('after so many bytes, or half as many as the last one had', () => {
     const some = { commandsSinceMarker: 1, bytesSinceMarker: 64 * 1024 * 1024 };
     expect(isDue(some)).toBe(true);

@@ -31,6 +31,9 @@ function pause(snapshotBytes: number): number {
   return snapshotBytes / SNAPSHOT_BYTES_PER_MS;
 }
 
+/** Fewer revisions are quick to write, and delay no snapshot. */
+const LONG_HISTORY = 50_000;
+
 /** One more second for each 5 MB. */
 const SNAPSHOT_BYTES_PER_MS = 5_000;
 
@@ -61,9 +64,10 @@ export class SnapshotSchedule {
     }
     if (growth.writing || growth.commandsSinceMarker === 0) return false;
     if (this.#proposedAfter >= growth.markerIndex && this.#proposedAfter >= 0) return false;
+    const forHistory = sparedRevisions < LONG_HISTORY ? 0 : 2 * sparedRevisions;
     const full =
       growth.commandsSinceMarker >=
-        Math.max(this.#limits.entriesMax, growth.keys / 2, 2 * sparedRevisions) ||
+        Math.max(this.#limits.entriesMax, growth.keys / 2, forHistory) ||
       growth.bytesSinceMarker >= Math.max(this.#limits.bytesMax, growth.snapshotBytes / 2);
     const quiet = now - this.#quietSince >= this.#limits.quietMs + pause(growth.snapshotBytes);
     return full || quiet;

@@ -1,5 +1,6 @@
 /** What both sides of an HTTP/2 connection do: settings, flow control, keepalive and errors. Source: RFC 9113. */
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { status } from '@grpc/grpc-js';
 import { FrameReader } from './frame-reader.js';
@@ -38,6 +39,9 @@ const UNREAD_BYTES_MAX = 8 * CONGESTED_BYTES;
 const FRAMES_PER_TURN = 4_096;
 /** Frames that arrived together are handled together, up to this number. */
 const FRAMES_PER_TURN_MAX = 2 * FRAMES_PER_TURN;
+/** A frame of this size may hold hundreds of requests. The turn also ends if such frames have taken this long. */
+const LONG_FRAME_BYTES = 1_024;
+const TURN_MS = 10;
 /** How long the other side may take to read a GOAWAY. */
 const CLOSING_MS = 1_000;
 
@@ -257,10 +261,14 @@ export abstract class Connection implements Carrier {
 
   #receive(bytes: Buffer): void {
     const frame = this.#reader;
+    const turnEnd = performance.now() + TURN_MS;
     if (!this.isClosed) frame.add(bytes);
     try {
-      while (!this.isClosed && this.#frames < FRAMES_PER_TURN_MAX && frame.next())
+      while (!this.isClosed && this.#frames < FRAMES_PER_TURN_MAX && frame.next()) {
         this.#handle(frame);
+        if (frame.length >= LONG_FRAME_BYTES && performance.now() > turnEnd)
+          this.charge(FRAMES_PER_TURN_MAX);
+      }
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
       this.goAway(error.code, error.message);

@@ -86,8 +86,9 @@ const cutsALine: Check = {
     await page.locator('.link.cut').first().waitFor({ state: 'detached' });
     const leader = await watched.leader();
     await watched.row(leader).click();
-    await watched.press('isolate');
     await page.getByLabel('value').fill('no');
+    // Nothing may come between these two: the leader steps down after an election timeout.
+    await watched.press('isolate');
     await watched.press('set');
     const own = page.locator('.logs tbody tr').filter({ hasText: leader });
     await own.locator('td.entry.open', { hasText: '=no' }).waitFor();

@@ -23,6 +23,16 @@ describe('R30 the commit index, told late', () => {
     expect(node.sentOne('append-request', 2)).toMatchObject({ ...empty, commitIndex: 2 });
   });
 
+  test('the delay begins again with each entry', () => {
+    const node = leader();
+    node.propose('"a":1');
+    node.acknowledge(2, 2);
+    node.wait(1);
+    node.propose('"b":1');
+    node.acknowledge(2, 3);
+    expect(node.raft.deadline()).toBe(node.now + 2);
+  });
+
   test('entries that follow in time carry it, and nothing is sent when it is due', () => {
     const node = leader();
     node.propose('"a":1');

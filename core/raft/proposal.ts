@@ -58,6 +58,8 @@ export function appendBodies(
   leadership.uncommittedBytes += bytes;
   append(core, entries);
   if (core.membershipChanged) syncPeers(core, leadership);
+  // These entries carry the commit index. The delay begins again when a follower has acknowledged them.
+  leadership.announceDue = null;
   replicateToAll(core, leadership);
 }
 

@@ -11,6 +11,7 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [239, 'the same, with the learner down'],
   [1051, 'a node began a watch that the proxy had taken back, and nobody ended it'],
   [1122, 'a wiped node got the log anew, and refused the leader because of an old record in it'],
+  [1159, 'a snapshot was on disk before its entries, which then stayed in memory'],
   [2112, 'clients that know the first nodes alone lose everybody'],
   [5701, 'a node that crashed in the middle of an event had left already'],
   [

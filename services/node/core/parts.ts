@@ -59,6 +59,8 @@ export interface Parts {
   /** By the token of the read request. */
   readonly chunks: Map<number, Chunk>;
   nextToken: number;
+  /** The newest snapshot, if it was on disk before the entries that it covers. The log keeps them until they are durable. */
+  earlySnapshot: SnapshotMeta | null;
   /** Exists only while this node leads. */
   duties: LeaderDuties | null;
   /** Null if none is measured. Only one is at a time, so that the cost does not depend on their number. */
@@ -98,6 +100,7 @@ export function recoveredParts(
     work: eventWork(work),
     chunks: new Map(),
     nextToken: 1,
+    earlySnapshot: null,
     duties: null,
     timedEntry: null,
     askingToLead: config.bornLeader && !identity.askedToLead ? identity : null,

@@ -169,6 +169,9 @@ function transferEnded(parts: Parts): void {
 export function stored(parts: Parts, event: StorageEvent, now: number): void {
   switch (event.type) {
     case 'log-durable':
+      stepRaft(parts, event, now);
+      if (parts.earlySnapshot !== null) releaseLog(parts, parts.earlySnapshot, now);
+      return;
     case 'vote-durable':
     case 'snapshot-stored':
       stepRaft(parts, event, now);
@@ -251,13 +254,19 @@ function fail(parts: Parts, failure: Failure, now: number): void {
 }
 
 function snapshotSaved(parts: Parts, snapshot: SnapshotMeta, now: number): void {
-  const { storage, applier, figures } = parts;
+  const { applier, figures } = parts;
   figures.snapshotsSaved++;
-  const keepAfter = releasableIndex(parts, snapshot);
-  stepRaft(parts, { type: 'snapshot-saved', snapshot, keepAfter }, now);
-  storage.releaseLog(keepAfter);
+  releaseLog(parts, snapshot, now);
   figures.snapshotMs = applier.snapshotSaved(now);
   reportSnapshot(parts, snapshot, 'saved');
+}
+
+/** Removes the durable entries that the snapshot replaces. */
+function releaseLog(parts: Parts, snapshot: SnapshotMeta, now: number): void {
+  const keepAfter = releasableIndex(parts, snapshot);
+  stepRaft(parts, { type: 'snapshot-saved', snapshot, keepAfter }, now);
+  parts.storage.releaseLog(keepAfter);
+  parts.earlySnapshot = parts.raft.durableIndex < keepAfter ? snapshot : null;
 }
 
 /**
@@ -282,6 +291,7 @@ function snapshotInstalled(parts: Parts, snapshot: SnapshotMeta, now: number): v
   const { incoming, figures, applier } = parts;
   if (!canRead(parts, incoming.formatLevel, now)) return;
   figures.snapshotsInstalled++;
+  parts.earlySnapshot = null;
   applier.install(snapshot, incoming);
   stepRaft(parts, { type: 'snapshot-installed', snapshot }, now);
   reportSnapshot(parts, snapshot, 'installed');

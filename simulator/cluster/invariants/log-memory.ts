@@ -20,6 +20,8 @@ export class LogMemory implements Property {
   stepped({ id, name, replica }: NodeView): void {
     const { snapshot } = replica.raft;
     if (snapshot === null || snapshot.index === this.snapshots.get(id)) return;
+    // A slow disk may still need the entries. Then the check follows when it has written them.
+    if (replica.raft.durableIndex < snapshot.index) return;
     this.snapshots.set(id, snapshot.index);
     const bytes = bytesBehind(replica, snapshot.index);
     const most = Math.max(this.trailingBytes, snapshot.size / 2);

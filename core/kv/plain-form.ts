@@ -23,6 +23,12 @@ export function textOf(group: string | undefined): ByteString {
 /** The number in a group; 0 if the group is missing, -1 if the number is above 2^53 - 1. */
 export function numberOf(group: string | undefined): number {
   if (group === undefined) return 0;
-  const count = Number(group);
+  // `Number` takes several times as long.
+  let count = 0;
+  for (let at = 0; at < group.length; at++) {
+    const digit = group.charCodeAt(at) - 48;
+    if (digit < 0 || digit > 9) return -1;
+    count = count * 10 + digit;
+  }
   return Number.isSafeInteger(count) ? count : -1;
 }

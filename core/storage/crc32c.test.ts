@@ -27,8 +27,9 @@ test.each([
 });
 
 test('is the same as the slow one, for any bytes, at any place, in any parts', () => {
+  const anyBytes = fc.oneof(fc.uint8Array({ maxLength: 100 }), fc.uint8Array({ minLength: 1_100 }));
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), fc.nat(9), (bytes, cut, shift) => {
+    fc.property(anyBytes, fc.nat(100), fc.nat(9), (bytes, cut, shift) => {
       const at = Math.min(cut, bytes.length);
       const shifted = new Uint8Array(shift + bytes.length);
       shifted.set(bytes, shift);

@@ -4,6 +4,8 @@
  */
 const POLYNOMIAL = 0x82f63b78;
 const TABLES = makeTables();
+/** From this length on, reading whole words saves more than a DataView costs. */
+const LONG_BYTES = 1_024;
 
 function makeTables(): Int32Array {
   const tables = new Int32Array(8 * 256);
@@ -24,6 +26,10 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0
   const tables = TABLES;
   let state = ~crc;
   let at = start;
+  if (end - start >= LONG_BYTES) {
+    at = end - ((end - start) % 8);
+    state = addWords(state, new DataView(bytes.buffer, bytes.byteOffset + start, at - start));
+  }
   for (const last = end - 8; at <= last; at += 8) {
     state ^=
       (bytes[at] ?? 0) |
@@ -42,6 +48,25 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0
   }
   for (; at < end; at++) state = (state >>> 8) ^ (tables[(state ^ (bytes[at] ?? 0)) & 255] ?? 0);
   return ~state >>> 0;
+}
+
+function addWords(before: number, words: DataView): number {
+  const tables = TABLES;
+  let state = before;
+  for (let at = 0, end = words.byteLength; at < end; at += 8) {
+    const low = state ^ words.getInt32(at, true);
+    const high = words.getInt32(at + 4, true);
+    state =
+      (tables[1792 + (low & 255)] ?? 0) ^
+      (tables[1536 + ((low >>> 8) & 255)] ?? 0) ^
+      (tables[1280 + ((low >>> 16) & 255)] ?? 0) ^
+      (tables[1024 + (low >>> 24)] ?? 0) ^
+      (tables[768 + (high & 255)] ?? 0) ^
+      (tables[512 + ((high >>> 8) & 255)] ?? 0) ^
+      (tables[256 + ((high >>> 16) & 255)] ?? 0) ^
+      (tables[high >>> 24] ?? 0);
+  }
+  return state;
 }
 
 const DIGITS = new TextEncoder().encode('0123456789abcdef');

@@ -27,6 +27,8 @@ export class FrameReader {
   end = 0;
   #input: Buffer = NO_BYTES;
   #at = 0;
+  /** The bytes after `#input`, if that is a frame that came in parts. */
+  #following: Buffer = NO_BYTES;
   /** A header block whose last frame has not arrived. */
   #block: { readonly stream: number; readonly flags: number; readonly parts: Buffer[] } | null =
     null;
@@ -35,17 +37,24 @@ export class FrameReader {
     return this.bytes.subarray(this.start, this.end);
   }
 
+  /** Call it only after `next` has returned false, or after `takeRest`. */
   add(bytes: Buffer): void {
-    const hasRest = this.#at < this.#input.length;
-    this.#input = hasRest ? Buffer.concat([this.#input.subarray(this.#at), bytes]) : bytes;
+    if (this.#at < this.#input.length) {
+      // Only the frame that has begun is copied.
+      const begun = this.#input.subarray(this.#at);
+      const hasHeader = begun.length >= FRAME_HEADER_BYTES;
+      const missing = hasHeader ? FRAME_HEADER_BYTES + this.length - begun.length : bytes.length;
+      this.#input = Buffer.concat([begun, bytes.subarray(0, missing)]);
+      if (missing < bytes.length) this.#following = bytes.subarray(missing);
+    } else this.#input = bytes;
     this.#at = 0;
   }
 
   /** Removes and returns the bytes after the current frame. */
   takeRest(): Buffer {
-    const rest = this.#input.subarray(this.#at);
-    this.#input = NO_BYTES;
-    return rest;
+    const [rest, following] = [this.#input.subarray(this.#at), this.#following];
+    this.#input = this.#following = NO_BYTES;
+    return following.length === 0 ? rest : Buffer.concat([rest, following]);
   }
 
   /** Returns false if no complete frame is left. Throws a ConnectionError if the frame is malformed. */
@@ -60,6 +69,9 @@ export class FrameReader {
   }
 
   #cut(): boolean {
+    if (this.#following.length > 0 && this.#at === this.#input.length) {
+      [this.#input, this.#following, this.#at] = [this.#following, NO_BYTES, 0];
+    }
     const bytes = this.#input;
     const at = this.#at;
     if (bytes.length - at < FRAME_HEADER_BYTES) return false;

@@ -25,6 +25,8 @@ interface Marker {
 /** The number of snapshot lines written at a time: about 2 ms of work. The pauses in between keep other work fast. */
 const SLICE_LINES = 500;
 const SLICE_EVERY_MS = 4;
+/** For this time after a write, slices are half as long, so that clients keep more of the processor. */
+const BUSY_MS = 100;
 
 /** The index of the newest marker that was applied, and what was applied after it. */
 type SinceMarker = Pick<LogGrowth, 'markerIndex' | 'commandsSinceMarker' | 'bytesSinceMarker'>;
@@ -41,6 +43,8 @@ export class Applier {
   #sinceMarker: { -readonly [Name in keyof SinceMarker]: number };
   /** When the next lines of any snapshot may be written, ms. */
   #sliceAt = 0;
+  /** The applied index at the last slice, and when it had last changed. */
+  #written = { index: 0, at: 0 };
   /** When the first lines of the snapshot were written; null: none yet. */
   #beganAt: number | null = null;
   /** A snapshot that waits until the previous one is written. Only the newest one is kept. */
@@ -96,7 +100,10 @@ export class Applier {
   /** Writes the next lines of the snapshot. Call it at the deadline. */
   writeSlice(now: number): void {
     this.#beganAt ??= now;
-    this.#storage.work(Math.min(SLICE_LINES, this.#sliceUnits));
+    const index = this.store.appliedIndex;
+    if (index !== this.#written.index) this.#written = { index, at: now };
+    const lines = now < this.#written.at + BUSY_MS ? SLICE_LINES / 2 : SLICE_LINES;
+    this.#storage.work(Math.min(lines, this.#sliceUnits));
     this.#sliceAt = now + SLICE_EVERY_MS;
     this.deadline = this.#sliceAt;
   }

@@ -32,3 +32,4 @@ export { Store } from './store.js';
 export * from './types.js';
 export { isReadOnly, needsLeasesFormat, problemOf } from './validation.js';
 export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
+export { bytesOfPair, Keyspace } from './keyspace.js';

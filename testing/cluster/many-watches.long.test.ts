@@ -1,4 +1,5 @@
 /** More watches than a connection may have unanswered requests (REQUESTS_PER_CONNECTION): they begin, and move, in turns. */
+import { etcdClient } from '../../tools/bench/clients.js';
 import { followersOf, leaderOf, until, withCluster } from './temporary.js';
 
 const WATCHES = 9_000;
@@ -47,3 +48,19 @@ test('all watches go on when the only node that serves them dies', async () => {
     expect(await leaderOf(cluster)).not.toBe(second);
   });
 }, 240_000);
+
+test("200 watches of etcd's API get a value of a megabyte", async () => {
+  await withCluster({ nodes: 3 }, async ({ cluster }) => {
+    const client = etcdClient(cluster.endpoints, 1);
+    const key = Buffer.from('large');
+    let events = 0;
+    try {
+      await client.watch(Array<Buffer>(200).fill(key), (more) => (events += more));
+      await client.put(key, Buffer.alloc(1_000_000, 'v'));
+      await until('each watch has the value', () => events >= 200, 60_000);
+    } finally {
+      await client.close();
+    }
+    expect(events).toBe(200);
+  });
+}, 120_000);

@@ -13,6 +13,7 @@ import {
   encodeGreeting,
   encodeReplies,
   encodeRequests,
+  encodeSharedReplies,
   requestBytes,
 } from './codec.js';
 import {
@@ -221,4 +222,31 @@ test('a greeting of defaults alone is still a greeting, an unreadable one malfor
 test('an empty reply costs what its id and outcome cost', () => {
   const [message] = encoded(encodeReplies, [emptyReply(1, Outcome.ok)]);
   expect(message).toEqual(Buffer.from([0x12, 4, 0x08, 1, 0x10, 1]));
+});
+
+describe('replies with the same data', () => {
+  const forWatches = (length: number, payload: Uint8Array): Reply[] => {
+    const one = { ...emptyReply(0, Outcome.ok), more: true, payload, position: Uint8Array.of(7) };
+    return Array.from({ length }, (_, id) => ({ ...one, id }));
+  };
+
+  test('carry it once', () => {
+    const replies = [1, 2].flatMap((fill) => forWatches(20, new Uint8Array(1_000).fill(fill)));
+    const message = Buffer.concat(encoded(encodeSharedReplies, replies));
+    expect(message.length).toBeLessThan(3_000);
+    expect(decodeReplies(message).replies).toEqual(replies);
+    expect(SessionReplies.decode(message).replies[1]?.sameData).toBe(true);
+  });
+
+  test('stay in one message, also if the data fills it', () => {
+    const size = BATCH_BYTES_MAX;
+    const messages = encoded(encodeSharedReplies, forWatches(3, new Uint8Array(size)));
+    const replies = messages.flatMap((message) => decodeReplies(message).replies);
+    expect(replies.map(({ payload }) => payload.length)).toEqual([size, size, size]);
+    expect(messages).toHaveLength(1);
+  });
+
+  test('are malformed at the start of a message', () => {
+    expect(() => decodeReplies(Buffer.of(0x12, 2, 0x68, 1))).toThrow(MalformedMessage);
+  });
 });

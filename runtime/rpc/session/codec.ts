@@ -67,6 +67,14 @@ export function encodeReplies(replies: readonly Reply[], emit: Emit): void {
   encodeBatches(replies, replyBytes, writeReply, emit);
 }
 
+/** Like `encodeReplies`, for a caller that has set `takesSameData` in its greeting. */
+export function encodeSharedReplies(replies: readonly Reply[], emit: Emit): void {
+  encodeBatches(replies, replyBytes, writeReply, emit, hasSameData);
+}
+
+const hasSameData = (reply: Reply, before: Reply): boolean =>
+  reply.more && reply.payload === before.payload && reply.position === before.position;
+
 /** Throws MalformedMessage. Payloads are views of `message`. */
 export function decodeRequests(message: Buffer): RequestsMessage {
   const reader = new WireReader(plainBytes(message));
@@ -86,7 +94,7 @@ export function decodeReplies(message: Buffer): RepliesMessage {
   const decoded: RepliesMessage = { welcome: null, replies: [], state: null };
   while (reader.position < reader.length) {
     const tag = reader.varint();
-    if (tag === 0x12) decoded.replies.push(readReply(reader, reader.end()));
+    if (tag === 0x12) decoded.replies.push(readReply(reader, reader.end(), decoded.replies.at(-1)));
     else if (tag === 0x1a) decoded.state = rare(NodeState, reader.data());
     else if (tag === 0x0a) decoded.welcome = rare(Welcome, reader.data());
     else reader.skip(tag);
@@ -120,18 +128,23 @@ export function decodeReply(bytes: Uint8Array): Reply {
 /** Writes the items as field 2 of a batch. SessionRequests and SessionReplies both use that field. */
 function encodeBatches<Item>(
   items: readonly Item[],
-  bytesOf: (item: Item) => number,
-  write: (bytes: Buffer, at: number, item: Item) => number,
+  bytesOf: (item: Item, isSame: boolean) => number,
+  write: (bytes: Buffer, at: number, item: Item, isSame: boolean) => number,
   emit: Emit,
+  isSame?: (item: Item, before: Item) => boolean,
 ): void {
   let first = 0;
   while (first < items.length) {
     const sizes: number[] = [];
+    const start = first;
+    const repeats = (at: number): boolean =>
+      isSame !== undefined && at > start && isSame(items[at] as Item, items[at - 1] as Item);
     let total = 0;
     for (let at = first; at < items.length; at += 1) {
-      const size = bytesOf(items[at] as Item);
+      const size = bytesOf(items[at] as Item, repeats(at));
       const framed = 1 + varintBytes(size) + size;
-      if (sizes.length > 0 && total + framed > BATCH_BYTES_MAX) break;
+      // An item that repeats data has only a few bytes here.
+      if (sizes.length > 0 && total + framed > BATCH_BYTES_MAX && !repeats(at)) break;
       sizes.push(size);
       total += framed;
     }
@@ -139,7 +152,8 @@ function encodeBatches<Item>(
     let at = 0;
     for (const size of sizes) {
       bytes[at] = 0x12;
-      at = write(bytes, writeVarint(bytes, at + 1, size), items[first++] as Item);
+      at = write(bytes, writeVarint(bytes, at + 1, size), items[first] as Item, repeats(first));
+      first += 1;
     }
     emit(bytes);
   }
@@ -191,11 +205,10 @@ function readRequest(reader: WireReader, end: number): Request {
   return request;
 }
 
-function replyBytes(reply: Reply): number {
+function replyBytes(reply: Reply, isSame = false): number {
   return (
     numberBytes(reply.id) +
     numberBytes(reply.outcome) +
-    fieldBytes(reply.payload.length) +
     fieldBytes(textBytes(reply.code)) +
     fieldBytes(textBytes(reply.message)) +
     numberBytes(reply.session) +
@@ -204,14 +217,14 @@ function replyBytes(reply: Reply): number {
     (reply.more ? 2 : 0) +
     numberBytes(reply.leader) +
     numberBytes(reply.number) +
-    fieldBytes(reply.position.length)
+    (isSame ? 2 : fieldBytes(reply.payload.length) + fieldBytes(reply.position.length))
   );
 }
 
-function writeReply(bytes: Buffer, start: number, reply: Reply): number {
+function writeReply(bytes: Buffer, start: number, reply: Reply, isSame = false): number {
   let at = writeNumber(bytes, start, 0x08, reply.id);
   at = writeNumber(bytes, at, 0x10, reply.outcome);
-  at = writeData(bytes, at, 0x1a, reply.payload);
+  if (!isSame) at = writeData(bytes, at, 0x1a, reply.payload);
   at = writeText(bytes, at, 0x22, reply.code, textBytes(reply.code));
   at = writeText(bytes, at, 0x2a, reply.message, textBytes(reply.message));
   at = writeNumber(bytes, at, 0x30, reply.session);
@@ -220,10 +233,10 @@ function writeReply(bytes: Buffer, start: number, reply: Reply): number {
   at = writeNumber(bytes, at, 0x48, reply.more ? 1 : 0);
   at = writeNumber(bytes, at, 0x50, reply.leader);
   at = writeNumber(bytes, at, 0x58, reply.number);
-  return writeData(bytes, at, 0x62, reply.position);
+  return isSame ? writeNumber(bytes, at, 0x68, 1) : writeData(bytes, at, 0x62, reply.position);
 }
 
-function readReply(reader: WireReader, end: number): Reply {
+function readReply(reader: WireReader, end: number, before?: Reply): Reply {
   const reply = emptyReply(0, 0);
   while (reader.position < end) {
     const tag = reader.varint();
@@ -239,10 +252,18 @@ function readReply(reader: WireReader, end: number): Reply {
     else if (tag === 0x50) reply.leader = reader.narrow(UINT32_MAX);
     else if (tag === 0x58) reply.number = reader.narrow(UINT32_MAX);
     else if (tag === 0x62) reply.position = reader.data();
+    else if (tag === 0x68) readSameData(reader, reply, before);
     else reader.skip(tag);
   }
   reader.leave(end);
   return reply;
+}
+
+function readSameData(reader: WireReader, reply: Reply, before: Reply | undefined): void {
+  if (reader.varint() === 0) return;
+  if (before === undefined) throw new MalformedMessage('its first reply refers to an earlier one');
+  reply.payload = before.payload;
+  reply.position = before.position;
 }
 
 /** Skips the byte count for an empty text, because most replies have none. */

@@ -89,7 +89,7 @@ export function dialSession(
       ended: (reason) => events.lost(streamEnd(address, reason)),
     },
   );
-  stream.push(encodeGreeting(greeting));
+  stream.push(encodeGreeting({ ...greeting, takesSameData: true }));
   return stream;
 }
 

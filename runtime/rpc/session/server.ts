@@ -22,7 +22,13 @@ import {
   whenBroken,
 } from '../transport/message-stream.js';
 import { MalformedMessage } from '../transport/wire.js';
-import { decodeRequests, encodeReplies, encodeWelcome, type RequestsMessage } from './codec.js';
+import {
+  decodeRequests,
+  encodeReplies,
+  encodeSharedReplies,
+  encodeWelcome,
+  type RequestsMessage,
+} from './codec.js';
 import { isOfCluster } from '../../../core/call/cluster-id.js';
 import { awaitsReply, type Reply, type Request } from '../../../core/call/frames.js';
 
@@ -128,9 +134,10 @@ function answer(
 ): SessionConnection {
   /** How many requests may be in flight, as Welcome says. It also limits the requests of one message. */
   let requestsMax = 0;
+  let encode = encodeReplies;
   const connection: SessionConnection = answerStream(call, greetingTimeoutMs, {
     encode: (replies, push) => {
-      encodeReplies(replies, push);
+      encode(replies, push);
       const { pendingBytes } = connection;
       if (pendingBytes > pendingBytesMax) {
         endOverfull(connection, `the limit of ${pendingBytesMax}`);
@@ -144,6 +151,7 @@ function answer(
         const welcome = greet(connection, greeting, handler, certificateIn(call.metadata));
         if (welcome === null) return;
         ({ requestsMax } = welcome);
+        if (greeting?.takesSameData === true) encode = encodeSharedReplies;
         handler.opened(connection, callerOf(call));
       }
       const awaited = countAwaited(requests, requestsMax);

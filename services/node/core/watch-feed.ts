@@ -1,7 +1,9 @@
 /** Reads the history once for many watches, and sends each the changes that it wants. */
 import {
+  bytesOfPair,
   RangeMap,
   type Change,
+  type ChangesRead,
   type Place,
   type Store,
   type Watch,
@@ -27,6 +29,8 @@ export interface WatchMessage {
 
 export interface OpenWatch {
   readonly read: WatchRead;
+  /** See `nameOf`. */
+  readonly name: string;
   /** How many more messages the client allows. It counts only if `read.credit` sets a limit. */
   credit: number;
   /** Null while no feed serves it. */
@@ -39,6 +43,7 @@ export interface OpenWatch {
 interface Topic {
   readonly feed: WatchFeed;
   readonly wants: Watch;
+  readonly name: string;
   /** Earlier changes are not for them. */
   readonly from: Place;
   readonly watches: Set<OpenWatch>;
@@ -62,6 +67,10 @@ export class WatchFeed {
   /** Those whose `from` is reached, by what they want. */
   readonly #reached = new Map<string, Topic>();
   readonly #ahead = new Set<Topic>();
+  /** The topic that was added last. Watches that fell behind together come back together. */
+  #newest: Topic | null = null;
+  /** Changes from `at` on that wait for more. */
+  #gathered: ChangesRead | null = null;
   #sending: Topic[] = [];
 
   constructor(at: Place, rules: NodeRules) {
@@ -79,22 +88,34 @@ export class WatchFeed {
     return this.#sending.length > 0;
   }
 
+  get isGathering(): boolean {
+    return this.#gathered !== null;
+  }
+
   /** `watch.next` must not be before `at`. */
   add(watch: OpenWatch): void {
     const wants = watch.read.operation;
-    const known = this.#reached.get(nameOf(wants));
-    if (known !== undefined && known.waiting === null && !isBefore(this.at, watch.next)) {
+    const known = this.#topicFor(watch);
+    if (known?.waiting === null) {
       known.watches.add(watch);
       watch.topic = known;
       return;
     }
     const topic: Topic = {
-      ...{ feed: this, wants, from: watch.next, watches: new Set([watch]) },
+      ...{ feed: this, wants, name: watch.name, from: watch.next, watches: new Set([watch]) },
       ...{ changes: [], waiting: null, told: watch.next.revision - 1, isOver: false },
     };
-    watch.topic = topic;
+    watch.topic = this.#newest = topic;
     this.#ahead.add(topic);
     this.#topics.add(wants, topic);
+  }
+
+  #topicFor({ name, next }: OpenWatch): Topic | undefined {
+    const newest = this.#newest;
+    const isSame =
+      newest?.name === name && !isBefore(newest.from, next) && !isBefore(next, newest.from);
+    if (isSame && this.#ahead.has(newest)) return newest;
+    return isBefore(this.at, next) ? undefined : this.#reached.get(name);
   }
 
   delete(watch: OpenWatch): void {
@@ -105,19 +126,32 @@ export class WatchFeed {
     if (topic.watches.size === 0) this.#forget(topic);
   }
 
-  /** Reads on, if all that was read before is sent. */
-  read(store: Store, units: number): void {
+  /**
+   * Reads on, if all that was read before is sent. `gathers`: a few changes are kept for a later call. They must be read now,
+   * because a compaction may remove them from the history.
+   */
+  read(store: Store, units: number, gathers = false): void {
     if (this.isSending) return;
     this.#settle();
+    const earlier = this.#gathered;
+    this.#gathered = null;
     if (this.isEmpty) {
       this.at = { revision: Math.max(this.at.revision, store.revision + 1), key: '' };
       return;
     }
-    const read = store.changesFrom(this.at, units);
+    const read = store.changesFrom(earlier?.next ?? this.at, units);
     if ('kind' in read) {
-      this.#end({ revision: store.compactedRevision + 1, key: '' });
+      if (earlier === null) this.#end({ revision: store.compactedRevision + 1, key: '' });
+      else this.#distribute(earlier);
       return;
     }
+    const all = { changes: earlier?.changes.concat(read.changes) ?? read.changes, next: read.next };
+    const isAtEnd = read.next.revision > store.revision;
+    if (gathers && isAtEnd && weightOf(all.changes) < GATHERED_WEIGHT_MAX) this.#gathered = all;
+    else this.#distribute(all);
+  }
+
+  #distribute(read: ChangesRead): void {
     this.#before = this.at;
     this.at = read.next;
     const touched: Topic[] = [];
@@ -149,12 +183,13 @@ export class WatchFeed {
   tellProgress(): void {
     if (this.isSending || this.at.key !== '') return;
     this.#settle();
+    this.#before = this.at;
     const revision = this.at.revision - 1;
     this.#send([...this.#reached.values()].filter(({ told }) => told < revision));
   }
 
   /**
-   * Returns the next messages, to `max` watches at most. `takes`: whether the watch can get a message now; if not, it
+   * Returns the next messages, to `max` watches at most, and to fewer if they are large. `takes`: whether the watch can get a message now; if not, it
    * leaves this feed, and goes on from the place that it is given.
    */
   messages(max: number, takes: (watch: OpenWatch) => boolean): WatchMessage[] {
@@ -164,14 +199,15 @@ export class WatchFeed {
       if (topic === undefined) break;
       const reads: WaitingRead[] = [];
       let watch = nextOf(topic);
-      for (; watch !== null && left > 0; left -= 1) {
+      const weight = weightOf(topic.changes);
+      for (; watch !== null && left > 0; left -= weight) {
         if (topic.isOver || takes(watch)) reads.push(watch.read);
         else {
           this.delete(watch);
           const unsent = isBefore(this.#before, topic.from) ? topic.from : this.#before;
           watch.next = this.#rules.servesSlowWatchFrom(unsent, this.at);
         }
-        if (left > 1) watch = nextOf(topic);
+        if (left > weight) watch = nextOf(topic);
       }
       if (reads.length > 0) {
         const { wants, changes, isOver } = topic;
@@ -209,7 +245,7 @@ export class WatchFeed {
     for (const topic of this.#ahead) {
       if (isBefore(this.at, topic.from)) continue;
       this.#ahead.delete(topic);
-      const name = nameOf(topic.wants);
+      const { name } = topic;
       const known = this.#reached.get(name);
       if (known === undefined) {
         this.#reached.set(name, topic);
@@ -226,10 +262,22 @@ export class WatchFeed {
 
   #forget(topic: Topic): void {
     this.#topics.delete(topic.wants, topic);
-    const name = nameOf(topic.wants);
+    const { name } = topic;
     if (this.#reached.get(name) === topic) this.#reached.delete(name);
     else this.#ahead.delete(topic);
   }
+}
+
+/** A larger message counts as several. Else one event could fill a connection beyond its limit. */
+const MESSAGE_BYTES = 16 * 1024;
+const GATHERED_WEIGHT_MAX = 2;
+
+function weightOf(changes: readonly Change[]): number {
+  let bytes = 0;
+  for (const { pair, previous } of changes) {
+    bytes += bytesOfPair(pair) + (previous === null ? 0 : bytesOfPair(previous));
+  }
+  return Math.max(1, bytes / MESSAGE_BYTES);
 }
 
 function nextOf({ waiting }: Topic): OpenWatch | null {
@@ -260,7 +308,7 @@ export function isBefore(one: Place, other: Place): boolean {
 }
 
 /** Watches of another client are not the same, because the position says who sends it. */
-function nameOf(watch: Watch & Authorised): string {
+export function nameOf(watch: Watch & Authorised): string {
   const { key, end, puts, deletes, previous, token, address, certificate } = watch;
   return JSON.stringify([key, end, puts, deletes, previous, token, address, certificate]);
 }

@@ -74,6 +74,7 @@ const step = fc.oneof(
   { weight: 5, arbitrary: fc.record({ do: fc.constant('put' as const), key }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('clear' as const) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('many' as const) }) },
+  { weight: 1, arbitrary: fc.record({ do: fc.constant('crowd' as const) }) },
   { weight: 5, arbitrary: fc.record({ do: fc.constant('event' as const) }) },
   { weight: 3, arbitrary: fc.record({ do: fc.constant('grant' as const), who: fc.nat(9) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('fail-over' as const) }) },
@@ -111,6 +112,12 @@ test('each watch gets each change once and in order, over slow clients, full con
             break;
           case 'many':
             for (let at = 0; at < 40; at += 1) driver.do(put(`a/${at}`, 'v'.repeat(9_000)));
+            break;
+          case 'crowd':
+            // So that changes are gathered. Nobody reads these.
+            for (let at = watches.sizeOf(2); at < 100; at += 1) {
+              watches.add(read(1_000 + at, wanting({ key: 'b', end: null }), 0, 2), store, now);
+            }
             break;
           case 'event':
             event();
@@ -217,5 +224,70 @@ describe('watches', () => {
     expect([watches.size, watches.sizeOf(1), watches.sizeOf(2)]).toEqual([1, 0, 1]);
     expect(watches.cancel(2, 3)).toBe(true);
     expect(watches.deadline).toBe(Infinity);
+  });
+});
+
+describe('many watches on one key', () => {
+  function crowd(size: number, from: Place | null = null) {
+    const driver = new Driver();
+    const watches = new Watches(() => 0);
+    for (let id = 0; id < size; id += 1) watches.add(read(id, wanting({ from })), driver.store, 0);
+    /** For each message: the number of its watches, and of its changes. */
+    const sent = (now: number): number[][] =>
+      watches
+        .next(driver.store, now)
+        .map(({ reads, result }) => [reads.length, result.changes.length]);
+    return { driver, watches, sent };
+  }
+
+  test('get a large value a few at a time', () => {
+    const { driver, sent } = crowd(20);
+    driver.do(put('x', 'v'.repeat(1 << 20)));
+    expect([1, 2, 3, 4].flatMap(sent).map(([watches]) => watches)).toEqual([8, 8, 4]);
+  });
+
+  test('get the first change at once, and those right after it together', () => {
+    const { driver, watches, sent } = crowd(200);
+    const afterPuts = [0, 1, 2].map((now) => {
+      driver.do(put('x', 'v'));
+      return sent(now);
+    });
+    expect(afterPuts).toEqual([[[200, 1]], [], []]);
+    expect(watches.deadline).toBe(12);
+    expect(sent(12)).toEqual([[200, 2]]);
+  });
+
+  test('lose nothing if the changes that wait are compacted', () => {
+    const { driver, sent } = crowd(200);
+    for (const now of [0, 1, 2]) {
+      driver.do(put('x', 'v'));
+      sent(now);
+    }
+    driver.compact(driver.store.revision);
+    expect(sent(12)).toEqual([[200, 2]]);
+  });
+
+  test('get no change twice if they have no credit when progress is due', () => {
+    const driver = new Driver();
+    const watches = new Watches(() => 0);
+    const add = (id: number) =>
+      watches.add(read(id, wanting({ key: 'x', end: null }), 2), driver.store, 0);
+    for (let id = 0; id < 100; id += 1) add(id);
+    driver.do(put('x', 'v'));
+    add(100);
+    driver.do(put('y', 'v'));
+    const seenAt = (ms: number): string[] =>
+      watches
+        .next(driver.store, PROGRESS_EVERY_MS + ms)
+        .flatMap(({ result }) => result.changes.map(shown));
+    expect([-1, 0].flatMap(seenAt)).toEqual(['+x@2']);
+    watches.grant(1, 0, 2);
+    expect([1, 20, 21].flatMap(seenAt)).toEqual([]);
+  });
+
+  test('share their message also if they begin at another revision', () => {
+    const { driver, sent } = crowd(20, { revision: 3, key: '' });
+    for (const value of ['2', '3']) driver.do(put('x', value));
+    expect(sent(0)).toEqual([[20, 1]]);
   });
 });

@@ -11,6 +11,7 @@ import { NODE_RULES, type NodeRules } from './rules.js';
 import {
   isBefore,
   messageOf,
+  nameOf,
   WatchFeed,
   type OpenWatch,
   type WatchMessage,
@@ -25,6 +26,12 @@ const LOOK_AGAIN_MS = 20;
 /** The work of one event, in units: about half a millisecond. A message has at most about 128 KiB, or one change. */
 const READ_UNITS = 500;
 const MESSAGES_AT_ONCE = 500;
+/**
+ * After messages to a crowd of watches, further changes wait for about the time that a proxy needs to pass them on. Then they go
+ * together, in one message for each watch.
+ */
+const CROWD = 100;
+const GATHER_MS_PER_MESSAGE = 0.06;
 
 export class Watches {
   readonly #unread: (connection: ConnectionId) => number;
@@ -41,7 +48,10 @@ export class Watches {
   readonly #blocked = new Set<OpenWatch>();
   #lookAt = Infinity;
   #progressAt = Infinity;
-  #hasMore = false;
+  /** `#live` gathers changes until this time. */
+  #gatherUntil = -Infinity;
+  /** When work is due that the last event left. */
+  #moreAt = Infinity;
 
   /** `unread`: returns the bytes of replies in the send buffer of a connection. */
   constructor(unread: (connection: ConnectionId) => number, rules: NodeRules = NODE_RULES) {
@@ -61,7 +71,7 @@ export class Watches {
   /** When `next` is due if nothing changes before, ms. */
   get deadline(): number {
     if (this.#size === 0) return Infinity;
-    return this.#hasMore ? -Infinity : Math.min(this.#lookAt, this.#progressAt);
+    return Math.min(this.#moreAt, this.#lookAt, this.#progressAt);
   }
 
   /** Begins the watch, or goes on with it. Returns its first message. */
@@ -74,7 +84,13 @@ export class Watches {
       this.#live = new WatchFeed({ revision: revision + 1, key: '' }, this.#rules);
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
-    const watch: OpenWatch = { read, credit: credit - 1, topic: null, next };
+    const watch: OpenWatch = {
+      read,
+      name: nameOf(operation),
+      credit: credit - 1,
+      topic: null,
+      next,
+    };
     const open = this.#open.get(connection) ?? new Map<number, OpenWatch>();
     this.#open.set(connection, open.set(id, watch));
     this.#size += 1;
@@ -88,7 +104,7 @@ export class Watches {
     if (watch === undefined) return;
     if (credit === 0) {
       this.#asked.add(watch);
-      this.#hasMore = true;
+      this.#moreAt = -Infinity;
       return;
     }
     const isPaused = watch.topic === null && !this.#waiting.has(watch) && !this.#blocked.has(watch);
@@ -127,7 +143,7 @@ export class Watches {
   next(store: Store, now: number): WatchMessage[] {
     if (this.#size === 0) return [];
     this.#lookAgain(now);
-    this.#live.read(store, READ_UNITS);
+    this.#live.read(store, READ_UNITS, now < this.#gatherUntil && this.#asked.size === 0);
     this.#readLate(store);
     if (now >= this.#progressAt) {
       this.#progressAt = now + PROGRESS_EVERY_MS;
@@ -135,15 +151,25 @@ export class Watches {
     }
     const takes = (watch: OpenWatch): boolean => this.#takes(watch, now);
     const messages = this.#live.messages(MESSAGES_AT_ONCE, takes);
+    const sent = messages.reduce(
+      (sum, { reads, result }) => (result.changes.length > 0 ? sum + reads.length : sum),
+      0,
+    );
+    if (sent >= CROWD) this.#gatherUntil = now + sent * GATHER_MS_PER_MESSAGE;
     if (this.#asked.size > 0) messages.push(...this.#progressOfAsked());
     if (this.#late !== null) messages.push(...this.#late.messages(MESSAGES_AT_ONCE, takes));
     for (const { reads, position } of messages) {
       if (position === null) for (const { connection, id } of reads) this.cancel(connection, id);
     }
-    const isBehind = this.#live.isSending || this.#live.at.revision <= store.revision;
-    this.#hasMore =
-      isBehind || this.#asked.size > 0 || this.#late !== null || this.#waiting.size > 0;
+    this.#moreAt = this.#nextWorkAt(store);
     return messages;
+  }
+
+  #nextWorkAt({ revision }: Store): number {
+    const hasOthers = this.#asked.size > 0 || this.#late !== null || this.#waiting.size > 0;
+    if (hasOthers || this.#live.isSending) return -Infinity;
+    if (this.#live.at.revision > revision) return Infinity;
+    return this.#live.isGathering ? this.#gatherUntil : -Infinity;
   }
 
   /** Watches that are behind get other messages soon. */
@@ -182,7 +208,7 @@ export class Watches {
     if (!isBefore(watch.next, this.#live.at)) this.#live.add(watch);
     else if (this.#late !== null && !isBefore(watch.next, this.#late.at)) this.#late.add(watch);
     else this.#waiting.add(watch);
-    this.#hasMore = true;
+    this.#moreAt = -Infinity;
   }
 
   /** Whether the watch can get a message now. If not, `grant` or `#lookAgain` serves it later. */

@@ -78,7 +78,14 @@ class WatchStream<Event> {
   #nextId = 0;
   /** Who has sent nothing since the client asked for the progress of all; null: it does not wait for that. */
   #awaited: Set<Watching<Event>> | null = null;
-  #drained: Promise<void> | null = null;
+  /** The client has not read enough of what was sent. */
+  #isFull = false;
+  /** The size of the message that made it full. */
+  #writtenBytes = 0;
+  /** Each function sends a message that waits for the client. There is at most one for each watch. */
+  readonly #unsent = new Set<() => void>();
+  /** How many of these messages have each payload. It takes its memory only once. */
+  readonly #payloads = new Map<Uint8Array, { readonly news: WatchNews<Event>; count: number }>();
 
   constructor(stream: Stream, calls: Calls, held: UnaryAnswers, words: WatchWords<Event>) {
     this.#stream = stream;
@@ -93,6 +100,7 @@ class WatchStream<Event> {
     });
     // A client that has said all that it wants still gets its events, as in etcd.
     stream.on('end', () => undefined);
+    stream.on('drain', () => this.#drain());
     stream.on('cancelled', () => this.#close());
     stream.on('error', () => this.#close());
   }
@@ -156,20 +164,63 @@ class WatchStream<Event> {
     return isEmpty ? 'mvcc: watcher range is empty' : null;
   }
 
-  async #take(id: number, payload: Uint8Array, isFirst: boolean): Promise<void> {
+  /** The next message of this watch waits for the promise. */
+  #take(id: number, payload: Uint8Array, isFirst: boolean): Promise<void> | null {
     const watching = this.#watches.get(id);
-    if (watching === undefined) return;
-    const problem = this.#held.problem(payload.length, this.#address);
+    if (watching === undefined) return null;
+    const problem = this.#payloads.has(payload)
+      ? null
+      : this.#held.problem(payload.length, this.#address);
     if (problem !== null) {
       this.#ended(id, watching, 0, problem);
-      return;
+      return null;
     }
-    this.#held.hold(payload.length, this.#address);
-    try {
-      this.#tell(id, watching, this.#words.newsIn(payload), isFirst);
-      await this.#drained;
-    } finally {
+    const news = this.#payloads.get(payload)?.news ?? this.#words.newsIn(payload);
+    const tell = (): void => {
+      if (this.#watches.get(id) !== watching) return;
+      this.#tell(id, watching, news, isFirst);
+      if (!this.#isFull) return;
+      this.#writtenBytes += payload.length;
+      this.#held.hold(payload.length, this.#address);
+    };
+    if (!this.#isFull) {
+      tell();
+      return null;
+    }
+    const release = this.#hold(payload, news);
+    return new Promise((resolve) => {
+      this.#unsent.add(() => {
+        release();
+        tell();
+        resolve();
+      });
+    });
+  }
+
+  /** Returns a function that releases it. */
+  #hold(payload: Uint8Array, news: WatchNews<Event>): () => void {
+    const held = this.#payloads.get(payload) ?? { news, count: 0 };
+    this.#payloads.set(payload, held);
+    if (held.count++ === 0) this.#held.hold(payload.length, this.#address);
+    return () => {
+      if (--held.count > 0) return;
+      this.#payloads.delete(payload);
       this.#held.release(payload.length, this.#address);
+    };
+  }
+
+  #drain(): void {
+    this.#isFull = false;
+    this.#held.release(this.#writtenBytes, this.#address);
+    this.#writtenBytes = 0;
+    this.#sendUnsent();
+  }
+
+  #sendUnsent(): void {
+    for (const send of this.#unsent) {
+      if (this.#isFull) return;
+      this.#unsent.delete(send);
+      send();
     }
   }
 
@@ -239,22 +290,14 @@ class WatchStream<Event> {
     const { cancelReason = '', fragment = false, events = [] } = response;
     const whole = { watchId, created, canceled, compactRevision, cancelReason, fragment, events };
     const message = this.#words.responseFor(whole, revision);
-    if (this.#stream.write(message) || this.#drained !== null) return;
-    this.#drained = new Promise((resolve) => {
-      // Also when the stream ends, because unread messages count until then.
-      const done = (): void => {
-        this.#stream.off('drain', done).off('close', done);
-        this.#drained = null;
-        resolve();
-      };
-      this.#stream.on('drain', done).on('close', done);
-    });
+    if (!this.#stream.write(message)) this.#isFull = true;
   }
 
   #close(): void {
     const watches = [...this.#watches.values()];
     this.#watches.clear();
     for (const { stop } of watches) stop.abort();
+    this.#drain();
   }
 }
 

@@ -10,7 +10,12 @@ import { Operation, OperationResult, type Change } from '../../../proto/generate
 import type { Caller } from '../../../runtime/rpc/login.js';
 import { senderFields } from '../../../runtime/rpc/session/index.js';
 import { decode, encode } from '../../../runtime/rpc/transport/generated-codecs.js';
-import { fieldBytes, writeData } from '../../../runtime/rpc/transport/wire.js';
+import {
+  fieldBytes,
+  numberBytes,
+  writeData,
+  writeNumber,
+} from '../../../runtime/rpc/transport/wire.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import type { WatchAnswer, WatchNews, WatchWords } from './watch-service.js';
 
@@ -25,28 +30,44 @@ export const WATCH_SERVICE = {
 };
 
 const ZERO = Uint8Array.of(0);
-/** Of WatchResponse.events. */
+/** Of WatchResponse. */
+const WATCH_ID_TAG = 0x10;
 const EVENTS_TAG = 0x5a;
 const RECENT_MAX = 4;
 
 export function watchWords(facts: ClusterFacts): WatchWords<EncodedEvent> {
   /** Watches of the same keys get equal messages, one after the other. Each is translated once. */
-  const recent: { readonly payload: Uint8Array; readonly news: WatchNews<EncodedEvent> }[] = [];
+  const recent: { payload: Uint8Array; readonly news: WatchNews<EncodedEvent> }[] = [];
+  /** Their responses differ only in the id of the watch. This is the rest. */
+  const shared = new WeakMap<readonly EncodedEvent[], Buffer>();
+  const encoded = (answer: WatchAnswer<EncodedEvent>, revision: number): Buffer =>
+    encodeResponse(answer, facts.header(facts.speaker?.nodeId ?? 0, revision));
   return {
     payloadFor,
     newsIn: (payload) => {
       const known = recent.find(
         (each) =>
-          each.payload.length === payload.length && Buffer.compare(each.payload, payload) === 0,
+          each.payload === payload ||
+          (each.payload.length === payload.length && Buffer.compare(each.payload, payload) === 0),
       );
-      if (known !== undefined) return known.news;
+      if (known !== undefined) {
+        known.payload = payload;
+        return known.news;
+      }
       const news = newsIn(payload);
       if (recent.unshift({ payload, news }) > RECENT_MAX) recent.pop();
       return news;
     },
     revisionOf: ({ revision }) => revision,
-    responseFor: (answer, revision) =>
-      encodeResponse(answer, facts.header(facts.speaker?.nodeId ?? 0, revision)),
+    responseFor: (answer, revision) => {
+      const { events, watchId, fragment } = answer;
+      if (events.length === 0 || watchId < 0 || fragment) return encoded(answer, revision);
+      const common = shared.get(events) ?? encoded({ ...answer, watchId: 0 }, revision);
+      shared.set(events, common);
+      const response = Buffer.allocUnsafe(numberBytes(watchId) + common.length);
+      response.set(common, writeNumber(response, 0, WATCH_ID_TAG, watchId));
+      return response;
+    },
     get revision() {
       return facts.revision;
     },

@@ -115,6 +115,8 @@ export interface Greeting {
   protocolMax: number;
   /** The release of the caller's program, such as `0.1.0`; empty: unknown. */
   release: string;
+  /** The caller understands `Reply.same_data`. */
+  takesSameData?: boolean | undefined;
 }
 
 export interface Request {
@@ -195,6 +197,11 @@ export interface Reply {
    * loses its connection sends it instead of the first payload, and gets each message exactly once.
    */
   position: Uint8Array;
+  /**
+   * `payload` and `position` are those of the reply before this one in the same message. So a change is sent once for
+   * many watches. Only to callers that have set `Greeting.takes_same_data`.
+   */
+  sameData?: boolean | undefined;
 }
 
 /** The state of a node, as it reports it. */
@@ -306,7 +313,15 @@ export const SessionRequests: MessageFns<SessionRequests> = {
 };
 
 function createBaseGreeting(): Greeting {
-  return { protocolMin: 0, kind: 0, clusterId: '', name: '', protocolMax: 0, release: '' };
+  return {
+    protocolMin: 0,
+    kind: 0,
+    clusterId: '',
+    name: '',
+    protocolMax: 0,
+    release: '',
+    takesSameData: undefined,
+  };
 }
 
 export const Greeting: MessageFns<Greeting> = {
@@ -328,6 +343,9 @@ export const Greeting: MessageFns<Greeting> = {
     }
     if (message.release !== '') {
       writer.uint32(50).string(message.release);
+    }
+    if (message.takesSameData !== undefined) {
+      writer.uint32(56).bool(message.takesSameData);
     }
     return writer;
   },
@@ -391,6 +409,14 @@ export const Greeting: MessageFns<Greeting> = {
             }
 
             message.release = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.takesSameData = reader.bool();
             continue;
           }
         }
@@ -764,6 +790,7 @@ function createBaseReply(): Reply {
     leader: 0,
     number: 0,
     position: new Uint8Array(0),
+    sameData: undefined,
   };
 }
 
@@ -804,6 +831,9 @@ export const Reply: MessageFns<Reply> = {
     }
     if (message.position.length !== 0) {
       writer.uint32(98).bytes(message.position);
+    }
+    if (message.sameData !== undefined) {
+      writer.uint32(104).bool(message.sameData);
     }
     return writer;
   },
@@ -915,6 +945,14 @@ export const Reply: MessageFns<Reply> = {
             }
 
             message.position = reader.bytes();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.sameData = reader.bool();
             continue;
           }
         }

@@ -87,4 +87,24 @@ export const MEMORY: readonly SourceBug[] = [
       name: 'the reader keeps only the last line, so a file may be larger than any string',
     },
   },
+  {
+    name: 'large-change-to-all-at-once',
+    what: 'A node sends a large change to hundreds of watches in one event.',
+    file: 'services/node/core/watch-feed.ts',
+    edits: [{ text: 'Math.max(1, bytes / MESSAGE_BYTES)', replacement: '1' }],
+    test: {
+      file: 'services/node/core/watches.test.ts',
+      name: 'many watches on one key get a large value a few at a time',
+    },
+  },
+  {
+    name: 'late-entries-kept',
+    what: 'Entries that become durable after their snapshot stay in memory.',
+    file: 'services/node/core/raft-driver.ts',
+    edits: [{ text: 'parts.raft.durableIndex < keepAfter', replacement: 'false' }],
+    test: {
+      file: 'simulator/cluster/seeds.long.test.ts',
+      name: 'seed 1159: a snapshot was on disk before its entries, which then stayed in memory',
+    },
+  },
 ];

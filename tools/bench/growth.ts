@@ -30,8 +30,8 @@ const IDLE_MS = 10_000;
 const IDLE_ATTEMPTS = 10;
 const SETTLE_MS = 5_000;
 /** A node writes a snapshot 2 s after the last write, and one second later for each 5 MB. */
-const SNAPSHOT_AWAITED_MS = 120_000;
-const JOINED_MS_MAX = 120_000;
+const SNAPSHOT_AWAITED_MS = 600_000;
+const JOINED_MS_MAX = 600_000;
 const READ_MS_MAX = 60_000;
 /** The last node. It starts after the others have all keys. */
 const LATE = 'cy';

@@ -5,15 +5,18 @@ import { cpus } from 'node:os';
 import process from 'node:process';
 import { compare } from './comparison.js';
 import { EtcdCluster } from './etcd-cluster.js';
+import { measureFailover } from './failover.js';
 import { measureFairness } from './fairness.js';
 import { findingsTable, type Finding } from './finding.js';
 import { GO_CALLERS, HOW_TO_BUILD, NEWEST_ETCD } from './go-programs.js';
 import { measureGrowth, PARTS } from './growth.js';
+import { measureOffHeap } from './off-heap.js';
 import { TITLES, type ClientKind, type Kind } from './operations.js';
 import { plotOf } from './plot.js';
 import { measureSteadiness } from './steady.js';
 import { startEtcd, startProxyFor, startRelevo, type Subject } from './subject.js';
 import { tableOf } from './table.js';
+import { measureWork } from './work.js';
 
 interface Options {
   readonly compare?: 'etcd';
@@ -90,6 +93,23 @@ command
   .action(async ({ minutes }: { minutes: number }) => {
     report(await measureSteadiness(command.opts<Options>().root, minutes, say));
   });
+command
+  .command('failover')
+  .description('Kills the leader again and again under 1,500 puts a second, and measures the gaps.')
+  .option('--kills <n>', 'how often, for each API', count, 50)
+  .action(async ({ kills }: { kills: number }) => {
+    report(await measureFailover(command.opts<Options>().root, kills, say));
+  });
+command
+  .command('work')
+  .description(
+    'Counts system calls, wake-ups and garbage of each process, for each operation. Needs Linux.',
+  )
+  .action(async () => console.log(await measureWork(command.opts<Options>())));
+command
+  .command('off-heap')
+  .description('Compares the store with a prototype that keeps a million keys outside the heap.')
+  .action(() => report(measureOffHeap()));
 await command.parseAsync();
 
 async function sideBySide(isOverEtcd: boolean): Promise<void> {

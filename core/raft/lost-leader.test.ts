@@ -30,6 +30,19 @@ describe('elections: the lost connection as a hint', () => {
     expect(node.raft.role).toBe('follower');
   });
 
+  test.each([
+    [1, 3, 'candidate'],
+    [3, 1, 'follower'],
+  ])('if pre-votes cross, node %i beside node %i becomes a %s', (id, other, role) => {
+    const node = new Solo({ id: nodeId(id) });
+    node.heartbeat(2, 1);
+    lost(node, 2);
+    node.wait(30);
+    node.from(other, preVoteRequest(1, true));
+    node.grantPreVotes(other);
+    expect(node.raft.role).toBe(role);
+  });
+
   test('a refused one is tried again, at most 5 times, then the timer holds', () => {
     const node = new Solo();
     node.heartbeat(2, 1);

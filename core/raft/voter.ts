@@ -17,7 +17,7 @@ export function onPreVoteRequest(
     ? `would vote for ${mark(from)}: I hear no leader, and ${whyGood(core, request)}`
     : `refuses its pre-vote to ${mark(from)}: ${refusal}`;
   decide(core, text, { candidate: from, term: proposedTerm, preVote: true, granted });
-  if (granted) yieldHint(core);
+  if (granted) yieldHint(core, from);
   send(core, from, { type: 'pre-vote-reply', term: core.term, granted, proposedTerm });
 }
 
@@ -32,11 +32,17 @@ function preVoteRefusal(
   return stickiness(core, from) ?? shorterLog(core, request.last);
 }
 
-/** If two nodes lose their leader at the same time, the second one delays its own pre-vote. */
-function yieldHint(core: Core): void {
+/**
+ * If two nodes lose their leader at the same time, the second one delays its own pre-vote. If their requests cross, the one
+ * with the higher id withdraws. Otherwise both would become candidates, and split the vote.
+ */
+function yieldHint(core: Core, to: NodeId): void {
   const { timers } = core;
   if (timers.hintDue === null) return;
   timers.hintDue = Math.max(timers.hintDue, hintDue(core, 20, 60));
+  if (core.role !== 'pre-candidate' || core.id < to) return;
+  decide(core, `lets ${mark(to)} go first, which asks at the same time`);
+  becomeFollower(core, core.term, null);
 }
 
 export function onVoteRequest(core: Core, from: NodeId, request: MessageOf<'vote-request'>): void {

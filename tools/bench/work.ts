@@ -64,6 +64,9 @@ async function countsOf(pid: number, reports: string): Promise<Counts> {
   const file = join(reports, String(pid));
   rmSync(file, { force: true });
   process.kill(pid, 'SIGUSR2');
-  while (!existsSync(file) && process.kill(pid, 0)) await pause(5);
+  while (!existsSync(file)) {
+    process.kill(pid, 0);
+    await pause(5);
+  }
   return JSON.parse(readFileSync(file, 'utf8')) as Counts;
 }

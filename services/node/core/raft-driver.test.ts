@@ -16,6 +16,7 @@ const config = {
   ...{ nodeId: nodeId(1), name: 'ada', incarnation: 'one', nodes: new Map(), seed: 1 },
   ...{ electionTimeoutMsMin: 1_000, electionTimeoutMsMax: 1_000, heartbeatMs: 100 },
   ...{ clusterIsNew: true, bornLeader: false, readTimeoutMs: 1_000, diskStallMs: 1_000 },
+  ...{ trailingEntries: 0, trailingBytes: 0 },
   leader: {
     snapshot: { entriesMax: 100, bytesMax: 1 << 20, quietMs: 1_000_000 },
     history: { revisions: 100, bytesMax: 1 << 20, sparedMs: 0 },
@@ -83,6 +84,19 @@ class Leader {
       if (asked)
         this.hear({ type: 'pre-vote-reply', term: this.#term, granted: true, proposedTerm }, now);
     }
+  }
+
+  /** Completes the disk requests, except those of the log. */
+  writeOtherFiles(now: number): void {
+    const others = this.#writes.filter(({ lane }) => lane !== 'log');
+    this.#writes = this.#writes.filter(({ lane }) => lane === 'log');
+    this.handle(
+      {
+        type: 'disk',
+        completions: others.map(({ id }) => ({ id, result: { ok: true } as const })),
+      },
+      now,
+    );
   }
 
   /** All pending disk requests fail. */
@@ -156,4 +170,29 @@ describe('a leader with a full disk', () => {
     leader.handle({ type: 'stop' }, 101);
     expect(leader.replica.stopped()).toBe(true);
   });
+});
+
+test('entries that become durable after their snapshot leave the memory then', () => {
+  const node = new Leader();
+  const { raft } = node.replica;
+  const previous = { index: raft.lastIndex, term: raft.term };
+  const marker = {
+    index: logIndex(raft.lastIndex + 1),
+    term: term(raft.term + 1),
+    body: { kind: 'snapshot' },
+  } as const;
+  node.hear(
+    {
+      type: 'append-request',
+      term: marker.term,
+      previous,
+      entries: [marker],
+      commitIndex: marker.index,
+    },
+    1,
+  );
+  for (let now = 5; now < 100; now += 5) node.writeOtherFiles(now);
+  expect([raft.snapshot?.index, raft.firstIndex]).toEqual([marker.index, marker.index]);
+  node.settle(100);
+  expect(raft.firstIndex).toBe(marker.index + 1);
 });

@@ -103,8 +103,8 @@ export const MEMORY: readonly SourceBug[] = [
     file: 'services/node/core/raft-driver.ts',
     edits: [{ text: 'parts.raft.durableIndex < keepAfter', replacement: 'false' }],
     test: {
-      file: 'simulator/cluster/seeds.long.test.ts',
-      name: 'seed 1159: a snapshot was on disk before its entries, which then stayed in memory',
+      file: 'services/node/core/raft-driver.test.ts',
+      name: 'entries that become durable after their snapshot leave the memory then',
     },
   },
 ];

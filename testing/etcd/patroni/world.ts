@@ -8,7 +8,7 @@ import type { Relevo } from '../../../services/client/index.js';
 import { Cluster } from '../../../tools/cluster/index.js';
 import { REPOSITORY } from '../../nemesis/arena/repository.js';
 import { DatabaseHost } from './database-host.js';
-import { Databases } from './databases.js';
+import { Databases, until } from './databases.js';
 import { connectionOf, exampleOf, type Places } from './page.js';
 import type { Programs } from './programs.js';
 import { Writer } from './writer.js';
@@ -18,6 +18,7 @@ const NAMES = ['pg-1', 'pg-2', 'pg-3'];
 const RELEVO = join(REPOSITORY, 'services', 'client', 'bin', 'relevo.js');
 /** How many values a part of an address has. */
 const OCTET = 250;
+const REPLAY_MS_MAX = 30_000;
 
 export class World {
   readonly relevo: Cluster;
@@ -70,6 +71,15 @@ export class World {
     const superuser = `host=${primary.place.address} user=postgres password=SECRET-POSTGRES`;
     await this.#sql(superuser, exampleOf('Connect', 'sql'));
     const connection = connectionOf(this.#places);
+    // A client gives up if the first host does not know the database yet, also if that is a standby.
+    for (const { address } of this.#places.databases) {
+      const knows = (): Promise<string | null> =>
+        this.#sql(`${connection} host=${address} target_session_attrs=any`, 'SELECT 1').catch(
+          () => null,
+        );
+      if ((await until(REPLAY_MS_MAX, knows)) === null)
+        throw new Error(`${address} has not got the new database`);
+    }
     await this.#sql(connection, 'CREATE TABLE written (number integer PRIMARY KEY)');
     this.#writer = new Writer(this.#programs, connection);
   }

@@ -3,9 +3,13 @@ import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
 
 export class FormatRead implements Property {
+  /** The level of each replica at its last check. Asking for its state after each event would be slow. */
+  private readonly checked = new WeakMap<object, number>();
+
   stepped({ name, replica }: NodeView): void {
     const { formatLevel } = replica.store;
-    if (formatLevel === 1) return;
+    if (formatLevel === (this.checked.get(replica) ?? 1)) return;
+    this.checked.set(replica, formatLevel);
     const { formatMax, release } = replica.state();
     if (formatLevel <= formatMax) return;
     throw new PropertyBroken(

@@ -94,7 +94,7 @@ export const MEMORY: readonly SourceBug[] = [
     edits: [{ text: 'Math.max(1, bytes / MESSAGE_BYTES)', replacement: '1' }],
     test: {
       file: 'services/node/core/watches.test.ts',
-      name: 'many watches on one key get a large value a few at a time',
+      name: 'get a large value a few at a time',
     },
   },
   {

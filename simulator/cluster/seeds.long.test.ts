@@ -13,6 +13,8 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [1122, 'a wiped node got the log anew, and refused the leader because of an old record in it'],
   [1159, 'a snapshot was on disk before its entries, which then stayed in memory'],
   [2112, 'clients that know the first nodes alone lose everybody'],
+  [2249, 'a node that got the log anew refused the leader when it came to its own removal'],
+  [2490, 'the limit for the work of an event left out the slice for ranges'],
   [5701, 'a node that crashed in the middle of an event had left already'],
   [
     5023,

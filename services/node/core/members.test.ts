@@ -5,6 +5,7 @@ import {
   addRecords,
   addressesOf,
   cutRecords,
+  isReplaying,
   memberCommands,
   newMembers,
   proposeAgain,
@@ -254,4 +255,15 @@ describe('the format level', () => {
     expect(lines[0]).toMatch(/"members":0,"format":2\}\}$/);
     expect(storeFrom(lines, 1).formatLevel).toBe(2);
   });
+});
+
+test.each([
+  ['a voter with the record of its earlier directory', 'old', true, true],
+  ['a node that has not come to its record', '', false, true],
+  ['a learner with its record', 'own', false, false],
+  ['one of the first voters, before its record', '', true, false],
+])('whether old records may be outdated, for %s', (_who, recorded, takesPart, expected) => {
+  const members = newMembers('own');
+  addRecords(members, [record(3, 2, recorded)], 0);
+  expect(isReplaying(members, new Store(), TWO, takesPart)).toBe(expected);
 });

@@ -175,6 +175,22 @@ export function refusalOf(
   );
 }
 
+/**
+ * Whether this node's log ends before it joined with its present directory. Then it can't tell whose records are old: even
+ * the leader may have been replaced since. `takesPart`: by its own log, it votes or leads.
+ */
+export function isReplaying(
+  members: Members,
+  store: Store,
+  self: NodeId,
+  takesPart: boolean,
+): boolean {
+  const known = knownStore(members, store, self);
+  if (known !== '') return known !== members.storeId;
+  // The state still has its record while its removal is not committed.
+  return !takesPart && store.memberOf(self)?.storeId !== members.storeId;
+}
+
 /** The data directory that is recorded for the node; empty if none is. */
 function knownStore({ logged }: Members, store: Store, node: NodeId): string {
   let known = store.memberOf(node)?.storeId ?? '';

@@ -21,7 +21,7 @@ import { isTimeToLead } from '../../follower/core/index.js';
 import { addBurst, unitsToRead, workOff, type Backlog } from './backlog.js';
 import { askingAt, beginAsking, endAsking, heardLeader, OWN_READ } from './contact.js';
 import { beginEvent, bytesOf, countAs, countBytes, totalOf, type WorkDone } from './event-work.js';
-import { addressesOf, memberCommands, refusalOf } from './members.js';
+import { addressesOf, isReplaying, memberCommands, refusalOf } from './members.js';
 import { checkHealth } from './node-health.js';
 import { recoveredParts, type Parts, type RecoveredReplica } from './parts.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
@@ -56,8 +56,6 @@ const HEARD_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([
 export class Replica {
   /** The voters with which the cluster formed. */
   readonly firstVoters: readonly NodeId[];
-  /** Identifies this node's data directory. */
-  readonly #storeId: string;
   /** The consensus core. Read only. */
   readonly raft: Raft;
   readonly storage: Storage;
@@ -76,7 +74,6 @@ export class Replica {
     this.#sliceUnits = sliceUnitsOf(config);
     this.#ports = ports;
     this.firstVoters = recovered.identity.voters;
-    this.#storeId = recovered.identity.storeId;
     this.#parts = recoveredParts(config, recovered, ports);
     this.raft = this.#parts.raft;
     this.storage = this.#parts.storage;
@@ -186,10 +183,10 @@ export class Replica {
     const { members, applier } = this.#parts;
     const refusal = refusalOf(members, applier.store, peer, storeId, this.#rules);
     if (refusal === null) return null;
-    // A node that was wiped and added again gets the whole log anew. Until its own directory is recorded there, it can't
-    // tell whose records are old: even the leader may have been replaced since.
-    const own = refusalOf(members, applier.store, this.#config.nodeId, this.#storeId);
-    return own === null ? refusal : null;
+    const { role, membership } = this.raft;
+    const { nodeId: self } = this.#config;
+    const takesPart = role === 'leader' || membership.voters.includes(self);
+    return isReplaying(members, applier.store, self, takesPart) ? null : refusal;
   }
 
   /** The addresses where a node may answer, as in NODES; the newest is the first. */

@@ -26,6 +26,8 @@ const LARGEST_PAIR_UNITS = 17;
 /** The limit for requests, and also for answers: this many slices, and an answer that reads KEYS_OF_ANSWER keys. */
 const CLIENT_SLICES = 8;
 const KEYS_OF_ANSWER = 1_000;
+/** Ranges that have waited for their turn get a slice of a fixed size: 1 MiB in 1,000 answers at most. */
+const RANGES_UNITS = unitsOf(1024 * 1024) + 3 * 1_000;
 /** The shortest line of a snapshot, and the least that an entry counts in a message, in bytes. */
 const SHORTEST_LINE = 40;
 const SHORTEST_ENTRY = 64;
@@ -63,7 +65,7 @@ export class BoundedWork implements Property {
       replicated: (all.nodes + all.spares) * BATCHES_MAX * batch,
       // One slice of entries, whose last entry may start another slice, and one slice for compaction.
       applied: 3 * sliceUnits + pair,
-      answered: clients,
+      answered: clients + RANGES_UNITS,
       saved: lines * (2 * PASSED_PER_LINE + pair),
     };
   }

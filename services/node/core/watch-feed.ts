@@ -29,7 +29,7 @@ export interface WatchMessage {
 
 export interface OpenWatch {
   readonly read: WatchRead;
-  /** See `nameOf`. */
+  /** Equal for watches that can share their messages. */
   readonly name: string;
   /** How many more messages the client allows. It counts only if `read.credit` sets a limit. */
   credit: number;
@@ -270,6 +270,7 @@ export class WatchFeed {
 
 /** A larger message counts as several. Else one event could fill a connection beyond its limit. */
 const MESSAGE_BYTES = 16 * 1024;
+/** Changes stop waiting for more when they count as this many messages. */
 const GATHERED_WEIGHT_MAX = 2;
 
 function weightOf(changes: readonly Change[]): number {

@@ -197,7 +197,7 @@ class WatchStream<Event> {
     });
   }
 
-  /** Returns a function that releases it. */
+  /** Counts the payload as unread, until the returned function is called. */
   #hold(payload: Uint8Array, news: WatchNews<Event>): () => void {
     const held = this.#payloads.get(payload) ?? { news, count: 0 };
     this.#payloads.set(payload, held);
@@ -216,6 +216,7 @@ class WatchStream<Event> {
     this.#sendUnsent();
   }
 
+  /** Stops when the stream is full again. */
   #sendUnsent(): void {
     for (const send of this.#unsent) {
       if (this.#isFull) return;

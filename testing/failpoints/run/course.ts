@@ -108,6 +108,8 @@ export class Course {
     this.#arena = arena;
     await arena.startAll();
     await arena.cluster.waitUntilReady();
+    // The first node would take the leadership in the middle of the first case.
+    await arena.handOver(arena.cluster.nodes[0]?.name ?? '');
     const connect = (): Promise<Relevo> => arena.cluster.connect({ name: 'load' });
     const clients: readonly [Relevo, Relevo] = [await connect(), await connect()];
     this.#clients = clients;

@@ -20,8 +20,24 @@ const UNFINISHED_FILE: Point = { step: 'snapshot-sync', side: 'before' };
 
 const underLoad: Reach = async (arena, victim, order) => {
   await arena.arm(victim, order);
-  if (!(await arena.comesToIt(victim, order.id, REACH_MS_MAX))) throw notReached(victim);
+  await reachInRole(arena, victim, order);
 };
+
+/**
+ * An order counts only in its role, and roles change: the first node asks for the leadership if it started late, and a
+ * busy machine causes elections. Then the victim gets its role back.
+ */
+async function reachInRole(arena: Arena, victim: string, { id, as }: Order): Promise<void> {
+  const end = performance.now() + REACH_MS_MAX;
+  while (!(await arena.comesToIt(victim, id, TRY_MS))) {
+    if (performance.now() > end) throw notReached(victim);
+    const leader = await arena.leader();
+    if (arena.hasHit(victim, id)) return;
+    if (as === 'leader' && leader !== victim) await arena.handOver(victim);
+    if (as === 'follower' && leader === victim)
+      await arena.handOver(await otherThan(arena, victim));
+  }
+}
 
 /** Does it again and again until the failpoint is reached. */
 const again =
@@ -84,7 +100,7 @@ const behind: Reach = async (arena, victim, order) => {
   if (order.as === 'leader') await arena.arm(victim, order);
   else arena.write(victim, order);
   await arena.start(away);
-  if (!(await arena.comesToIt(victim, order.id, REACH_MS_MAX))) throw notReached(victim);
+  await reachInRole(arena, victim, order);
 };
 
 const restart: Reach = async (arena, victim, order) => {

@@ -49,18 +49,18 @@ test('all watches go on when the only node that serves them dies', async () => {
   });
 }, 240_000);
 
-test("200 watches of etcd's API get a value of a megabyte", async () => {
+test("1,000 watches of etcd's API get a value of a megabyte", async () => {
   await withCluster({ nodes: 3 }, async ({ cluster }) => {
     const client = etcdClient(cluster.endpoints, 1);
     const key = Buffer.from('large');
     let events = 0;
     try {
-      await client.watch(Array<Buffer>(200).fill(key), (more) => (events += more));
+      await client.watch(Array<Buffer>(1_000).fill(key), (more) => (events += more));
       await client.put(key, Buffer.alloc(1_000_000, 'v'));
-      await until('each watch has the value', () => events >= 200, 60_000);
+      await until('each watch has the value', () => events >= 1_000, 60_000);
     } finally {
       await client.close();
     }
-    expect(events).toBe(200);
+    expect(events).toBe(1_000);
   });
 }, 120_000);

@@ -16,6 +16,7 @@ export const LOGIN_LOST = 'login-lost';
 /** For answers that concern no watch, or all of them. */
 const NO_WATCH = -1;
 const PROGRESS_EVERY_MS = 600_000;
+const LARGE_BYTES = 64 * 1024;
 
 type Stream = ServerDuplexStream<WatchRequest, unknown>;
 
@@ -125,7 +126,7 @@ class WatchStream<Event> {
     const watch = this.#calls.watch(
       wanted,
       stop.signal,
-      (payload, isFirst) => this.#take(id, payload, isFirst),
+      (payload, isFirst) => this.#take(id, this.#shared(payload), isFirst),
       caller.token,
     );
     const watching: Watching<Event> = {
@@ -162,6 +163,15 @@ class WatchStream<Event> {
     }
     const isEmpty = rangeEnd.length > 0 && !isZero(rangeEnd) && Buffer.compare(key, rangeEnd) >= 0;
     return isEmpty ? 'mvcc: watcher range is empty' : null;
+  }
+
+  /** A large change for many watches arrives in many copies. Returns the one that is held already, if there is one. */
+  #shared(payload: Uint8Array): Uint8Array {
+    if (payload.length < LARGE_BYTES || this.#payloads.has(payload)) return payload;
+    for (const held of this.#payloads.keys()) {
+      if (held.length === payload.length && Buffer.compare(held, payload) === 0) return held;
+    }
+    return payload;
   }
 
   /** The next message of this watch waits for the promise. */

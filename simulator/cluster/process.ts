@@ -38,6 +38,7 @@ export type WireMessage =
       readonly storeId: string;
       readonly incarnation: string;
       readonly hasHistory: boolean;
+      readonly recordedAt: number;
       readonly versions: Versions & { readonly formatLevel: number };
     }
   | { readonly type: 'greeting'; readonly from: 'client' | 'proxy'; readonly name: string }

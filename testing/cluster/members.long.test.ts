@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { StatusClient } from '../../services/client/cli/index.js';
 import { Cluster, waitForEqualFiles, type ClusterNode } from '../../tools/cluster/index.js';
 import type { MemberList } from '../../proto/generated/relevo/v1/admin.js';
 
@@ -156,3 +157,28 @@ test('afterwards the data files are equal on all members', async () => {
   const { equal, ...others } = await waitForEqualFiles(cluster.nodes, [...keys, 'last'], 20_000);
   expect({ others, isEqual: equal !== null }).toEqual({ others: {}, isEqual: true });
 }, 30_000);
+
+test('a voter that has missed a replacement follows the new member', async () => {
+  await cluster.stopAll();
+  const dataDirectory = join(DIRECTORY, 'five');
+  cluster = await Cluster.start({ dataDirectory, nodes: 5, ports: 'random' });
+  const [away, replaced] = [cluster.node('bob'), cluster.node('cy')];
+  const client = await cluster.connect();
+  await client.put('key', 'value');
+  await client.close();
+  await waitForEqualFiles(cluster.nodes, ['key'], 20_000);
+  await cluster.kill(away.name);
+  await cluster.kill(replaced.name);
+  rmSync(replaced.dataDirectory, { recursive: true });
+  await cluster.start(replaced.name);
+  await logged(replaced, 'its disk was wiped or swapped');
+  expect(await member('replace', String(replaced.id))).toMatchObject({ exit: 0 });
+  await cluster.waitUntilReady();
+  const status = new StatusClient(cluster.endpoints);
+  await status.transfer(replaced.id, 20_000).finally(() => status.close());
+
+  await cluster.start(away.name);
+  await cluster.waitUntilReady();
+  const reader = await cluster.connectTo(away.name);
+  expect((await reader.get('key').finally(() => reader.close()))?.text).toBe('value');
+}, 120_000);

@@ -126,7 +126,15 @@ async function peerPort(): Promise<Port> {
 function greetingOf(nodeId: number, toNodeId: number): PeerGreeting {
   return {
     ...{ ...PROGRAM, formatLevel: 1, clusterId: 'c', nodeId, name: SECRET, storeId: `s${nodeId}` },
-    ...{ incarnation: 'i', hasHistory: false, toNodeId, nodeList: '', address: '', capacity: 0 },
+    ...{
+      incarnation: 'i',
+      hasHistory: false,
+      recordedAt: 0,
+      toNodeId,
+      nodeList: '',
+      address: '',
+      capacity: 0,
+    },
   };
 }
 

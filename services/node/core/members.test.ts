@@ -11,6 +11,7 @@ import {
   proposeAgain,
   refusalOf,
   type Members,
+  type Directory,
 } from './members.js';
 import { exclusionOf } from './node-health.js';
 import type { ReplicaConfig } from './replica-config.js';
@@ -34,15 +35,27 @@ const record = (index: number, node: number, storeId: string): Entry => ({
   },
 });
 
+const directory = (storeId: string, recordedAt = 0): Directory => ({ storeId, recordedAt });
+
 describe('a wiped disk under a known id', () => {
   test('is refused as soon as the record of another directory stands in the log', () => {
     const members = newMembers('own');
     const store = new Store();
-    expect(refusalOf(members, store, TWO, 'new')).toBeNull();
+    expect(refusalOf(members, store, TWO, directory('new'))).toBeNull();
     addRecords(members, [record(3, 2, 'old')], 0);
-    expect(refusalOf(members, store, TWO, 'new')).toContain('known by the data directory old');
-    expect(refusalOf(members, store, TWO, 'old')).toBeNull();
-    expect(refusalOf(members, store, nodeId(3), 'new')).toBeNull();
+    expect(refusalOf(members, store, TWO, directory('new'))).toContain(
+      'known by the data directory old',
+    );
+    expect(refusalOf(members, store, TWO, directory('old'))).toBeNull();
+    expect(refusalOf(members, store, nodeId(3), directory('new'))).toBeNull();
+  });
+
+  test('a peer with a newer record is accepted, and one with an older record is not', () => {
+    const members = newMembers('own');
+    const store = new Store();
+    addRecords(members, [record(7, 2, 'second')], 0);
+    expect(refusalOf(members, store, TWO, directory('third', 9))).toBeNull();
+    expect(refusalOf(members, store, TWO, directory('first', 5))).not.toBeNull();
   });
 
   test('the first record counts; what is cut from the log does not', () => {
@@ -50,9 +63,9 @@ describe('a wiped disk under a known id', () => {
     const store = new Store();
     addRecords(members, [record(3, 2, 'old'), record(4, 2, 'new')], 0);
     cutRecords(members, logIndex(4));
-    expect(refusalOf(members, store, TWO, 'new')).not.toBeNull();
+    expect(refusalOf(members, store, TWO, directory('new'))).not.toBeNull();
     cutRecords(members, logIndex(3));
-    expect(refusalOf(members, store, TWO, 'new')).toBeNull();
+    expect(refusalOf(members, store, TWO, directory('new'))).toBeNull();
   });
 
   test('what is applied counts more than what the log holds', () => {
@@ -70,8 +83,8 @@ describe('a wiped disk under a known id', () => {
       }),
     );
     addRecords(members, [record(4, 2, 'new')], 1);
-    expect(refusalOf(members, store, TWO, 'new')).not.toBeNull();
-    expect(refusalOf(members, store, TWO, 'old')).toBeNull();
+    expect(refusalOf(members, store, TWO, directory('new'))).not.toBeNull();
+    expect(refusalOf(members, store, TWO, directory('old'))).toBeNull();
   });
 
   test('a removed node may come back with an empty disk, unless the removal is cut from the log', () => {
@@ -82,11 +95,11 @@ describe('a wiped disk under a known id', () => {
       body: { kind: 'membership', membership: { voters: [nodeId(1)], learners: [] } },
     };
     addRecords(members, [record(3, 2, 'old'), removal], 0);
-    expect(refusalOf(members, store, TWO, 'new')).toBeNull();
+    expect(refusalOf(members, store, TWO, directory('new'))).toBeNull();
     cutRecords(members, logIndex(4));
-    expect(refusalOf(members, store, TWO, 'new')).not.toBeNull();
+    expect(refusalOf(members, store, TWO, directory('new'))).not.toBeNull();
     addRecords(members, [removal, record(5, 2, 'new')], 0);
-    expect(refusalOf(members, store, TWO, 'old')).toContain('member replace 2');
+    expect(refusalOf(members, store, TWO, directory('old'))).toContain('member replace 2');
   });
 
   test('what a removed node said is not recorded for the one that replaces it', () => {
@@ -119,7 +132,7 @@ describe('a wiped disk under a known id', () => {
       0,
     );
     addRecords(members, [record(3, 2, 'old')], 0);
-    expect(refusalOf(members, new Store(), TWO, 'new')).toContain('old');
+    expect(refusalOf(members, new Store(), TWO, directory('new'))).toContain('old');
   });
 });
 

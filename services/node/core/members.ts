@@ -33,6 +33,13 @@ type Logged = { readonly index: LogIndex } & (
   { readonly node: NodeId; readonly storeId: string } | { readonly kept: readonly NodeId[] }
 );
 
+/** Which data directory a node has, as its greeting says or as this node has recorded it. */
+export interface Directory {
+  readonly storeId: string;
+  /** An index of the log at which this was the recorded directory; 0: none is known. */
+  readonly recordedAt: number;
+}
+
 export interface Members {
   /** The id of this node's data directory. */
   readonly storeId: string;
@@ -164,13 +171,15 @@ export function refusalOf(
   members: Members,
   store: Store,
   peer: NodeId,
-  storeId: string,
+  { storeId, recordedAt }: Directory,
   rules: NodeRules = NODE_RULES,
 ): string | null {
-  const known = knownStore(members, store, peer);
-  if (known === '' || !rules.isStranger(known, storeId)) return null;
+  const known = knownDirectory(members, store, peer);
+  if (known.storeId === '' || !rules.isStranger(known.storeId, storeId)) return null;
+  // The peer was replaced while this node was away. It may be the leader, from which this node has to learn that.
+  if (recordedAt > known.recordedAt) return null;
   return (
-    `node ${peer} is known by the data directory ${known}, and comes with ${storeId}: its disk was wiped or ` +
+    `node ${peer} is known by the data directory ${known.storeId}, and comes with ${storeId}: its disk was wiped or ` +
     `swapped. Give it its old directory back; if that is lost, run: relevo member replace ${peer}`
   );
 }
@@ -185,21 +194,23 @@ export function isReplaying(
   self: NodeId,
   takesPart: boolean,
 ): boolean {
-  const known = knownStore(members, store, self);
+  const known = knownDirectory(members, store, self).storeId;
   if (known !== '') return known !== members.storeId;
   // The state still has its record while its removal is not committed.
   return !takesPart && store.memberOf(self)?.storeId !== members.storeId;
 }
 
-/** The data directory that is recorded for the node; empty if none is. */
-function knownStore({ logged }: Members, store: Store, node: NodeId): string {
-  let known = store.memberOf(node)?.storeId ?? '';
+/** The data directory that is recorded for the node; its id is empty if none is. */
+function knownDirectory({ logged }: Members, store: Store, node: NodeId): Directory {
+  let storeId = store.memberOf(node)?.storeId ?? '';
+  let recordedAt = store.appliedIndex;
   for (const item of logged) {
     if (item.index <= store.appliedIndex) continue;
-    if ('kept' in item) known = item.kept.includes(node) ? known : '';
-    else if (item.node === node) known ||= item.storeId;
+    if ('kept' in item) storeId = item.kept.includes(node) ? storeId : '';
+    else if (item.node === node && storeId === '')
+      [storeId, recordedAt] = [item.storeId, item.index];
   }
-  return known;
+  return { storeId, recordedAt };
 }
 
 /** Why a leader turns away a node that is no member. A member that gets this answer has been removed. */

@@ -21,7 +21,7 @@ import { isTimeToLead } from '../../follower/core/index.js';
 import { addBurst, unitsToRead, workOff, type Backlog } from './backlog.js';
 import { askingAt, beginAsking, endAsking, heardLeader, OWN_READ } from './contact.js';
 import { beginEvent, bytesOf, countAs, countBytes, totalOf, type WorkDone } from './event-work.js';
-import { addressesOf, isReplaying, memberCommands, refusalOf } from './members.js';
+import { addressesOf, isReplaying, memberCommands, refusalOf, type Directory } from './members.js';
 import { checkHealth } from './node-health.js';
 import { recoveredParts, type Parts, type RecoveredReplica } from './parts.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
@@ -179,14 +179,20 @@ export class Replica {
   /**
    * Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer.
    */
-  refusalOf(peer: NodeId, storeId: string): string | null {
+  refusalOf(peer: NodeId, directory: Directory): string | null {
     const { members, applier } = this.#parts;
-    const refusal = refusalOf(members, applier.store, peer, storeId, this.#rules);
+    const refusal = refusalOf(members, applier.store, peer, directory, this.#rules);
     if (refusal === null) return null;
     const { role, membership } = this.raft;
     const { nodeId: self } = this.#config;
     const takesPart = role === 'leader' || membership.voters.includes(self);
     return isReplaying(members, applier.store, self, takesPart) ? null : refusal;
+  }
+
+  /** For greetings: the applied index, if the state records this node's data directory; otherwise 0. */
+  get recordedAt(): number {
+    const recorded = this.store.memberOf(this.#config.nodeId)?.storeId;
+    return recorded === this.#parts.members.storeId ? this.store.appliedIndex : 0;
   }
 
   /** The addresses where a node may answer, as in NODES; the newest is the first. */

@@ -52,8 +52,8 @@ export class Peers {
   readonly #events: PeersEvents;
   readonly #replica: Replica;
   readonly #links = new Map<number, PeerLink>();
-  /** The id of the data directory in each peer's last greeting. */
-  readonly #stores = new Map<NodeId, string>();
+  /** The last greeting of each peer. */
+  readonly #greetings = new Map<NodeId, PeerGreeting>();
   /** Where this node answers, as in NODES. */
   readonly #address: string;
   /** Ends the incoming stream of a peer. */
@@ -70,7 +70,7 @@ export class Peers {
     });
     const handler: PeerServerHandler = {
       greeting: () => this.#greeting(0),
-      refusal: (greeting) => replica.refusalOf(nodeId(greeting.nodeId), greeting.storeId),
+      refusal: (greeting) => replica.refusalOf(nodeId(greeting.nodeId), greeting),
       exclusion: ({ nodeId: peer, address }) =>
         this.#isExcluded(peer) ? strangerText(nodeId(peer), address) : null,
       opened: (greeting) => {
@@ -127,8 +127,8 @@ export class Peers {
 
   /** Why this node rejects the peer; null if it accepts it. */
   refusalOf(peer: number): string | null {
-    const storeId = this.#stores.get(nodeId(peer));
-    return storeId === undefined ? null : this.#replica.refusalOf(nodeId(peer), storeId);
+    const greeting = this.#greetings.get(nodeId(peer));
+    return greeting === undefined ? null : this.#replica.refusalOf(nodeId(peer), greeting);
   }
 
   /** The bytes for this peer that wait in the send buffer. */
@@ -199,6 +199,7 @@ export class Peers {
       nodeId: id,
       name,
       storeId,
+      recordedAt: this.#replica.recordedAt,
       incarnation,
       // If the log has entries, a peer with an empty directory lost its data, or joined late.
       hasHistory: this.#replica.raft.lastIndex > 0,
@@ -212,8 +213,8 @@ export class Peers {
   #greeted(greeting: PeerGreeting): void {
     const { storeId, name, address, capacity, hasHistory, formatMax } = greeting;
     const peer = nodeId(greeting.nodeId);
-    this.#stores.set(peer, storeId);
-    const refusal = this.#replica.refusalOf(peer, storeId);
+    this.#greetings.set(peer, greeting);
+    const refusal = this.#replica.refusalOf(peer, greeting);
     if (refusal !== null) {
       this.#events.log('warn', 'stranger', { peer, message: refusal });
       return;
@@ -225,8 +226,7 @@ export class Peers {
 
   /** Whether the peer has a known id but another data directory. No messages are exchanged with such a peer. */
   #isStranger(peer: NodeId): boolean {
-    const storeId = this.#stores.get(peer);
-    return storeId !== undefined && this.#replica.refusalOf(peer, storeId) !== null;
+    return this.refusalOf(peer) !== null;
   }
 
   /** Drops the whole batch if one message is malformed. Raft repeats important messages. */

@@ -359,6 +359,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       name: this.name,
       storeId: this.identity.storeId,
       incarnation: this.incarnationName,
+      recordedAt: this.replica?.recordedAt ?? 0,
       hasHistory: (raft?.lastIndex ?? 0) > 0,
       versions: { ...this.program, formatLevel: this.replica?.store.formatLevel ?? 1 },
     };

@@ -25,8 +25,8 @@ export interface PeersWatch {
 
 export class NodePeers {
   private readonly links: PeerLinks;
-  /** The last known directory of each peer. */
-  private readonly stores = new Map<number, string>();
+  /** The last greeting of each peer. */
+  private readonly greetings = new Map<number, Greeting>();
 
   constructor(
     private readonly world: Environment,
@@ -87,10 +87,10 @@ export class NodePeers {
     if (replica === null) return null;
     const problem = this.problemBetween(greeting);
     if (problem !== null) return problem;
-    const refusal = replica.refusalOf(nodeId(greeting.node), greeting.storeId);
+    const refusal = replica.refusalOf(nodeId(greeting.node), greeting);
     if (refusal === null) return this.owner.greeting();
     this.watch.refused(greeting.node, refusal);
-    this.stores.set(greeting.node, greeting.storeId);
+    this.greetings.set(greeting.node, greeting);
     return refusal;
   }
 
@@ -111,7 +111,7 @@ export class NodePeers {
     if (side === 0) this.admitted(greeting.node, null);
     const { node, storeId, name, hasHistory, versions } = greeting;
     const { formatMax } = versions;
-    this.stores.set(node, storeId);
+    this.greetings.set(node, greeting);
     if (this.isStranger(node)) return;
     const peer = nodeId(node);
     const said = {
@@ -175,8 +175,8 @@ export class NodePeers {
 
   /** A known node id with another directory. The node ignores its messages, and sends it none. */
   private isStranger(peer: number): boolean {
-    const storeId = this.stores.get(peer);
-    return storeId !== undefined && this.owner.replica?.refusalOf(nodeId(peer), storeId) !== null;
+    const greeting = this.greetings.get(peer);
+    return greeting !== undefined && this.owner.replica?.refusalOf(nodeId(peer), greeting) !== null;
   }
 
   private detail(what: () => string): void {

@@ -55,6 +55,11 @@ export interface PeerGreeting {
   address: string;
   /** How much data the node can hold, in bytes of memory; 0: unknown. */
   capacity: number;
+  /**
+   * The applied index, if the replicated state records `store_id` for this node; otherwise 0. A peer that has
+   * missed the replacement of this node sees from it that its own record is outdated.
+   */
+  recordedAt: number;
 }
 
 export interface PeerMessages {
@@ -215,6 +220,7 @@ function createBasePeerGreeting(): PeerGreeting {
     formatLevel: 0,
     address: '',
     capacity: 0,
+    recordedAt: 0,
   };
 }
 
@@ -264,6 +270,9 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
     }
     if (message.capacity !== 0) {
       writer.uint32(120).uint64(message.capacity);
+    }
+    if (message.recordedAt !== 0) {
+      writer.uint32(128).uint64(message.recordedAt);
     }
     return writer;
   },
@@ -399,6 +408,14 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
             }
 
             message.capacity = longToNumber(reader.uint64());
+            continue;
+          }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.recordedAt = longToNumber(reader.uint64());
             continue;
           }
         }

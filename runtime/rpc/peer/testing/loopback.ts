@@ -29,6 +29,7 @@ export const greetingOf = (
   storeId: `store-${nodeId}`,
   incarnation: `start-${nodeId}`,
   hasHistory: false,
+  recordedAt: 0,
   toNodeId,
   nodeList: NODE_LIST,
   address: '127.0.0.1:1',

@@ -105,4 +105,24 @@ export const AVAILABILITY: readonly SourceBug[] = [
       name: 'the address that answered is dialled before others that only resolved',
     },
   },
+  {
+    name: 'replaced-leader-refused',
+    what: 'A voter that has missed a replacement refuses the new member, also as its leader.',
+    file: 'services/node/core/members.ts',
+    edits: [{ text: 'if (recordedAt > known.recordedAt) return null;', replacement: '' }],
+    test: {
+      file: 'services/node/core/members.test.ts',
+      name: 'a peer with a newer record is accepted, and one with an older record is not',
+    },
+  },
+  {
+    name: 'old-records-trusted',
+    what: 'A node that gets the log anew trusts the records from before its own removal.',
+    file: 'services/node/core/members.ts',
+    edits: [{ text: 'return !takesPart && store', replacement: 'return false && store' }],
+    test: {
+      file: 'services/node/core/members.test.ts',
+      name: 'whether old records may be outdated, for a node that has not come to its record',
+    },
+  },
 ];

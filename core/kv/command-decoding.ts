@@ -74,7 +74,7 @@ function plainPut(text: string): Command | null {
     returnPrevious: found[4] !== undefined,
   };
   const command = { kind: 'write', session, sequence, lowestAwaited, operation } as const;
-  return found[8] === undefined ? command : { ...command, user: textOf(found[8]) };
+  return found[8] === undefined ? command : { user: textOf(found[8]), ...command };
 }
 
 function commandOf(members: Members): Command {
@@ -146,7 +146,7 @@ function writeOf(members: Members, operation: WriteOperation): Command {
   const command = numberedWriteOf(members, operation);
   return members['user'] === undefined
     ? command
-    : { ...command, user: textMember(members, 'user') };
+    : { user: textMember(members, 'user'), ...command };
 }
 
 function numberedWriteOf(members: Members, operation: WriteOperation): Write {
@@ -238,12 +238,12 @@ function compareOf(body: Members): Compare {
   }
   switch (target) {
     case 'value':
-      return { ...keys, result, target, value: bytesOf(body, 'value') };
+      return { result, target, value: bytesOf(body, 'value'), ...keys };
     case 'version':
     case 'create':
     case 'mod':
     case 'lease':
-      return { ...keys, result, target, number: countMember(body, 'number') };
+      return { result, target, number: countMember(body, 'number'), ...keys };
     default:
       throw new Malformed('has a compare whose "target" is not known here');
   }

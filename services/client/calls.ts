@@ -147,7 +147,9 @@ export class Calls {
     if (login === null || settings.token !== undefined) {
       return this.#call(kind, payload, settings, read);
     }
-    return login.with((token = '') => this.#call(kind, payload, { ...settings, token }, read));
+    return login.with((token = '') =>
+      this.#call(kind, payload, Object.assign({}, settings, { token }), read),
+    );
   }
 
   #call<Result>(

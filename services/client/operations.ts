@@ -91,7 +91,10 @@ export function encodePut(
     value: {
       key: bytesOf(key, 'a key'),
       value: bytesOf(value, 'a value'),
-      ...{ lease, returnPrevious, ignoreLease, ignoreValue: false },
+      lease,
+      returnPrevious,
+      ignoreLease,
+      ignoreValue: false,
     },
   });
 }
@@ -101,7 +104,7 @@ export function encodeRange(selector: KeySelector, view: RangeView, revision = 0
 }
 
 export function encodeDelete(selector: KeySelector, returnPrevious = false): Uint8Array {
-  return encode({ $case: 'delete', value: { ...wireRange(selector), returnPrevious } });
+  return encode({ $case: 'delete', value: { returnPrevious, ...wireRange(selector) } });
 }
 
 export function encodeTxn(txn: Txn): Uint8Array {
@@ -160,13 +163,13 @@ function encode(kind: WireKind): Uint8Array {
 
 function rangeRequest(selector: KeySelector, view: RangeView, revision: number): RangeRequest {
   return {
-    ...wireRange(selector),
     limit: view.limit ?? 0,
     revision,
     keysOnly: view.keysOnly ?? false,
     countOnly: view.countOnly ?? false,
     // The kind of the request says this, not the operation.
     stale: false,
+    ...wireRange(selector),
   };
 }
 
@@ -199,7 +202,7 @@ function wireOperation(operation: TxnOperation): Operation {
       };
     case 'delete': {
       const { returnPrevious = false } = operation;
-      return { kind: { $case: 'delete', value: { ...wireRange(operation), returnPrevious } } };
+      return { kind: { $case: 'delete', value: { returnPrevious, ...wireRange(operation) } } };
     }
     case 'txn':
       return { kind: wireTxn(operation) };
@@ -223,10 +226,10 @@ const RESULTS = {
 
 function wireCompare(compare: Compare): WireCompare {
   return {
-    ...wireRange(compare),
     target: TARGETS[compare.target],
     result: RESULTS[compare.result],
     number: compare.target === 'value' ? 0 : compare.number,
     value: compare.target === 'value' ? bytesOf(compare.value, 'a value') : NO_BYTES,
+    ...wireRange(compare),
   };
 }

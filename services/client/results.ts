@@ -87,7 +87,7 @@ export function rangeResult(done: Done): RangeResult {
   const { revision, pairs, more, count } = decodeRange(done.payload);
   const before = done.messages.flatMap((part) => decodeRange(part).pairs);
   const all = before.length === 0 ? pairs : before.concat(pairs);
-  return { ...servedFrom(done, revision), pairs: all, more, count };
+  return Object.assign(servedFrom(done, revision), { pairs: all, more, count });
 }
 
 export function rangePart(payload: Uint8Array, isFirst: boolean): RangePart {
@@ -97,22 +97,18 @@ export function rangePart(payload: Uint8Array, isFirst: boolean): RangePart {
 
 export function deleteResult(done: Done): DeleteResult {
   const { revision, deleted, previous, readGone } = decoded(done.payload, 'delete');
-  return {
-    ...writtenAt(done, revision),
-    ...(readGone && { readGone }),
+  return Object.assign(writtenAt(done, revision), readGone ? { readGone } : {}, {
     deleted,
     previous: previous.map(pairOf),
-  };
+  });
 }
 
 export function txnResult(done: Done): TxnResult {
   const { revision, succeeded, results, readGone } = decoded(done.payload, 'txn');
-  return {
-    ...writtenAt(done, revision),
-    ...(readGone && { readGone }),
+  return Object.assign(writtenAt(done, revision), readGone ? { readGone } : {}, {
     succeeded,
     results: results.map(txnOperationResult),
-  };
+  });
 }
 
 export function servedFrom(done: Done, revision: number) {
@@ -120,7 +116,8 @@ export function servedFrom(done: Done, revision: number) {
 }
 
 export function writtenAt(done: Done, revision: number): Written {
-  return { ...servedFrom(done, revision), requestId: requestIdText(done.requestId) };
+  const { servedBy, linearizable } = done;
+  return { revision, servedBy, linearizable, requestId: requestIdText(done.requestId) };
 }
 
 function txnOperationResult({ kind }: OperationResult): TxnOperationResult {

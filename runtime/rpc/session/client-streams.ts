@@ -63,7 +63,10 @@ export class ClientStreams {
       opened: (connection, caller) => {
         const { requestsMax } = events.welcome();
         const stream: ClientStream = {
-          ...{ connection, requestsMax, inFlight: 0, isPaused: false },
+          connection,
+          requestsMax,
+          inFlight: 0,
+          isPaused: false,
           sender: Operation.encode(senderFields(caller)).finish(),
           watches: new Set(),
         };

@@ -103,8 +103,10 @@ export function admitWatch(
 export function withoutCaller<Kind extends Authorised>(
   operation: Kind,
 ): Omit<Kind, keyof Authorised> {
-  const { token, address, certificate, ...rest } = operation;
-  return (token ?? address ?? certificate) === undefined ? operation : rest;
+  if ((operation.token ?? operation.address ?? operation.certificate) === undefined)
+    return operation;
+  const { token: _token, address: _address, certificate: _certificate, ...rest } = operation;
+  return rest;
 }
 
 /** Users, roles and salts have short names. */

@@ -21,7 +21,12 @@ export interface WorkDone {
 }
 
 const NO_WORK: WorkDone = Object.freeze({
-  ...{ restored: 0, received: 0, replicated: 0, applied: 0, answered: 0, saved: 0 },
+  restored: 0,
+  received: 0,
+  replicated: 0,
+  applied: 0,
+  answered: 0,
+  saved: 0,
 });
 
 export interface EventWork {

@@ -74,8 +74,13 @@ const DISK_STALLED: Problem = {
 /** The health of a node that starts. */
 export function healthy(): NodeHealth {
   return {
-    ...{ failure: null, stopping: false, handedOver: false, checkAt: 0 },
-    ...{ oldestRequest: null, oldestSince: 0, isDiskStalled: false },
+    failure: null,
+    stopping: false,
+    handedOver: false,
+    checkAt: 0,
+    oldestRequest: null,
+    oldestSince: 0,
+    isDiskStalled: false,
     contact: { ...NO_CONTACT },
   };
 }

@@ -102,8 +102,15 @@ export class WatchFeed {
       return;
     }
     const topic: Topic = {
-      ...{ feed: this, wants, name: watch.name, from: watch.next, watches: new Set([watch]) },
-      ...{ changes: [], waiting: null, told: watch.next.revision - 1, isOver: false },
+      feed: this,
+      wants,
+      name: watch.name,
+      from: watch.next,
+      watches: new Set([watch]),
+      changes: [],
+      waiting: null,
+      told: watch.next.revision - 1,
+      isOver: false,
     };
     watch.topic = this.#newest = topic;
     this.#ahead.add(topic);

@@ -99,12 +99,13 @@ export function decodeAny(payload: Uint8Array): Payload {
   const { value: address = '' } = wire.origin ?? {};
   const { value: certificate = '' } = wire.certificate ?? {};
   if (`${token}${address}${certificate}` === '') return operation;
-  return {
-    ...operation,
-    ...(token && { token }),
-    ...(address && { address }),
-    ...(certificate && { certificate }),
-  };
+  const sender = Object.assign(
+    {},
+    token && { token },
+    address && { address },
+    certificate && { certificate },
+  );
+  return Object.assign({}, operation, sender);
 }
 
 function senderOf({ token, address, certificate }: Unset<Authorised>): Partial<WireOperation> {
@@ -125,8 +126,13 @@ function withProgress(wire: WireOperation): Payload {
 function watchOf(wire: WatchRequest): Watch {
   const { from, previous, resumed: isResumed, withoutPuts, withoutDeletes } = wire;
   return {
-    ...{ kind: 'watch', key: byteString(wire.key), end: rangeEnd(wire.rangeEnd), previous },
-    ...{ puts: !withoutPuts, deletes: !withoutDeletes, isResumed },
+    kind: 'watch',
+    key: byteString(wire.key),
+    end: rangeEnd(wire.rangeEnd),
+    previous,
+    puts: !withoutPuts,
+    deletes: !withoutDeletes,
+    isResumed,
     from: from === 0 ? null : { revision: from, key: byteString(wire.nextKey) },
   };
 }
@@ -134,9 +140,14 @@ function watchOf(wire: WatchRequest): Watch {
 function encodeWatch(watch: Watch & Authorised): Uint8Array {
   const { key, end, from, puts, deletes, previous, isResumed } = watch;
   const value: WatchRequest = {
-    ...{ key: bytes(key), rangeEnd: end === null ? NO_BYTES : bytes(end), previous },
-    ...{ withoutPuts: !puts, withoutDeletes: !deletes, resumed: isResumed },
-    ...{ from: from?.revision ?? 0, nextKey: bytes(from?.key ?? '') },
+    key: bytes(key),
+    rangeEnd: end === null ? NO_BYTES : bytes(end),
+    previous,
+    withoutPuts: !puts,
+    withoutDeletes: !deletes,
+    resumed: isResumed,
+    from: from?.revision ?? 0,
+    nextKey: bytes(from?.key ?? ''),
   };
   return encode(WireOperation, { kind: { $case: 'watch', value }, ...senderOf(watch) });
 }
@@ -184,7 +195,11 @@ function authChangeOf({ proof, token, permission, ...wire }: AuthChangeRequest):
     );
   }
   return {
-    ...{ kind: 'auth', change, user: wire.user, role: wire.role, salt: wire.salt },
+    kind: 'auth',
+    change,
+    user: wire.user,
+    role: wire.role,
+    salt: wire.salt,
     verifier: proof.length === 0 ? '' : digest(proof),
     login: token === '' ? '' : digest(token),
     permission: permission === undefined ? null : permissionOf(permission),
@@ -205,8 +220,10 @@ function permissionOf({ key, rangeEnd: end, read, write }: WirePermission): Perm
 
 function wirePermission({ key, end, access }: Permission): WirePermission {
   return {
-    ...{ key: bytes(key), rangeEnd: end === null ? NO_BYTES : bytes(end) },
-    ...{ read: access !== 'write', write: access !== 'read' },
+    key: bytes(key),
+    rangeEnd: end === null ? NO_BYTES : bytes(end),
+    read: access !== 'write',
+    write: access !== 'read',
   };
 }
 
@@ -286,8 +303,8 @@ function compareOf(compare: WireCompare): Compare {
   if (target === undefined) throw unknownValue('target', compare.target, 'CompareTarget');
   const common = { key: byteString(compare.key), end: rangeEnd(compare.rangeEnd), result };
   return target === 'value'
-    ? { ...common, target, value: byteString(compare.value) }
-    : { ...common, target, number };
+    ? { target, value: byteString(compare.value), ...common }
+    : { target, number, ...common };
 }
 
 function unknownValue(what: string, value: number, type: string): MalformedPayload {
@@ -344,22 +361,22 @@ function operationResult(result: OperationResult): WireResult {
   switch (result.kind) {
     case 'put': {
       const { previous } = result;
-      const value = previous === null ? common : { ...common, previous: wirePair(previous) };
+      const value = previous === null ? common : { previous: wirePair(previous), ...common };
       return { kind: { $case: 'put', value } };
     }
     case 'range': {
       const { more, count } = result;
-      const value = { ...common, more, count, pairs: result.pairs.map(wirePair) };
+      const value = { more, count, pairs: result.pairs.map(wirePair), ...common };
       return { kind: { $case: 'range', value } };
     }
     case 'delete': {
       const { deleted } = result;
-      const value = { ...common, deleted, previous: result.previous.map(wirePair) };
+      const value = { deleted, previous: result.previous.map(wirePair), ...common };
       return { kind: { $case: 'delete', value } };
     }
     case 'txn': {
       const { succeeded } = result;
-      const value = { ...common, succeeded, results: result.results.map(operationResult) };
+      const value = { succeeded, results: result.results.map(operationResult), ...common };
       return { kind: { $case: 'txn', value } };
     }
   }

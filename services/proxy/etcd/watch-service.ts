@@ -130,7 +130,12 @@ class WatchStream<Event> {
       caller.token,
     );
     const watching: Watching<Event> = {
-      ...{ request, stop, watch, isCreated: false, revision: 0, kept: [] },
+      request,
+      stop,
+      watch,
+      isCreated: false,
+      revision: 0,
+      kept: [],
       toldAt: performance.now(),
     };
     this.#watches.set(id, watching);

@@ -101,10 +101,14 @@ function encodeResponse(
 function payloadFor(request: WatchCreateRequest, caller: Caller): Uint8Array {
   const { key, rangeEnd, startRevision, prevKv: previous, filters } = request;
   const value = {
-    ...{ key: key.length === 0 ? ZERO : key, rangeEnd, previous },
-    ...{ from: Math.max(0, startRevision), resumed: false, nextKey: new Uint8Array() },
-    ...{ withoutPuts: filters.includes(Filter.NOPUT) },
-    ...{ withoutDeletes: filters.includes(Filter.NODELETE) },
+    key: key.length === 0 ? ZERO : key,
+    rangeEnd,
+    previous,
+    from: Math.max(0, startRevision),
+    resumed: false,
+    nextKey: new Uint8Array(),
+    withoutPuts: filters.includes(Filter.NOPUT),
+    withoutDeletes: filters.includes(Filter.NODELETE),
   };
   return Operation.encode({ kind: { $case: 'watch', value }, ...senderFields(caller) }).finish();
 }

@@ -9,7 +9,7 @@ import type { ClusterNode } from '../cluster/index.js';
 import type { Finding } from './finding.js';
 import { GrowthCluster } from './growth-cluster.js';
 import { CALLERS, Load } from './growth-load.js';
-import { loopDelay } from './metrics.js';
+import { loopDelay, sumOfMetric } from './metrics.js';
 import { usageOf } from './process-usage.js';
 
 export interface GrowthOptions {
@@ -24,6 +24,7 @@ export interface GrowthOptions {
 }
 
 const ROUNDS = 3;
+const WARM_UP_MS = 8_000;
 const NANOSECONDS = 1e6;
 const LOOK_EVERY_MS = 20;
 const IDLE_MS = 10_000;
@@ -32,6 +33,7 @@ const SETTLE_MS = 5_000;
 /** A node writes a snapshot 2 s after the last write, and one second later for each 5 MB. */
 const SNAPSHOT_AWAITED_MS = 600_000;
 const JOINED_MS_MAX = 600_000;
+const CAUGHT_UP_MS = 1_000;
 const READ_MS_MAX = 60_000;
 /** The last node. It starts after the others have all keys. */
 const LATE = 'cy';
@@ -41,7 +43,17 @@ const percent = (share: number): string => `${(share * 100).toFixed(1)} %`;
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 /** The order matters, because each part depends on the state after the previous ones. */
-export const PARTS = ['join', 'rate', 'memory', 'snapshot', 'ranges', 'idle', 'restart', 'log'];
+export const PARTS = [
+  'join',
+  'rate',
+  'memory',
+  'snapshot',
+  'ranges',
+  'idle',
+  'restart',
+  'terms',
+  'log',
+];
 
 /** Also reports each result through `say` at once, so that it is not lost if a later part fails. */
 export async function measureGrowth(options: GrowthOptions): Promise<Finding[]> {
@@ -67,6 +79,7 @@ export async function measureGrowth(options: GrowthOptions): Promise<Finding[]> 
       await part('ranges', () => ranges(many, options));
       await part('idle', () => idle(many));
       await part('restart', () => restart(many, 'its newest snapshot and the log after it'));
+      await part('terms', () => terms(many));
     });
   }
   await part('log', () => restartFromLog(options));
@@ -107,7 +120,7 @@ async function join(many: GrowthCluster, say: (text: string) => void): Promise<F
     {
       what:
         `a new node joins a cluster with ${many.keys} keys while ${CALLERS} callers write: time from the start ` +
-        'of its process to its first linearizable read (including the log after the snapshot)',
+        'of its process until it answers a linearizable read within a second',
       figure: `${seconds(ms)}, ${(bytes / 1e6).toFixed(0)} MB, ${load.operations} puts, ${load.failed} failed${load.firstFailure}`,
       target: '<= 20 s, 0',
       held: ms <= 20_000 && load.failed === 0 && bytes > 0,
@@ -126,8 +139,11 @@ async function untilItAnswers(
   try {
     for (;;) {
       try {
+        const asked = performance.now();
         await client.get('k0000001');
-        return performance.now() - started;
+        // A slow answer shows only that the node has what was committed when it was asked.
+        if (performance.now() - asked < CAUGHT_UP_MS) return performance.now() - started;
+        if (performance.now() - started > msMax) throw new Error(`${name} does not catch up`);
       } catch (error) {
         if (performance.now() - started > msMax) throw error;
         await pause(LOOK_EVERY_MS);
@@ -151,6 +167,11 @@ async function compare(
   { seconds: window, say }: GrowthOptions,
 ): Promise<Finding[]> {
   const sums = [few, many].map((cluster) => ({ cluster, operations: 0, cpuMs: 0 }));
+  await until(() => !many.writesSnapshot(), SNAPSHOT_AWAITED_MS);
+  // The large cluster has compiled its code while it was filled.
+  const warming = new Load(few);
+  await pause(WARM_UP_MS);
+  await warming.stop();
   for (let round = 1; round <= ROUNDS; round++) {
     for (const sum of sums) {
       say(`measuring  puts at ${sum.cluster.keys} keys, round ${round} of ${ROUNDS} ...`);
@@ -159,8 +180,10 @@ async function compare(
       const before = { operations: load.operations, cpuMs: sum.cluster.cpuMs() };
       await pause(window * 1000);
       sum.operations += load.operations - before.operations;
-      sum.cpuMs += sum.cluster.cpuMs() - before.cpuMs;
       await load.stop();
+      // A snapshot that goes on must not slow the other cluster.
+      await until(() => !sum.cluster.writesSnapshot(), SNAPSHOT_AWAITED_MS);
+      sum.cpuMs += sum.cluster.cpuMs() - before.cpuMs;
     }
   }
   const [small, large] = sums;
@@ -189,6 +212,7 @@ async function memory(many: GrowthCluster): Promise<Finding[]> {
   const load = new Load(many);
   await pause(2000);
   const mb = many.memoryMb();
+  const heap = await sumOfMetric(many.running, 'relevo_heap_live_bytes');
   await load.stop();
   return [
     {
@@ -196,6 +220,12 @@ async function memory(many: GrowthCluster): Promise<Finding[]> {
       figure: `${mb.toFixed(0)} MB`,
       target: '<= 700 MB',
       held: mb <= 700,
+    },
+    {
+      what: "a node's heap after its last full collection, for each key, with the log and the history",
+      figure: `${(heap / many.running.length / many.keys).toFixed(0)} bytes`,
+      target: '',
+      held: null,
     },
   ];
 }
@@ -348,4 +378,11 @@ async function restartFromLog({ root, keys, say }: GrowthOptions): Promise<Findi
     await filled(cluster, say);
     return restart(cluster, 'a log with as many entries, without a snapshot');
   });
+}
+
+async function terms({ cluster }: GrowthCluster): Promise<Finding[]> {
+  const { nodes } = await cluster.status();
+  const term = Math.max(...nodes.map(({ state }) => state?.term ?? 0));
+  const what = 'the term at the end; the first node may have taken the leadership once';
+  return [{ what, figure: String(term), target: '<= 2', held: term <= 2 }];
 }

@@ -21,6 +21,7 @@ import { measureWork } from './work.js';
 interface Options {
   readonly compare?: 'etcd';
   readonly etcd: string;
+  readonly beside?: string;
   readonly clients: readonly ClientKind[];
   readonly kinds: readonly Kind[];
   readonly callers: readonly number[];
@@ -47,6 +48,7 @@ const command = new Command('bench')
     new Option('--compare <what>', 'also measure this system in the same run').choices(['etcd']),
   )
   .option('--etcd <path>', 'the program of etcd', NEWEST_ETCD)
+  .option('--beside <path>', 'the program of another release of etcd, to measure it too')
   .option(
     '--clients <list>',
     "relevo (the library), etcd (a small client of etcd's API), go (etcd's own)",
@@ -114,7 +116,7 @@ await command.parseAsync();
 
 async function sideBySide(isOverEtcd: boolean): Promise<void> {
   const options = command.opts<Options>();
-  const { root, set, rates, plot } = options;
+  const { root, set, rates, plot, beside } = options;
   const needsEtcd = isOverEtcd || options.compare !== undefined;
   const machine = checkMachine(options, needsEtcd);
   say(`machine    ${machine}`);
@@ -128,6 +130,9 @@ async function sideBySide(isOverEtcd: boolean): Promise<void> {
       );
       subjects.unshift(await startProxyFor(etcd.cluster, 'proxy', { ...set }));
     } else subjects.unshift(await startRelevo(root, set));
+    if (beside !== undefined) {
+      subjects.push(await startEtcd(root, beside, `etcd ${String(EtcdCluster.installed(beside))}`));
+    }
     const loads =
       rates?.map((perSecond) => ({ perSecond })) ?? options.callers.map((callers) => ({ callers }));
     const rows = await compare(subjects, { ...options, loads, valueBytes: options.value }, say);
@@ -141,9 +146,10 @@ async function sideBySide(isOverEtcd: boolean): Promise<void> {
 }
 
 /** Describes the machine. Ends the process if a program is missing. */
-function checkMachine({ etcd, clients, rates }: Options, needsEtcd: boolean): string {
+function checkMachine({ etcd, beside, clients, rates }: Options, needsEtcd: boolean): string {
   const missing = (path: string): never =>
     command.error(`NOT RUN: ${path} is missing; ${HOW_TO_BUILD}`, { exitCode: NOT_RUN });
+  if (beside !== undefined && EtcdCluster.installed(beside) === null) missing(beside);
   if (clients.includes('go')) {
     if (rates !== undefined)
       command.error('error: the Go client has no open loop; leave out --rates');

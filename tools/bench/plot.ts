@@ -53,7 +53,7 @@ function bar(
 ): string[] {
   const x = (value: number): number => Math.round(LEFT + value * scale);
   const [low, high] = [x(Math.min(...values)), x(Math.max(...values))];
-  const color = row.subject === 'etcd' ? OF_ETCD : COLORS[row.client];
+  const color = row.subject.startsWith('etcd') ? OF_ETCD : COLORS[row.client];
   const ratio = ratios.length === 0 ? '' : ` (${figure(median(ratios))} x)`;
   return [
     text(LEFT - 8, y, systemOf(row), 'text-anchor="end"'),

@@ -47,12 +47,13 @@ export async function startRelevo(
 export async function startEtcd(
   root: string,
   program: string,
+  name = 'etcd',
 ): Promise<Subject & { readonly cluster: EtcdCluster }> {
   const cluster = await EtcdCluster.start(root, String(EtcdCluster.installed(program)), {
     program,
   });
   return {
-    name: 'etcd',
+    name,
     isRelevo: false,
     cluster,
     endpoints: cluster.addresses,

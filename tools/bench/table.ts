@@ -17,7 +17,7 @@ export function figure(value: number): string {
 }
 
 export const systemOf = ({ subject, client }: Row): string =>
-  subject === 'etcd' && client === 'etcd' ? subject : `${subject}, ${CLIENTS[client]}`;
+  subject.startsWith('etcd') && client === 'etcd' ? subject : `${subject}, ${CLIENTS[client]}`;
 
 /** The rate in each round, divided by etcd's in that round. Empty for etcd itself, and if etcd was not measured. */
 export function ratiosOf(row: Row, rows: readonly Row[]): number[] {

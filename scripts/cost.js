@@ -38,12 +38,12 @@ async function countAll({ endpoints }, servers) {
     ['etcd API', etcdClient],
   ]) {
     const client = await connect(endpoints, 100);
-    for (const kind of ['put', 'get']) {
+    for (const kind of ['put', 'get', 'txn']) {
       const operation = await operationOf(kind, client, 100);
       for (const size of [100, 1]) {
         const burst = async () => {
           await Promise.all(Array.from({ length: size }, (_, n) => operation(n)));
-          if (kind === 'put') await pause(SETTLE_MS);
+          if (kind !== 'get') await pause(SETTLE_MS);
         };
         for (const [what, count] of Object.entries(await countCase(processes, burst, size))) {
           found[`${api}, ${size} x ${kind}: ${what}`] = Math.round(count);

@@ -39,6 +39,7 @@ export type WireMessage =
       readonly incarnation: string;
       readonly hasHistory: boolean;
       readonly recordedAt: number;
+      readonly recordedStores: string[];
       readonly versions: Versions & { readonly formatLevel: number };
     }
   | { readonly type: 'greeting'; readonly from: 'client' | 'proxy'; readonly name: string }

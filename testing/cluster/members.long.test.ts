@@ -173,12 +173,26 @@ test('a voter that has missed a replacement follows the new member', async () =>
   await cluster.start(replaced.name);
   await logged(replaced, 'its disk was wiped or swapped');
   expect(await member('replace', String(replaced.id))).toMatchObject({ exit: 0 });
+  await returnsTo(replaced, away);
+}, 120_000);
+
+test('a voter that has missed the addition of a member follows it', async () => {
+  const away = cluster.node('bob');
+  await cluster.kill(away.name);
+  const added = await cluster.addNode();
+  expect(await member('add', `${added.id}=${added.address}`)).toMatchObject({ exit: 0 });
+  await cluster.start(added.name);
+  expect(await member('promote', String(added.id))).toMatchObject({ exit: 0 });
+  await returnsTo(added, away);
+}, 120_000);
+
+/** Hands the leadership to `leader`, and starts `away`, which has to catch up. */
+async function returnsTo(leader: ClusterNode, away: ClusterNode): Promise<void> {
   await cluster.waitUntilReady();
   const status = new StatusClient(cluster.endpoints);
-  await status.transfer(replaced.id, 20_000).finally(() => status.close());
-
+  await status.transfer(leader.id, 20_000).finally(() => status.close());
   await cluster.start(away.name);
   await cluster.waitUntilReady();
   const reader = await cluster.connectTo(away.name);
   expect((await reader.get('key').finally(() => reader.close()))?.text).toBe('value');
-}, 120_000);
+}

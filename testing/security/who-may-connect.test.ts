@@ -130,6 +130,7 @@ function greetingOf(nodeId: number, toNodeId: number): PeerGreeting {
       incarnation: 'i',
       hasHistory: false,
       recordedAt: 0,
+      recordedStores: [],
       toNodeId,
       nodeList: '',
       address: '',

@@ -35,7 +35,11 @@ const record = (index: number, node: number, storeId: string): Entry => ({
   },
 });
 
-const directory = (storeId: string, recordedAt = 0): Directory => ({ storeId, recordedAt });
+const directory = (storeId: string, recordedAt = 0): Directory => ({
+  storeId,
+  recordedAt,
+  recordedStores: ['own', storeId],
+});
 
 describe('a wiped disk under a known id', () => {
   test('is refused as soon as the record of another directory stands in the log', () => {
@@ -56,6 +60,13 @@ describe('a wiped disk under a known id', () => {
     addRecords(members, [record(7, 2, 'second')], 0);
     expect(refusalOf(members, store, TWO, directory('third', 9))).toBeNull();
     expect(refusalOf(members, store, TWO, directory('first', 5))).not.toBeNull();
+  });
+
+  test('a directory of another cluster with the same id is refused, however new its record is', () => {
+    const members = newMembers('own');
+    addRecords(members, [record(7, 2, 'ours')], 0);
+    const foreign = { storeId: 'theirs', recordedAt: 900, recordedStores: ['other', 'theirs'] };
+    expect(refusalOf(members, new Store(), TWO, foreign)).toContain('wiped or swapped');
   });
 
   test('the first record counts; what is cut from the log does not', () => {

@@ -33,11 +33,13 @@ type Logged = { readonly index: LogIndex } & (
   { readonly node: NodeId; readonly storeId: string } | { readonly kept: readonly NodeId[] }
 );
 
-/** Which data directory a node has, as its greeting says or as this node has recorded it. */
+/** What the greeting of a node says about its data directory. */
 export interface Directory {
   readonly storeId: string;
   /** An index of the log at which this was the recorded directory; 0: none is known. */
   readonly recordedAt: number;
+  /** The directories of all members at that index. */
+  readonly recordedStores: string[];
 }
 
 export interface Members {
@@ -166,18 +168,31 @@ function readableLevel(
   return (rules?.node ?? NODE_RULES).formatToWrite(program.formatWritten, read);
 }
 
+/** What this node says about its data directory in a greeting. Only committed records count. */
+export function ownDirectory(
+  { storeId }: Members,
+  store: Store,
+  self: NodeId,
+  membership: Membership,
+): Directory {
+  const recorded = (node: NodeId): string => store.memberOf(node)?.storeId ?? '';
+  const recordedAt = recorded(self) === storeId ? store.appliedIndex : 0;
+  return { storeId, recordedAt, recordedStores: everyone(membership).map(recorded) };
+}
+
 /** Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer. */
 export function refusalOf(
   members: Members,
   store: Store,
   peer: NodeId,
-  { storeId, recordedAt }: Directory,
+  { storeId, recordedAt, recordedStores }: Directory,
   rules: NodeRules = NODE_RULES,
 ): string | null {
   const known = knownDirectory(members, store, peer);
   if (known.storeId === '' || !rules.isStranger(known.storeId, storeId)) return null;
   // The peer was replaced while this node was away. It may be the leader, from which this node has to learn that.
-  if (recordedAt > known.recordedAt) return null;
+  // Two clusters may have the same id, but only a state of this one records this node's directory.
+  if (recordedAt > known.recordedAt && recordedStores.includes(members.storeId)) return null;
   return (
     `node ${peer} is known by the data directory ${known.storeId}, and comes with ${storeId}: its disk was wiped or ` +
     `swapped. Give it its old directory back; if that is lost, run: relevo member replace ${peer}`
@@ -201,7 +216,11 @@ export function isReplaying(
 }
 
 /** The data directory that is recorded for the node; its id is empty if none is. */
-function knownDirectory({ logged }: Members, store: Store, node: NodeId): Directory {
+function knownDirectory(
+  { logged }: Members,
+  store: Store,
+  node: NodeId,
+): Omit<Directory, 'recordedStores'> {
   let storeId = store.memberOf(node)?.storeId ?? '';
   let recordedAt = store.appliedIndex;
   for (const item of logged) {

@@ -21,7 +21,14 @@ import { isTimeToLead } from '../../follower/core/index.js';
 import { addBurst, unitsToRead, workOff, type Backlog } from './backlog.js';
 import { askingAt, beginAsking, endAsking, heardLeader, OWN_READ } from './contact.js';
 import { beginEvent, bytesOf, countAs, countBytes, totalOf, type WorkDone } from './event-work.js';
-import { addressesOf, isReplaying, memberCommands, refusalOf, type Directory } from './members.js';
+import {
+  addressesOf,
+  isReplaying,
+  memberCommands,
+  ownDirectory,
+  refusalOf,
+  type Directory,
+} from './members.js';
 import { checkHealth } from './node-health.js';
 import { recoveredParts, type Parts, type RecoveredReplica } from './parts.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
@@ -184,15 +191,13 @@ export class Replica {
     const refusal = refusalOf(members, applier.store, peer, directory, this.#rules);
     if (refusal === null) return null;
     const { role, membership } = this.raft;
-    const { nodeId: self } = this.#config;
-    const takesPart = role === 'leader' || membership.voters.includes(self);
-    return isReplaying(members, applier.store, self, takesPart) ? null : refusal;
+    const takesPart = role === 'leader' || membership.voters.includes(this.#config.nodeId);
+    return isReplaying(members, applier.store, this.#config.nodeId, takesPart) ? null : refusal;
   }
 
-  /** For greetings: the applied index, if the state records this node's data directory; otherwise 0. */
-  get recordedAt(): number {
-    const recorded = this.store.memberOf(this.#config.nodeId)?.storeId;
-    return recorded === this.#parts.members.storeId ? this.store.appliedIndex : 0;
+  /** What this node says about its data directory in a greeting. */
+  get directory(): Directory {
+    return ownDirectory(this.#parts.members, this.store, this.#config.nodeId, this.raft.membership);
   }
 
   /** The addresses where a node may answer, as in NODES; the newest is the first. */

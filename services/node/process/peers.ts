@@ -58,6 +58,7 @@ export class Peers {
   readonly #address: string;
   /** Ends the incoming stream of a peer. */
   readonly #disconnect: (peer: number) => void;
+  #isClosed = false;
 
   constructor(server: GrpcServer, config: PeersConfig, replica: Replica, events: PeersEvents) {
     this.#config = config;
@@ -84,6 +85,8 @@ export class Peers {
       closed: (from) => {
         events.log('info', 'peer stream closed', { peer: from });
         events.event({ type: 'peer-broken', peer: nodeId(from) });
+        // Ends the link to a peer that is no member.
+        if (this.#links.has(from) && !this.#isClosed) this.connect();
       },
       refused: (address, message) => {
         refusals.addOnce(address, message);
@@ -137,6 +140,7 @@ export class Peers {
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const link of this.#links.values()) link.close();
   }
 
@@ -149,7 +153,9 @@ export class Peers {
 
   /** The addresses for peers, as `host:port`. */
   #addressesOf(peer: number): string[] {
-    return this.#replica.addressesOf(nodeId(peer)).flatMap((text) => {
+    const known = this.#replica.addressesOf(nodeId(peer));
+    const greeted = this.#greetings.get(nodeId(peer))?.address ?? '';
+    return (known.length > 0 ? known : [greeted]).flatMap((text) => {
       const address = nodeAddressOf(text);
       return address === null ? [] : [endpointText(address.host, address.peerPort)];
     });
@@ -192,6 +198,7 @@ export class Peers {
   #greeting(toNodeId: number): PeerGreeting {
     const { nodeId: id, name, clusterId, storeId, incarnation, nodeList } = this.#config;
     const { release, protocolMin, protocolMax, formatMax } = this.#config.program;
+    const { recordedAt, recordedStores } = this.#replica.directory;
     return {
       ...{ release, protocolMin, protocolMax, formatMax },
       formatLevel: this.#replica.store.formatLevel,
@@ -199,7 +206,8 @@ export class Peers {
       nodeId: id,
       name,
       storeId,
-      recordedAt: this.#replica.recordedAt,
+      recordedAt,
+      recordedStores,
       incarnation,
       // If the log has entries, a peer with an empty directory lost its data, or joined late.
       hasHistory: this.#replica.raft.lastIndex > 0,
@@ -237,6 +245,8 @@ export class Peers {
       this.#disconnect(from);
       return;
     }
+    // A node that was away may not know its leader as a member yet, and must still answer it.
+    if (!this.#links.has(from) && !this.#isClosed) this.#links.set(from, this.#link(from));
     let messages: PeerMessage[];
     try {
       messages = batch.map(fromWire);

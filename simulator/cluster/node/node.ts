@@ -359,7 +359,8 @@ export class SimulatedNode extends Process implements PeersOwner {
       name: this.name,
       storeId: this.identity.storeId,
       incarnation: this.incarnationName,
-      recordedAt: this.replica?.recordedAt ?? 0,
+      recordedAt: this.replica?.directory.recordedAt ?? 0,
+      recordedStores: this.replica?.directory.recordedStores ?? [],
       hasHistory: (raft?.lastIndex ?? 0) > 0,
       versions: { ...this.program, formatLevel: this.replica?.store.formatLevel ?? 1 },
     };

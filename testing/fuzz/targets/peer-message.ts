@@ -81,6 +81,7 @@ const OURS: PeerGreeting = {
     incarnation: 'i1',
     hasHistory: true,
     recordedAt: 7,
+    recordedStores: ['store'],
     toNodeId: 1,
     nodeList: '1=a:1,2=b:2,3=c:3',
     address: 'a:1',

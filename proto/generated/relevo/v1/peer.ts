@@ -60,6 +60,11 @@ export interface PeerGreeting {
    * missed the replacement of this node sees from it that its own record is outdated.
    */
   recordedAt: number;
+  /**
+   * The data directories that this state records. A peer that is not among them has another history, even if
+   * the cluster id is the same, so `recorded_at` means nothing to it.
+   */
+  recordedStores: string[];
 }
 
 export interface PeerMessages {
@@ -221,6 +226,7 @@ function createBasePeerGreeting(): PeerGreeting {
     address: '',
     capacity: 0,
     recordedAt: 0,
+    recordedStores: [],
   };
 }
 
@@ -273,6 +279,9 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
     }
     if (message.recordedAt !== 0) {
       writer.uint32(128).uint64(message.recordedAt);
+    }
+    for (const v of message.recordedStores) {
+      writer.uint32(138).string(v!);
     }
     return writer;
   },
@@ -416,6 +425,14 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
             }
 
             message.recordedAt = longToNumber(reader.uint64());
+            continue;
+          }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.recordedStores.push(reader.string());
             continue;
           }
         }

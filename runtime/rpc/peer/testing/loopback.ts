@@ -30,6 +30,7 @@ export const greetingOf = (
   incarnation: `start-${nodeId}`,
   hasHistory: false,
   recordedAt: 0,
+  recordedStores: [],
   toNodeId,
   nodeList: NODE_LIST,
   address: '127.0.0.1:1',

@@ -109,7 +109,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
     name: 'replaced-leader-refused',
     what: 'A voter that has missed a replacement refuses the new member, also as its leader.',
     file: 'services/node/core/members.ts',
-    edits: [{ text: 'if (recordedAt > known.recordedAt) return null;', replacement: '' }],
+    edits: [{ text: 'recordedAt > known.recordedAt', replacement: 'false' }],
     test: {
       file: 'services/node/core/members.test.ts',
       name: 'a peer with a newer record is accepted, and one with an older record is not',

@@ -74,7 +74,7 @@ function plainPut(text: string): Command | null {
     returnPrevious: found[4] !== undefined,
   };
   const command = { kind: 'write', session, sequence, lowestAwaited, operation } as const;
-  return found[8] === undefined ? command : { user: textOf(found[8]), ...command };
+  return found[8] === undefined ? command : Object.assign(command, { user: textOf(found[8]) });
 }
 
 function commandOf(members: Members): Command {
@@ -146,7 +146,7 @@ function writeOf(members: Members, operation: WriteOperation): Command {
   const command = numberedWriteOf(members, operation);
   return members['user'] === undefined
     ? command
-    : { user: textMember(members, 'user'), ...command };
+    : Object.assign(command, { user: textMember(members, 'user') });
 }
 
 function numberedWriteOf(members: Members, operation: WriteOperation): Write {
@@ -238,12 +238,12 @@ function compareOf(body: Members): Compare {
   }
   switch (target) {
     case 'value':
-      return { result, target, value: bytesOf(body, 'value'), ...keys };
+      return { key: keys.key, end: keys.end, result, target, value: bytesOf(body, 'value') };
     case 'version':
     case 'create':
     case 'mod':
     case 'lease':
-      return { result, target, number: countMember(body, 'number'), ...keys };
+      return { key: keys.key, end: keys.end, result, target, number: countMember(body, 'number') };
     default:
       throw new Malformed('has a compare whose "target" is not known here');
   }

@@ -354,7 +354,7 @@ export class RequestHandler {
       lowestAwaited,
       operation: admitted,
     } as const;
-    const write = user === undefined ? command : { user, ...command };
+    const write = user === undefined ? command : Object.assign(command, { user });
     // While entries are left to apply, one of them may change the rights, or be this write itself.
     const denied = context.unapplied === 0 ? context.store.denialOf(write) : null;
     if (denied === null) {

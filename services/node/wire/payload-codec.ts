@@ -301,10 +301,11 @@ function compareOf(compare: WireCompare): Compare {
   if (result === undefined) throw unknownValue('result', compare.result, 'CompareResult');
   const target = TARGETS[compare.target];
   if (target === undefined) throw unknownValue('target', compare.target, 'CompareTarget');
-  const common = { key: byteString(compare.key), end: rangeEnd(compare.rangeEnd), result };
+  const key = byteString(compare.key);
+  const end = rangeEnd(compare.rangeEnd);
   return target === 'value'
-    ? { target, value: byteString(compare.value), ...common }
-    : { target, number, ...common };
+    ? { key, end, result, target, value: byteString(compare.value) }
+    : { key, end, result, target, number };
 }
 
 function unknownValue(what: string, value: number, type: string): MalformedPayload {

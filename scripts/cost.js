@@ -50,6 +50,8 @@ async function countAll({ endpoints }, servers) {
         }
       }
     }
+    // A burst of transactions takes so long that timers add writes on a slow machine.
+    delete found[`${api}, 100 x txn: system calls that write`];
     await client.close();
   }
   return found;

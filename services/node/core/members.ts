@@ -190,8 +190,8 @@ export function refusalOf(
 ): string | null {
   const known = knownDirectory(members, store, peer);
   if (known.storeId === '' || !rules.isStranger(known.storeId, storeId)) return null;
-  // The peer was replaced while this node was away. It may be the leader, from which this node has to learn that.
-  // Two clusters may have the same id, but only a state of this one records this node's directory.
+  // The peer was replaced while this node was away. If it leads now, nobody else sends the new record.
+  // Two clusters may have the same id, so the peer must also know this node's directory.
   if (recordedAt > known.recordedAt && recordedStores.includes(members.storeId)) return null;
   return (
     `node ${peer} is known by the data directory ${known.storeId}, and comes with ${storeId}: its disk was wiped or ` +

@@ -16,6 +16,7 @@ export const LOGIN_LOST = 'login-lost';
 /** For answers that concern no watch, or all of them. */
 const NO_WATCH = -1;
 const PROGRESS_EVERY_MS = 600_000;
+/** From this size on, equal payloads are held only once. */
 const LARGE_BYTES = 64 * 1024;
 
 type Stream = ServerDuplexStream<WatchRequest, unknown>;

@@ -158,11 +158,13 @@ async function useCommands(world: World): Promise<string> {
 }
 
 async function stopRelevo(world: World): Promise<string> {
-  const { relevo } = world;
+  const { relevo, databases } = world;
+  await databases.failsafe(FORMATION_MS_MAX);
   return undisturbed(world, async () => {
     for (const { name } of relevo.nodes) await relevo.kill(name);
     await pause(TTL_MS);
     for (const { name } of relevo.nodes) await relevo.start(name);
     await relevo.waitUntilReady();
+    await renewal(world);
   });
 }

@@ -12,7 +12,7 @@ import { sharedMemoryOf } from './shared-memory.js';
 const run = promisify(execFile);
 /** Only the user may read it, as PostgreSQL demands. */
 const PRIVATE = 0o700;
-const LINES_SHOWN = 12;
+const LINES_SHOWN = 6;
 
 export class DatabaseHost {
   readonly place: DatabasePlace;
@@ -77,8 +77,11 @@ export class DatabaseHost {
     }
   }
 
+  /** Why its role changed last, and the end of its log. */
   lastLines(): string {
-    return this.#lines().slice(-LINES_SHOWN).join('\n');
+    const lines = this.#lines();
+    const changes = lines.filter((line) => /demot|promoted|failsafe/.test(line));
+    return [...changes.slice(-LINES_SHOWN), '...', ...lines.slice(-LINES_SHOWN)].join('\n');
   }
 
   /** Errors that Relevo answered to Patroni, from its log. */

@@ -50,6 +50,17 @@ export class Databases {
     throw new Error(`no primary with two replicas after ${limitMs / 1_000} s; ${seen.join('; ')}`);
   }
 
+  /** Waits until `failsafe_mode` works: each host has read the setting, and the list of all hosts. */
+  async failsafe(limitMs: number): Promise<void> {
+    for (const host of this.hosts) {
+      const known = await until(limitMs, async () => {
+        const list = (await host.ask<object>('failsafe')) ?? {};
+        return this.hosts.every(({ name }) => name in list) ? list : null;
+      });
+      if (known === null) throw new Error(`${host.name} does not use failsafe_mode`);
+    }
+  }
+
   #formationOf(states: readonly (DatabaseState | null)[]): Formation | null {
     const primaries = this.hosts.filter((_, at) => states[at]?.role === 'primary');
     const [primary] = primaries;

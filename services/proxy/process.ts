@@ -276,7 +276,7 @@ export class RunningProxy {
     const { client: identity } = this.#identities;
     return {
       ...{ held, watches: this.#longReads },
-      ...{ calls, view: () => this.view() },
+      ...{ calls, view: () => this.#router },
       endpoints: () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)],
       isSecure: this.#identities.server !== null,
       askLeader: (ask, call) => {

@@ -154,6 +154,11 @@ export class Router {
     return this.#hasMore ? -Infinity : Math.min(this.#earliest, this.#nodePool.deadline());
   }
 
+  /** Costs nothing, unlike `view`. */
+  get nodes(): RouterView['nodes'] {
+    return this.#nodePool.nodes;
+  }
+
   view(): RouterView {
     const { nodes, routes } = this.#nodePool;
     return {

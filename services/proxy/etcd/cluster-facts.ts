@@ -17,7 +17,8 @@ export class ClusterFacts {
   readonly #clusterId: () => string;
   /** The newest revision that a client has seen through this proxy. */
   #answered = 0;
-  #numbered = { clusterId: '', number: 0 };
+  /** The number is computed once, because each response contains it. */
+  #cluster = { id: '', number: 0, term: 0 };
 
   constructor(view: () => Pick<RouterView, 'nodes'>, clusterId: () => string) {
     this.#view = view;
@@ -27,9 +28,22 @@ export class ClusterFacts {
   /** `member`: the node that answered. */
   header(member: number, revision: number): ResponseHeader {
     this.#answered = Math.max(this.#answered, revision);
-    let raftTerm = 0;
-    for (const { state } of this.#view().nodes) raftTerm = Math.max(raftTerm, state?.term ?? 0);
-    return { clusterId: this.#number, memberId: member, revision, raftTerm };
+    const raftTerm = this.term;
+    return { clusterId: this.#cluster.number, memberId: member, revision, raftTerm };
+  }
+
+  /**
+   * The highest term that a node of this cluster has reported. It does not fall when that node is lost, because
+   * clients such as Patroni take a lower term for a sign of stale data.
+   */
+  get term(): number {
+    const id = this.#clusterId();
+    if (this.#cluster.id !== id) this.#cluster = { id, number: numberOfCluster(id), term: 0 };
+    const cluster = this.#cluster;
+    for (const { state } of this.#view().nodes) {
+      cluster.term = Math.max(cluster.term, state?.term ?? 0);
+    }
+    return cluster.term;
   }
 
   /** For answers that this proxy gives itself: as if the leader had answered. */
@@ -65,14 +79,5 @@ export class ClusterFacts {
   /** The newest revision that this proxy knows. Writes through other proxies may be missing for 100 ms. */
   get revision(): number {
     return Math.max(this.#answered, ...this.states.map(({ revision }) => revision));
-  }
-
-  /** Computed once, because each response contains it. */
-  get #number(): number {
-    const clusterId = this.#clusterId();
-    if (this.#numbered.clusterId !== clusterId) {
-      this.#numbered = { clusterId, number: numberOfCluster(clusterId) };
-    }
-    return this.#numbered.number;
   }
 }

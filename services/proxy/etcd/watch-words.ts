@@ -38,8 +38,8 @@ const RECENT_MAX = 4;
 export function watchWords(facts: ClusterFacts): WatchWords<EncodedEvent> {
   /** Watches of the same keys get equal messages, one after the other. Each is translated once. */
   const recent: { payload: Uint8Array; readonly news: WatchNews<EncodedEvent> }[] = [];
-  /** Their responses differ only in the id of the watch. This is the rest. */
-  const shared = new WeakMap<readonly EncodedEvent[], Buffer>();
+  /** Their responses differ only in the id of the watch. This is the rest, with the term in its header. */
+  const shared = new WeakMap<readonly EncodedEvent[], { term: number; bytes: Buffer }>();
   const encoded = (answer: WatchAnswer<EncodedEvent>, revision: number): Buffer =>
     encodeResponse(answer, facts.header(facts.speaker?.nodeId ?? 0, revision));
   return {
@@ -62,10 +62,14 @@ export function watchWords(facts: ClusterFacts): WatchWords<EncodedEvent> {
     responseFor: (answer, revision) => {
       const { events, watchId, fragment } = answer;
       if (events.length === 0 || watchId < 0 || fragment) return encoded(answer, revision);
-      const common = shared.get(events) ?? encoded({ ...answer, watchId: 0 }, revision);
-      shared.set(events, common);
-      const response = Buffer.allocUnsafe(numberBytes(watchId) + common.length);
-      response.set(common, writeNumber(response, 0, WATCH_ID_TAG, watchId));
+      const { term } = facts;
+      let common = shared.get(events);
+      if (common?.term !== term) {
+        common = { term, bytes: encoded({ ...answer, watchId: 0 }, revision) };
+        shared.set(events, common);
+      }
+      const response = Buffer.allocUnsafe(numberBytes(watchId) + common.bytes.length);
+      response.set(common.bytes, writeNumber(response, 0, WATCH_ID_TAG, watchId));
       return response;
     },
     get revision() {

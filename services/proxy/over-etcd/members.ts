@@ -54,6 +54,8 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   #term = 0;
   /** The newest revision that this proxy knows. */
   newest = 0;
+  /** The highest term in any header. Clients such as Patroni take a lower one for a sign of stale data. */
+  #highestTerm = 0;
 
   constructor(config: EtcdBackend, handle: (event: RouterEvent) => void, log: ProxyLog) {
     this.#config = config;
@@ -132,13 +134,15 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   /** For answers that this proxy gives itself: as if the leader had answered. */
   header(revision: number): Header {
     const [speaker] = this.leaderLast.slice(-1);
-    const header = this.#nodes.get(speaker ?? 0)?.status?.header;
-    return { clusterId: this.#clusterId, memberId: '0', raftTerm: 0, ...header, revision };
+    const { clusterId = this.#clusterId, memberId = '0' } =
+      this.#nodes.get(speaker ?? 0)?.status?.header ?? {};
+    return { clusterId, memberId, revision, raftTerm: this.#highestTerm };
   }
 
-  /** Notes the revision of a response. */
+  /** Notes the revision and the term of a response. */
   saw(header: Header | undefined): void {
     this.newest = Math.max(this.newest, header?.revision ?? 0);
+    this.#highestTerm = Math.max(this.#highestTerm, header?.raftTerm ?? 0);
   }
 
   /** Null if the member is not connected. */

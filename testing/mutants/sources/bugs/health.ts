@@ -113,4 +113,14 @@ export const HEALTH: readonly SourceBug[] = [
       name: 'tells nobody whether the process is well, and nothing else',
     },
   },
+  {
+    name: 'old-term-in-watch',
+    what: 'A watch that repeats old events gets them with the term of that time.',
+    file: 'services/proxy/etcd/watch-words.ts',
+    edits: [{ text: 'common?.term !== term', replacement: 'common === undefined' }],
+    test: {
+      file: 'services/proxy/etcd/cluster-facts.test.ts',
+      name: 'is the current one, also for events that another watch got earlier',
+    },
+  },
 ];

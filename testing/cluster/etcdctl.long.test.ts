@@ -36,7 +36,8 @@ interface Json {
     let err = '';
     child.stdout.on('data', (data: Buffer) => (out += data.toString()));
     child.stderr.on('data', (data: Buffer) => (err += data.toString()));
-    child.stdin.end(input);
+    // A command that reads no input may have ended already.
+    child.stdin.on('error', () => undefined).end(input);
     return new Promise((resolve, reject) => {
       child.once('error', reject);
       child.once('close', (status) => resolve({ status, out, err }));

@@ -120,6 +120,7 @@ function run(program: string, args: readonly string[], input = ''): Promise<Ran>
     const child = execFile(program, args, options, (error, stdout, stderr) => {
       resolve({ failed: error !== null, stdout, stderr });
     });
-    child.stdin?.end(input);
+    // If it ends before it has read this, its exit status says why.
+    child.stdin?.on('error', () => undefined).end(input);
   });
 }

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { bundledPrograms } from './artefact/bundle.js';
+import { BUNDLED_PROTOS, bundledPrograms } from './artefact/bundle.js';
 import { writeArchive } from './artefact/tar.js';
 
 const { values } = parseArgs({ options: { out: { type: 'string' } } });
@@ -31,9 +31,7 @@ writeArchive(out, `relevo-${version}`, `relevo-${version}`, [
   { name: 'package.json', data: Buffer.from(`${JSON.stringify(manifest)}\n`) },
   file('.env.example'),
   ...tree('proto', 'proto', '.proto'),
-  // Two packages look for their own .proto files here, relative to `lib/bin/`.
-  ...tree('node_modules/grpc-health-check/proto', 'proto', '.proto'),
-  ...tree('node_modules/@grpc/reflection/build/proto/grpc', 'proto/grpc', '.proto'),
+  ...BUNDLED_PROTOS.flatMap(([from, to]) => tree(from, to, '.proto')),
   ...tree('deploy/aws/instance', 'instance', ''),
   // The proxy looks for the dashboard here, relative to `lib/bin/`.
   ...tree('dist/site', 'site', ''),

@@ -1,5 +1,5 @@
 // Compiles every TypeScript source to one JavaScript file of the same name in dist/. This only removes the types, which
-// takes less than a second. `npm run verify` checks them.
+// takes less than a second. `npm run verify` checks them. Then it bundles the programs, and the page.
 import { build } from 'esbuild';
 import { rmSync, writeFileSync } from 'node:fs';
 import { buildPage } from '../dashboard/build.js';
@@ -16,5 +16,6 @@ await build({
   sourcemap: true,
   logLevel: 'warning',
 });
+await import('./programs.js');
 await buildPage();
 writeFileSync('dist/.stamp', stampOfSources());

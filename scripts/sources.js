@@ -7,6 +7,12 @@ const folders = ['core', 'proto', 'runtime', 'services', 'simulator', 'tools', '
 /** Other inputs of the page: its sources, the lessons and the counter-examples. */
 const ofThePage = ['dashboard', 'simulator/scenarios', 'testing/mutants/kept'];
 
+/** The bundles contain packages, so the lock file counts too. */
+const ofTheBuild = [
+  ...['scripts/build.js', 'scripts/programs.js', 'scripts/artefact/bundle.js'],
+  ...['package.json', 'package-lock.json'],
+];
+
 function filesIn(folder) {
   if (!existsSync(folder)) return [];
   return readdirSync(folder, { recursive: true, withFileTypes: true })
@@ -25,7 +31,7 @@ export function sources() {
 /** A hash of the names and contents of all inputs of the build, and of the build script. */
 export function stampOfSources() {
   const page = ofThePage.flatMap(filesIn).filter((name) => !/\.(test\.ts|md)$/.test(name));
-  const all = new Set([...sources(), ...page, 'scripts/build.js', 'package.json']);
+  const all = new Set([...sources(), ...page, ...ofTheBuild]);
   const hash = createHash('sha256');
   for (const file of [...all].sort()) {
     hash.update(file).update('\0').update(readFileSync(file)).update('\0');

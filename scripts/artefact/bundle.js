@@ -27,6 +27,19 @@ const OPTIONS = {
   logLevel: 'error',
 };
 
+export const PROGRAM_OPTIONS = {
+  ...OPTIONS,
+  splitting: true,
+  format: 'esm',
+  banner: { js: COMMONJS },
+};
+
+/** The .proto files of these two packages, and where a bundle needs them. */
+export const BUNDLED_PROTOS = [
+  ['node_modules/grpc-health-check/proto', 'proto'],
+  ['node_modules/@grpc/reflection/build/proto/grpc', 'proto/grpc'],
+];
+
 /**
  * The client library as an ES module and as CommonJS, and the command `relevo`, below `lib/`; and the licences of all
  * packages in them. `external`: packages that are installed instead.
@@ -54,16 +67,11 @@ export async function bundledClient(external) {
 /** Returns the bundled files in the form that `tarball` needs, below `lib/bin/`, and the licences of all packages. */
 export async function bundledPrograms() {
   const result = await build({
-    ...OPTIONS,
-    entryPoints: Object.fromEntries(
-      PROGRAMS.map((name) => [name, `dist/services/${name}/main.js`]),
-    ),
+    ...PROGRAM_OPTIONS,
+    entryPoints: Object.fromEntries(PROGRAMS.map((name) => [name, `services/${name}/main.ts`])),
     outdir: 'lib/bin',
-    splitting: true,
-    format: 'esm',
     outExtension: { '.js': '.mjs' },
     chunkNames: 'shared-[hash]',
-    banner: { js: COMMONJS },
     // For the metric relevo_build_info.
     define: { 'process.env.RELEVO_COMMIT': JSON.stringify(commit()) },
   });

@@ -6,7 +6,12 @@ import { fileURLToPath } from 'node:url';
 const CALLS_MIN = 0.75;
 
 /** A class in esbuild's output: only its first and last lines are not indented. */
-const CLASS = /^(?:(?:const|let|var) \w+ = )?class (\w+)[^]*?^\}/gm;
+const CLASS = /^(?:(?:const|let|var) (\w+) = class\b|class (\w+))[^]*?^\}/gm;
+/** In a bundle, this comment begins the code of a module. */
+const MODULE = /^\/\/ (\S+\.(?:[cm]?js|ts|json))$/gm;
+
+/** The modules and classes of each file, by its URL. */
+const outlines = new Map();
 
 /**
  * Returns the functions that each operation calls, as `{ module, className, name, calls }`. `className` is null outside
@@ -19,11 +24,11 @@ export function callsPerOperation({ busy, idle, operations, root }) {
     .map((one) => ({ ...one, calls: (one.count - (idleCounts.get(one.id) ?? 0)) / operations }))
     .filter(({ calls }) => calls >= CALLS_MIN)
     .map(({ url, offset, name, calls }) => ({
-      module: url.slice(root.length).replace(/\.js$/, '.ts'),
-      className: classAt(url, offset),
+      ...placeOf(url, offset, root),
       name,
       calls,
-    }));
+    }))
+    .filter(({ module }) => !module.includes('node_modules/'));
 }
 
 function functionsIn(report, root) {
@@ -36,10 +41,19 @@ function functionsIn(report, root) {
   );
 }
 
-/** Returns the class that contains this offset (in characters), or null. */
-function classAt(url, offset) {
-  for (const found of readFileSync(fileURLToPath(url), 'utf8').matchAll(CLASS)) {
-    if (found.index <= offset && offset < found.index + found[0].length) return found[1];
+/** Returns the module and the class (or null) that contain this offset, which counts characters. */
+function placeOf(url, offset, root) {
+  if (!outlines.has(url)) {
+    const text = readFileSync(fileURLToPath(url), 'utf8');
+    outlines.set(url, { modules: [...text.matchAll(MODULE)], classes: [...text.matchAll(CLASS)] });
   }
-  return null;
+  const { modules, classes } = outlines.get(url);
+  const bundled = modules.findLast(({ index }) => index <= offset)?.[1];
+  const found = classes.find(
+    ({ index, 0: text }) => index <= offset && offset < index + text.length,
+  );
+  return {
+    module: bundled ?? url.slice(root.length).replace(/\.js$/, '.ts'),
+    className: found?.[1] ?? found?.[2] ?? null,
+  };
 }

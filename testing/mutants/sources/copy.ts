@@ -50,7 +50,7 @@ export function runWithBug(copy: string, bug: SourceBug): Report {
   }
 }
 
-/** Also compiles the file as scripts/build.js does, because the processes that tests start run the build. */
+/** Also compiles and bundles the file as scripts/build.js does, because the processes that tests start run the build. */
 function writeSource(copy: string, file: string, text: string): void {
   writeFileSync(join(copy, file), text);
   const outfile = join(copy, 'dist', file.replace(/\.ts$/, '.js'));
@@ -62,4 +62,5 @@ function writeSource(copy: string, file: string, text: string): void {
     platform: 'node',
     target: 'node20',
   });
+  execFileSync(process.execPath, ['scripts/programs.js'], { cwd: copy });
 }

@@ -8,7 +8,7 @@ import { CommandMalformed, decodeCommand } from './command-decoding.js';
 /** The level that every program supports. */
 export const FIRST_FORMAT = 1;
 
-/** From this level on, there may be leases, and users. */
+/** The level of the first release, with leases and users. Every release reads it, so no request waits for it. */
 export const LEASES_FORMAT = 2;
 
 /** The level that the command raises the format to, or FIRST_FORMAT if it is another command. */

@@ -14,7 +14,7 @@ export type { SnapshotCursor } from './snapshot-cursor.js';
 export { SnapshotMalformed, Restoration } from './snapshot-restore.js';
 export { CommandMalformed, decodeCommand } from './command-decoding.js';
 export { compaction, encodeCommand } from './command-encoding.js';
-export { formatRaisedBy, LEASES_FORMAT } from './format-level.js';
+export { formatRaisedBy } from './format-level.js';
 export type { Member } from './members.js';
 export { RangeMap } from './range-map.js';
 export type { RangeCursor } from './range-cursor.js';
@@ -30,6 +30,6 @@ export {
 export { keyLine } from './state-lines.js';
 export { Store } from './store.js';
 export * from './types.js';
-export { isReadOnly, needsLeasesFormat, problemOf } from './validation.js';
+export { isReadOnly, problemOf } from './validation.js';
 export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
 export { bytesOfPair, Keyspace } from './keyspace.js';

@@ -2,16 +2,7 @@
 import { shownKey } from './byte-string.js';
 import { inRange } from './keyspace.js';
 import { refused } from './refusal.js';
-import { KEEP_LEASE } from './types.js';
-import type {
-  ByteString,
-  KeyRange,
-  Operation,
-  Range,
-  Refused,
-  Txn,
-  WriteOperation,
-} from './types.js';
+import type { ByteString, KeyRange, Operation, Range, Refused, Txn } from './types.js';
 
 /** How deep transactions may be nested. This also limits the recursion over operations. */
 export const DEPTH_MAX = 128;
@@ -31,25 +22,6 @@ export function isReadOnly(operation: Operation): boolean {
       return false;
     case 'txn':
       return operation.success.every(isReadOnly) && operation.failure.every(isReadOnly);
-  }
-}
-
-/** True if a release that reads only the first format level would misread the operation (`LEASES_FORMAT`). */
-export function needsLeasesFormat(operation: WriteOperation): boolean {
-  switch (operation.kind) {
-    case 'put':
-      return operation.lease === KEEP_LEASE || operation.value === null;
-    case 'txn':
-      return [...operation.success, ...operation.failure].some(needsLeasesFormat);
-    case 'grant':
-    case 'revoke':
-    // That release compacts, but does not remember it for the session.
-    case 'compact':
-    case 'auth':
-      return true;
-    case 'range':
-    case 'delete':
-      return false;
   }
 }
 

@@ -4,32 +4,16 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { RelevoError, type Relevo } from '../../services/client/index.js';
-import { leaderOf, withCluster } from './temporary.js';
+import { leaderOf, withCluster, withIdleCluster } from './temporary.js';
 
 const run = promisify(execFile);
 const COMMAND = join(import.meta.dirname, '../../services/client/bin/relevo.js');
 const POLL_MS = 20;
 
-/** There are leases as soon as the members of a new cluster have met. */
-async function untilThereAreLeases(client: Relevo): Promise<void> {
-  for (;;) {
-    try {
-      const { lease } = await client.lease.grant(60);
-      await client.lease.revoke(lease);
-      return;
-    } catch (error) {
-      if (!(error instanceof RelevoError) || error.code !== 'overloaded') throw error;
-      await pause(POLL_MS);
-    }
-  }
-}
-
 test('set --ttl: the key outlives the leader, expires once, and not early', async () => {
   await withCluster({}, async ({ cluster, connect }) => {
     await cluster.waitUntilReady();
     const client = await connect();
-    await untilThereAreLeases(client);
     const startedAt = performance.now();
     const endpoints = cluster.endpoints.join(',');
     const words = ['set', 'k', 'v', '--ttl', '2s', '--endpoints', endpoints, '-o', 'json'];
@@ -49,7 +33,6 @@ test('a lease that is kept alive outlives the leader for longer than its time', 
   await withCluster({}, async ({ cluster, connect }) => {
     await cluster.waitUntilReady();
     const client = await connect();
-    await untilThereAreLeases(client);
     const { lease } = await client.lease.grant(2);
     await client.put('k', 'v', { lease });
     const kept = client.lease.keepAlive(lease);
@@ -59,5 +42,17 @@ test('a lease that is kept alive outlives the leader for longer than its time', 
     kept.stop();
     expect(await kept.ended).toBeNull();
     while ((await client.get('k')) !== null) await pause(POLL_MS);
+  });
+});
+
+test('a new cluster has leases and users, although one of its nodes has never started', async () => {
+  await withIdleCluster({}, async ({ cluster, connect }) => {
+    await Promise.all(['ada', 'bob', 'proxy'].map((name) => cluster.start(name)));
+    const client = await connect();
+    const { lease } = await client.lease.grant(60);
+    await client.put('k', 'v', { lease });
+    await client.auth.addUser('ada', null);
+    expect(await client.get('k')).toMatchObject({ text: 'v', lease });
+    expect((await client.auth.status()).users).toMatchObject([{ name: 'ada' }]);
   });
 });

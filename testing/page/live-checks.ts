@@ -78,7 +78,6 @@ const followsAKey: Check = {
     const client = await Relevo.connect(place.endpoints);
     const watched = await live(place);
     const { page } = watched;
-    // In a new cluster, leases work when all members have met.
     await page.getByText('3 of 3 healthy').waitFor();
     const changes = page.getByLabel('history of followed').getByRole('listitem');
     const shows = async (words: readonly string[]): Promise<void> => {

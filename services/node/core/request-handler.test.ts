@@ -1,5 +1,5 @@
 /** The desk by itself: a test plays the leader, the peers and the clock. */
-import { encodeCommand, LEASES_FORMAT, Store } from '../../../core/kv/index.js';
+import { encodeCommand, Store } from '../../../core/kv/index.js';
 import { nodeId } from '../../../core/raft/index.js';
 import { Operation, WatchRequest } from '../../../proto/generated/relevo/v1/kv.js';
 import {
@@ -161,7 +161,6 @@ test('in a cluster with users, nobody can guess the id of a session', () => {
   const store = new Store();
   const nothing = { user: 'root', role: 'root', salt: 's', verifier: 'v', login: '' };
   store.apply(1, encodeCommand({ kind: 'open-session' }));
-  store.apply(2, encodeCommand({ kind: 'raise-format', level: LEASES_FORMAT }));
   for (const change of ['add-user', 'grant-role', 'enable'] as const) {
     const operation = { kind: 'auth', change, ...nothing, permission: null } as const;
     const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation } as const;
@@ -295,15 +294,10 @@ describe('leases', () => {
     expect(bench.refused).toEqual([[1, 'not-leader']]);
   });
 
-  test('a lease outlives an election, and there is none before all members can read it', () => {
-    const store = new Store();
-    const bench = leader(store);
+  test('a lease outlives an election, and a new cluster grants it at once', () => {
+    const bench = leader(new Store());
     const payload = payloadOf({ $case: 'leaseGrant', value: { lease: 0, ttl: 1 } });
     bench.ask(RequestKind.write, 1, { payload });
-    bench.settle(0);
-    expect(bench.refused).toEqual([[1, 'overloaded']]);
-    store.apply(1, '"format":{"level":2}');
-    bench.ask(RequestKind.write, 2, { payload });
     expect(bench.desk.proposals.bodies).toEqual([{ kind: 'command', text: '"grant":{"ttl":3}' }]);
   });
 

@@ -5,9 +5,7 @@
  */
 import {
   encodeCommand,
-  LEASES_FORMAT,
   LOGIN_ENDED,
-  needsLeasesFormat,
   sessionEnded,
   type Applied,
   type Command,
@@ -327,10 +325,6 @@ export class RequestHandler {
       return;
     }
     const operation = withoutCaller(sent) as WriteOperation;
-    if (context.store.formatLevel < LEASES_FORMAT && needsLeasesFormat(operation)) {
-      this.#tooEarly(origin);
-      return;
-    }
     const { session, sequence, lowestAwaited } = request;
     if (session !== 0 && sequence === 0) {
       const message = 'a write in a session needs a sequence number from 1 on (session.proto).';
@@ -378,15 +372,6 @@ export class RequestHandler {
   #longEnough(grant: Grant): Grant {
     const ttlMin = Math.ceil((1.5 * this.#config.electionTimeoutMsMax) / 1_000);
     return { ...grant, ttl: Math.max(ttlMin, grant.ttl) };
-  }
-
-  /** The leader raises the format when all members are connected: in a new cluster, a moment after the first election. */
-  #tooEarly(origin: Origin): void {
-    const message =
-      `this request needs format level ${LEASES_FORMAT}, which needs all members: start those that are down, ` +
-      'and upgrade those that have an older release.';
-    this.#noteFailed(origin, 'refused', 'overloaded');
-    this.replies.notDone(origin, 'overloaded', message);
   }
 
   #keepAlive(origin: Origin, request: Request, context: RequestContext, now: number): void {

@@ -18,6 +18,24 @@ export const AVAILABILITY: readonly SourceBug[] = [
     },
   },
   {
+    name: 'leases-wait-for-all',
+    what: 'A new cluster refuses leases until all of its members have met.',
+    file: 'services/node/core/request-handler.ts',
+    edits: [
+      {
+        text: 'const { session, sequence, lowestAwaited } = request;',
+        replacement: `const { session, sequence, lowestAwaited } = request;
+          if (operation.kind === 'grant' && context.store.formatLevel < 2) {
+            return this.replies.notDone(origin, 'overloaded', '');
+          }`,
+      },
+    ],
+    test: {
+      file: 'services/node/core/request-handler.test.ts',
+      name: 'a lease outlives an election, and a new cluster grants it at once',
+    },
+  },
+  {
     name: 'unlimited-sessions',
     what: 'The cluster opens any number of sessions.',
     file: 'services/node/core/request-handler.ts',

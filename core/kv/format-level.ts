@@ -11,9 +11,12 @@ export const FIRST_FORMAT = 1;
 /** The level of the first release, with leases and users. Every release reads it, so no request waits for it. */
 export const LEASES_FORMAT = 2;
 
+/** How the text of that command begins. */
+export const RAISE_FORMAT = '"format":';
+
 /** The level that the command raises the format to, or FIRST_FORMAT if it is another command. */
 export function formatRaisedBy(text: string): number {
-  if (!text.startsWith('"format":')) return FIRST_FORMAT;
+  if (!text.startsWith(RAISE_FORMAT)) return FIRST_FORMAT;
   try {
     const command = decodeCommand(text);
     return command.kind === 'raise-format' ? command.level : FIRST_FORMAT;

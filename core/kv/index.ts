@@ -14,7 +14,7 @@ export type { SnapshotCursor } from './snapshot-cursor.js';
 export { SnapshotMalformed, Restoration } from './snapshot-restore.js';
 export { CommandMalformed, decodeCommand } from './command-decoding.js';
 export { compaction, encodeCommand } from './command-encoding.js';
-export { formatRaisedBy } from './format-level.js';
+export { formatRaisedBy, RAISE_FORMAT } from './format-level.js';
 export type { Member } from './members.js';
 export { RangeMap } from './range-map.js';
 export type { RangeCursor } from './range-cursor.js';

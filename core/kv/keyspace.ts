@@ -4,7 +4,7 @@
  */
 import { ChangeLog } from './change-log.js';
 import { DeletedKeys } from './deleted-keys.js';
-import { isTombstone, Item } from './item.js';
+import { Item } from './item.js';
 import { ItemWalk } from './item-walk.js';
 import { KeyIndex } from './key-index.js';
 import { changesAfter } from './restored-changes.js';
@@ -293,11 +293,10 @@ export class Keyspace {
     keyspace.#bytes = bytes;
     keyspace.#deleted = new DeletedKeys(deleted);
     const changes = yield* changesAfter(compacted, keyspace.items('', null), counter);
-    for (const { item, change, superseded } of changes) {
+    for (const { item, revision: at, isDeletion, superseded } of changes) {
       if (counter.left <= 0) yield;
       counter.total++;
-      const { modRevision: at } = change;
-      if (isTombstone(change)) keyspace.#changes.addDeletion(item, at, superseded);
+      if (isDeletion) keyspace.#changes.addDeletion(item, at, superseded);
       else keyspace.#changes.addPut(item, at, superseded);
     }
     return keyspace;

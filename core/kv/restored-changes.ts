@@ -1,11 +1,11 @@
 /** Collects and sorts the history of a restored state, in slices. */
 import { isTombstone, type Item } from './item.js';
-import type { Pair } from './types.js';
 import type { Steps, WorkCounter } from './work.js';
 
 export interface RestoredChange {
   readonly item: Item;
-  readonly change: Pair;
+  readonly revision: number;
+  readonly isDeletion: boolean;
   /** The size of the pair before, in bytes; 0 if the key did not exist. */
   readonly superseded: number;
 }
@@ -31,7 +31,12 @@ export function* changesAfter(
       const before = at === 0 ? undefined : item.versionAt(at - 1);
       const existed = before !== undefined && !isTombstone(before);
       const superseded = existed ? before.key.length + before.value.length : 0;
-      changes.push({ item, change, superseded });
+      changes.push({
+        item,
+        revision: change.modRevision,
+        isDeletion: isTombstone(change),
+        superseded,
+      });
     }
   }
   return yield* sorted(changes, 0, changes.length, work);
@@ -47,7 +52,7 @@ function* sorted(
   if (to - from <= SORTED_AT_ONCE) {
     if (work.left <= 0) yield;
     work.total += to - from;
-    return changes.slice(from, to).sort((a, b) => a.change.modRevision - b.change.modRevision);
+    return changes.slice(from, to).sort((a, b) => a.revision - b.revision);
   }
   const middle = (from + to) >>> 1;
   const left = yield* sorted(changes, from, middle, work);
@@ -56,10 +61,10 @@ function* sorted(
   for (let l = 0, r = 0; merged.length < to - from;) {
     if (work.left <= 0) yield;
     work.total++;
-    const [first, second] = [left[l], right[r]];
+    const first = left[l];
+    const second = right[r];
     const takesLeft =
-      second === undefined ||
-      (first !== undefined && first.change.modRevision <= second.change.modRevision);
+      second === undefined || (first !== undefined && first.revision <= second.revision);
     merged.push((takesLeft ? left[l++] : right[r++]) as RestoredChange);
   }
   return merged;

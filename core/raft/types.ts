@@ -22,9 +22,9 @@ export interface Membership {
 
 /**
  * The content of an entry. The core does not read the `text` of a command: it is JSON members without braces, made by
- * the state machine. It may be decoded anew each time, and then
- * `length` has its length, and `opening` its first characters. At a `snapshot` entry, every
- * node writes a snapshot of its state.
+ * the state machine. It may be decoded anew each time. Then `length` has its length, `opening` its first characters, and
+ * `startsWith` compares it with ASCII text, all without decoding it. At a `snapshot` entry, every node writes a snapshot of
+ * its state.
  */
 export type EntryBody =
   | { readonly kind: 'empty' }
@@ -33,6 +33,7 @@ export type EntryBody =
       readonly text: string;
       readonly length?: number;
       readonly opening?: string;
+      startsWith?(ascii: string): boolean;
     }
   | { readonly kind: 'snapshot' }
   | { readonly kind: 'membership'; readonly membership: Membership };

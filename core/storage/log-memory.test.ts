@@ -99,6 +99,10 @@ test('an entry without its text is equal to it, and only long texts are left out
           const { kind, text, length } = body as Extract<Entry['body'], { kind: 'command' }>;
           expect({ index, term: entryTerm, body: { kind, text } }).toEqual(entry);
           expect(length ?? text.length).toBe(text.length);
+          if (stored === entry || body.kind !== 'command') continue;
+          for (const start of ['"put":', '"pun":', text, `${text},`]) {
+            expect(body.startsWith?.(start)).toBe(text.startsWith(start));
+          }
         }
       },
     ),

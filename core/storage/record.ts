@@ -50,6 +50,7 @@ export class StoredEntry implements Entry {
 /** From this average length on, the lines of a run are only in memory as bytes. */
 const LONG_LINE_BYTES = 128;
 const OPENING_BYTES = 400;
+const COMMA = 44;
 
 /**
  * An equal entry whose text is decoded from its line when it is needed, so that it is in memory only once. Short texts
@@ -91,6 +92,16 @@ class StoredCommand {
   get opening(): string {
     const start = new TextDecoder().decode(this.#line().subarray(0, OPENING_BYTES));
     return start.slice(contentStart(start));
+  }
+
+  startsWith(ascii: string): boolean {
+    const { bytes, starts } = this.#run;
+    // The text follows the index and the term.
+    const start = bytes.indexOf(COMMA, bytes.indexOf(COMMA, starts[this.#at]) + 1) + 1;
+    for (let at = 0; at < ascii.length; at++) {
+      if (bytes[start + at] !== ascii.charCodeAt(at)) return false;
+    }
+    return ascii.length <= this.length;
   }
 
   /** Without its end of line. */
@@ -328,7 +339,8 @@ function envelope(text: string, start: number, end: number): EntryLine | string 
   const entryTerm = positive(text, termAt, termEnd);
   if (index < 0 || entryTerm < 0)
     return 'its index or term is not a whole number from 1 to 2^53 - 1';
-  if (text.charCodeAt(termEnd) !== 44 || termEnd + 1 >= end) return 'it does not say what it does';
+  if (text.charCodeAt(termEnd) !== COMMA || termEnd + 1 >= end)
+    return 'it does not say what it does';
   const body = bodyOf(text.slice(termEnd + 1, end));
   if (body === null) return 'it does not say what it does in the way that it would be written';
   return { index, term: entryTerm, body };

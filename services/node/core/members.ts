@@ -75,7 +75,8 @@ export function newMembers(storeId: string): Members {
 }
 
 export function isAboutMembers({ body }: Entry): boolean {
-  return body.kind === 'membership' || (body.kind === 'command' && body.text.startsWith(RECORD));
+  if (body.kind !== 'command') return body.kind === 'membership';
+  return body.startsWith?.(RECORD) ?? body.text.startsWith(RECORD);
 }
 
 /** These entries were appended to the log. `applied`: the last applied index. */

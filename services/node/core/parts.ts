@@ -1,5 +1,11 @@
 /** Creates the parts of a replica from a recovered data directory. */
-import { formatRaisedBy, productionRules, Restoration, Store } from '../../../core/kv/index.js';
+import {
+  formatRaisedBy,
+  productionRules,
+  RAISE_FORMAT,
+  Restoration,
+  Store,
+} from '../../../core/kv/index.js';
 import {
   Raft,
   type Membership,
@@ -111,7 +117,8 @@ export function recoveredParts(
 export function formatOfDirectory({ state, entries }: RecoveredReplica): number {
   let level = state.formatLevel;
   for (const { body } of entries) {
-    if (body.kind === 'command') level = Math.max(level, formatRaisedBy(body.text));
+    if (body.kind !== 'command' || body.startsWith?.(RAISE_FORMAT) === false) continue;
+    level = Math.max(level, formatRaisedBy(body.text));
   }
   return level;
 }

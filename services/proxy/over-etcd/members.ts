@@ -180,7 +180,6 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
     const handle = this.#handle;
     const events = {
       connected: (welcome: Extract<RouterEvent, { type: 'node-connected' }>['welcome']) => {
-        this.#clusterId = welcome.clusterId;
         handle({ type: 'node-connected', node: id, welcome });
         void this.#follow();
       },
@@ -226,6 +225,9 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
 
   #heard(id: number, { header, leader, raftTerm }: StatusResponse): void {
     if (header === undefined) return;
+    // A cluster that was restored from a snapshot has lower revisions and terms.
+    if (header.clusterId !== this.#clusterId) this.newest = this.#term = this.#highestTerm = 0;
+    this.#clusterId = header.clusterId;
     this.#memberIds.set(id, header.memberId);
     this.saw(header);
     if (leader === '0' || raftTerm < this.#term) return;

@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { followersOf, leaderOf, withCluster } from './temporary.js';
+import { followersOf, leaderOf, untilRecorded, withCluster } from './temporary.js';
 import { comeBack, describeComeback } from '../../tools/cluster/comeback.js';
 
 const NEVER = new AbortController().signal;
@@ -22,6 +22,7 @@ describe('a node that is started again', () => {
   test('after its disk was wiped, is reported as rejected at once, with the reason', async () => {
     await withCluster({}, async ({ cluster }) => {
       const [name = ''] = await followersOf(cluster);
+      await untilRecorded(cluster);
       await cluster.stop(name);
       rmSync(cluster.node(name).dataDirectory, { recursive: true });
       const begunMs = performance.now();

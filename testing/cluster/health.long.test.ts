@@ -1,6 +1,6 @@
 /** What is said of a cluster's health, as scripts and people see it, on real processes. */
 import { rmSync } from 'node:fs';
-import { leaderOf, until, withCluster } from './temporary.js';
+import { leaderOf, until, untilRecorded, withCluster } from './temporary.js';
 import { runRelevo, type Answered } from './service.js';
 import { describeEnd, endNode } from '../../tools/cluster/failover.js';
 
@@ -17,6 +17,7 @@ test('a node whose disk was wiped is not healthy: commands name it, and end with
     expect(await relevo('cluster')).toMatchObject({ status: HEALTHY });
     const leader = await leaderOf(cluster);
     const wiped = cluster.nodes.map(({ name }) => name).find((name) => name !== leader) ?? '';
+    await untilRecorded(cluster);
     await cluster.stop(wiped);
     rmSync(cluster.node(wiped).dataDirectory, { recursive: true });
     await cluster.start(wiped);

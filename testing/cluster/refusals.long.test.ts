@@ -2,7 +2,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { runService, type Environment } from './service.js';
-import { until, withCluster } from './temporary.js';
+import { until, untilRecorded, withCluster } from './temporary.js';
 
 /** Several election timeouts. */
 const MISTAKEN_MS = 2_000;
@@ -96,6 +96,7 @@ describe('refusals', () => {
     await withCluster({}, async ({ cluster, connect }) => {
       const client = await connect();
       await client.put('kept', 'yes');
+      await untilRecorded(cluster);
       await cluster.stop('cy');
       rmSync(cluster.node('cy').dataDirectory, { recursive: true });
       await cluster.start('cy');
@@ -123,6 +124,7 @@ describe('refusals', () => {
     await withCluster({}, async ({ cluster, connect }) => {
       const client = await connect();
       await client.put('kept', 'yes');
+      await untilRecorded(cluster);
       await cluster.stop('cy');
       rmSync(cluster.node('cy').dataDirectory, { recursive: true });
       const { process } = cluster.node('cy');

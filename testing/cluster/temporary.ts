@@ -140,6 +140,14 @@ export async function followersOf(cluster: Cluster): Promise<readonly string[]> 
   return cluster.nodes.map((node) => node.name).filter((name) => name !== leader);
 }
 
+/** Waits until the log names the data directory of each node. Only then is a wiped disk noticed. */
+export function untilRecorded(cluster: Cluster): Promise<void> {
+  return until('all members are recorded', async () => {
+    const { members } = await cluster.admin.members(10_000);
+    return members.every(({ name }) => name !== '');
+  });
+}
+
 /** Waits until a process answers on its HTTP port; it may well have no leader yet. Rejects if it ended. */
 export async function untilLive(cluster: Cluster, name: string): Promise<void> {
   const process = [...cluster.nodes, ...cluster.proxies].find((one) => one.name === name);

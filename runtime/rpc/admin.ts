@@ -1,5 +1,11 @@
 /** What nodes and proxies share of relevo.v1.Admin: the state of a silent node, and forwarding leadership transfers. */
-import { status, type Metadata, type ServerUnaryCall, type ServiceError } from '@grpc/grpc-js';
+import {
+  connectivityState,
+  status,
+  type Metadata,
+  type ServerUnaryCall,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import type { TlsIdentity } from '../tls/index.js';
 import {
   AdminClient,
@@ -72,8 +78,13 @@ function passOn<Response>(
   if (lastHop) metadata.set(PASSED_ON, 'yes');
   const options = { deadline: Date.now() + timeoutMs };
   call(client, metadata, options, (error, response) => {
+    // After a connection that broke, the channel is idle instead.
+    const isUnreachable =
+      error?.code === status.UNAVAILABLE &&
+      client.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE;
     client.close();
     if (error === null) callback(null, response);
+    else if (isUnreachable) callback(unreachableError(address, error.details));
     else callback(passedOnError(error, address));
   });
 }
@@ -96,21 +107,24 @@ export function askNode<Response>(
 ): Promise<Response> {
   return new Promise((resolve, reject) => {
     passOn(call, passing, (error, response) => {
-      if (response !== undefined) resolve(response);
-      else reject(new AdminFailed(error?.code ?? status.UNKNOWN, error?.details ?? ''));
+      if (error === null) resolve(response as Response);
+      else reject(new AdminFailed(error));
     });
   });
 }
 
 /** The node did not do what was asked, or did not answer. The message says why. */
-export class AdminFailed extends Error {
+export class AdminFailed extends Error implements UnaryError {
   override readonly name = 'AdminFailed';
+  readonly code: status;
+  readonly details: string;
+  readonly metadata: Metadata;
 
-  constructor(
-    readonly code: status,
-    message: string,
-  ) {
-    super(message);
+  constructor({ code, details, metadata }: UnaryError) {
+    super(details);
+    this.code = code;
+    this.details = details;
+    this.metadata = metadata;
   }
 }
 
@@ -136,6 +150,11 @@ export function timeLeft(deadline: Date | number): number {
 
 function noLeaderError(): UnaryError {
   const message = 'nobody leads at this moment; try again in a moment';
+  return unaryError({ code: 'no-leader', outcome: 'not-done', message });
+}
+
+function unreachableError(address: string, why: string): UnaryError {
+  const message = `the leader was asked at ${address}: ${why}`;
   return unaryError({ code: 'no-leader', outcome: 'not-done', message });
 }
 

@@ -2,8 +2,8 @@
 import type { Server } from '@grpc/grpc-js';
 import type { Request } from '../../core/call/frames.js';
 import type { Calls } from '../client/index.js';
+import type { AskLeader } from './ask-leader.js';
 import type { RouterConfig, RouterView } from './core/types.js';
-import type { AskLeader } from './etcd/cluster-service.js';
 import type { Served } from './etcd/gateway.js';
 import type { UnaryAnswers } from './unary-answers.js';
 import type { UnaryCalls } from './unary-calls.js';

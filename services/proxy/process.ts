@@ -15,8 +15,7 @@ import {
   shareOpenFiles,
   type SharedFiles,
 } from '../../runtime/lifecycle/index.js';
-import { healthText, timeLeft, askNode, type ClusterView } from '../../runtime/rpc/admin.js';
-import { callerOf } from '../../runtime/rpc/login.js';
+import { healthText, type ClusterView } from '../../runtime/rpc/admin.js';
 import { AdminService } from '../../proto/generated/relevo/v1/admin.js';
 import { KvService } from '../../proto/generated/relevo/v1/kv.js';
 import {
@@ -41,7 +40,8 @@ import {
   type HttpPortOptions,
 } from '../../runtime/telemetry/index.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
-import { adminService, type AdminParts } from './admin-service.js';
+import { adminService } from './admin-service.js';
+import { leaderAsker, type AskLeader } from './ask-leader.js';
 import { clusterView } from './cluster-view.js';
 import type { Backend, EtcdApiParts } from './backend.js';
 import { answerEtcdPage, ETCD_SERVICES, etcdGateway } from './etcd/index.js';
@@ -180,13 +180,15 @@ export class RunningProxy {
         sessionTimeoutMs: () => this.#nodes.sessionTimeoutMs,
       }),
     );
-    const etcd = this.#nodes.addEtcdApi(this.#server, this.#etcdParts(calls, held));
+    const askLeader = this.#leaderAsker();
+    const etcd = this.#nodes.addEtcdApi(this.#server, this.#etcdParts(calls, held, askLeader));
     this.#openGateway = () =>
       etcdGateway(etcd, protoDirectory(), (request, response) =>
         answerEtcdPage(request, response, () => this.notReady()),
       );
     const cluster = this.#cluster.bind(this);
-    this.#server.addService(AdminService, adminService(this.#adminParts()));
+    const isOverEtcd = config.backend !== null;
+    this.#server.addService(AdminService, adminService({ cluster, askLeader, isOverEtcd }));
     this.#page = pageServer({
       ...{ config, log: this.#log.line, nameOf, held, transport, viewers: this.#nodes.viewers },
       nodes: () => this.#nodes.list,
@@ -272,28 +274,21 @@ export class RunningProxy {
     this.#log.line('info', 'stopped', {});
   }
 
-  #etcdParts(calls: UnaryCalls, held: UnaryAnswers): EtcdApiParts {
-    const { client: identity } = this.#identities;
+  #etcdParts(calls: UnaryCalls, held: UnaryAnswers, askLeader: AskLeader): EtcdApiParts {
     return {
       ...{ held, watches: this.#longReads },
-      ...{ calls, view: () => this.#router },
+      ...{ calls, askLeader, view: () => this.#router },
       endpoints: () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)],
       isSecure: this.#identities.server !== null,
-      askLeader: (ask, call) => {
-        const address = this.#nodes.addressOf(this.view().leader);
-        const timeoutMs = timeLeft(call.getDeadline());
-        return askNode(ask, { address, timeoutMs, identity, lastHop: false, ...callerOf(call) });
-      },
     };
   }
 
-  #adminParts(): AdminParts {
-    return {
-      cluster: () => this.#cluster(),
-      leader: () => this.#nodes.addressOf(this.view().leader),
+  #leaderAsker(): AskLeader {
+    return leaderAsker({
+      address: () => this.#nodes.addressOf(this.view().leader),
+      isStopping: () => this.#isStopping,
       identity: this.#identities.client,
-      isOverEtcd: this.#config.backend !== null,
-    };
+    });
   }
 
   #welcome(): Omit<Welcome, 'protocol' | 'release'> {

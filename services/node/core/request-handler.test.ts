@@ -340,11 +340,11 @@ describe('a new leader that does not know yet who is logged in', () => {
     expect(bench.refused).toEqual([1, 2].map((id) => [id, 'not-leader']));
   });
 
-  test('keeps only so many', () => {
+  test('keeps only so many, and has the others sent again', () => {
     const bench = newLeader();
     for (let id = 3; id <= 4_096; id += 1) bench.ask(RequestKind.write, id, { payload });
     bench.settle(0);
-    expect(bench.refused.at(-1)).toEqual([4_096, 'overloaded']);
+    expect(bench.refused.at(-1)).toEqual([4_096, 'leader-changed']);
     expect(bench.desk.waiting + bench.replies.length).toBe(4_096);
     expect(bench.desk.waiting).toBeGreaterThan(4_000);
   });

@@ -392,8 +392,8 @@ export class RequestHandler {
   #postpone(origin: Origin, request: Request): void {
     if (this.#postponed.add({ origin, request })) return;
     const message = 'the new leader is still applying what was committed before it; send it again.';
-    // `overloaded` concerns only this request. `no-leader` would tell the proxy that this node does not lead.
-    this.replies.notDone(origin, 'overloaded', message);
+    // With this code, proxies and clients send it again by themselves.
+    this.replies.notDone(origin, 'leader-changed', message);
   }
 
   /** The session was used, by a write or a keep-alive: it gets another full term. */

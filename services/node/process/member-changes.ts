@@ -70,7 +70,8 @@ export async function changeMember(
   const change = changeOf(asked);
   if (change !== null) {
     const reason = replica.raft.notYet(change);
-    if (reason !== null) throw notDone(reason);
+    const isLeaderChanging = !replica.caughtUp || replica.raft.transferTarget !== null;
+    if (reason !== null) throw notDone(isLeaderChanging ? 'leader-changed' : 'not-changed', reason);
     const problem = problemOf(parts, change);
     if (problem !== null) throw refused(problem);
   }
@@ -137,8 +138,8 @@ function problemOf(
 }
 
 /** The same request may succeed in a moment. */
-const notDone = (message: string): ChangeFailed =>
-  new ChangeFailed({ code: 'not-changed', outcome: 'not-done', message });
+const notDone = (code: string, message: string): ChangeFailed =>
+  new ChangeFailed({ code, outcome: 'not-done', message });
 
 const refused = (message: string): ChangeFailed =>
   new ChangeFailed({ code: 'not-changed', outcome: 'refused', message });

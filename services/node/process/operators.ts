@@ -49,7 +49,7 @@ export function rootProblem(replica: Rights, call: Call): UnaryError | null {
   if (!auth.enabled) return null;
   if (raft.role === 'leader' && !caughtUp) {
     const text = 'the new leader is still applying what was committed before it; send it again.';
-    return unaryError({ code: 'overloaded', outcome: 'not-done', message: text });
+    return unaryError({ code: 'leader-changed', outcome: 'not-done', message: text });
   }
   const caller = callerOf(call);
   const user = userOf(caller, auth, protobufPayloads);

@@ -13,6 +13,7 @@ import {
   PEER_PORT_OFFSET,
 } from '../../../runtime/config/index.js';
 import { AdminFailed, type AdminCall } from '../../../runtime/rpc/admin.js';
+import type { AskLeader } from '../ask-leader.js';
 import type { Call, UnaryCalls } from '../unary-calls.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import { failureOf, invalidPeerUrl, learnersOnly, noSuchMember } from './errors.js';
@@ -33,12 +34,6 @@ export interface Addresses {
   /** Whether clients need TLS. */
   readonly isSecure: boolean;
 }
-
-/** Passes the call of an operator to the leader. Rejects with an `AdminFailed`. */
-export type AskLeader = <Response>(
-  ask: AdminCall<Response>,
-  call: Pick<Call, 'getDeadline' | 'getPeer' | 'metadata'>,
-) => Promise<Response>;
 
 const {
   MEMBER_CHANGE_TYPE_ADD: ADD,
@@ -67,7 +62,7 @@ export function clusterService(
   const change = async (wanted: MemberChange, call: Call): Promise<Member[]> => {
     const ask: AdminCall<MemberList> = (leader, ...others) =>
       leader.changeMember(wanted, ...others);
-    const { members } = await askLeader(ask, call);
+    const { members } = await askLeader('change', ask, call);
     return members.map(({ id, name, address, learner }) => {
       const { host = '', peerPort = 0 } = nodeAddressOf(address) ?? {};
       return memberOf({ id, name, peerAddress: endpointText(host, peerPort) }, learner);
@@ -88,8 +83,11 @@ export function clusterService(
     ),
     memberAdd: calls.handler(async ({ peerURLs, isLearner: asLearner }, _ask, call) => {
       if (!asLearner) throw learnersOnly();
-      const id = Math.max(0, ...nodes().map((node) => node.id)) + 1;
       const address = addressOf(peerURLs);
+      // This proxy may not know the member that was added last.
+      const list: AdminCall<MemberList> = (leader, ...others) => leader.listMembers({}, ...others);
+      const before = await askLeader('read', list, call);
+      const id = Math.max(...before.members.map((member) => member.id)) + 1;
       const members = await change({ type: ADD, id, address }, call);
       return { ...headed(members), member: members.find(({ ID }) => ID === id) };
     }, failureOf),

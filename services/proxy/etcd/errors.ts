@@ -130,7 +130,10 @@ export function failureOf(error: unknown): UnaryError {
 
 function etcdErrorOf(error: unknown): EtcdError {
   if (error instanceof EtcdError) return error;
-  if (error instanceof AdminFailed) return new EtcdError(error.code, error.message);
+  if (error instanceof AdminFailed) {
+    const isUnknown = error.code === status.UNKNOWN || error.code === status.DEADLINE_EXCEEDED;
+    return new EtcdError(error.code, error.message, isUnknown ? 'unknown' : 'refused');
+  }
   if (!(error instanceof RelevoError)) {
     const text = error instanceof Error ? error.message : String(error);
     return new EtcdError(status.INTERNAL, text, 'unknown');

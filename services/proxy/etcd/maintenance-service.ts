@@ -1,5 +1,6 @@
 /** etcdserverpb.Maintenance. */
 import { createHash } from 'node:crypto';
+import { status } from '@grpc/grpc-js';
 import { RelevoError } from '../../client/index.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -10,9 +11,11 @@ import {
   type StatusResponse,
 } from '../../../proto/generated/etcd/rpc.js';
 import { KeyValue } from '../../../proto/generated/relevo/v1/kv.js';
+import { AdminFailed } from '../../../runtime/rpc/admin.js';
+import { UINT32_MAX } from '../../../runtime/rpc/transport/wire.js';
+import type { AskLeader } from '../ask-leader.js';
 import { read, type Call, type UnaryCalls } from '../unary-calls.js';
 import type { ClusterFacts } from './cluster-facts.js';
-import type { AskLeader } from './cluster-service.js';
 import { badTransferee, failureOf, notSupported } from './errors.js';
 
 /** The version of etcd whose API this is. Some clients use newer functions only if it is high enough. */
@@ -42,10 +45,19 @@ export function maintenanceService(
     }, failureOf),
     // Deleted data leaves the memory and the files by itself.
     defragment: calls.handler(() => ({ header: facts.ownHeader() }), failureOf),
-    moveLeader: calls.handler(async ({ targetID }, _ask, call) => {
-      if (!facts.states.some(({ nodeId }) => nodeId === targetID)) throw badTransferee();
-      const to = targetID;
-      await askLeader((leader, ...others) => leader.transferLeadership({ to }, ...others), call);
+    moveLeader: calls.handler(async ({ targetID: to }, _ask, call) => {
+      // To a node, 0 means any follower.
+      if (to === 0 || to > UINT32_MAX) throw badTransferee();
+      try {
+        await askLeader(
+          'change',
+          (leader, ...others) => leader.transferLeadership({ to }, ...others),
+          call,
+        );
+      } catch (error) {
+        const isNoVoter = error instanceof AdminFailed && error.code === status.INVALID_ARGUMENT;
+        throw isNoVoter ? badTransferee() : error;
+      }
       return { header: facts.ownHeader() };
     }, failureOf),
     hash: calls.handler(async (_request, _ask, call) => {
@@ -105,7 +117,7 @@ function statusOf(facts: ClusterFacts): StatusResponse {
     dbSizeQuota: speaker.dataLimitBytes,
     leader: leader?.nodeId ?? 0,
     raftIndex: speaker.commitIndex,
-    raftTerm: speaker.term,
+    raftTerm: facts.term,
     raftAppliedIndex: speaker.appliedIndex,
     errors: leader === null ? ['etcdserver: no leader', ...alarms] : alarms,
     isLearner: false,

@@ -13,6 +13,8 @@ import { failureOf } from './errors.js';
 
 /** The code of an error: the node at which a watch goes on does not know the login of the client. */
 export const LOGIN_LOST = 'login-lost';
+/** `closed`: this proxy stops. */
+const GOES_ON_ELSEWHERE = new Set([LOGIN_LOST, 'closed']);
 /** For answers that concern no watch, or all of them. */
 const NO_WATCH = -1;
 const PROGRESS_EVERY_MS = 600_000;
@@ -147,8 +149,9 @@ class WatchStream<Event> {
         this.#ended(id, watching, oldest, reason);
       },
       (error: unknown) => {
-        // The client must log in again. etcd's clients do that when they open a stream again.
-        if (error instanceof RelevoError && error.code === LOGIN_LOST) {
+        if (this.#watches.get(id) !== watching) return;
+        // For etcd's clients, a cancelled watch is over. After an error of the stream, they log in again and go on.
+        if (error instanceof RelevoError && GOES_ON_ELSEWHERE.has(error.code)) {
           this.#stream.emit('error', { code: status.UNAVAILABLE, details: error.message });
         } else this.#ended(id, watching, 0, failureOf(error).details);
       },

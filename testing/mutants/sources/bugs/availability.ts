@@ -36,6 +36,41 @@ export const AVAILABILITY: readonly SourceBug[] = [
     },
   },
   {
+    name: 'operators-do-not-wait',
+    what: 'Calls of operators fail while an election runs.',
+    file: 'services/proxy/ask-leader.ts',
+    edits: [{ text: 'waiting >= WAITING_MAX', replacement: 'true' }],
+    test: {
+      file: 'testing/cluster/interruptions.test.ts',
+      name: 'calls of operators wait for the next leader',
+    },
+  },
+  {
+    name: 'stop-cancels-watches',
+    what: "A proxy that stops cancels the watches of etcd's clients, which then do not go on at another proxy.",
+    file: 'services/proxy/etcd/watch-service.ts',
+    edits: [{ text: "[LOGIN_LOST, 'closed']", replacement: '[LOGIN_LOST]' }],
+    test: {
+      file: 'testing/cluster/interruptions.test.ts',
+      name: 'a proxy that stops ends the stream of an etcd watch, and does not cancel the watch',
+    },
+  },
+  {
+    name: 'postponed-writes-fail',
+    what: 'A new leader with users refuses the writes that it has no room to postpone.',
+    file: 'services/node/core/request-handler.ts',
+    edits: [
+      {
+        text: "notDone(origin, 'leader-changed', message)",
+        replacement: "notDone(origin, 'overloaded', message)",
+      },
+    ],
+    test: {
+      file: 'services/node/core/request-handler.test.ts',
+      name: 'keeps only so many, and has the others sent again',
+    },
+  },
+  {
     name: 'unlimited-sessions',
     what: 'The cluster opens any number of sessions.',
     file: 'services/node/core/request-handler.ts',

@@ -1,0 +1,54 @@
+/** Calls other than reads and writes, while a process goes away. Nothing here is tried twice. */
+import { once } from 'node:events';
+import { credentials, status, type ServiceError } from '@grpc/grpc-js';
+import {
+  WatchClient,
+  WatchCreateRequest,
+  type WatchResponse,
+} from '../../proto/generated/etcd/rpc.js';
+import { MemberChangeType } from '../../proto/generated/relevo/v1/admin.js';
+import { leaderOf, withCluster } from './temporary.js';
+
+const TIMEOUT_MS = 10_000;
+
+test('calls of operators wait for the next leader', async () => {
+  await withCluster({}, async ({ cluster }) => {
+    await cluster.kill(await leaderOf(cluster));
+    const change = { type: MemberChangeType.MEMBER_CHANGE_TYPE_ADD, id: 9, address: '' };
+    const [listed, changed] = await Promise.all([
+      cluster.admin.members(TIMEOUT_MS),
+      cluster.admin.changeMember(change, TIMEOUT_MS),
+    ]);
+    expect(listed.members.filter(({ learner }) => !learner)).toHaveLength(3);
+    expect(changed.members.filter(({ learner }) => learner)).toMatchObject([{ id: 9 }]);
+  });
+});
+
+test('without a majority, an operator hears before the deadline that nothing was done', async () => {
+  await withCluster({}, async ({ cluster }) => {
+    await Promise.all(cluster.nodes.map(({ name }) => cluster.kill(name)));
+    await expect(cluster.admin.transfer(0, 3_000)).rejects.toMatchObject({
+      name: 'StatusUnavailable',
+    });
+  });
+});
+
+test('a proxy that stops ends the stream of an etcd watch, and does not cancel the watch', async () => {
+  await withCluster({ nodes: 1 }, async ({ cluster }) => {
+    const client = new WatchClient(cluster.endpoints[0] ?? '', credentials.createInsecure());
+    try {
+      const stream = client.watch();
+      const responses: WatchResponse[] = [];
+      stream.on('data', (response: WatchResponse) => responses.push(response));
+      const ended = new Promise<ServiceError>((resolve) => stream.once('error', resolve));
+      const value = { ...WatchCreateRequest.decode(new Uint8Array()), key: Buffer.from('k') };
+      stream.write({ requestUnion: { $case: 'createRequest', value } });
+      await once(stream, 'data');
+      await cluster.stop('proxy');
+      expect((await ended).code).toBe(status.UNAVAILABLE);
+      expect(responses).toMatchObject([{ created: true, canceled: false }]);
+    } finally {
+      client.close();
+    }
+  });
+});

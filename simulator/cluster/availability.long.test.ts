@@ -60,6 +60,13 @@ describe('whatever links are cut between proxies and nodes, one that is left wil
     PATIENCE_MS,
   );
 
+  test('five nodes, of which only the last receives from the proxy', () => {
+    const plan = quietPlan(2, FEW, 5);
+    const noticed = notice(plan, (world, leader) => cutLinks(world, leader, [0b00_01_01_01_01]));
+    expect(noticed).toMatchObject({ failed: [], objection: null });
+    expect(noticed.gapMs).toBeLessThan(GAP_MS_MAX);
+  });
+
   test(
     'two proxies: links cut as a whole, and some of the subsets of single directions',
     () => {

@@ -50,8 +50,8 @@ export interface Noticed {
   readonly objection: string | null;
 }
 
-export function quietPlan(seed: number, fixed: Partial<Parameters> = {}): Plan {
-  return drawPlan(seed, { nodes: 3, kinds: [], fixed: { ...QUIET, ...fixed } });
+export function quietPlan(seed: number, fixed: Partial<Parameters> = {}, nodes = 3): Plan {
+  return drawPlan(seed, { nodes, kinds: [], fixed: { ...QUIET, ...fixed } });
 }
 
 /** `strike` injects the fault; it gets the current leader. The fault lasts until the end of the measurement. */

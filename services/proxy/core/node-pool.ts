@@ -107,7 +107,7 @@ export class NodePool {
   judgeWriter(now: number): void {
     const { writer } = this.routes;
     if (writer === null || writer.leavesWrites) return;
-    if (now < writer.writesOwedSince + WRITE_PATIENCE_MS * writer.patience) return;
+    if (now < this.#answerDueAt(writer)) return;
     writer.leavesWrites = true;
     this.reroute(now);
     if (this.routes.writer !== writer) return;
@@ -130,7 +130,15 @@ export class NodePool {
       node !== writer && node.fresh && node.writesInFlight > 0 && !node.deposalSeen;
     if (this.nodes.some(owes)) earliest = Math.min(earliest, deposedAt);
     if (writer.leavesWrites) return earliest;
-    return Math.min(earliest, writer.writesOwedSince + WRITE_PATIENCE_MS * writer.patience);
+    return Math.min(earliest, this.#answerDueAt(writer));
+  }
+
+  #answerDueAt(writer: NodeConnection): number {
+    const since = writer.writesOwedSince;
+    const isNewDetour = writer !== this.routes.leader && since === this.#writerSince;
+    if (!isNewDetour) return since + WRITE_PATIENCE_MS * writer.patience;
+    const leader = this.node(writer.state?.leader ?? 0);
+    return since + this.#config.detourPatienceMs * (leader?.patience ?? 1);
   }
 
   #judgePatience(writer: NodeConnection, now: number): void {

@@ -14,6 +14,8 @@ export interface RouterConfig {
    * and forward nothing to it.
    */
   readonly outOfReachFactor: number;
+  /** When writes begin to go through a follower, it has this time for its first answer. It may not receive them either. */
+  readonly detourPatienceMs: number;
   /** A node that has answered no read for this time gets no more of them, and other nodes get those that it has. */
   readonly readPatienceMs: number;
   /** A follower that is more entries behind gets no linearizable reads. */
@@ -45,6 +47,8 @@ export interface RouterConfig {
 export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
   nodeSilenceMs: 300,
   outOfReachFactor: 2,
+  // Short enough to try the leader and three followers within 3 s.
+  detourPatienceMs: 400,
   // Normal reads take milliseconds.
   readPatienceMs: 200,
   maxLagEntries: 20_000,

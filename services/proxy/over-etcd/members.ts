@@ -80,6 +80,7 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
       readPatienceMs: 3_000,
       // Followers of etcd may need some seconds to notice that their leader is gone.
       outOfReachFactor: 8,
+      detourPatienceMs: 1_500,
     };
   }
 

@@ -71,6 +71,16 @@ export const AVAILABILITY: readonly SourceBug[] = [
     },
   },
   {
+    name: 'slow-detours',
+    what: 'The proxy waits as long for each follower that does not receive its writes as for the leader.',
+    file: 'services/proxy/core/types.ts',
+    edits: [{ text: 'detourPatienceMs: 400', replacement: 'detourPatienceMs: 1_500' }],
+    test: {
+      file: 'simulator/cluster/availability.long.test.ts',
+      name: 'five nodes, of which only the last receives from the proxy',
+    },
+  },
+  {
     name: 'unlimited-sessions',
     what: 'The cluster opens any number of sessions.',
     file: 'services/node/core/request-handler.ts',

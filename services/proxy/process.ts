@@ -40,7 +40,7 @@ import {
   type HttpPortOptions,
 } from '../../runtime/telemetry/index.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
-import { adminService } from './admin-service.js';
+import { adminService, type AdminParts } from './admin-service.js';
 import { leaderAsker, type AskLeader } from './ask-leader.js';
 import { clusterView } from './cluster-view.js';
 import type { Backend, EtcdApiParts } from './backend.js';
@@ -187,8 +187,7 @@ export class RunningProxy {
         answerEtcdPage(request, response, () => this.notReady()),
       );
     const cluster = this.#cluster.bind(this);
-    const isOverEtcd = config.backend !== null;
-    this.#server.addService(AdminService, adminService({ cluster, askLeader, isOverEtcd }));
+    this.#server.addService(AdminService, adminService(this.#adminParts(askLeader)));
     this.#page = pageServer({
       ...{ config, log: this.#log.line, nameOf, held, transport, viewers: this.#nodes.viewers },
       nodes: () => this.#nodes.list,
@@ -281,6 +280,10 @@ export class RunningProxy {
       endpoints: () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)],
       isSecure: this.#identities.server !== null,
     };
+  }
+
+  #adminParts(askLeader: AskLeader): AdminParts {
+    return { cluster: () => this.#cluster(), askLeader, isOverEtcd: this.#config.backend !== null };
   }
 
   #leaderAsker(): AskLeader {

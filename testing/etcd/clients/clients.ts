@@ -27,7 +27,9 @@ export interface Client {
 
 const GO: Kit = {
   ...{ folder: 'go', versions: 'cat go.mod', needs: ['go'] },
-  ...{ download: 'go mod download', build: 'go build -o bin/ ./...' },
+  download: 'go mod download',
+  // Without data for debuggers, which only takes time.
+  build: 'go build -gcflags=all=-dwarf=false -ldflags=-w -o bin/ ./...',
 };
 const INSTALLED_ETCDCTL: Kit = {
   ...{ folder: 'go', versions: 'etcdctl version', needs: ['etcdctl'] },

@@ -39,7 +39,9 @@ async function countCalls(processes, callers) {
     throw new Error(`${failed} puts failed and ${operations} succeeded; run it again`);
   return processes.flatMap(({ name }, i) =>
     callsPerOperation({ busy: busy[i], idle: idle[i], operations, root: DIST })
-      .filter(({ module }) => !module.startsWith('tools/bench/'))
+      .filter(
+        ({ module }) => !module.startsWith('tools/bench/') && !module.includes('node_modules/'),
+      )
       .map((call) => ({ process: name, ...call })),
   );
 }

@@ -27,8 +27,7 @@ export function callsPerOperation({ busy, idle, operations, root }) {
       ...placeOf(url, offset, root),
       name,
       calls,
-    }))
-    .filter(({ module }) => !module.includes('node_modules/'));
+    }));
 }
 
 function functionsIn(report, root) {

@@ -42,15 +42,21 @@ export function runTests(copy: string, tests: readonly NamedTest[]): Report {
 /** Plants the bug, runs its test, and removes the bug again. */
 export function runWithBug(copy: string, bug: SourceBug): Report {
   const source = readFileSync(join(copy, bug.file), 'utf8');
+  const write = (text: string): void => {
+    writeSource(copy, bug.file, text);
+    // Only these tests start nodes and proxies, which run from bundles.
+    if (!bug.test.file.startsWith('testing/')) return;
+    execFileSync(process.execPath, ['scripts/programs.js'], { cwd: copy });
+  };
   try {
-    writeSource(copy, bug.file, plant(bug, source));
+    write(plant(bug, source));
     return runTests(copy, [bug.test]);
   } finally {
-    writeSource(copy, bug.file, source);
+    write(source);
   }
 }
 
-/** Also compiles and bundles the file as scripts/build.js does, because the processes that tests start run the build. */
+/** Also compiles the file as scripts/build.js does, because the processes that tests start run the build. */
 function writeSource(copy: string, file: string, text: string): void {
   writeFileSync(join(copy, file), text);
   const outfile = join(copy, 'dist', file.replace(/\.ts$/, '.js'));
@@ -62,5 +68,4 @@ function writeSource(copy: string, file: string, text: string): void {
     platform: 'node',
     target: 'node20',
   });
-  execFileSync(process.execPath, ['scripts/programs.js'], { cwd: copy });
 }

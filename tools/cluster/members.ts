@@ -9,8 +9,8 @@ const { MEMBER_CHANGE_TYPE_REMOVE: REMOVE } = MemberChangeType;
 
 const ASK_MS_MAX = 10_000;
 const LOOK_MS = 200;
-/** A change is refused during an election, so it is tried again for this time. */
-const ELECTION_MS = 5_000;
+/** A change is tried again for this time: the one before may not be committed yet, or the leader may die. */
+const RETRY_MS = 5_000;
 /** How long a new node may take to get the log, and a removed one to end. */
 const PATIENCE_MS = 120_000;
 
@@ -21,7 +21,7 @@ const PATIENCE_MS = 120_000;
 export async function addMember(cluster: Cluster): Promise<string> {
   const node = await cluster.addNode();
   try {
-    await change(cluster, ADD, node, ELECTION_MS, (member) => member !== undefined);
+    await change(cluster, ADD, node, RETRY_MS, (member) => member !== undefined);
   } catch (error) {
     cluster.forgetNode(node.name);
     throw error;
@@ -41,7 +41,7 @@ export async function removeMember(cluster: Cluster, name: string): Promise<void
   const node = cluster.node(name);
   const { process } = node;
   if ((await cluster.leader()) === name) await cluster.admin.transfer(0, ASK_MS_MAX);
-  await change(cluster, REMOVE, node, ELECTION_MS, (member) => member === undefined);
+  await change(cluster, REMOVE, node, RETRY_MS, (member) => member === undefined);
   process.expectEnd();
   const end = performance.now() + PATIENCE_MS;
   while (process.state === 'running') {

@@ -154,7 +154,7 @@ export class Router {
     return this.#hasMore ? -Infinity : Math.min(this.#earliest, this.#nodePool.deadline());
   }
 
-  /** Costs nothing, unlike `view`. */
+  /** The same as in `view`, without computing the rest. */
   get nodes(): RouterView['nodes'] {
     return this.#nodePool.nodes;
   }

@@ -4,6 +4,7 @@ import process from 'node:process';
 import { asksForHelp, ConfigError } from '../config/index.js';
 import { Logger, type LoggerOptions } from '../telemetry/logger.js';
 import { TlsProblem } from '../tls/index.js';
+import { optimiseEarlier } from './compiler.js';
 import { EXIT, StartRefused } from './exit.js';
 import { followReadiness } from './readiness.js';
 import { ServiceManager } from './service-manager.js';
@@ -70,6 +71,7 @@ export async function runService<Config extends ServiceConfig>(
   process.on('uncaughtException', fatal);
   try {
     const service = await start(config, { logger, fatal });
+    optimiseEarlier();
     const manager = new ServiceManager(process.env);
     manager.ready(`${service.who}: started`);
     const unfollow = followReadiness(

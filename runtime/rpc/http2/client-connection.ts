@@ -24,7 +24,7 @@ export interface ClientOptions {
 }
 
 export interface CallEvents {
-  received(message: Buffer): void;
+  readonly received: (message: Buffer) => void;
   /** The last event. Never called before `open` has returned. */
   ended(end: CallStatus): void;
 }
@@ -221,15 +221,14 @@ const STREAMS_MAX = 1_024;
 
 class ClientCall implements StreamListener {
   status = NO_STATUS;
+  readonly received: CallEvents['received'];
 
   constructor(
     readonly connection: ClientConnection,
     readonly stream: Stream,
     readonly events: CallEvents,
-  ) {}
-
-  received(message: Buffer): void {
-    this.events.received(message);
+  ) {
+    this.received = events.received;
   }
 
   halfClosed(): void {

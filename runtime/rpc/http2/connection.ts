@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { status } from '@grpc/grpc-js';
+import { IdMap } from '../../../core/call/id-map.js';
 import { FrameReader } from './frame-reader.js';
 import {
   ConnectionError,
@@ -51,7 +52,7 @@ export abstract class Connection implements Carrier {
   unsentBytes = 0;
   isClosed = false;
   protected readonly socket: Socket;
-  protected readonly streams = new Map<number, Stream>();
+  protected readonly streams = new IdMap<Stream>();
   /** The id of the newest stream. Only clients open streams. */
   protected lastStream = 0;
   /** Frames of streams up to this one may have been sent before the other side knew that we reset them. */
@@ -170,7 +171,7 @@ export abstract class Connection implements Carrier {
   protected close(why: CallStatus): void {
     this.isClosed = true;
     clearInterval(this.#timer);
-    const streams = [...this.streams.values()];
+    const streams = this.streams.values();
     this.streams.clear();
     this.#scheduled.clear();
     for (const stream of streams) stream.close(why);

@@ -1,5 +1,4 @@
 /** One call at a server. Handlers are written for grpc-js, so it behaves like a call of grpc-js, with the same errors. */
-import { EventEmitter } from 'node:events';
 import process from 'node:process';
 import { Duplex } from 'node:stream';
 import { status, type Metadata } from '@grpc/grpc-js';
@@ -37,8 +36,8 @@ export interface CallOrigin extends Pick<Carrier, 'sendHeaders'> {
 /** A timer with a longer delay would fire at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** The handler of a unary call gets this object. It emits `cancelled` at the end of every call. */
-export class ServerCall extends EventEmitter implements StreamListener {
+/** The handler of a unary call gets this object. */
+export class ServerCall implements StreamListener {
   request: unknown;
   cancelled = false;
   /** Calls with equal headers share it. */
@@ -53,9 +52,9 @@ export class ServerCall extends EventEmitter implements StreamListener {
   #bodyMs = 0;
   #hasSentHeaders = false;
   #isEnded = false;
+  #onCancelled: (() => void) | null = null;
 
   constructor(origin: CallOrigin, stream: Stream, head: RequestHead) {
-    super();
     this.metadata = head.metadata;
     this.#origin = origin;
     this.#stream = stream;
@@ -84,6 +83,16 @@ export class ServerCall extends EventEmitter implements StreamListener {
       }
       if (this.#method.requestStream) this.#run(this.#method);
     }
+  }
+
+  /** The only event, at the end of every call. An EventEmitter would cost a hash table for each call. */
+  on(_event: 'cancelled', listener: () => void): void {
+    const earlier = this.#onCancelled;
+    this.#onCancelled = earlier === null ? listener : both(earlier, listener);
+  }
+
+  once(event: 'cancelled', listener: () => void): void {
+    this.on(event, listener);
   }
 
   getPeer(): string {
@@ -133,7 +142,7 @@ export class ServerCall extends EventEmitter implements StreamListener {
     this.cancelled = this.#isEnded = true;
     if (this.#timer !== undefined) clearTimeout(this.#timer);
     const streaming = this.#streaming;
-    if (streaming === null) this.emit('cancelled');
+    if (streaming === null) this.#onCancelled?.();
     // Its handler may be in the middle of a write.
     else process.nextTick(() => streaming.cancel());
   }
@@ -156,14 +165,20 @@ export class ServerCall extends EventEmitter implements StreamListener {
       );
       return;
     }
+    this.sendHeaders();
+    this.#stream.write(message, sent);
+  }
+
+  sendHeaders(): void {
     if (!this.#hasSentHeaders) this.#origin.sendHeaders(this.#stream, RESPONSE_HEADERS, false);
     this.#hasSentHeaders = true;
-    this.#stream.write(message, sent);
   }
 
   end(end: CallStatus): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
+    // A handler that has taken the stream gets no more messages either.
+    this.#stream.listener = this;
     const trailers = encodeTrailers(end);
     this.#stream.finish(
       this.#hasSentHeaders ? trailers : Buffer.concat([RESPONSE_HEADERS, trailers]),
@@ -196,7 +211,7 @@ export class ServerCall extends EventEmitter implements StreamListener {
 }
 
 /** The handler of a call with many messages gets this object. It emits `error` on it to end the call with a status. */
-class StreamingCall extends Duplex {
+export class StreamingCall extends Duplex {
   readonly request: unknown;
   readonly metadata: Metadata;
   cancelled = false;
@@ -224,6 +239,21 @@ class StreamingCall extends Duplex {
     return this.#call.getDeadline();
   }
 
+  /**
+   * For a handler that has its own codec and queue. It gets the messages as bytes, and writes to the returned stream. This object
+   * then only ends the call, and reports its end. The headers are sent at once, and the handler must limit the size of its messages.
+   */
+  takeStream(reader: Pick<StreamListener, 'received' | 'halfClosed'>): Stream {
+    const call = this.#call;
+    call.sendHeaders();
+    this.#stream.listener = {
+      ...reader,
+      unreadable: (problem) => call.unreadable(problem),
+      closed: () => call.closed(),
+    };
+    return this.#stream;
+  }
+
   cancel(): void {
     this.cancelled = true;
     this.emit('cancelled');
@@ -243,6 +273,11 @@ class StreamingCall extends Duplex {
     this.#call.end(this.#status);
   }
 }
+
+const both = (first: () => void, second: () => void) => (): void => {
+  first();
+  second();
+};
 
 function statusOfError({
   code,

@@ -3,7 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { ErrorCode, Flag, FrameType } from './frames.js';
 import { encodeRequest } from './headers.js';
-import type { Method } from './server-call.js';
+import { StreamingCall, type Method } from './server-call.js';
 import { frame, prefixed, serveInMemory, uint32 } from './testing/memory-socket.js';
 
 const SETTINGS = frame(FrameType.settings, 0, 0);
@@ -42,6 +42,31 @@ test('an answer of the same turn is sent before a forced shutdown', async () => 
   });
   await send(call(1));
   expect(socket.frames(FrameType.data)).toHaveLength(1);
+});
+
+test('a handler that has taken its stream gets no message after the end of the call', async () => {
+  const received: string[] = [];
+  const { send } = serve((open) => {
+    if (!(open instanceof StreamingCall)) throw new Error('the call has no stream');
+    const stream = open.takeStream({
+      received: (message) => {
+        received.push(String(message));
+        // More than the client's window, so the end has to wait behind it.
+        stream.write(Buffer.alloc(200_000), null);
+        open.end();
+      },
+      halfClosed: () => received.push('half closed'),
+    });
+  });
+  const headers = frame(
+    FrameType.headers,
+    Flag.endHeaders,
+    1,
+    encodeRequest('/stream', 'test', false),
+  );
+  await send(headers, frame(FrameType.data, 0, 1, prefixed('a')));
+  await send(frame(FrameType.data, 0, 1, prefixed('b')));
+  expect(received).toEqual(['a']);
 });
 
 test('new calls are refused while too many bytes wait for the client', async () => {

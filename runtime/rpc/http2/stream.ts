@@ -103,7 +103,7 @@ export class Stream {
    * stream breaks. `isLast`: a client ends its half of the stream with it.
    */
   write(message: Uint8Array, sent: (() => void) | null, isLast = false): void {
-    if (this.listener === null) return;
+    if (this.listener === null || this.#trailers !== null) return;
     const length = PREFIX_BYTES + message.length;
     if (this.hasUnsent || length > this.sendWindow || length > this.#carrier.room()) {
       const prefix = new Uint8Array(PREFIX_BYTES);

@@ -11,6 +11,7 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js';
 import { ClientConnection } from '../http2/client-connection.js';
+import { StreamingCall } from '../http2/server-call.js';
 import type { HostNames } from './host-names.js';
 import type { Security } from './security.js';
 import { openClient, rememberPeer } from './target.js';
@@ -309,11 +310,21 @@ export function answerStream<Item>(
   greetingTimeoutMs: number,
   owner: StreamOwner<Item>,
 ): MessageStream<Item> {
-  const stream = new MessageStream(call, call.getPeer(), greetingTimeoutMs, owner, {
-    finish: (reason) => (reason === null ? call.end() : call.emit('error', reason)),
-  });
-  call.on('data', (message: Buffer) => stream.receive(message));
-  call.on('end', () => stream.end());
+  const received = (message: Buffer): void => stream.receive(message);
+  const halfClosed = (): void => stream.end();
+  const carrier =
+    call instanceof StreamingCall
+      ? call.takeStream({ received, halfClosed })
+      : call.on('data', received).on('end', halfClosed);
+  const stream: MessageStream<Item> = new MessageStream(
+    carrier,
+    call.getPeer(),
+    greetingTimeoutMs,
+    owner,
+    {
+      finish: (reason) => (reason === null ? call.end() : call.emit('error', reason)),
+    },
+  );
   whenBroken(call, () => stream.lose(null));
   return stream;
 }

@@ -1,19 +1,18 @@
 /** The production codecs for the simulator. Not pure, so the entry points pass them in. */
-import { PeerMessage as WirePeerMessage } from '../../proto/generated/relevo/v1/peer.js';
 import {
   NodeState as WireState,
   Reply as WireReply,
   Request as WireRequest,
 } from '../../proto/generated/relevo/v1/session.js';
 import type { NodeState, Reply, Request } from '../../core/call/frames.js';
-import { fromWire, toWire } from '../../services/node/index.js';
+import { decodeEnvelope, encodeEnvelope, fromWire, toWire } from '../../services/node/index.js';
 import type { Wire } from './codecs.js';
 import { wirePayloads } from './wire-payloads.js';
 
 export const productionWire: Wire = {
   payloads: wirePayloads,
-  encodePeer: (message, sender) => WirePeerMessage.encode(toWire(message, sender)).finish(),
-  decodePeer: (bytes) => fromWire(WirePeerMessage.decode(bytes)),
+  encodePeer: (message, sender) => encodeEnvelope(toWire(message, sender)),
+  decodePeer: (bytes) => fromWire(decodeEnvelope(bytes)),
   request: travelling<Request>(WireRequest),
   reply: travelling<Reply>(WireReply),
   state: travelling<NodeState>(WireState),

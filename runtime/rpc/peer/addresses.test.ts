@@ -5,7 +5,7 @@ import {
   cleanUp,
   cleanups,
   greetingOf,
-  heartbeat,
+  message,
   linkTo,
   listen,
   messagesIn,
@@ -82,7 +82,7 @@ test('hurry() ends the wait for the next attempt, and changes nothing while conn
   link.hurry();
   await journal.until((all) => all.length === 1);
   link.hurry();
-  link.send(heartbeat(1));
+  link.send(message(1));
   await served.until((all) => messagesIn(all).length === 1);
   expect(journal.entries).toEqual(['connected']);
   link.close();

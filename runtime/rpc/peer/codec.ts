@@ -1,12 +1,17 @@
 /** Encodes the messages between nodes (peer.proto) in batches. */
-import {
-  PeerGreeting,
-  type PeerMessage,
-  PeerMessages,
-} from '../../../proto/generated/relevo/v1/peer.js';
+import { PeerGreeting, PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
 import { BATCH_BYTES_MAX } from '../transport/channel.js';
-import { bufferOf, decode, encode } from '../transport/generated-codecs.js';
-import { plainBytes } from '../transport/wire.js';
+import { bufferOf } from '../transport/generated-codecs.js';
+import { fieldBytes, plainBytes, WireReader, writeVarint } from '../transport/wire.js';
+import { decodeEnvelope, envelopeBytes, writeEnvelope, type Envelope } from './envelope.js';
+
+export interface PeerBatch {
+  greeting?: PeerGreeting;
+  readonly messages: Envelope[];
+}
+
+const GREETING = 0x0a;
+const MESSAGE = 0x12;
 
 /** The first message of the node that dials. */
 export function encodePeerGreeting(greeting: PeerGreeting): Buffer {
@@ -19,45 +24,41 @@ export function encodePeerAnswer(greeting: PeerGreeting): Buffer {
 }
 
 /** Emits the messages in order, in batches of about BATCH_BYTES_MAX. A larger message goes alone. */
-export function encodeMessages(
-  messages: readonly PeerMessage[],
-  emit: (message: Buffer) => void,
-): void {
-  let first = 0;
+export function encodeBatches(messages: readonly Envelope[], emit: (batch: Buffer) => void): void {
+  let batch: Envelope[] = [];
   let bytes = 0;
-  for (let at = 0; at < messages.length; at += 1) {
-    const size = roughBytes(messages[at] as PeerMessage);
-    if (at > first && bytes + size > BATCH_BYTES_MAX) {
-      emit(encoded(messages.slice(first, at)));
-      first = at;
+  for (const message of messages) {
+    const size = fieldBytes(envelopeBytes(message));
+    if (bytes > 0 && bytes + size > BATCH_BYTES_MAX) {
+      emit(joined(batch, bytes));
+      batch = [];
       bytes = 0;
     }
+    batch.push(message);
     bytes += size;
   }
-  emit(encoded(first === 0 ? messages : messages.slice(first)));
+  emit(joined(batch, bytes));
 }
 
-/** Throws an Error of the generated codec. The bytes in the messages are views of `message`. */
-export function decodeMessages(message: Buffer): PeerMessages {
-  return decode(PeerMessages, plainBytes(message));
-}
-
-function encoded(messages: readonly PeerMessage[]): Buffer {
-  return bufferOf(encode(PeerMessages, { messages: messages as PeerMessage[] }));
-}
-
-/** Estimates the encoded size. Only the parts that can be long are counted exactly. */
-export function roughBytes(message: PeerMessage): number {
-  switch (message.kind?.$case) {
-    case 'appendRequest':
-      return 64 + message.kind.value.lines.length;
-    case 'snapshotChunk':
-      return 128 + message.kind.value.data.length;
-    case 'forwardRequest':
-      return 32 + message.kind.value.request.length;
-    case 'forwardReply':
-      return 32 + message.kind.value.reply.length;
-    default:
-      return 64;
+function joined(messages: readonly Envelope[], bytes: number): Buffer {
+  const batch = Buffer.allocUnsafe(bytes);
+  let at = 0;
+  for (const message of messages) {
+    batch[at] = MESSAGE;
+    at = writeEnvelope(batch, writeVarint(batch, at + 1, envelopeBytes(message)), message);
   }
+  return batch;
+}
+
+/** Throws an Error if it is malformed. The bytes in the messages are views of `batch`. */
+export function decodeBatch(batch: Buffer): PeerBatch {
+  const reader = new WireReader(plainBytes(batch));
+  const decoded: PeerBatch = { messages: [] };
+  while (reader.position < reader.length) {
+    const tag = reader.varint();
+    if (tag === MESSAGE) decoded.messages.push(decodeEnvelope(reader.data()));
+    else if (tag === GREETING) decoded.greeting = PeerGreeting.decode(reader.data());
+    else reader.skip(tag);
+  }
+  return decoded;
 }

@@ -1,12 +1,13 @@
 /** This node's stream to one peer. The link reconnects whenever the stream breaks. */
 import { status } from '@grpc/grpc-js';
 import type { TlsIdentity } from '../../tls/index.js';
-import { PeerGreeting, type PeerMessage } from '../../../proto/generated/relevo/v1/peer.js';
+import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { PEER_CHANNEL_OPTIONS, streamEnd, type StreamEnd } from '../transport/channel.js';
 import { HOST_NAMES, type HostNames } from '../transport/host-names.js';
 import { dialStream, type MessageStream } from '../transport/message-stream.js';
 import { peerSecurity } from '../transport/security.js';
-import { encodeMessages, encodePeerGreeting, roughBytes } from './codec.js';
+import { encodeBatches, encodePeerGreeting } from './codec.js';
+import { envelopeBytes, type Envelope } from './envelope.js';
 import { greetingMismatch } from './greeting.js';
 import { NO_MEMBER, PEER_PATH } from './server.js';
 
@@ -71,10 +72,10 @@ export class PeerLink {
   readonly #greeting: () => PeerGreeting;
   readonly #events: PeerLinkEvents;
   readonly #options: Required<PeerLinkOptions>;
-  #stream: MessageStream<PeerMessage> | null = null;
+  #stream: MessageStream<Envelope> | null = null;
   #timer: NodeJS.Timeout | undefined;
   #closed = false;
-  /** Approximate size of the messages that are not encoded yet. */
+  /** The size of the messages that are not encoded yet. */
   #queuedBytes = 0;
   /** Failed attempts in a row. */
   #failures = 0;
@@ -115,8 +116,8 @@ export class PeerLink {
    * Queues a message. All messages of one turn of the event loop are sent together, in order. Returns false if the
    * message was dropped, because there is no connection or too much is pending.
    */
-  send(message: PeerMessage): boolean {
-    const bytes = roughBytes(message);
+  send(message: Envelope): boolean {
+    const bytes = envelopeBytes(message);
     const stream = this.#stream;
     if (!stream?.isGreeted || this.pendingBytes + bytes > this.#options.pendingBytesMax)
       return false;
@@ -156,12 +157,12 @@ export class PeerLink {
     }
     const route = { address, path: PEER_PATH, channel: PEER_CHANNEL_OPTIONS, names };
     const security = peerSecurity(identity, ours.toNodeId);
-    const stream = dialStream<PeerMessage>(
+    const stream = dialStream<Envelope>(
       { ...route, security, greetingTimeoutMs, fastHttp2 },
       {
         encode: (messages, push) => {
           this.#queuedBytes = 0;
-          encodeMessages(messages, push);
+          encodeBatches(messages, push);
         },
         received: (message) => {
           this.#receive(stream, ours, message);
@@ -175,7 +176,7 @@ export class PeerLink {
   }
 
   /** A peer sends only its greeting on this stream. */
-  #receive(stream: MessageStream<PeerMessage>, ours: PeerGreeting, message: Buffer): void {
+  #receive(stream: MessageStream<Envelope>, ours: PeerGreeting, message: Buffer): void {
     let theirs: PeerGreeting;
     try {
       theirs = PeerGreeting.decode(message);

@@ -3,18 +3,16 @@ import {
   GrpcServer,
   PEER_PORT_LIMITS,
   type PeerGreeting,
-  type PeerMessage,
   servePeers,
   PEER_SERVER_OPTIONS,
 } from './index.js';
 import {
-  append,
   cleanUp,
   cleanups,
   greetingOf,
-  heartbeat,
   linkTo,
   listen,
+  message,
   messagesIn,
   relayTo,
 } from './testing/loopback.js';
@@ -26,11 +24,11 @@ test('both sides introduce themselves; messages arrive in order, a turn as one b
   const { link, first } = linkTo(address);
   const { greeting } = await first('connected');
   expect(greeting).toEqual(greetingOf(2, 1, { hasHistory: true }));
-  for (const round of [1, 2, 3]) link.send(heartbeat(round));
+  for (const round of [1, 2, 3]) link.send(message(round));
   const seen = await journal.until((all) => messagesIn(all).length === 3);
   expect(seen).toEqual([
     { type: 'opened', greeting: greetingOf(1, 2) },
-    { type: 'messages', from: 1, messages: [heartbeat(1), heartbeat(2), heartbeat(3)] },
+    { type: 'messages', from: 1, messages: [message(1), message(2), message(3)] },
   ]);
 });
 
@@ -38,14 +36,11 @@ test('large messages are cut into several, in order, and arrive whole', async ()
   const { journal, address } = await listen();
   const { link, first } = linkTo(address);
   await first('connected');
-  const sent = [600_000, 600_000, 10, 13_000_000, 3].map((size, at) => append(at + 1, size));
-  for (const message of sent) link.send(message);
+  const sent = [600_000, 600_000, 10, 13_000_000, 3].map((size, at) => message(at + 1, size));
+  for (const each of sent) link.send(each);
   const seen = await journal.until((all) => messagesIn(all).length === sent.length);
-  const linesOf = (messages: PeerMessage[]) =>
-    messages.map(({ kind }) => (kind?.$case === 'appendRequest' ? kind.value.lines : null));
-  const [got, expected] = [linesOf(messagesIn(seen)), linesOf(sent)];
-  got.forEach((lines, at) => {
-    expect(Buffer.compare(lines as Uint8Array, expected[at] as Uint8Array)).toBe(0);
+  messagesIn(seen).forEach((got, at) => {
+    expect(Buffer.compare(got.fields[1] as Uint8Array, sent[at]?.fields[1] as Uint8Array)).toBe(0);
   });
   expect(seen.filter(({ type }) => type === 'messages').length).toBeGreaterThanOrEqual(3);
 });
@@ -107,12 +102,12 @@ describe('a lost stream', () => {
     const { journal, address } = await listen();
     const older = linkTo(address);
     await older.first('connected');
-    older.link.send(heartbeat(1));
+    older.link.send(message(1));
     await journal.until((all) => messagesIn(all).length === 1);
     const newer = linkTo(address, { incarnation: 'again' });
     await newer.first('connected');
     older.link.close();
-    newer.link.send(heartbeat(2));
+    newer.link.send(message(2));
     await journal.until((all) => messagesIn(all).length === 2);
     newer.link.close();
     const seen = await journal.until((all) => all.some(({ type }) => type === 'closed'));
@@ -131,7 +126,7 @@ describe('bounded', () => {
     const { address, server } = await listen();
     server.forceShutdown();
     const { link } = linkTo(address);
-    expect([link.send(heartbeat(1)), link.send(heartbeat(2))]).toEqual([false, false]);
+    expect([link.send(message(1)), link.send(message(2))]).toEqual([false, false]);
     expect(link.pendingBytes).toBeLessThan(1_000);
   });
 
@@ -140,7 +135,7 @@ describe('bounded', () => {
     const limit = 8 * 1024 * 1024;
     const { link, first } = linkTo(address, {}, { pendingBytesMax: limit });
     await first('connected');
-    const sent = Array.from({ length: 40 }, (_, at) => link.send(append(at, 1024 * 1024)));
+    const sent = Array.from({ length: 40 }, (_, at) => link.send(message(at, 1024 * 1024)));
     expect(link.pendingBytes).toBeLessThanOrEqual(limit);
     expect(sent.filter((isSent) => !isSent)).toHaveLength(33);
   });
@@ -151,7 +146,7 @@ describe('bounded', () => {
     await first('connected');
     link.close();
     await served.until((all) => all.some(({ type }) => type === 'closed'));
-    link.send(heartbeat(1));
+    link.send(message(1));
     expect(journal.entries.map(({ type }) => type)).toEqual(['connected']);
   });
 });
@@ -239,7 +234,7 @@ describe('bad input', () => {
     const { link, first } = linkTo(address);
     await first('connected');
     await call(address, [Buffer.from([0x0a, 0xff])]);
-    link.send(heartbeat(1));
+    link.send(message(1));
     await journal.until((all) => messagesIn(all).length === 1);
     expect(link.connected).toBe(true);
   });

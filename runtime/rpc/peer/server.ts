@@ -1,10 +1,6 @@
 /** The receiving side of the streams between nodes: each peer sends its messages on the stream that it opened. */
 import { type Server, status } from '@grpc/grpc-js';
-import {
-  type PeerGreeting,
-  type PeerMessage,
-  type PeerMessages,
-} from '../../../proto/generated/relevo/v1/peer.js';
+import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel.js';
 import {
   answerStream,
@@ -12,7 +8,8 @@ import {
   type MessageStream,
   streamService,
 } from '../transport/message-stream.js';
-import { decodeMessages, encodePeerAnswer } from './codec.js';
+import { decodeBatch, encodePeerAnswer, type PeerBatch } from './codec.js';
+import type { Envelope } from './envelope.js';
 import { greetingMismatch } from './greeting.js';
 
 export const PEER_PATH = '/relevo.v1.Peer/Connect';
@@ -28,7 +25,7 @@ export interface PeerServerHandler {
   exclusion(greeting: PeerGreeting): string | null;
   opened(greeting: PeerGreeting): void;
   /** Messages in the order in which the peer sent them. Their bytes are views of one received message. */
-  messages(from: number, messages: PeerMessage[]): void;
+  messages(from: number, messages: Envelope[]): void;
   /** A peer's stream has ended, and the peer has not opened a newer one. */
   closed(from: number): void;
   /** A peer was rejected, here or by `refusal`. For the log. */
@@ -82,9 +79,9 @@ export function servePeers(
   return (peer) => streams.get(peer)?.end();
 }
 
-function decodedOf(port: PeerPort, stream: PeerStream, message: Buffer): PeerMessages | null {
+function decodedOf(port: PeerPort, stream: PeerStream, message: Buffer): PeerBatch | null {
   try {
-    return decodeMessages(message);
+    return decodeBatch(message);
   } catch (error) {
     const text =
       `a peer message of ${message.length} bytes is malformed (${(error as Error).message}); ` +

@@ -9,6 +9,7 @@ import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import { isMember, nodeId, type Membership, type NodeId } from '../../../core/raft/index.js';
 import type { GrpcServer } from '../../../runtime/rpc/peer/index.js';
 import {
+  type Envelope,
   type HostNames,
   PeerLink,
   type PeerLinkEvents,
@@ -16,7 +17,6 @@ import {
   servePeers,
   RejectionLog,
   type PeerGreeting,
-  type PeerMessage as WireMessage,
 } from '../../../runtime/rpc/peer/index.js';
 import { commonProtocol, releaseOf, type Program } from '../../../core/call/versions.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
@@ -58,6 +58,9 @@ export class Peers {
   readonly #address: string;
   /** Ends the incoming stream of a peer. */
   readonly #disconnect: (peer: number) => void;
+  readonly #malformed = new RejectionLog(({ address, why, count }) => {
+    this.#events.log('warn', 'malformed peer message', { address, message: why, count });
+  });
   #isClosed = false;
 
   constructor(server: GrpcServer, config: PeersConfig, replica: Replica, events: PeersEvents) {
@@ -238,7 +241,7 @@ export class Peers {
   }
 
   /** Drops the whole batch if one message is malformed. Raft repeats important messages. */
-  #receive(from: NodeId, batch: readonly WireMessage[]): void {
+  #receive(from: NodeId, batch: readonly Envelope[]): void {
     if (this.#isStranger(from)) return;
     if (this.#isExcluded(from)) {
       // It connects again, and learns that it was removed.
@@ -251,7 +254,7 @@ export class Peers {
     try {
       messages = batch.map(fromWire);
     } catch (error) {
-      this.#events.log('warn', 'malformed peer message', { peer: from, message: String(error) });
+      this.#malformed.add(this.#greetings.get(from)?.address ?? '', String(error));
       return;
     }
     this.#events.event({ type: 'peer', from, messages });

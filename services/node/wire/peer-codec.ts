@@ -1,10 +1,11 @@
-/** Converts messages between nodes: from Raft's plain objects to protobuf, and back. */
+/** Converts the messages between nodes to lists of fields, and back. Each list of fields has the order of peer.proto. */
 import {
   logIndex,
   nodeId,
   term as termOf,
   type Message,
   type MessageOf,
+  type Term,
 } from '../../../core/raft/index.js';
 import {
   decodeReply,
@@ -12,242 +13,198 @@ import {
   encodeReply,
   encodeRequest,
 } from '../../../runtime/rpc/session/codec.js';
-import { MalformedMessage } from '../../../runtime/rpc/transport/wire.js';
-import type { PeerMessage as WireMessage } from '../../../proto/generated/relevo/v1/peer.js';
+import { byteStringOf, MalformedMessage } from '../../../runtime/rpc/transport/wire.js';
 import { decodeLines, type Storage } from '../../../core/storage/index.js';
 import type { PeerMessage } from '../core/ports.js';
+import {
+  bytesOf,
+  flagOf,
+  numberOf,
+  numbersOf,
+  packed,
+  type Envelope,
+  type Fields,
+} from '../../../runtime/rpc/peer/envelope.js';
 
 /** The part of the storage that the codec needs: log lines, which are sent as they are on disk. */
 export type LineSource = Pick<Storage, 'linesBetween' | 'chainAt'>;
 
-export function toWire(message: PeerMessage, lines: LineSource): WireMessage {
+/** The fields of PeerMessage. */
+const KINDS = {
+  'pre-vote-request': 2,
+  'pre-vote-reply': 3,
+  'vote-request': 4,
+  'vote-reply': 5,
+  'append-request': 6,
+  'append-reply': 7,
+  'heartbeat-request': 8,
+  'heartbeat-reply': 9,
+  'read-index-request': 10,
+  'read-index-reply': 11,
+  'snapshot-chunk': 12,
+  'snapshot-reply': 13,
+  'timeout-now': 14,
+  'forward-request': 15,
+  'forward-reply': 16,
+  'leadership-request': 17,
+} as const;
+
+/** By the number of the field. */
+const TYPES = new Map(
+  Object.entries(KINDS).map(([type, kind]) => [kind as number, type as keyof typeof KINDS]),
+);
+
+export function toWire(message: PeerMessage, lines: LineSource): Envelope {
   switch (message.type) {
-    case 'raft':
-      return raftToWire(message.message, lines);
-    case 'forward-request': {
-      const value = { id: message.id, request: encodeRequest(message.request) };
-      return wire(0, { $case: 'forwardRequest', value });
+    case 'raft': {
+      const { term, type } = message.message;
+      return { term, kind: KINDS[type], fields: fieldsOf(message.message, lines) };
     }
-    case 'forward-reply': {
-      const value = { id: message.id, reply: encodeReply(message.reply) };
-      return wire(0, { $case: 'forwardReply', value });
-    }
+    case 'forward-request':
+      return {
+        term: 0,
+        kind: KINDS[message.type],
+        fields: [message.id, encodeRequest(message.request)],
+      };
+    case 'forward-reply':
+      return {
+        term: 0,
+        kind: KINDS[message.type],
+        fields: [message.id, encodeReply(message.reply)],
+      };
     case 'leadership-request':
-      return wire(0, { $case: 'leadershipRequest', value: {} });
+      return { term: 0, kind: KINDS[message.type], fields: [] };
   }
 }
 
-function wire(term: number, kind: NonNullable<WireMessage['kind']>): WireMessage {
-  return { term, kind };
-}
-
-/** Where the fields have the same names, the message itself is encoded; the codec ignores its other fields. */
-function raftToWire(message: Message, lines: LineSource): WireMessage {
-  const { term } = message;
+function fieldsOf(message: Message, lines: LineSource): Fields {
   switch (message.type) {
-    case 'pre-vote-request': {
-      const { last, hinted } = message;
-      const value = { lastIndex: last.index, lastTerm: last.term, hinted };
-      return wire(term, { $case: 'preVoteRequest', value });
-    }
+    case 'pre-vote-request':
+      return [message.last.index, message.last.term, message.hinted];
     case 'pre-vote-reply':
-      return wire(term, { $case: 'preVoteReply', value: message });
-    case 'vote-request': {
-      const { last, transfer } = message;
-      const value = { lastIndex: last.index, lastTerm: last.term, transfer };
-      return wire(term, { $case: 'voteRequest', value });
-    }
+      return [message.granted, message.proposedTerm];
+    case 'vote-request':
+      return [message.last.index, message.last.term, message.transfer];
     case 'vote-reply':
-      return wire(term, { $case: 'voteReply', value: message });
+      return [message.granted];
     case 'append-request':
-      return wire(term, { $case: 'appendRequest', value: appendToWire(message, lines) });
+      return fieldsOfAppend(message, lines);
     case 'append-reply':
-      return wire(term, { $case: 'appendReply', value: appendReplyToWire(message) });
+      if (message.success) return [true, message.matchIndex];
+      return [false, 0, message.refusedIndex, message.hint.index, message.hint.term, message.lost];
     case 'heartbeat-request':
-      return wire(term, { $case: 'heartbeatRequest', value: message });
+      return [message.commitIndex, message.round];
     case 'heartbeat-reply':
-      return wire(term, { $case: 'heartbeatReply', value: message });
+      return [message.round, message.matchIndex];
     case 'read-index-request':
-      return wire(term, { $case: 'readIndexRequest', value: message });
-    case 'read-index-reply': {
-      const { id, index } = message;
-      const value = { id, confirmed: index !== null, index: index ?? 0 };
-      return wire(term, { $case: 'readIndexReply', value });
+      return [message.id];
+    case 'read-index-reply':
+      return [message.id, message.index !== null, message.index ?? 0];
+    case 'snapshot-chunk': {
+      const { index, term, size, membership } = message.snapshot;
+      const { voters, learners } = membership;
+      return [index, term, size, message.offset, message.data, packed(voters), packed(learners)];
     }
-    case 'snapshot-chunk':
-      return wire(term, { $case: 'snapshotChunk', value: chunkToWire(message) });
     case 'snapshot-reply':
-      return wire(term, { $case: 'snapshotReply', value: message });
+      return [message.index, message.offset, message.installed];
     case 'timeout-now':
-      return wire(term, { $case: 'timeoutNow', value: {} });
+      return [];
   }
 }
 
-type WireValue<C extends NonNullable<WireMessage['kind']>['$case']> = Extract<
-  NonNullable<WireMessage['kind']>,
-  { $case: C }
->['value'];
-
-function appendToWire(
-  message: MessageOf<'append-request'>,
-  lines: LineSource,
-): WireValue<'appendRequest'> {
-  const { previous, entries, commitIndex } = message;
+function fieldsOfAppend(message: MessageOf<'append-request'>, lines: LineSource): Fields {
+  const { previous, entries, commitIndex, confirmed } = message;
   const first = entries[0];
-  const last = entries[entries.length - 1];
-  return {
-    previousIndex: previous.index,
-    previousTerm: previous.term,
-    previousChain: lines.chainAt(previous.index),
-    commitIndex,
-    lines: first && last ? lines.linesBetween(first.index, last.index) : new Uint8Array(0),
-    confirmed: message.confirmed === true,
-  };
+  const last = entries.at(-1);
+  const chain = Buffer.from(lines.chainAt(previous.index), 'latin1');
+  const data = first && last && lines.linesBetween(first.index, last.index);
+  return [previous.index, previous.term, chain, commitIndex, data, confirmed];
 }
 
-function appendReplyToWire(message: MessageOf<'append-reply'>): WireValue<'appendReply'> {
-  if (message.success) {
-    const { matchIndex } = message;
-    return { success: true, matchIndex, refusedIndex: 0, hintIndex: 0, hintTerm: 0, lost: false };
-  }
-  const { refusedIndex, hint } = message;
-  return {
-    success: false,
-    matchIndex: 0,
-    refusedIndex,
-    hintIndex: hint.index,
-    hintTerm: hint.term,
-    lost: message.lost === true,
-  };
-}
-
-function chunkToWire(message: MessageOf<'snapshot-chunk'>): WireValue<'snapshotChunk'> {
-  const { snapshot, offset, data } = message;
-  return {
-    index: snapshot.index,
-    snapshotTerm: snapshot.term,
-    size: snapshot.size,
-    offset,
-    data,
-    voters: [...snapshot.membership.voters],
-    learners: [...snapshot.membership.learners],
-  };
-}
-
-/** Decodes a message. Throws `MalformedMessage`, or `LinesMalformed` of the storage. */
-export function fromWire(message: WireMessage): PeerMessage {
-  const { kind } = message;
-  if (kind === undefined) {
-    throw new MalformedMessage('a message of no known kind; is the other node newer than this?');
-  }
-  switch (kind.$case) {
-    case 'forwardRequest': {
-      const { id, request } = kind.value;
-      return { type: 'forward-request', id, request: decodeRequest(request) };
-    }
-    case 'forwardReply': {
-      const { id, reply } = kind.value;
-      return { type: 'forward-reply', id, reply: decodeReply(reply) };
-    }
-    case 'leadershipRequest':
-      return { type: 'leadership-request' };
+/** Throws `MalformedMessage`, or `LinesMalformed` of the storage. */
+export function fromWire({ term, kind, fields }: Envelope): PeerMessage {
+  const type = TYPES.get(kind);
+  switch (type) {
+    case undefined:
+      throw new MalformedMessage('a message of no known kind; is the other node newer than this?');
+    case 'forward-request':
+      return { type, id: numberOf(fields[0]), request: decodeRequest(bytesOf(fields[1])) };
+    case 'forward-reply':
+      return { type, id: numberOf(fields[0]), reply: decodeReply(bytesOf(fields[1])) };
+    case 'leadership-request':
+      return { type };
     default:
-      return { type: 'raft', message: raftFromWire(termOf(message.term), kind) };
+      return { type: 'raft', message: messageOf(type, termOf(term), fields) };
   }
 }
 
-type RaftKind = Exclude<
-  NonNullable<WireMessage['kind']>,
-  { $case: 'forwardRequest' | 'forwardReply' | 'leadershipRequest' }
->;
+const indexOf = (field: Fields[number]) => logIndex(numberOf(field));
 
-function raftFromWire(term: Message['term'], kind: RaftKind): Message {
-  switch (kind.$case) {
-    case 'preVoteRequest': {
-      const { lastIndex, lastTerm, hinted } = kind.value;
-      const last = { index: logIndex(lastIndex), term: termOf(lastTerm) };
-      return { type: 'pre-vote-request', term, last, hinted };
+/** An index, and the term in the next field. */
+const positionAt = (fields: Fields, at: number) => ({
+  index: indexOf(fields[at]),
+  term: termOf(numberOf(fields[at + 1])),
+});
+
+function messageOf(type: Message['type'], term: Term, fields: Fields): Message {
+  const { 0: first, 1: second, 2: third } = fields;
+  switch (type) {
+    case 'pre-vote-request':
+      return { type, term, last: positionAt(fields, 0), hinted: flagOf(third) };
+    case 'pre-vote-reply':
+      return { type, term, granted: flagOf(first), proposedTerm: termOf(numberOf(second)) };
+    case 'vote-request':
+      return { type, term, last: positionAt(fields, 0), transfer: flagOf(third) };
+    case 'vote-reply':
+      return { type, term, granted: flagOf(first) };
+    case 'append-request':
+      return appendOf(term, fields);
+    case 'append-reply': {
+      if (flagOf(first)) return { type, term, success: true, matchIndex: indexOf(second) };
+      const refused = { refusedIndex: indexOf(third), hint: positionAt(fields, 3) };
+      return { type, term, success: false, ...refused, ...(flagOf(fields[5]) && { lost: true }) };
     }
-    case 'preVoteReply': {
-      const { granted, proposedTerm } = kind.value;
-      return { type: 'pre-vote-reply', term, granted, proposedTerm: termOf(proposedTerm) };
-    }
-    case 'voteRequest': {
-      const { lastIndex, lastTerm, transfer } = kind.value;
-      const last = { index: logIndex(lastIndex), term: termOf(lastTerm) };
-      return { type: 'vote-request', term, last, transfer };
-    }
-    case 'voteReply':
-      return { type: 'vote-reply', term, granted: kind.value.granted };
-    case 'appendRequest': {
-      const { previousIndex, previousTerm, previousChain, commitIndex } = kind.value;
+    case 'heartbeat-request':
+      return { type, term, commitIndex: indexOf(first), round: numberOf(second) };
+    case 'heartbeat-reply':
+      return { type, term, round: numberOf(first), matchIndex: indexOf(second) };
+    case 'read-index-request':
+      return { type, term, id: numberOf(first) };
+    case 'read-index-reply':
+      return { type, term, id: numberOf(first), index: flagOf(second) ? indexOf(third) : null };
+    case 'snapshot-chunk':
+      return chunkOf(term, fields);
+    case 'snapshot-reply':
       return {
-        type: 'append-request',
+        type,
         term,
-        previous: { index: logIndex(previousIndex), term: termOf(previousTerm) },
-        entries: decodeLines(previousChain, kind.value.lines),
-        commitIndex: logIndex(commitIndex),
-        ...(kind.value.confirmed && { confirmed: true }),
+        index: indexOf(first),
+        offset: numberOf(second),
+        installed: flagOf(third),
       };
-    }
-    case 'appendReply':
-      return appendReplyOf(term, kind.value);
-    case 'heartbeatRequest': {
-      const { commitIndex, round } = kind.value;
-      return { type: 'heartbeat-request', term, commitIndex: logIndex(commitIndex), round };
-    }
-    case 'heartbeatReply': {
-      const { round, matchIndex } = kind.value;
-      return { type: 'heartbeat-reply', term, round, matchIndex: logIndex(matchIndex) };
-    }
-    case 'readIndexRequest':
-      return { type: 'read-index-request', term, id: kind.value.id };
-    case 'readIndexReply': {
-      const { id, confirmed, index } = kind.value;
-      return {
-        type: 'read-index-reply',
-        term,
-        id,
-        index: confirmed ? logIndex(index) : null,
-      };
-    }
-    case 'snapshotChunk':
-      return chunkOf(term, kind.value);
-    case 'snapshotReply': {
-      const { index, offset, installed } = kind.value;
-      return { type: 'snapshot-reply', term, index: logIndex(index), offset, installed };
-    }
-    case 'timeoutNow':
-      return { type: 'timeout-now', term };
+    case 'timeout-now':
+      return { type, term };
   }
 }
 
-function appendReplyOf(term: Message['term'], value: WireValue<'appendReply'>): Message {
-  if (value.success) {
-    return { type: 'append-reply', term, success: true, matchIndex: logIndex(value.matchIndex) };
-  }
+function appendOf(term: Term, fields: Fields): Message {
+  const { 2: chain, 3: commitIndex, 4: lines, 5: confirmed } = fields;
   return {
-    type: 'append-reply',
+    type: 'append-request',
     term,
-    success: false,
-    refusedIndex: logIndex(value.refusedIndex),
-    hint: { index: logIndex(value.hintIndex), term: termOf(value.hintTerm) },
-    ...(value.lost && { lost: true }),
+    previous: positionAt(fields, 0),
+    entries: decodeLines(byteStringOf(bytesOf(chain)), bytesOf(lines)),
+    commitIndex: indexOf(commitIndex),
+    ...(flagOf(confirmed) && { confirmed: true }),
   };
 }
 
-function chunkOf(term: Message['term'], value: WireValue<'snapshotChunk'>): Message {
-  const { index, snapshotTerm, size, offset, data, voters, learners } = value;
-  return {
-    type: 'snapshot-chunk',
-    term,
-    snapshot: {
-      index: logIndex(index),
-      term: termOf(snapshotTerm),
-      size,
-      membership: { voters: voters.map(nodeId), learners: learners.map(nodeId) },
-    },
-    offset,
-    data,
+function chunkOf(term: Term, fields: Fields): Message {
+  const { 2: size, 3: offset, 4: data, 5: voters, 6: learners } = fields;
+  const membership = {
+    voters: numbersOf(voters).map(nodeId),
+    learners: numbersOf(learners).map(nodeId),
   };
+  const snapshot = { ...positionAt(fields, 0), size: numberOf(size), membership };
+  return { type: 'snapshot-chunk', term, snapshot, offset: numberOf(offset), data: bytesOf(data) };
 }

@@ -1,7 +1,6 @@
 /** Valid messages between nodes, near to where a small cluster of three would be. */
 import { logIndex, nodeId, term, type Message } from '../../../core/raft/index.js';
-import { toWire } from '../../../services/node/index.js';
-import { PeerMessage as WirePeerMessage } from '../../../proto/generated/relevo/v1/peer.js';
+import { encodeEnvelope, toWire } from '../../../services/node/index.js';
 import type { PeerMessage } from '../../../services/node/core/ports.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { noise } from '../mutations/bytes.js';
@@ -108,5 +107,5 @@ export function wireOf(message: PeerMessage): Uint8Array {
     chainAt: () => '00000000',
     linesBetween: () => linesOfEntries('00000000', entries),
   };
-  return new Uint8Array(WirePeerMessage.encode(toWire(message, lines)).finish());
+  return encodeEnvelope(toWire(message, lines));
 }

@@ -1,9 +1,6 @@
 /** The streams between nodes: messages and greetings, as bytes. */
-import { fromWire } from '../../../services/node/index.js';
-import {
-  PeerGreeting,
-  PeerMessage as WirePeerMessage,
-} from '../../../proto/generated/relevo/v1/peer.js';
+import { decodeEnvelope, fromWire } from '../../../services/node/index.js';
+import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { LinesMalformed } from '../../../core/storage/index.js';
 import { PROGRAM } from '../../../core/call/versions.js';
 import type { PeerMessage } from '../../../services/node/core/ports.js';
@@ -32,10 +29,8 @@ export function decodedBy<Message>(
 
 /** Null: the stream would drop it, with words that may be logged. */
 export function peerMessageOf(bytes: Uint8Array): PeerMessage | null {
-  const wire = decodedBy(WirePeerMessage, bytes);
-  if (wire === null) return null;
   try {
-    return fromWire(wire);
+    return fromWire(decodeEnvelope(bytes));
   } catch (error) {
     if (!(error instanceof MalformedMessage) && !(error instanceof LinesMalformed)) throw error;
     checkWords(error.message);

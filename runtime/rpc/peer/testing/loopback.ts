@@ -1,13 +1,13 @@
 /** Two nodes that are connected over loopback: what each side reports is kept in a journal. */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import {
+  type Envelope,
   GrpcServer,
   PEER_PORT_LIMITS,
   type PeerGreeting,
   PeerLink,
   type PeerLinkOptions,
   type PeerLoss,
-  type PeerMessage,
   servePeers,
   PEER_SERVER_OPTIONS,
 } from '../index.js';
@@ -38,29 +38,16 @@ export const greetingOf = (
   ...change,
 });
 
-export const heartbeat = (round: number): PeerMessage => ({
+/** The streams do not look into a message, so it can have any fields. */
+export const message = (number: number, size = 3): Envelope => ({
   term: 3,
-  kind: { $case: 'heartbeatRequest', value: { commitIndex: 1, round } },
-});
-
-export const append = (previousIndex: number, size: number): PeerMessage => ({
-  term: 3,
-  kind: {
-    $case: 'appendRequest',
-    value: {
-      previousIndex,
-      previousTerm: 1,
-      previousChain: '00000000',
-      commitIndex: 0,
-      lines: new Uint8Array(size).fill(previousIndex),
-      confirmed: false,
-    },
-  },
+  kind: 6,
+  fields: [number + 1, new Uint8Array(size).fill(number)],
 });
 
 type ServerEntry =
   | { type: 'opened'; greeting: PeerGreeting }
-  | { type: 'messages'; from: number; messages: PeerMessage[] }
+  | { type: 'messages'; from: number; messages: Envelope[] }
   | { type: 'closed'; from: number }
   | { type: 'refused'; message: string };
 
@@ -129,7 +116,7 @@ export function linkTo(
   return { link, journal, first };
 }
 
-export const messagesIn = (entries: ServerEntry[]): PeerMessage[] =>
+export const messagesIn = (entries: ServerEntry[]): Envelope[] =>
   entries.flatMap((entry) => (entry.type === 'messages' ? entry.messages : []));
 
 /** A TCP relay whose connections can be cut. */

@@ -100,9 +100,27 @@ test('a batch holds as many entries as fit, and one that does not', () => {
   expect(log.batch(logIndex(4), 2 * one).map(({ index }) => index)).toEqual([4, 5]);
   expect(log.batch(logIndex(6), 1).map(({ index }) => index)).toEqual([6]);
   expect(log.batch(logIndex(8), 1000)).toEqual([]);
-  expect(log.batch(logIndex(5), 1000)).toBe(log.batch(logIndex(5), 1000));
   log.append([{ ...at(8, 2), body: command('"a":1') }]);
   expect(log.batch(logIndex(5), 1000)).toHaveLength(4);
+});
+
+test('a log that has released entries to their sources answers as before', () => {
+  const entries = entriesOf([1, 1, 2, 2, 3], 4);
+  const state = { base: at(3, 1), entries, durableIndex: logIndex(8) };
+  const [whole, released] = [logOf(state), logOf(state)];
+  const entryAt = (index: number): Entry => entries[index - 4] as Entry;
+  for (const entry of entries.slice(0, 4))
+    released.release(entry.index, { term: entry.term, entryAt });
+  const answersOf = (log: RaftLog) =>
+    entries.map(({ index, term: entryTerm }) => [
+      log.termAt(index),
+      log.batch(index, 200),
+      log.newestAtMost(index, term(entryTerm - 1)),
+      log.bytesBetween(log.base.index, index),
+      log.dump(),
+    ]);
+  expect(answersOf(released)).toEqual(answersOf(whole));
+  expect(released.between(logIndex(3), logIndex(8))).toEqual(entries);
 });
 
 test('an entry takes the more bytes, the longer its command or the more members it names', () => {

@@ -1,4 +1,4 @@
-import type { Entry, LogIndex, LogPosition, Membership, Term } from './types.js';
+import type { Entry, EntrySource, LogIndex, LogPosition, Membership, Term } from './types.js';
 import { logIndex } from './types.js';
 
 export interface LogState {
@@ -43,9 +43,7 @@ export class RaftLog {
    */
   membership: Membership;
   membershipIndex: LogIndex;
-  private readonly entries: Entry[];
-  /** The last result of `batch`. Followers at the same position share this array. */
-  private cut: readonly Entry[] = [];
+  private readonly entries: (Entry | EntrySource)[];
 
   constructor(state: LogState, memberships: readonly MembershipStep[]) {
     const newest = newestOf(memberships);
@@ -60,7 +58,8 @@ export class RaftLog {
   }
 
   dump(): LogState {
-    return { base: this.base, entries: this.entries.slice(), durableIndex: this.durableIndex };
+    const { base, durableIndex } = this;
+    return { base, entries: this.between(base.index, this.lastIndex), durableIndex };
   }
 
   get firstIndex(): LogIndex {
@@ -92,33 +91,35 @@ export class RaftLog {
           `which holds ${this.firstIndex} to ${this.lastIndex}`,
       );
     }
-    return this.entries.slice(after - this.base.index, upTo - this.base.index);
+    const entries: Entry[] = [];
+    for (let index = after + 1; index <= upTo; index++) entries.push(this.at(index));
+    return entries;
+  }
+
+  /** The entry must be in memory. */
+  private at(index: number): Entry {
+    const held = this.entries[index - this.base.index - 1] as Entry | EntrySource;
+    return 'body' in held ? held : held.entryAt(logIndex(index));
   }
 
   /** The entries from `from` on, up to `maxBytes` in total, but at least one if there is one. */
   batch(from: LogIndex, maxBytes: number): readonly Entry[] {
-    const first = from - this.base.index - 1;
-    const held = this.entries;
-    let end = first;
+    const batch: Entry[] = [];
     let bytes = 0;
-    for (; end < held.length; end++) {
-      const entry = held[end];
-      if (entry === undefined) break;
+    for (let index: number = from; index <= this.lastIndex; index++) {
+      const entry = this.at(index);
       bytes += entryBytes(entry);
-      if (bytes > maxBytes && end > first) break;
+      if (bytes > maxBytes && index > from) break;
+      batch.push(entry);
     }
-    const { cut } = this;
-    const same = cut.length === end - first && cut.length > 0 && cut[0] === held[first];
-    if (same && cut[cut.length - 1] === held[end - 1]) return cut;
-    this.cut = held.slice(first, end);
-    return this.cut;
+    return batch;
   }
 
   bytesBetween(after: LogIndex, upTo: LogIndex): number {
     let bytes = 0;
-    for (let at = after - this.base.index; at < upTo - this.base.index; at++) {
-      const entry = this.entries[at];
-      if (entry !== undefined) bytes += entryBytes(entry);
+    const last = Math.min(upTo, this.lastIndex);
+    for (let index = Math.max(after, this.base.index) + 1; index <= last; index++) {
+      bytes += entryBytes(this.at(index));
     }
     return bytes;
   }
@@ -138,7 +139,8 @@ export class RaftLog {
       else high = middle - 1;
     }
     const entry = this.entries[low - 1];
-    return entry === undefined ? this.base : { index: entry.index, term: entry.term };
+    if (entry === undefined) return this.base;
+    return { index: logIndex(this.base.index + low), term: entry.term };
   }
 
   /**
@@ -185,9 +187,9 @@ export class RaftLog {
     if (index > this.durableIndex) this.durableIndex = index;
   }
 
-  /** Stores an equal entry that needs less memory. */
-  replace(entry: Entry): void {
-    this.entries[entry.index - this.base.index - 1] = entry;
+  /** Keeps `source` instead of the entry. */
+  release(index: LogIndex, source: EntrySource): void {
+    this.entries[index - this.base.index - 1] = source;
   }
 
   /** Removes entries up to `index` from memory. A snapshot must cover them. */

@@ -13,6 +13,7 @@ import type {
   SnapshotMeta,
   Effect,
   Entry,
+  EntrySource,
   LogIndex,
   LogPosition,
   Membership,
@@ -165,9 +166,9 @@ export class Raft {
     return this.core.log.between(after, upTo);
   }
 
-  /** Stores an equal entry that needs less memory. The entry must be in memory. */
-  replaceEntry(entry: Entry): void {
-    this.core.log.replace(entry);
+  /** Keeps `source` instead of the entry, to save memory. The entry must be committed, and in memory. */
+  releaseEntry(index: LogIndex, source: EntrySource): void {
+    this.core.log.release(index, source);
   }
 
   /** One item for each other member. Empty unless this node leads. */

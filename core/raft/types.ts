@@ -22,7 +22,7 @@ export interface Membership {
 
 /**
  * The content of an entry. The core does not read the `text` of a command: it is JSON members without braces, made by
- * the state machine. It may be decoded anew each time. Then `length` has its length, `opening` its first characters, and
+ * the state machine. It may be decoded anew each time. Then `length` has its length (or that of its UTF-8), `opening` its first characters, and
  * `startsWith` compares it with ASCII text, all without decoding it. At a `snapshot` entry, every node writes a snapshot of
  * its state.
  */
@@ -43,6 +43,12 @@ export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
   readonly body: EntryBody;
+}
+
+/** Stands for entries of one term, and makes one only when it is needed. So they need no objects of their own. */
+export interface EntrySource {
+  readonly term: Term;
+  entryAt(index: LogIndex): Entry;
 }
 
 /** A position in a log. Two logs are compared by their last positions (paper, 5.4.1). */

@@ -2,10 +2,10 @@
  * The lines of the log in memory, with the same bytes as in the files, but without the notes. Replication sends these
  * bytes. Entries that have no line yet are encoded here.
  */
-import { InvariantBroken, type Entry } from '../raft/index.js';
+import { InvariantBroken, type Entry, type EntrySource } from '../raft/index.js';
 import { readHex } from './crc32c.js';
 import type { ChainPosition, LogLines, Piece } from './log-state.js';
-import { chained, draft, finish, StoredEntry, withoutText, type LineRun } from './record.js';
+import { chained, commandsIn, draft, finish, StoredEntry, type LineRun } from './record.js';
 import { TAIL_BYTES } from './sealed.js';
 
 const ARENA_BYTES = 256 * 1024;
@@ -24,6 +24,8 @@ export class LogCache {
   #arena = new Uint8Array(0);
   /** The bytes of the arena before this offset are in use, and never change. */
   #arenaAt = 0;
+  /** The last result of `sourceOf`. Consecutive entries share it. */
+  #source: { readonly piece: Piece; readonly commands: EntrySource } | null = null;
 
   constructor({ base, pieces }: LogLines) {
     this.#base = base;
@@ -151,6 +153,7 @@ export class LogCache {
     this.#base = base;
     this.last = base;
     this.#pieces = [];
+    this.#source = null;
   }
 
   /** Removes lines up to `index` from memory, only complete pieces. */
@@ -180,10 +183,16 @@ export class LogCache {
     return index;
   }
 
-  /** An equal entry that needs less memory, if its text is long. */
-  withoutText(entry: Entry): Entry {
-    const piece = this.#pieces[this.#find(entry.index)];
-    return piece === undefined ? entry : withoutText(entry, piece);
+  /** What makes this command again from its line. Throws if the line is not in memory. */
+  sourceOf({ index, term }: Entry): EntrySource {
+    const last = this.#source;
+    const isInLast =
+      last !== null && index >= last.piece.first && index - last.piece.first < countOf(last.piece);
+    if (isInLast && last.commands.term === term) return last.commands;
+    const piece = this.#pieces[this.#find(index)];
+    if (piece === undefined) throw new Error(`entry ${index} is not in memory`);
+    this.#source = { piece, commands: commandsIn(piece, term) };
+    return this.#source.commands;
   }
 
   /** The position of the piece with the line of the entry, or -1. */

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { logIndex, term, type Entry } from '../raft/index.js';
 import { StorageBench } from '../../simulator/cluster/index.js';
+import { LogCache } from './log-cache.js';
 import { decodeLines } from './record.js';
 
 const valueOf = (index: number, size: number): string =>
@@ -82,24 +83,28 @@ test('a slice of a snapshot is bounded in bytes, however long its lines are', ()
   expect(bench.events.some(({ type }) => type === 'snapshot-saved')).toBe(true);
 });
 
-test('an entry without its text is equal to it, and only long texts are left out', () => {
+test('a command that is made again from its line is equal to it', () => {
   fc.assert(
     fc.property(
-      fc.array(fc.integer({ min: 0, max: 200 }), { minLength: 1, maxLength: 12 }),
+      fc.array(fc.integer({ min: 0, max: 40_000 }), { minLength: 1, maxLength: 12 }),
       (sizes) => {
         const bench = new StorageBench(1);
         bench.start();
-        const appended = entries(sizes);
-        bench.storage.append(appended);
-        const bytes = bench.storage.linesBetween(logIndex(1), logIndex(sizes.length)).length;
+        const appended = entries(sizes).map((entry, at) => ({
+          ...entry,
+          term: term(1 + (at >> 2)),
+        }));
+        for (const entry of appended) bench.storage.append([entry]);
         for (const entry of appended) {
-          const stored = bench.storage.withoutText(entry);
-          expect(stored === entry).toBe(bytes < 128 * sizes.length);
-          const { index, term: entryTerm, body } = stored;
-          const { kind, text, length } = body as Extract<Entry['body'], { kind: 'command' }>;
+          const {
+            index,
+            term: entryTerm,
+            body,
+          } = bench.storage.sourceOf(entry).entryAt(entry.index);
+          if (body.kind !== 'command') throw new Error(`it is ${body.kind}`);
+          const { kind, text, length } = body;
           expect({ index, term: entryTerm, body: { kind, text } }).toEqual(entry);
-          expect(length ?? text.length).toBe(text.length);
-          if (stored === entry || body.kind !== 'command') continue;
+          expect(length).toBe(text.length);
           for (const start of ['"put":', '"pun":', text, `${text},`]) {
             expect(body.startsWith?.(start)).toBe(text.startsWith(start));
           }
@@ -108,6 +113,18 @@ test('an entry without its text is equal to it, and only long texts are left out
     ),
     { numRuns: 50 },
   );
+});
+
+test('consecutive commands share their source, but not with a log that a snapshot has replaced', () => {
+  const cache = new LogCache({ base: { index: 0, term: 0, chain: 0 }, pieces: [] });
+  const [first, second] = entries([1, 1, 1]) as [Entry, Entry];
+  cache.append(entries([1, 1, 1]));
+  expect(cache.sourceOf(first)).toBe(cache.sourceOf(second));
+  cache.reset({ index: 2, term: 1, chain: 7 });
+  const third = entries([5, 5, 5])[2] as Entry;
+  cache.append([third]);
+  const { body } = cache.sourceOf(third).entryAt(third.index);
+  expect(body.kind === 'command' && body.text).toBe(valueOf(3, 5));
 });
 
 test('the lines in memory are right when texts that are not ASCII reach the end of a buffer', () => {

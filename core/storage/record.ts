@@ -9,6 +9,7 @@ import {
   term,
   type Entry,
   type EntryBody,
+  type EntrySource,
   type Membership,
 } from '../raft/index.js';
 import { crc32c, fromHex, hex, writeHex } from './crc32c.js';
@@ -67,13 +68,33 @@ export function withoutText(entry: Entry, run: LineRun & { readonly first: numbe
   return new StoredEntry(index, entryTerm, command, run, at);
 }
 
+/** Makes the commands of one term from their lines. `run` begins with the entry `first`. */
+export function commandsIn(
+  run: LineRun & { readonly first: number },
+  entryTerm: Entry['term'],
+): EntrySource {
+  return {
+    term: entryTerm,
+    entryAt: (index) => {
+      const at = index - run.first;
+      const length = (run.starts[at + 1] ?? 0) - NO_CHECKSUM.length - textStart(run, at);
+      return new StoredEntry(index, entryTerm, new StoredCommand(length, run, at), run, at);
+    },
+  };
+}
+
+/** Where the text of line `at` begins: after the index and the term. */
+function textStart({ bytes, starts }: LineRun, at: number): number {
+  return bytes.indexOf(COMMA, bytes.indexOf(COMMA, starts[at]) + 1) + 1;
+}
+
 class StoredCommand {
   readonly kind = 'command';
   readonly #run: LineRun;
   readonly #at: number;
 
   constructor(
-    /** The length of the text. */
+    /** The length of the text, or of its UTF-8. */
     readonly length: number,
     run: LineRun,
     at: number,
@@ -95,9 +116,8 @@ class StoredCommand {
   }
 
   startsWith(ascii: string): boolean {
-    const { bytes, starts } = this.#run;
-    // The text follows the index and the term.
-    const start = bytes.indexOf(COMMA, bytes.indexOf(COMMA, starts[this.#at]) + 1) + 1;
+    const { bytes } = this.#run;
+    const start = textStart(this.#run, this.#at);
     for (let at = 0; at < ascii.length; at++) {
       if (bytes[start + at] !== ascii.charCodeAt(at)) return false;
     }

@@ -4,6 +4,7 @@ import {
   term,
   type SnapshotMeta,
   type Entry,
+  type EntrySource,
   type LogIndex,
   type Vote,
 } from '../raft/index.js';
@@ -174,9 +175,9 @@ export class Storage {
     return logIndex(this.#log.cache.reach(last, bytesMax));
   }
 
-  /** An equal entry that needs less memory, if its text is long. The entry must be in the log. */
-  withoutText(entry: Entry): Entry {
-    return this.#log.cache.withoutText(entry);
+  /** What makes this command again from its line. It must be committed, and in the log. */
+  sourceOf(command: Entry): EntrySource {
+    return this.#log.cache.sourceOf(command);
   }
 
   /** Removes entries up to `keepAfter` from disk and memory, but only those that a snapshot covers. */

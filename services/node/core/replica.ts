@@ -452,7 +452,7 @@ export class Replica {
       if (store.appliedIndex === entry.index) {
         if (proposed !== undefined) handler.applied(entry.index, proposed, result, duties);
         // Only a follower that is behind still needs it, and it gets the line.
-        raft.replaceEntry(storage.withoutText(entry));
+        if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
       }
       // A newer format level may follow, in which this release would misread entries.
       if (!canRead(this.#parts, store.formatLevel, this.#now)) break;

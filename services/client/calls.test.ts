@@ -1,4 +1,5 @@
 /** A caller that reads a long answer message by message, over a link that the test plays. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { emptyReply, Outcome, RequestKind, type Request } from '../../core/call/frames.js';
 import { Calls, PLAIN_CALL, type MessageReader } from './calls.js';
 import type { LinkEvents } from './transport.js';
@@ -19,6 +20,7 @@ async function ask(onMessage: MessageReader, read: () => string): Promise<string
   const calls = new Calls(['anywhere'], { dial }, 5_000);
   const settings = { ...PLAIN_CALL, onMessage };
   const answer = calls.call(RequestKind.read, new Uint8Array(1), settings, read);
+  await nextTurn();
   far?.connected(WELCOME);
   const reply = emptyReply(sent[0]?.id ?? 0, Outcome.ok);
   far?.replies([
@@ -50,4 +52,26 @@ test('an error of the reader ends the call, and nothing more is read', async () 
   await expect(ask(failing, () => `${(read += 1)}`)).rejects.toThrow('the disk is full');
   await new Promise((resolve) => setImmediate(resolve));
   expect(read).toBe(1);
+});
+
+test('the calls of one turn leave together, in order, and before a later event', async () => {
+  const batches: number[][] = [];
+  const send = (requests: Request[]) =>
+    batches.push(requests.map(({ payload }) => payload[0] ?? 0));
+  const dial = (_: string, events: LinkEvents) => {
+    void nextTurn().then(() => events.connected(WELCOME));
+    return { send, close: () => undefined };
+  };
+  const calls = new Calls(['anywhere'], { dial }, 5_000);
+  await calls.connect(5_000, undefined);
+  const read = (number: number) =>
+    calls
+      .call(RequestKind.read, Uint8Array.of(number), PLAIN_CALL, () => 'answered')
+      .catch(() => 'ended');
+  const answers = [read(1), read(2)];
+  await nextTurn();
+  answers.push(read(3));
+  calls.abort();
+  expect(batches).toEqual([[1, 2], [3]]);
+  expect(await Promise.all(answers)).toEqual(['ended', 'ended', 'ended']);
 });

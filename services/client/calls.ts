@@ -1,6 +1,7 @@
 /** Runs a `ClientSession`: gives it the time and a connection, and turns its results into promises. */
 // The global `performance` is a getter, which costs time at each call.
 import { performance } from 'node:perf_hooks';
+import process from 'node:process';
 import { RequestKind, type Reply, type Request, type Welcome } from '../../core/call/frames.js';
 import { IdMap } from '../../core/call/id-map.js';
 import { RelevoError } from './error.js';
@@ -10,6 +11,7 @@ import { ClientSession } from './core/session.js';
 import {
   ONCE,
   SESSION_DEFAULTS,
+  type NewCall,
   type RequestId,
   type SessionEvent,
   type Settlement,
@@ -30,7 +32,8 @@ interface Caller {
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
   readonly signal: CancelSignal | undefined;
-  readonly onAbort: () => void;
+  /** Null without a signal. */
+  readonly onAbort: (() => void) | null;
   /** Null if the caller gets the whole answer at once. */
   readonly reader: Reader | null;
 }
@@ -99,6 +102,8 @@ export class Calls {
   /** How far the wall clock is ahead of the monotonic clock. */
   #aheadMs = Date.now() - performance.now();
   #lastCall = 0;
+  /** The calls of this turn of the event loop. The session gets them as one event, before any other. */
+  #newCalls: NewCall[] = [];
   #link: Link | null = null;
   #peer: Peer | null = null;
   #timer: NodeJS.Timeout | undefined;
@@ -160,26 +165,31 @@ export class Calls {
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, token } = settings;
     if (signal?.aborted) return Promise.reject(neverSent(requestId));
+    const callId = (this.#lastCall += 1);
+    const streams = onMessage !== undefined;
+    const signed = token ? withToken(payload, token) : payload;
+    const call = { callId, kind, payload: signed, timeoutMs, minRevision, requestId, streams };
+    const reader = streams ? new Reader(onMessage) : null;
+    const onAbort = signal ? this.#cancelOn(signal, callId) : null;
+    // Last, so that a call is not sent if its settings throw.
+    if (this.#newCalls.push(call) === 1) process.nextTick(this.#startCalls);
     return new Promise<Result>((resolve, reject) => {
-      this.#lastCall += 1;
-      const callId = this.#lastCall;
-      const onAbort = (): void => this.#handle({ type: 'cancel', callId });
-      const reader = onMessage === undefined ? null : new Reader(onMessage);
       this.#callers.set(callId, { read, resolve, reject, signal, onAbort, reader });
-      signal?.addEventListener('abort', onAbort);
-      const streams = reader !== null;
-      this.#handle({
-        type: 'call',
-        callId,
-        kind,
-        payload: token ? withToken(payload, token) : payload,
-        timeoutMs,
-        minRevision,
-        requestId,
-        streams,
-      });
     });
   }
+
+  #cancelOn(signal: CancelSignal, callId: number): () => void {
+    const cancel = (): void => this.#handle({ type: 'cancel', callId });
+    signal.addEventListener('abort', cancel);
+    return cancel;
+  }
+
+  readonly #startCalls = (): void => {
+    const calls = this.#newCalls;
+    if (calls.length === 0) return;
+    this.#newCalls = [];
+    this.#handle({ type: 'calls', calls });
+  };
 
   /** Begins a watch. `payload`: an encoded Operation. It ends with its signal, or when its next change is compacted. */
   watch(
@@ -306,10 +316,11 @@ export class Calls {
   #forget(callId: number, { reader, signal, onAbort }: Caller): void {
     this.#callers.delete(callId);
     if (reader !== null) reader.arrived.length = 0;
-    signal?.removeEventListener('abort', onAbort);
+    if (onAbort !== null) signal?.removeEventListener('abort', onAbort);
   }
 
   #handle(event: SessionEvent): void {
+    this.#startCalls();
     const now = performance.now();
     const aheadMs = Date.now() - now;
     if (hasSlept(this.#aheadMs, aheadMs)) this.#session.handle({ type: 'woke' }, now);

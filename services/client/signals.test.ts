@@ -67,6 +67,13 @@ describe('a signal that was aborted before the call', () => {
   });
 });
 
+test('a put with something else than a signal is refused, and never sent', async () => {
+  const signal = new AbortController() as unknown as AbortSignal;
+  await expect(relevo.put('there', 'after', { signal })).rejects.toThrow(TypeError);
+  expect((await relevo.get('there'))?.text).toBe('before');
+  expect(node.requests.map(({ kind }) => kind)).toEqual([RequestKind.read]);
+});
+
 describe('a signal that is aborted after the call', () => {
   test('while the write waits in the client: not done, and it is never sent', async () => {
     const other = new MemoryNode();

@@ -115,7 +115,7 @@ export abstract class ClientProcess extends Process {
     const payload = this.codec.encodeOperation(operationOf(action));
     const minRevision = action.kind === 'get' ? action.minRevision : 0;
     const call = { callId, kind: requestKindOf(action), payload, timeoutMs, minRevision };
-    this.session?.handle({ type: 'call', ...call, requestId }, this.clock);
+    this.session?.handle({ type: 'calls', calls: [{ ...call, requestId }] }, this.clock);
   }
 
   /** Makes a call about a lease. */
@@ -124,14 +124,17 @@ export abstract class ClientProcess extends Process {
     const call = { callId: this.nextCallId++, payload: this.codec.encodeAboutLease(operation) };
     const kind = isQuery ? RequestKind.lease : RequestKind.write;
     const rest = { kind, timeoutMs: 0, minRevision: 0, requestId: null };
-    this.session?.handle({ type: 'call', ...call, ...rest }, this.clock);
+    this.session?.handle({ type: 'calls', calls: [{ ...call, ...rest }] }, this.clock);
   }
 
   /** Begins a watch. */
   protected askForChanges(watch: Watch): void {
     const call = { callId: this.nextCallId++, payload: this.codec.encodePosition(watch) };
     const rest = { timeoutMs: 0, minRevision: 0, requestId: null, streams: true };
-    this.session?.handle({ type: 'call', kind: RequestKind.watch, ...call, ...rest }, this.clock);
+    this.session?.handle(
+      { type: 'calls', calls: [{ kind: RequestKind.watch, ...call, ...rest }] },
+      this.clock,
+    );
   }
 
   protected taken(callId: number): void {

@@ -1,12 +1,10 @@
 /** A call in the session, and the frame that opens it. */
 import { NO_BYTES, RequestKind, type Reply, type Request } from '../../../core/call/frames.js';
 import type { OutgoingCall } from '../../../core/call/outgoing-calls.js';
-import type { RequestId, SessionEvent } from './session-types.js';
+import type { NewCall, RequestId } from './session-types.js';
 
 /** `call`: a call of the program. The others are requests that the session makes for itself. */
 export type Purpose = 'call' | 'open' | 'keep-alive' | 'close';
-
-type CallEvent = Omit<Extract<SessionEvent, { type: 'call' }>, 'type' | 'timeoutMs'>;
 
 export class Call implements OutgoingCall {
   /** 0 for the session's own requests. */
@@ -49,7 +47,7 @@ export class Call implements OutgoingCall {
   constructor(
     readonly purpose: Purpose,
     readonly order: number,
-    { callId, kind, payload, minRevision, requestId, streams = false }: CallEvent,
+    { callId, kind, payload, minRevision, requestId, streams = false }: Omit<NewCall, 'timeoutMs'>,
     readonly deadline: number,
   ) {
     this.callId = callId;

@@ -43,6 +43,24 @@ export interface RequestId {
 /** For a write that is sent once, without a session. */
 export const ONCE: RequestId = Object.freeze({ session: 0, sequence: 0 });
 
+export interface NewCall {
+  /** A unique id from the caller. `settle` uses it. */
+  readonly callId: number;
+  /** `RequestKind.write`, `read` or `staleRead`. */
+  readonly kind: number;
+  readonly payload: Uint8Array;
+  /** 0: the configured timeout. */
+  readonly timeoutMs: number;
+  readonly minRevision: number;
+  /**
+   * The id of a write that was sent before, by this session or another. It is sent again under this id. `ONCE`: the
+   * write has no id and no session, so it is never sent again.
+   */
+  readonly requestId: RequestId | null;
+  /** The messages of a long answer are passed to `message` as they arrive, and are not kept. */
+  readonly streams?: boolean;
+}
+
 export type SessionEvent =
   /** Time has passed. Due at `deadline()` at the latest. */
   | { readonly type: 'tick' }
@@ -50,24 +68,8 @@ export type SessionEvent =
   | { readonly type: 'woke' }
   /** Connects before the first call. A call also connects by itself. */
   | { readonly type: 'connect' }
-  | {
-      readonly type: 'call';
-      /** A unique id from the caller. `settle` uses it. */
-      readonly callId: number;
-      /** `RequestKind.write`, `read` or `staleRead`. */
-      readonly kind: number;
-      readonly payload: Uint8Array;
-      /** 0: the configured timeout. */
-      readonly timeoutMs: number;
-      readonly minRevision: number;
-      /**
-       * The id of a write that was sent before, by this session or another. It is sent again under this id. `ONCE`: the
-       * write has no id and no session, so it is never sent again.
-       */
-      readonly requestId: RequestId | null;
-      /** The messages of a long answer are passed to `message` as they arrive, and are not kept. */
-      readonly streams?: boolean;
-    }
+  /** All calls that the program made in one turn of its event loop, in order. */
+  | { readonly type: 'calls'; readonly calls: readonly NewCall[] }
   /** The caller has finished with one message of a call that streams, so another may come. */
   | { readonly type: 'taken'; readonly callId: number }
   /** Asks for a message of a watch, even if nothing has changed. */

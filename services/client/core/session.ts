@@ -19,7 +19,13 @@ import {
   type FailureOutcome,
 } from './session-answers.js';
 import { SESSION_RULES, type SessionRules } from './session-rules.js';
-import type { SessionConfig, SessionEvent, SessionPorts, Settlement } from './session-types.js';
+import type {
+  NewCall,
+  SessionConfig,
+  SessionEvent,
+  SessionPorts,
+  Settlement,
+} from './session-types.js';
 import { SendQueue } from './send-queue.js';
 import { WriteSession } from './write-session.js';
 
@@ -66,7 +72,7 @@ export class ClientSession {
 
   /** `now`: the time in milliseconds, from any monotonic clock. */
   handle(event: SessionEvent, now: number): void {
-    if (this.#life === 'closed' && event.type !== 'call') return;
+    if (this.#life === 'closed' && event.type !== 'calls') return;
     this.#now = now;
     switch (event.type) {
       case 'tick':
@@ -77,8 +83,8 @@ export class ClientSession {
       case 'connect':
         if (this.#dialer.phase === 'idle') this.#dialer.dial();
         break;
-      case 'call':
-        this.#call(event, now);
+      case 'calls':
+        for (const call of event.calls) this.#call(call, now);
         break;
       case 'taken':
         this.#taken(event.callId);
@@ -137,18 +143,18 @@ export class ClientSession {
     );
   }
 
-  #call(event: Extract<SessionEvent, { type: 'call' }>, now: number): void {
-    const isWatch = event.kind === RequestKind.watch;
-    const timeoutMs = event.timeoutMs > 0 ? event.timeoutMs : this.#config.timeoutMs;
+  #call(wanted: NewCall, now: number): void {
+    const isWatch = wanted.kind === RequestKind.watch;
+    const timeoutMs = wanted.timeoutMs > 0 ? wanted.timeoutMs : this.#config.timeoutMs;
     const deadline = isWatch ? Infinity : now + timeoutMs;
-    const call = new Call('call', this.#queue.nextOrder(), event, deadline);
+    const call = new Call('call', this.#queue.nextOrder(), wanted, deadline);
     if (this.#life !== 'open') {
       this.#fail(call, outcomeUnanswered(call), 'closed', 'this client is closed; connect again');
     } else if (this.#calls.size >= this.#config.callsMax) {
       const text = `${this.#calls.size} calls are pending, the limit; await some first`;
       this.#fail(call, outcomeUnanswered(call), 'overloaded', text);
     } else {
-      this.#calls.set(event.callId, call);
+      this.#calls.set(wanted.callId, call);
       this.#queue.add(call);
       if (deadline < this.#earliest) this.#earliest = deadline;
     }

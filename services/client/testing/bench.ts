@@ -77,14 +77,17 @@ export class Bench {
   write(callId: number, timeoutMs = 0, requestId: RequestId | null = null): void {
     const payload = new Uint8Array([callId % 256]);
     const kind = RequestKind.write;
-    this.handle({ type: 'call', callId, kind, payload, timeoutMs, minRevision: 0, requestId });
+    this.handle({
+      type: 'calls',
+      calls: [{ callId, kind, payload, timeoutMs, minRevision: 0, requestId }],
+    });
   }
 
   read(callId: number, kind: number = RequestKind.read, streams = false): void {
     const payload = new Uint8Array([callId % 256]);
     this.handle({
-      ...{ type: 'call', callId, kind, payload, timeoutMs: 0, minRevision: 3, requestId: null },
-      streams,
+      type: 'calls',
+      calls: [{ callId, kind, payload, timeoutMs: 0, minRevision: 3, requestId: null, streams }],
     });
   }
 

@@ -197,7 +197,8 @@ class World {
     const payload = new Uint8Array([this.calls >> 8, this.calls & 255]);
     const callId = this.calls;
     this.handle({
-      ...{ type: 'call', callId, kind, payload, timeoutMs: 0, minRevision: 0, requestId: null },
+      type: 'calls',
+      calls: [{ callId, kind, payload, timeoutMs: 0, minRevision: 0, requestId: null }],
     });
   }
 

@@ -99,8 +99,8 @@ class World {
   read(): void {
     const payload = jsonPayloads.encodeOperation(ALL);
     const common = { minRevision: 0, requestId: null, timeoutMs: 0, streams: true };
-    const call = { type: 'call', callId: 1, kind: RequestKind.staleRead, payload } as const;
-    this.#session.handle({ ...call, ...common }, this.now);
+    const call = { callId: 1, kind: RequestKind.staleRead, payload };
+    this.#session.handle({ type: 'calls', calls: [{ ...call, ...common }] }, this.now);
   }
 
   /** The node that sends the answer dies, and starts again. */

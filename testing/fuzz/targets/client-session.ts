@@ -146,7 +146,10 @@ class Caller {
         this.#calls += 1;
         const { kind, timeoutMs } = said;
         const common = { payload: new Uint8Array([1]), minRevision: 0, requestId: null };
-        this.handle({ type: 'call', callId: this.#calls, kind, timeoutMs, ...common });
+        this.handle({
+          type: 'calls',
+          calls: [{ callId: this.#calls, kind, timeoutMs, ...common }],
+        });
         return;
       }
       case 'pass':

@@ -19,6 +19,8 @@ export const damaged = (what: string): Refused =>
 
 /** How much of a file is read at once, in bytes. */
 const READ_BYTES = 4 * 1024 * 1024;
+/** The same for a file that is needed whole. A segment of the log fits, so it need not be joined from parts. */
+const WHOLE_BYTES = 32 * 1024 * 1024;
 
 export function* perform(operation: DiskOperation): Steps<DiskResult & { ok: true }> {
   const result = yield operation;
@@ -40,9 +42,13 @@ export function* listDirectory(path: string): Steps<readonly string[]> {
 }
 
 /** Reads a file in parts, in order. Returns its size in bytes, or null if it does not exist. */
-export function* readParts(path: string, take: (part: Uint8Array) => void): Steps<number | null> {
+export function* readParts(
+  path: string,
+  take: (part: Uint8Array) => void,
+  length = READ_BYTES,
+): Steps<number | null> {
   for (let offset = 0; ;) {
-    const { data } = yield* perform({ op: 'read', path, offset, length: READ_BYTES });
+    const { data } = yield* perform({ op: 'read', path, offset, length });
     if (data === undefined || data === null) return offset === 0 ? null : offset;
     if (data.length === 0) return offset;
     take(data);
@@ -53,6 +59,6 @@ export function* readParts(path: string, take: (part: Uint8Array) => void): Step
 /** Null if the file does not exist. */
 export function* readFile(path: string): Steps<Uint8Array | null> {
   const parts: Uint8Array[] = [];
-  const size = yield* readParts(path, (part) => parts.push(part));
+  const size = yield* readParts(path, (part) => parts.push(part), WHOLE_BYTES);
   return size === null ? null : concatenate(parts);
 }

@@ -178,7 +178,7 @@ export class FileDisk implements Disk {
 
   async #append(operation: DiskOperation & { op: 'append' | 'append-sync' }): Promise<DiskResult> {
     const { path: name, size, data } = operation;
-    const file = await this.#file(name);
+    const file = this.#open.get(name) ?? (await this.#file(name));
     if (file.size !== size) {
       const message = `${name} has ${file.size} bytes, and ${size} were expected: something else writes here`;
       return { ok: false, code: 'failed', message };
@@ -191,7 +191,7 @@ export class FileDisk implements Disk {
     }
     const started = performance.now();
     // A write with O_DSYNC makes only its own bytes durable, not earlier ones.
-    const syncing = file.unsynced ? null : await this.#syncing(name, file);
+    const syncing = file.unsynced ? null : (file.syncing ?? (await this.#syncing(name, file)));
     await writeAll((syncing ?? file.handle).fd, data, size);
     if (syncing === null) await syncData(file.handle.fd);
     file.unsynced = false;

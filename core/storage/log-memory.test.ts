@@ -86,7 +86,7 @@ test('a slice of a snapshot is bounded in bytes, however long its lines are', ()
 test('a command that is made again from its line is equal to it', () => {
   fc.assert(
     fc.property(
-      fc.array(fc.integer({ min: 0, max: 40_000 }), { minLength: 1, maxLength: 12 }),
+      fc.array(fc.oneof(fc.nat(400), fc.nat(40_000)), { minLength: 1, maxLength: 12 }),
       (sizes) => {
         const bench = new StorageBench(1);
         bench.start();
@@ -105,6 +105,7 @@ test('a command that is made again from its line is equal to it', () => {
           const { kind, text, length } = body;
           expect({ index, term: entryTerm, body: { kind, text } }).toEqual(entry);
           expect(length).toBe(text.length);
+          expect(body.opening).toBe(text.slice(0, 400));
           for (const start of ['"put":', '"pun":', text, `${text},`]) {
             expect(body.startsWith?.(start)).toBe(text.startsWith(start));
           }

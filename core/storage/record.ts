@@ -111,8 +111,10 @@ class StoredCommand {
 
   /** The last character may be damaged. */
   get opening(): string {
-    const start = new TextDecoder().decode(this.#line().subarray(0, OPENING_BYTES));
-    return start.slice(contentStart(start));
+    const { bytes, starts } = this.#run;
+    const start = textStart(this.#run, this.#at);
+    const end = (starts[this.#at + 1] ?? 0) - NO_CHECKSUM.length;
+    return new TextDecoder().decode(bytes.subarray(start, Math.min(end, start + OPENING_BYTES)));
   }
 
   startsWith(ascii: string): boolean {

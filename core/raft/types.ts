@@ -45,7 +45,7 @@ export interface Entry {
   readonly body: EntryBody;
 }
 
-/** Stands for entries of one term, and makes one only when it is needed. So they need no objects of their own. */
+/** Creates entries of one term on demand, so that the log need not keep an object for each. */
 export interface EntrySource {
   readonly term: Term;
   entryAt(index: LogIndex): Entry;

@@ -183,7 +183,7 @@ export class LogCache {
     return index;
   }
 
-  /** What makes this command again from its line. Throws if the line is not in memory. */
+  /** A source that decodes this command from its line. Throws if the line is not in memory. */
   sourceOf({ index, term }: Entry): EntrySource {
     const last = this.#source;
     const isInLast =

@@ -175,7 +175,7 @@ export class Storage {
     return logIndex(this.#log.cache.reach(last, bytesMax));
   }
 
-  /** What makes this command again from its line. It must be committed, and in the log. */
+  /** A source that decodes this command from its line. It must be committed, and in the log. */
   sourceOf(command: Entry): EntrySource {
     return this.#log.cache.sourceOf(command);
   }

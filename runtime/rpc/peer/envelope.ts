@@ -1,7 +1,8 @@
 /**
- * A message between nodes (peer.proto, PeerMessage), as a list of fields: field 1 is at position 0. The generated codec takes several
- * times as long, and needs objects of its own. services/node/wire/peer-codec.test.ts compares the two.
+ * A message between nodes (peer.proto, PeerMessage), as a list of fields: field 1 is at position 0. The generated codec needs
+ * objects of its own, and one more copy of the bytes. services/node/wire/peer-codec.test.ts compares the two.
  */
+import { NO_BYTES } from '../../../core/call/frames.js';
 import {
   fieldBytes,
   MalformedMessage,
@@ -30,7 +31,6 @@ const TERM = 0x08;
 const KIND_MIN = 2;
 const KIND_MAX = 17;
 const FIELDS_MAX = 15;
-const NO_BYTES = new Uint8Array(0);
 
 function sizeOf(fields: Fields): number {
   let size = 0;

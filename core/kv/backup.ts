@@ -2,7 +2,7 @@
 import { Auth } from './auth.js';
 import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
 import { SnapshotMalformed } from './snapshot-restore.js';
-import { FIRST_FORMAT, LEASES_FORMAT } from './format-level.js';
+import { FIRST_FORMAT, FIRST_RELEASE_FORMAT } from './format-level.js';
 import { Malformed } from './json-members.js';
 import {
   headLine,
@@ -31,7 +31,7 @@ const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
  */
 export function backupHead(revision: number, keys: number, tables = NO_TABLES): string {
   const [leases, auth] = [tables.leases.size, authLineCount(tables.auth.withoutLogins())];
-  const formatLevel = leases + auth === 0 ? FIRST_FORMAT : LEASES_FORMAT;
+  const formatLevel = leases + auth === 0 ? FIRST_FORMAT : FIRST_RELEASE_FORMAT;
   const others = { sessions: 0, members: 0, leases, auth, formatLevel };
   return headLine({ revision, compacted: revision, keys, ...others });
 }

@@ -26,7 +26,7 @@ import type { Steps } from './work.js';
 /** Limit for all data that one operation reads, in bytes, because no message is larger. Data above it is left out. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Performs puts, ranges and deletes: on the state (`Execution`), or from a stored answer (`recollection.ts`). */
+/** Performs puts, ranges and deletes: on the state (`Execution`), or from a stored answer (`cached-answer.ts`). */
 export interface Performer {
   /** The current revision, which may change during the operation. */
   readonly revision: number;
@@ -132,7 +132,7 @@ export function putKey(
 }
 
 /** Returns why the steps cannot be executed on the present state, or null if they can. */
-export function refusalOf(steps: readonly Simple[], contents: Contents): Refused | null {
+export function checkSteps(steps: readonly Simple[], contents: Contents): Refused | null {
   const { keyspace } = contents;
   for (const step of steps) {
     if (step.kind === 'put') {

@@ -9,7 +9,7 @@ import { CommandMalformed, decodeCommand } from './command-decoding.js';
 export const FIRST_FORMAT = 1;
 
 /** The level of the first release, with leases and users. Every release reads it, so no request waits for it. */
-export const LEASES_FORMAT = 2;
+export const FIRST_RELEASE_FORMAT = 2;
 
 /** How the text of that command begins. */
 export const RAISE_FORMAT = '"format":';

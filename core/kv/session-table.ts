@@ -3,7 +3,7 @@
  * is not executed again (dissertation, 6.3). They are part of the replicated state.
  */
 import { placeAfter } from './search.js';
-import type { Answer } from './recollection.js';
+import type { Answer } from './cached-answer.js';
 import type { SessionView } from './types.js';
 
 /** Maximum number of unconfirmed answers per session, so that one blocked request cannot fill the memory. */

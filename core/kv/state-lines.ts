@@ -22,7 +22,7 @@ import {
 import type { Lease } from './lease-table.js';
 import type { Member } from './members.js';
 import { COUNT, numberOf, POSITIVE, TEXT, textOf } from './plain-form.js';
-import type { Answer } from './recollection.js';
+import type { Answer } from './cached-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from './session-table.js';
 import { REMEMBERED_REFUSALS, type Pair, type RefusalCode } from './types.js';
 

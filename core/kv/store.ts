@@ -6,7 +6,7 @@ import { Auth } from './auth.js';
 import { SnapshotCursor } from './snapshot-cursor.js';
 import type { Restoration, Restored } from './snapshot-restore.js';
 import { CommandMalformed, decodeCommand } from './command-decoding.js';
-import { branchesOf, Execution, perform, rangeResult, refusalOf, stepsOf } from './execution.js';
+import { branchesOf, Execution, perform, rangeResult, checkSteps, stepsOf } from './execution.js';
 import { FIRST_FORMAT } from './format-level.js';
 import { Keyspace } from './keyspace.js';
 import { LeaseTable } from './lease-table.js';
@@ -290,7 +290,7 @@ export class Store {
     }
     this.#state.keyspace.counter.beginSlice(Infinity);
     const branches = finish(branchesOf(operation, this.#state.keyspace, this.#readsAt));
-    const refused = refusalOf(stepsOf(operation, branches).steps, this.#state);
+    const refused = checkSteps(stepsOf(operation, branches).steps, this.#state);
     if (refused !== null) return refused;
     // A long range is answered in parts, so it has no limit here.
     const bytesMax = operation.kind === 'range' ? Infinity : undefined;
@@ -348,7 +348,7 @@ export class Store {
     const { progress, ...whole } = asked;
     const revision = asked.revision || (progress?.revision ?? this.#readsAt);
     const range = { ...asked, revision };
-    const refused = problemOf(range) ?? refusalOf([range], this.#state);
+    const refused = problemOf(range) ?? checkSteps([range], this.#state);
     if (refused !== null) {
       return progress !== undefined && asked.revision === 0 ? this.beginRange(whole) : refused;
     }

@@ -5,13 +5,13 @@ import {
   putProblem,
   perform,
   putKey,
-  refusalOf,
+  checkSteps,
   stepsOf,
   type Contents,
 } from './execution.js';
 import { Auth } from './auth.js';
 import { LEASES_MAX, LEASES_OF_SESSION_MAX } from './lease-table.js';
-import { recall, withoutData, type Answer } from './recollection.js';
+import { rebuildAnswer, withoutData, type Answer } from './cached-answer.js';
 import * as refusal from './refusal.js';
 import type { StateRules } from './rules.js';
 import { heard, outstandingFrom, type Session, type SessionTable } from './session-table.js';
@@ -180,7 +180,7 @@ function* answerAgain(
 ): Steps<Applied> {
   const answer = session.answers.get(sequence);
   if (typeof answer === 'string') return refusal.refusedBefore(answer);
-  const result = answer === undefined ? null : yield* recall(operation, answer, keyspace);
+  const result = answer === undefined ? null : yield* rebuildAnswer(operation, answer, keyspace);
   return result ?? refusal.otherOperation(session.session, sequence);
 }
 
@@ -226,7 +226,7 @@ function* execute(
   const problem = problemOf(operation) ?? (addsData(operation) ? quotaProblem(state) : null);
   if (problem !== null) return [problem, problem.code];
   const branches = yield* branchesOf(operation, keyspace);
-  const refused = refusalOf(stepsOf(operation, branches).steps, state);
+  const refused = checkSteps(stepsOf(operation, branches).steps, state);
   if (refused !== null) return [refused, refused.code];
   const execution = new Execution(state);
   const result = yield* perform(operation, branches[Symbol.iterator](), execution);

@@ -79,7 +79,7 @@ function keyOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): 
 function checkCertificate(socket: TLSSocket, events: GateEvents, takesHttp1: boolean): void {
   socket.on('error', () => undefined);
   const certificate = socket.getPeerX509Certificate();
-  const why = refusalOf(socket, certificate, takesHttp1);
+  const why = certificateProblem(socket, certificate, takesHttp1);
   if (why !== null || certificate === undefined) events.refused(socket, why ?? NO_CERTIFICATE);
   else events.passed(socket, certificate);
 }
@@ -87,7 +87,7 @@ function checkCertificate(socket: TLSSocket, events: GateEvents, takesHttp1: boo
 const NO_CERTIFICATE =
   'the client has no certificate; set TLS_DIR for it, to a folder made by `relevo certs`';
 
-function refusalOf(
+function certificateProblem(
   socket: TLSSocket,
   certificate: X509Certificate | undefined,
   takesHttp1: boolean,

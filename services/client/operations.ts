@@ -1,4 +1,5 @@
 /** Encodes calls as Operations (relevo/v1/kv.proto). */
+import { NO_BYTES } from '../../core/call/frames.js';
 import {
   CompareResult,
   CompareTarget,
@@ -15,7 +16,6 @@ import {
 } from '../../runtime/rpc/transport/wire.js';
 import type { Compare, Data, KeySelector, RangeView, Txn, TxnOperation } from './types.js';
 
-const NO_BYTES = new Uint8Array(0);
 /** As the end of a range: no upper bound. As a key: the smallest possible key. */
 const ZERO_BYTE = new Uint8Array(1);
 

@@ -1,5 +1,6 @@
 /** The unary API (relevo.v1.Kv), for grpcurl and other languages. It uses the proxy's own session. */
 import { status } from '@grpc/grpc-js';
+import { NO_BYTES } from '../../core/call/frames.js';
 import { RelevoError, type CallSettings } from '../client/index.js';
 import { unaryError, type UnaryError } from '../../runtime/rpc/errors.js';
 import type { GetResponse, KvServer, RequestId } from '../../proto/generated/relevo/v1/kv.js';
@@ -16,8 +17,6 @@ import {
   type WireOperation,
 } from './unary-calls.js';
 import type { UnarySessions } from './unary-sessions.js';
-
-const NO_BYTES = new Uint8Array(0);
 
 /** How many answers of a session are kept for repeated writes (kv.proto, RequestId). */
 const ANSWERS_KEPT = 100;

@@ -114,7 +114,7 @@ class Collected {
     this.#held.release(before ?? 0);
     this.#answers.delete(id);
     const bytes = kept + payload.length;
-    const refusal = reply.outcome === Outcome.ok ? this.#refusalOf(id, bytes) : null;
+    const refusal = reply.outcome === Outcome.ok ? this.#checkRoom(id, bytes) : null;
     if (refusal !== null) {
       if (more) {
         this.#answers.set(id, null);
@@ -134,7 +134,7 @@ class Collected {
     this.#answers.clear();
   }
 
-  #refusalOf(id: number, bytes: number): Reply | null {
+  #checkRoom(id: number, bytes: number): Reply | null {
     if (bytes > ANSWER_BYTES_MAX) {
       const message =
         `the answer is larger than one message (${ANSWER_BYTES_MAX} bytes); set a limit and request the ` +

@@ -187,7 +187,7 @@ export class UnaryCalls {
     payload: Uint8Array,
     read: (done: Done) => Result,
   ): Promise<Result> {
-    const refusal = open.refusalOf(0);
+    const refusal = open.checkRoom(0);
     if (refusal !== null) return Promise.reject(refusal);
     return this.#calls.call(kind, payload, open, (done) => {
       const bytes = done.messages.reduce((sum, part) => sum + part.length, done.payload.length);
@@ -264,14 +264,14 @@ class OpenCall implements CallerSettings, CancelSignal {
   }
 
   /** Null if there is room for an answer of this size. */
-  refusalOf(bytes: number): RelevoError | null {
+  checkRoom(bytes: number): RelevoError | null {
     const problem = this.#held.problem(Math.max(0, bytes - this.#bytes), this.origin);
     return problem === null ? null : new RelevoError('overloaded', 'not-done', problem);
   }
 
   /** Throws a RelevoError if there is no room. */
   resize(bytes: number): void {
-    const refusal = this.refusalOf(bytes);
+    const refusal = this.checkRoom(bytes);
     if (refusal !== null) throw refusal;
     this.hold(bytes);
   }

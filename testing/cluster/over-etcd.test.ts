@@ -5,7 +5,7 @@
 import { tmpdir } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { credentials, status } from '@grpc/grpc-js';
-import { emptyRequest, RequestKind } from '../../core/call/frames.js';
+import { NO_BYTES, emptyRequest, RequestKind } from '../../core/call/frames.js';
 import {
   DeleteRangeRequest,
   DeleteRangeResponse,
@@ -26,7 +26,6 @@ import { choosePort } from '../../tools/cluster/ports.js';
 import { sharedCluster } from './temporary.js';
 
 const shared = sharedCluster({ nodes: 1 });
-const NO_BYTES = new Uint8Array(0);
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /** Directly to what plays etcd. */

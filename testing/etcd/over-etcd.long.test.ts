@@ -2,7 +2,7 @@
 import { tmpdir } from 'node:os';
 import process from 'node:process';
 import { Client, credentials } from '@grpc/grpc-js';
-import { RequestKind } from '../../core/call/frames.js';
+import { NO_BYTES, RequestKind } from '../../core/call/frames.js';
 import {
   Event,
   Headed,
@@ -29,7 +29,6 @@ const title =
     ? 'NOT RUN: etcd is not installed: apt-get install etcd-server'
     : `in front of etcd ${version}`;
 const TEST_MS_MAX = 60_000;
-const NO_BYTES = new Uint8Array(0);
 
 const endings: (() => unknown)[] = [];
 afterEach(async () => {

@@ -2,6 +2,7 @@
 import { request as requestPlain } from 'node:http';
 import { request as requestTls } from 'node:https';
 import { status, type Client, type Metadata, type ServiceError } from '@grpc/grpc-js';
+import { NO_BYTES } from '../../core/call/frames.js';
 import { LockClient } from '../../proto/generated/etcd/lock.js';
 import { KVClient, PutRequest, RangeRequest } from '../../proto/generated/etcd/rpc.js';
 import { AdminClient } from '../../proto/generated/relevo/v1/admin.js';
@@ -66,7 +67,6 @@ export async function call<Opened extends Client>(
   }
 }
 
-const NO_BYTES = new Uint8Array(0);
 const range = (key: string): RangeRequest => {
   return { ...RangeRequest.decode(NO_BYTES), key: Buffer.from(key) };
 };

@@ -1,4 +1,5 @@
 /** The clients of a benchmark. They have the same interface, so all systems get the same operations. */
+import { NO_BYTES } from '../../core/call/frames.js';
 import {
   Compare_CompareResult,
   Compare_CompareTarget,
@@ -42,7 +43,6 @@ export async function relevoClient(endpoints: readonly string[]): Promise<BenchC
 
 /** A proxy accepts 128 calls at a time on one connection. */
 const CALLERS_PER_CONNECTION = 112;
-const NO_BYTES = new Uint8Array(0);
 const SERIALIZABLE_TAG = 7 << 3;
 const CREATED_TAG = 3 << 3;
 const EVENT_TAG = (11 << 3) | 2;

@@ -1,5 +1,5 @@
 import { Operation } from '../../../proto/generated/relevo/v1/kv.js';
-import { admit, type Inadmissible } from './admission.js';
+import { admitRead, type Inadmissible } from './admission.js';
 import { protobufPayloads } from '../wire/payload-codec.js';
 
 const LIMITS = { keyBytesMax: 10, valueBytesMax: 100, requestBytesMax: 200, txnOperationsMax: 4 };
@@ -21,7 +21,7 @@ function txn(...kinds: Kind[]): Kind {
 }
 
 function refusalOf(kind: Kind): Inadmissible {
-  const admitted = admit(Operation.encode({ kind }).finish(), protobufPayloads, LIMITS);
+  const admitted = admitRead(Operation.encode({ kind }).finish(), protobufPayloads, LIMITS);
   if (admitted.kind !== 'inadmissible') throw new Error('it is let in');
   return admitted;
 }
@@ -54,7 +54,7 @@ describe('what is too large is named, with its size and its limit', () => {
 
   test('and what is at its limit is let in', () => {
     for (const kind of [put(10, 100), txn(put(1, 40), put(2, 40))]) {
-      const admitted = admit(Operation.encode({ kind }).finish(), protobufPayloads, LIMITS);
+      const admitted = admitRead(Operation.encode({ kind }).finish(), protobufPayloads, LIMITS);
       expect(admitted.kind).not.toBe('inadmissible');
     }
   });
@@ -62,6 +62,6 @@ describe('what is too large is named, with its size and its limit', () => {
 
 test('what is no operation is malformed, however large it is', () => {
   const garbage = new Uint8Array(500).fill(0xff);
-  const admitted = admit(garbage, protobufPayloads, LIMITS);
+  const admitted = admitRead(garbage, protobufPayloads, LIMITS);
   expect(admitted).toMatchObject({ kind: 'inadmissible', code: 'malformed' });
 });

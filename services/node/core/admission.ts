@@ -40,7 +40,7 @@ const TTL_MAX = 9_000_000_000;
  * Decodes and validates the operation of a read. Returns an `Inadmissible` if it is invalid; never throws, whatever the
  * bytes.
  */
-export function admit(
+export function admitRead(
   payload: Uint8Array,
   codec: PayloadCodec,
   limits: RequestLimits,

@@ -9,7 +9,7 @@ import {
   memberCommands,
   newMembers,
   proposeAgain,
-  refusalOf,
+  checkDirectory,
   type Members,
   type Directory,
 } from './members.js';
@@ -45,28 +45,28 @@ describe('a wiped disk under a known id', () => {
   test('is refused as soon as the record of another directory stands in the log', () => {
     const members = newMembers('own');
     const store = new Store();
-    expect(refusalOf(members, store, TWO, directory('new'))).toBeNull();
+    expect(checkDirectory(members, store, TWO, directory('new'))).toBeNull();
     addRecords(members, [record(3, 2, 'old')], 0);
-    expect(refusalOf(members, store, TWO, directory('new'))).toContain(
+    expect(checkDirectory(members, store, TWO, directory('new'))).toContain(
       'known by the data directory old',
     );
-    expect(refusalOf(members, store, TWO, directory('old'))).toBeNull();
-    expect(refusalOf(members, store, nodeId(3), directory('new'))).toBeNull();
+    expect(checkDirectory(members, store, TWO, directory('old'))).toBeNull();
+    expect(checkDirectory(members, store, nodeId(3), directory('new'))).toBeNull();
   });
 
   test('a peer with a newer record is accepted, and one with an older record is not', () => {
     const members = newMembers('own');
     const store = new Store();
     addRecords(members, [record(7, 2, 'second')], 0);
-    expect(refusalOf(members, store, TWO, directory('third', 9))).toBeNull();
-    expect(refusalOf(members, store, TWO, directory('first', 5))).not.toBeNull();
+    expect(checkDirectory(members, store, TWO, directory('third', 9))).toBeNull();
+    expect(checkDirectory(members, store, TWO, directory('first', 5))).not.toBeNull();
   });
 
   test('a directory of another cluster with the same id is refused, however new its record is', () => {
     const members = newMembers('own');
     addRecords(members, [record(7, 2, 'ours')], 0);
     const foreign = { storeId: 'theirs', recordedAt: 900, recordedStores: ['other', 'theirs'] };
-    expect(refusalOf(members, new Store(), TWO, foreign)).toContain('wiped or swapped');
+    expect(checkDirectory(members, new Store(), TWO, foreign)).toContain('wiped or swapped');
   });
 
   test('the first record counts; what is cut from the log does not', () => {
@@ -74,9 +74,9 @@ describe('a wiped disk under a known id', () => {
     const store = new Store();
     addRecords(members, [record(3, 2, 'old'), record(4, 2, 'new')], 0);
     cutRecords(members, logIndex(4));
-    expect(refusalOf(members, store, TWO, directory('new'))).not.toBeNull();
+    expect(checkDirectory(members, store, TWO, directory('new'))).not.toBeNull();
     cutRecords(members, logIndex(3));
-    expect(refusalOf(members, store, TWO, directory('new'))).toBeNull();
+    expect(checkDirectory(members, store, TWO, directory('new'))).toBeNull();
   });
 
   test('what is applied counts more than what the log holds', () => {
@@ -94,8 +94,8 @@ describe('a wiped disk under a known id', () => {
       }),
     );
     addRecords(members, [record(4, 2, 'new')], 1);
-    expect(refusalOf(members, store, TWO, directory('new'))).not.toBeNull();
-    expect(refusalOf(members, store, TWO, directory('old'))).toBeNull();
+    expect(checkDirectory(members, store, TWO, directory('new'))).not.toBeNull();
+    expect(checkDirectory(members, store, TWO, directory('old'))).toBeNull();
   });
 
   test('a removed node may come back with an empty disk, unless the removal is cut from the log', () => {
@@ -106,11 +106,11 @@ describe('a wiped disk under a known id', () => {
       body: { kind: 'membership', membership: { voters: [nodeId(1)], learners: [] } },
     };
     addRecords(members, [record(3, 2, 'old'), removal], 0);
-    expect(refusalOf(members, store, TWO, directory('new'))).toBeNull();
+    expect(checkDirectory(members, store, TWO, directory('new'))).toBeNull();
     cutRecords(members, logIndex(4));
-    expect(refusalOf(members, store, TWO, directory('new'))).not.toBeNull();
+    expect(checkDirectory(members, store, TWO, directory('new'))).not.toBeNull();
     addRecords(members, [removal, record(5, 2, 'new')], 0);
-    expect(refusalOf(members, store, TWO, directory('old'))).toContain('member replace 2');
+    expect(checkDirectory(members, store, TWO, directory('old'))).toContain('member replace 2');
   });
 
   test('what a removed node said is not recorded for the one that replaces it', () => {
@@ -143,7 +143,7 @@ describe('a wiped disk under a known id', () => {
       0,
     );
     addRecords(members, [record(3, 2, 'old')], 0);
-    expect(refusalOf(members, new Store(), TWO, directory('new'))).toContain('old');
+    expect(checkDirectory(members, new Store(), TWO, directory('new'))).toContain('old');
   });
 });
 

@@ -182,7 +182,7 @@ export function ownDirectory(
 }
 
 /** Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer. */
-export function refusalOf(
+export function checkDirectory(
   members: Members,
   store: Store,
   peer: NodeId,

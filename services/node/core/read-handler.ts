@@ -15,7 +15,7 @@ import {
 } from '../../../core/kv/index.js';
 import type { NodeId } from '../../../core/raft/index.js';
 import { timeoutOf, type Request } from '../../../core/call/frames.js';
-import { admit, admitLeaseQuery, admitWatch } from './admission.js';
+import { admitRead, admitLeaseQuery, admitWatch } from './admission.js';
 import { bytesOfPairs, LongRanges, STALLED_MS, type LongRead } from './long-ranges.js';
 import { auditRecord } from './audit.js';
 import type { Authorised, ConnectionId, Ports } from './ports.js';
@@ -103,7 +103,7 @@ export class ReadHandler {
     { store, failure }: RequestContext,
     now: number,
   ): void {
-    const operation = admit(request.payload, this.#ports.codec, this.#config.limits);
+    const operation = admitRead(request.payload, this.#ports.codec, this.#config.limits);
     if (operation.kind === 'inadmissible') {
       this.#replies.refused({ connection, id: request.id }, operation);
       return;

@@ -26,7 +26,7 @@ import {
   isReplaying,
   memberCommands,
   ownDirectory,
-  refusalOf,
+  checkDirectory,
   type Directory,
 } from './members.js';
 import { checkHealth } from './node-health.js';
@@ -186,9 +186,9 @@ export class Replica {
   /**
    * Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer.
    */
-  refusalOf(peer: NodeId, directory: Directory): string | null {
+  checkDirectory(peer: NodeId, directory: Directory): string | null {
     const { members, applier } = this.#parts;
-    const refusal = refusalOf(members, applier.store, peer, directory, this.#rules);
+    const refusal = checkDirectory(members, applier.store, peer, directory, this.#rules);
     if (refusal === null) return null;
     const { role, membership } = this.raft;
     const takesPart = role === 'leader' || membership.voters.includes(this.#config.nodeId);

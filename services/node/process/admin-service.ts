@@ -57,7 +57,7 @@ export function adminService(parts: AdminParts): AdminServer {
     },
     transferLeadership: (call, callback) => {
       const { to } = call.request;
-      const refusal = operators.refusalOf(call, TRANSFER) ?? refusalOf(parts, to);
+      const refusal = operators.checkRights(call, TRANSFER) ?? checkTransferee(parts, to);
       if (refusal !== null) callback(refusal);
       else {
         const transfer = (timeoutMs: number): void =>
@@ -75,7 +75,7 @@ export function adminService(parts: AdminParts): AdminServer {
     },
     changeMember: (call, callback) => {
       const act = ACTS[call.request.type] ?? 'change member';
-      const refusal = operators.refusalOf(call, act);
+      const refusal = operators.checkRights(call, act);
       if (refusal !== null) {
         callback(refusal);
         return;
@@ -158,7 +158,7 @@ function ownView({ replica }: AdminParts): View {
 function peerView({ config, replica, peers }: AdminParts, id: number): View {
   const { raft, store } = replica;
   const state = unheardState(id, store.memberOf(id)?.name ?? '');
-  const refusal = peers.refusalOf(id);
+  const refusal = peers.checkPeer(id);
   if (refusal !== null) {
     const refused = { ...state, problem: 'refused', problemText: refusal };
     return { state: refused, connected: true, silentMs: 0, reads: 0, writes: 0 };
@@ -182,7 +182,7 @@ function isLearner({ raft }: Replica, id: number): boolean {
 }
 
 /** Why node `to` can't become leader; null if it can. */
-function refusalOf({ replica }: AdminParts, to: number): UnaryError | null {
+function checkTransferee({ replica }: AdminParts, to: number): UnaryError | null {
   const voters = replica.raft.membership.voters.map(Number);
   if (to === 0 || voters.includes(to)) return null;
   const message = `node ${to} is no voter of this cluster, which has ${voters.join(', ')}; name one of them`;

@@ -26,24 +26,24 @@ export function observerService(parts: ObserverParts): ObserverServer {
   const { dataDirectory, observation, inflictor, operators } = parts;
   return {
     observe: (call) => {
-      const refusal = operators.refusalOf(call, 'observe');
+      const refusal = operators.checkRights(call, 'observe');
       if (refusal !== null) call.emit('error', refusal);
       else if (observation.watchers.size < WATCHERS_MAX) observation.add(call);
       else call.emit('error', tooManyWatchers());
     },
     listFiles: (call, callback) => {
-      const refusal = operators.refusalOf(call, 'list files');
+      const refusal = operators.checkRights(call, 'list files');
       if (refusal !== null) callback(refusal);
       else answer(callback, async () => ({ files: await listShownFiles(dataDirectory) }));
     },
     readFile: (call, callback) => {
-      const refusal = operators.refusalOf(call, 'read file');
+      const refusal = operators.checkRights(call, 'read file');
       if (refusal !== null) callback(refusal);
       else answer(callback, () => readFile(dataDirectory, call.request));
     },
     inflict: (call, callback) => {
       const { request } = call;
-      const notRoot = operators.refusalOf(call, 'inflict fault');
+      const notRoot = operators.checkRights(call, 'inflict fault');
       if (notRoot !== null) {
         callback(notRoot);
         return;
@@ -75,11 +75,11 @@ async function readFile(directory: string, { path, offset, bytesMax }: ReadFileR
 function answer<Response>(callback: sendUnaryData<Response>, work: () => Promise<Response>): void {
   work().then(
     (response) => callback(null, response),
-    (error: unknown) => callback(refusalOf(error)),
+    (error: unknown) => callback(grpcErrorOf(error)),
   );
 }
 
-function refusalOf(error: unknown): Refusal {
+function grpcErrorOf(error: unknown): Refusal {
   if (error instanceof Error && 'details' in error && 'code' in error)
     return error as Error & Refusal;
   return { code: status.INTERNAL, details: error instanceof Error ? error.message : String(error) };

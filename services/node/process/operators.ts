@@ -24,7 +24,7 @@ export class Operators {
   }
 
   /** Why the caller may not do this, or null. `act`: what it wants, in a few words. */
-  refusalOf(call: Call, act: string): UnaryError | null {
+  checkRights(call: Call, act: string): UnaryError | null {
     const refusal = rootProblem(this.#replica, call);
     const code = String(refusal?.metadata.get(CODE_TRAILER)[0]);
     if (isAboutRights(code)) this.#record(call, act, '', code);

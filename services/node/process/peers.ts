@@ -74,7 +74,7 @@ export class Peers {
     });
     const handler: PeerServerHandler = {
       greeting: () => this.#greeting(0),
-      refusal: (greeting) => replica.refusalOf(nodeId(greeting.nodeId), greeting),
+      refusal: (greeting) => replica.checkDirectory(nodeId(greeting.nodeId), greeting),
       exclusion: ({ nodeId: peer, address }) =>
         this.#isExcluded(peer) ? strangerText(nodeId(peer), address) : null,
       opened: (greeting) => {
@@ -128,13 +128,13 @@ export class Peers {
 
   /** Also false for a peer that this node rejects, because nothing is sent to it. */
   connectedTo(peer: number): boolean {
-    return (this.#links.get(peer)?.connected ?? false) && this.refusalOf(peer) === null;
+    return (this.#links.get(peer)?.connected ?? false) && this.checkPeer(peer) === null;
   }
 
   /** Why this node rejects the peer; null if it accepts it. */
-  refusalOf(peer: number): string | null {
+  checkPeer(peer: number): string | null {
     const greeting = this.#greetings.get(nodeId(peer));
-    return greeting === undefined ? null : this.#replica.refusalOf(nodeId(peer), greeting);
+    return greeting === undefined ? null : this.#replica.checkDirectory(nodeId(peer), greeting);
   }
 
   /** The bytes for this peer that wait in the send buffer. */
@@ -225,7 +225,7 @@ export class Peers {
     const { storeId, name, address, capacity, hasHistory, formatMax } = greeting;
     const peer = nodeId(greeting.nodeId);
     this.#greetings.set(peer, greeting);
-    const refusal = this.#replica.refusalOf(peer, greeting);
+    const refusal = this.#replica.checkDirectory(peer, greeting);
     if (refusal !== null) {
       this.#events.log('warn', 'stranger', { peer, message: refusal });
       return;
@@ -237,7 +237,7 @@ export class Peers {
 
   /** Whether the peer has a known id but another data directory. No messages are exchanged with such a peer. */
   #isStranger(peer: NodeId): boolean {
-    return this.refusalOf(peer) !== null;
+    return this.checkPeer(peer) !== null;
   }
 
   /** Drops the whole batch if one message is malformed. Raft repeats important messages. */

@@ -118,7 +118,7 @@ function senderOf({ token, address, certificate }: Unset<Authorised>): Partial<W
 
 function withProgress(wire: WireOperation): Payload {
   if (wire.kind?.$case === 'watch') return watchOf(wire.kind.value);
-  const operation = outermostOf(wire) ?? operationOf(wire);
+  const operation = nonTransactionalOf(wire) ?? operationOf(wire);
   if (wire.progress === undefined || operation.kind !== 'range') return operation;
   return { ...operation, progress: progressOf(wire.progress) };
 }
@@ -163,7 +163,7 @@ function wireProgress({ nextKey, count, ...numbers }: RangeProgress): WireProgre
 }
 
 /** Converts what can't be part of a transaction. Null for everything else. */
-function outermostOf({ kind }: WireOperation): Exclude<Payload, Operation> | null {
+function nonTransactionalOf({ kind }: WireOperation): Exclude<Payload, Operation> | null {
   switch (kind?.$case) {
     case 'leaseGrant':
       return { kind: 'grant', lease: kind.value.lease, ttl: kind.value.ttl };

@@ -71,7 +71,7 @@ export class ClientCalls {
   }
 
   /** The error for a request that is refused on arrival; null: it is within the limits. */
-  refusalOf(client: ClientLink, request: Request, now: number): Reply | null {
+  checkLimits(client: ClientLink, request: Request, now: number): Reply | null {
     const config = this.#config;
     const { id, payload } = request;
     if (payload.length > config.requestBytesMax) return tooLarge(request, config);

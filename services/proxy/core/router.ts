@@ -223,7 +223,7 @@ export class Router {
   }
 
   #admit(client: ClientLink, request: Request, type: RequestType, now: number): void {
-    const refusal = this.#clients.refusalOf(client, request, now);
+    const refusal = this.#clients.checkLimits(client, request, now);
     if (refusal !== null) {
       this.#clients.turnAway(client, request, type, refusal);
       return;

@@ -1,5 +1,6 @@
 /** Converts requests of etcd's clients to our operations, and our results to etcd's responses. */
 import { status } from '@grpc/grpc-js';
+import { NO_BYTES } from '../../../core/call/frames.js';
 import {
   Compare_CompareResult as EtcdResult,
   Compare_CompareTarget as EtcdTarget,
@@ -107,8 +108,6 @@ function compareOf({ key, rangeEnd, target, result, targetUnion }: EtcdCompare):
     : CompareResult.COMPARE_RESULT_EQUAL;
   return { ...common, result: always, number: NEVER };
 }
-
-const NO_BYTES = new Uint8Array(0);
 
 /** Makes the header of a response, and of those within it. */
 export type HeaderFor = (revision: number) => ResponseHeader;

@@ -5,6 +5,7 @@ import {
   type ServerWritableStream,
   type ServiceDefinition,
 } from '@grpc/grpc-js';
+import { NO_BYTES } from '../../../core/call/frames.js';
 import {
   ElectionService,
   LeaderKey,
@@ -27,8 +28,6 @@ import { clientOf, ownApi, type Client } from './own-api.js';
 import { Ownership, rangeOf, type Owner } from './ownership.js';
 import { send } from './range-calls.js';
 import type { WatchWords } from './watch-service.js';
-
-const NO_BYTES = new Uint8Array(0);
 
 /** `services`: those that are there already. Returns them and the new ones. */
 export function addOwnershipServices(

@@ -3,6 +3,7 @@
  * are those of etcd's Go client (concurrency/mutex.go, election.go), so that both exclude each other.
  */
 import { status } from '@grpc/grpc-js';
+import { NO_BYTES } from '../../../core/call/frames.js';
 import {
   Headed,
   KeyValue,
@@ -30,7 +31,6 @@ import { EtcdError } from './errors.js';
 import type { Client, OwnApi } from './own-api.js';
 import type { WatchWords } from './watch-service.js';
 
-const NO_BYTES = new Uint8Array(0);
 /** In seconds, as in etcd: of a lease that the client did not choose. */
 const LEASE_TTL = 60;
 

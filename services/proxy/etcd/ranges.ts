@@ -2,6 +2,7 @@
  * Sorts and filters ranges as etcd does. The nodes know only ranges in the order of the keys. For any other order, and
  * for filters, the proxy requests the whole range and takes the pairs from it.
  */
+import { NO_BYTES } from '../../../core/call/frames.js';
 import type { KeyValue } from '../../../proto/generated/etcd/kv.js';
 import {
   RangeRequest_SortOrder as SortOrder,
@@ -109,8 +110,6 @@ const SLACK = 1_000;
 const PAIR_BYTES = 32;
 
 const bytesOf = ({ key, value }: KeyValue): number => key.length + value.length + PAIR_BYTES;
-
-const NO_BYTES = new Uint8Array(0);
 
 function passes({ modRevision, createRevision }: KeyValue, request: RangeRequest): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;

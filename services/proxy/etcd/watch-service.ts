@@ -110,7 +110,7 @@ class WatchStream<Event> {
   }
 
   #create(request: WatchCreateRequest): void {
-    const refusal = this.#refusalOf(request);
+    const refusal = this.#checkCreateRequest(request);
     if (refusal !== null) {
       this.#send({ watchId: NO_WATCH, created: true, canceled: true, cancelReason: refusal });
       return;
@@ -166,7 +166,7 @@ class WatchStream<Event> {
   }
 
   /** Why the watch can't be created, in etcd's words. */
-  #refusalOf({ watchId, key, rangeEnd }: WatchCreateRequest): string | null {
+  #checkCreateRequest({ watchId, key, rangeEnd }: WatchCreateRequest): string | null {
     if (watchId !== 0 && this.#watches.has(watchId)) {
       return 'mvcc: duplicate watch ID provided on the WatchStream';
     }

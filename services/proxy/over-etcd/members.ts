@@ -1,6 +1,6 @@
 /** The members of an etcd cluster, as nodes of the router. */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Request } from '../../../core/call/frames.js';
+import { NO_BYTES, type Request } from '../../../core/call/frames.js';
 import {
   MemberListResponse,
   type Header,
@@ -26,7 +26,6 @@ const NUDGE_MS_MAX = 3_000;
 const NUDGE_EVERY_MS = 40;
 const LIST_EVERY_MS = 5_000;
 const ASK_MS_MAX = 5_000;
-const NO_BYTES = new Uint8Array(0);
 
 export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   readonly sessionTimeoutMs = SESSION_TTL * 1_000;

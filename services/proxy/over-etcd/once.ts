@@ -3,6 +3,7 @@
  * record, which is a key of this proxy. The transaction happens only if the record has not changed since the proxy last used
  * it. If it has, an earlier copy of the write was carried out, at the revision of the record.
  */
+import { NO_BYTES } from '../../../core/call/frames.js';
 import {
   Compare_CompareTarget as CompareTarget,
   PutRequest,
@@ -26,7 +27,6 @@ import { unknownOutcome } from './failures.js';
 import { recall } from './recall.js';
 import { RECORDS } from './records.js';
 
-const NO_BYTES = new Uint8Array(0);
 const ONE_KEY = RangeRequest.decode(NO_BYTES);
 /** How many operations etcd allows in a transaction within another, less one for the record. */
 const OPERATIONS_MAX = 125;

@@ -1,13 +1,11 @@
 import { EventEmitter } from 'node:events';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
-import type { Reply } from '../../../core/call/frames.js';
+import { NO_BYTES, type Reply } from '../../../core/call/frames.js';
 import { WatchRequest, WatchResponse } from '../../../proto/generated/etcd/passing.js';
 import { WatchCreateRequest } from '../../../proto/generated/etcd/rpc.js';
 import { callIn } from './call.js';
 import { hasOrderedProgress, MemberWatch } from './member-watch.js';
 import { ProgressRounds } from './progress-rounds.js';
-
-const NO_BYTES = new Uint8Array(0);
 
 /** etcd's end of a watch that was created at revision 10. */
 class EtcdStream extends EventEmitter {

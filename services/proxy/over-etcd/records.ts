@@ -3,6 +3,7 @@
  * see them.
  */
 import { status } from '@grpc/grpc-js';
+import { NO_BYTES } from '../../../core/call/frames.js';
 import {
   ComparedKeys,
   Keys,
@@ -13,8 +14,6 @@ import { EtcdError } from '../etcd/errors.js';
 
 /** All keys from here on are the proxies'. */
 export const RECORDS = Buffer.from('\xff\xff\xff\xffrelevo/', 'latin1');
-
-const NO_BYTES = new Uint8Array(0);
 
 /** The request without the proxies' keys in its ranges. `method`: such as `KV/Put`. */
 export function cutRecords(method: string, message: Uint8Array): Uint8Array {

@@ -87,7 +87,7 @@ export class NodePeers {
     if (replica === null) return null;
     const problem = this.problemBetween(greeting);
     if (problem !== null) return problem;
-    const refusal = replica.refusalOf(nodeId(greeting.node), greeting);
+    const refusal = replica.checkDirectory(nodeId(greeting.node), greeting);
     if (refusal === null) return this.owner.greeting();
     this.watch.refused(greeting.node, refusal);
     this.greetings.set(greeting.node, greeting);
@@ -176,7 +176,9 @@ export class NodePeers {
   /** A known node id with another directory. The node ignores its messages, and sends it none. */
   private isStranger(peer: number): boolean {
     const greeting = this.greetings.get(peer);
-    return greeting !== undefined && this.owner.replica?.refusalOf(nodeId(peer), greeting) !== null;
+    return (
+      greeting !== undefined && this.owner.replica?.checkDirectory(nodeId(peer), greeting) !== null
+    );
   }
 
   private detail(what: () => string): void {

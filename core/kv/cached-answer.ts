@@ -39,7 +39,7 @@ export interface DetailedAnswer {
  * Returns the original result, without data that has been compacted since then. Returns null if this cannot be the
  * operation that was answered.
  */
-export function* recall(
+export function* rebuildAnswer(
   operation: WriteOperation,
   answer: number | DetailedAnswer,
   keyspace: Keyspace,
@@ -93,13 +93,13 @@ function* recallOperation(
   const { steps, txns } = stepsOf(operation, details.branches);
   const deletes = steps.filter(({ kind }) => kind === 'delete').length;
   if (deletes !== details.counts.length || txns !== details.branches.length) return null;
-  const recollection = new Recollection(keyspace, details, steps);
+  const rebuilder = new AnswerRebuilder(keyspace, details, steps);
   const path = details.branches[Symbol.iterator]();
-  const result = yield* perform(operation, path, recollection);
-  return recollection.gone ? { ...result, readGone: true } : result;
+  const result = yield* perform(operation, path, rebuilder);
+  return rebuilder.gone ? { ...result, readGone: true } : result;
 }
 
-class Recollection implements Performer {
+class AnswerRebuilder implements Performer {
   readonly #keyspace: Keyspace;
   readonly #reader: AnswerReader;
   readonly #after: number;

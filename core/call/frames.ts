@@ -199,3 +199,11 @@ export function emptyRequest(id: number, kind: RequestKind): Request {
     credit: 0,
   };
 }
+
+/** The reply to a request that did not succeed. `outcome`: any `Outcome` but `ok`. */
+export function failure(id: number, outcome: number, code: ReplyCode, message: string): Reply {
+  const reply = emptyReply(id, outcome);
+  reply.code = code;
+  reply.message = message;
+  return reply;
+}

@@ -1,4 +1,10 @@
-import { commonProtocol, formatProblem, PROGRAM, protocolProblem, saidBy } from './versions.js';
+import {
+  commonProtocol,
+  formatProblem,
+  PROGRAM,
+  protocolProblem,
+  normalizeVersions,
+} from './versions.js';
 
 const said = (protocolMin: number, protocolMax: number, formatMax = 0) => ({
   ...{ release: '', protocolMin, protocolMax, formatMax },
@@ -17,10 +23,10 @@ test.each([
 });
 
 test('what is absent is the first version; what a stranger says can do nothing to a terminal', () => {
-  expect(saidBy(said(0, 0))).toEqual(said(1, 1, 1));
-  expect(saidBy({ ...said(1, 1), release: `\u001b[2J${'x'.repeat(99)}` }).release).toMatch(
-    /^\?\?2Jx{35,37}$/,
-  );
+  expect(normalizeVersions(said(0, 0))).toEqual(said(1, 1, 1));
+  expect(
+    normalizeVersions({ ...said(1, 1), release: `\u001b[2J${'x'.repeat(99)}` }).release,
+  ).toMatch(/^\?\?2Jx{35,37}$/);
 });
 
 test('two that share nothing are told apart by release, with what to do; so is who can not read', () => {

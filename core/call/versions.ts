@@ -3,7 +3,7 @@
  * together, and each side sends them when a connection starts. docs/releases.md has the details.
  */
 
-/** The versions as a program sends them. Releases that send no versions are handled by `saidBy`. */
+/** The versions as a program sends them. Releases that send no versions are handled by `normalizeVersions`. */
 export interface Versions {
   /** As in package.json. Empty if the program does not send it. */
   readonly release: string;
@@ -33,7 +33,7 @@ export const PROGRAM: Program = Object.freeze({
 });
 
 /** The versions in the greeting of a session. */
-export function spoken({
+export function greetingVersions({
   release,
   protocolMin,
   protocolMax,
@@ -42,7 +42,12 @@ export function spoken({
 }
 
 /** Replaces missing values (0 on the wire) by 1, the first version, and removes special characters from the release. */
-export function saidBy({ release, protocolMin, protocolMax, formatMax }: Versions): Versions {
+export function normalizeVersions({
+  release,
+  protocolMin,
+  protocolMax,
+  formatMax,
+}: Versions): Versions {
   const lowest = protocolMin === 0 ? 1 : protocolMin;
   return {
     release: plainly(release),
@@ -54,24 +59,24 @@ export function saidBy({ release, protocolMin, protocolMax, formatMax }: Version
 
 /** The highest protocol version that both programs support, or null. */
 export function commonProtocol(one: Versions, other: Versions): number | null {
-  const [a, b] = [saidBy(one), saidBy(other)];
+  const [a, b] = [normalizeVersions(one), normalizeVersions(other)];
   const highest = Math.min(a.protocolMax, b.protocolMax);
   return highest >= Math.max(a.protocolMin, b.protocolMin) ? highest : null;
 }
 
 /** A program, and its name for use in a sentence. */
-export interface Speaker {
+export interface NamedVersions {
   readonly who: string;
   readonly versions: Versions;
 }
 
 /** `formatLevel` is the level of the node's replicated state. 0 and 1 both mean the first level. */
-export interface NodeSpeaker extends Speaker {
+export interface NamedNodeVersions extends NamedVersions {
   readonly versions: Versions & { readonly formatLevel: number };
 }
 
 /** Why two programs cannot communicate, and what to do. Null if they can. */
-export function protocolProblem(one: Speaker, other: Speaker): string | null {
+export function protocolProblem(one: NamedVersions, other: NamedVersions): string | null {
   if (commonProtocol(one.versions, other.versions) !== null) return null;
   return (
     `${one.who} (${releaseOf(one.versions)}) speaks ${spokenBy(one.versions)} of the protocol, ` +
@@ -81,8 +86,8 @@ export function protocolProblem(one: Speaker, other: Speaker): string | null {
 }
 
 /** Why a program cannot read the format of a cluster with this level, and what to do. Null if it can. */
-export function formatProblem({ who, versions }: Speaker, level: number): string | null {
-  const { formatMax } = saidBy(versions);
+export function formatProblem({ who, versions }: NamedVersions, level: number): string | null {
+  const { formatMax } = normalizeVersions(versions);
   if (level <= formatMax) return null;
   return (
     `${who} (${releaseOf(versions)}) reads formats up to level ${formatMax}, and the cluster writes level ${level}, ` +
@@ -91,7 +96,7 @@ export function formatProblem({ who, versions }: Speaker, level: number): string
 }
 
 /** Why two nodes cannot work together, because of the protocol or of the formats. Null if they can. */
-export function nodesProblem(one: NodeSpeaker, other: NodeSpeaker): string | null {
+export function nodesProblem(one: NamedNodeVersions, other: NamedNodeVersions): string | null {
   return (
     protocolProblem(one, other) ??
     formatProblem(one, other.versions.formatLevel) ??
@@ -101,12 +106,12 @@ export function nodesProblem(one: NodeSpeaker, other: NodeSpeaker): string | nul
 
 /** For example `release 0.1.0`. */
 export function releaseOf(versions: Versions): string {
-  const { release } = saidBy(versions);
+  const { release } = normalizeVersions(versions);
   return release === '' ? 'a release that does not say which' : `release ${release}`;
 }
 
 function spokenBy(versions: Versions): string {
-  const { protocolMin, protocolMax } = saidBy(versions);
+  const { protocolMin, protocolMax } = normalizeVersions(versions);
   return protocolMin === protocolMax
     ? `version ${protocolMin}`
     : `versions ${protocolMin} to ${protocolMax}`;

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { Auth } from './auth.js';
 import { decodeCommand } from './command-decoding.js';
 import { encodeCommand } from './command-encoding.js';
-import { Restoration } from './snapshot-restore.js';
+import { SnapshotRestorer } from './snapshot-restore.js';
 import { Store } from './store.js';
 import { AUTH_CHANGES } from './types.js';
 import type { Applied, AuthChange, Operation, WriteOperation } from './types.js';
@@ -186,7 +186,7 @@ test('any users survive a snapshot', () => {
       const state = new State();
       for (const each of changes) state.write(each, state.store.auth.enabled ? 'root' : undefined);
       const lines = [...state.store.lines()];
-      const restoration = new Restoration();
+      const restoration = new SnapshotRestorer();
       for (const line of lines) restoration.add(line);
       const restored = Store.restored(restoration, state.store.appliedIndex);
       expect([...restored.lines()]).toEqual(lines);

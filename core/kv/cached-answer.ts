@@ -3,7 +3,7 @@
  * data that the write read is taken from the history.
  */
 import { AnswerReader, perform, rangeResult, stepsOf } from './execution.js';
-import type { Branches, Performer, Simple } from './execution.js';
+import type { Branches, OperationExecutor, Simple } from './execution.js';
 import { inRange, type Keyspace } from './keyspace.js';
 import type {
   Applied,
@@ -99,7 +99,7 @@ function* recallOperation(
   return rebuilder.gone ? { ...result, readGone: true } : result;
 }
 
-class AnswerRebuilder implements Performer {
+class AnswerRebuilder implements OperationExecutor {
   readonly #keyspace: Keyspace;
   readonly #reader: AnswerReader;
   readonly #after: number;

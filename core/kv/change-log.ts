@@ -6,7 +6,7 @@ import { isTombstone, type Item } from './item.js';
 import { KeyIndex } from './key-index.js';
 import { ItemWalk } from './item-walk.js';
 import { placeAfter } from './search.js';
-import type { ByteString, Change, ChangesRead, Place } from './types.js';
+import type { ByteString, Change, ChangesRead, HistoryPosition } from './types.js';
 import { unitsOf, type WorkCounter } from './work.js';
 
 /** Approximate size of an entry in this log, and of the object of a version without key and value, in bytes. */
@@ -80,7 +80,7 @@ export class ChangeLog {
    * Reads the changes from `place` on, in order, up to revision `newest`: at least one if there is one, and then as many as
    * fit into `units` of work.
    */
-  read(place: Place, newest: number, work: WorkCounter, units: number): ChangesRead {
+  read(place: HistoryPosition, newest: number, work: WorkCounter, units: number): ChangesRead {
     const changes: Change[] = [];
     const end = work.total + units;
     let { revision, key } = place;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { Keyspace } from './keyspace.js';
 import { Driver, EVERYTHING, put, range, remove, txn } from './testing/driver.js';
-import type { Change, Pair, Place } from './types.js';
+import type { Change, Pair, HistoryPosition } from './types.js';
 import { finish } from './work.js';
 
 /** All versions that are in memory, visible or not. */
@@ -113,7 +113,7 @@ describe('compaction', () => {
 });
 
 describe('the history as a watch wants it', () => {
-  const from = (revision: number, key = ''): Place => ({ revision, key });
+  const from = (revision: number, key = ''): HistoryPosition => ({ revision, key });
 
   test('changes from a place on, in order, with the pair before', () => {
     const driver = new Driver();

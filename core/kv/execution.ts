@@ -2,7 +2,7 @@
  * Executes operations. All changes of an operation get the same revision. First it checks whether the operation must be
  * refused, then it makes the changes. Work on many keys pauses between slices.
  */
-import { bytesOfPair, type Keyspace, type Wanted } from './keyspace.js';
+import { bytesOfPair, type Keyspace, type RangeQuery } from './keyspace.js';
 import type { LeaseTable } from './lease-table.js';
 import { compactedAway, inFuture, noKeyToKeep, noLease } from './refusal.js';
 import { KEEP_LEASE } from './types.js';
@@ -27,7 +27,7 @@ import type { Steps } from './work.js';
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Performs puts, ranges and deletes: on the state (`Execution`), or from a stored answer (`cached-answer.ts`). */
-export interface Performer {
+export interface OperationExecutor {
   /** The current revision, which may change during the operation. */
   readonly revision: number;
   put(put: Put): Steps<PutResult>;
@@ -44,7 +44,7 @@ export type Simple = Put | Range | Delete;
 export function* perform(
   operation: Operation,
   branches: Iterator<boolean>,
-  performer: Performer,
+  performer: OperationExecutor,
 ): Steps<OperationResult> {
   switch (operation.kind) {
     case 'put':
@@ -204,7 +204,7 @@ export class AnswerReader {
     return this.#bytesLeft < 0;
   }
 
-  *range(range: Range, at: Wanted['at'], revision: number): Steps<RangeResult> {
+  *range(range: Range, at: RangeQuery['at'], revision: number): Steps<RangeResult> {
     const { limit, countOnly, keysOnly } = range;
     if (countOnly && at === 0) return rangeResult(range, [], this.#keyspace.count(range), revision);
     const bytesMax = countOnly ? 0 : Math.max(0, this.#bytesLeft);
@@ -214,7 +214,7 @@ export class AnswerReader {
   }
 
   /** The previous pairs that a deletion of this range returns. */
-  *previous(range: KeyRange, at: Wanted['at']): Steps<readonly Pair[]> {
+  *previous(range: KeyRange, at: RangeQuery['at']): Steps<readonly Pair[]> {
     const bytesMax = Math.max(0, this.#bytesLeft);
     const wanted = { at, limit: 0, bytesMax, keysOnly: false };
     const { pairs, bytes } = yield* this.#keyspace.pairs(range, wanted);
@@ -230,7 +230,7 @@ export class AnswerReader {
 }
 
 /** Executes one operation on the state. Call `end` after it. */
-export class Execution implements Performer {
+export class Execution implements OperationExecutor {
   readonly #contents: Contents;
   readonly #keyspace: Keyspace;
   readonly #reader: AnswerReader;

@@ -11,7 +11,7 @@ export { Auth, LOGIN_ENDED, ROOT, type User } from './auth.js';
 export { fromBase64, toBase64 } from './base64.js';
 export { fromBytes, fromText, shownKey, toBytes, toText } from './byte-string.js';
 export type { SnapshotCursor } from './snapshot-cursor.js';
-export { SnapshotMalformed, Restoration } from './snapshot-restore.js';
+export { SnapshotMalformed, SnapshotRestorer } from './snapshot-restore.js';
 export { CommandMalformed, decodeCommand } from './command-decoding.js';
 export { compaction, encodeCommand } from './command-encoding.js';
 export { formatRaisedBy, RAISE_FORMAT } from './format-level.js';

@@ -8,7 +8,7 @@ import { Item } from './item.js';
 import { ItemWalk } from './item-walk.js';
 import { KeyIndex } from './key-index.js';
 import { changesAfter } from './restored-changes.js';
-import type { ByteString, ChangesRead, KeyRange, Pair, Place } from './types.js';
+import type { ByteString, ChangesRead, KeyRange, Pair, HistoryPosition } from './types.js';
 import { KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from './work.js';
 
 export interface PairsFound {
@@ -20,7 +20,7 @@ export interface PairsFound {
   readonly bytes: number;
 }
 
-export interface Wanted {
+export interface RangeQuery {
   /** Read the state at this revision, which must not be compacted; 0 for the newest. It may differ for each key. */
   readonly at: number | ((key: ByteString) => number);
   /** Maximum number of pairs; 0 for no limit. */
@@ -183,7 +183,7 @@ export class Keyspace {
   }
 
   /** Finds the pairs of a range. Nothing may change before it is finished. */
-  *pairs(range: KeyRange, wanted: Wanted): Steps<PairsFound> {
+  *pairs(range: KeyRange, wanted: RangeQuery): Steps<PairsFound> {
     const { at, limit, bytesMax, keysOnly } = wanted;
     if (range.end === null) return this.#onePair(range.key, wanted);
     let pairs: Pair[] = [];
@@ -208,7 +208,7 @@ export class Keyspace {
     return { pairs, count, bytes };
   }
 
-  #onePair(key: ByteString, { at, bytesMax, keysOnly }: Wanted): PairsFound {
+  #onePair(key: ByteString, { at, bytesMax, keysOnly }: RangeQuery): PairsFound {
     const revision = typeof at === 'number' ? at : at(key);
     const pair = revision === 0 ? this.get(key) : this.getAsOf(key, revision);
     this.counter.total++;
@@ -272,7 +272,7 @@ export class Keyspace {
   }
 
   /** The changes from `place` on. Their revisions must not be compacted. */
-  changesFrom(place: Place, units: number): ChangesRead {
+  changesFrom(place: HistoryPosition, units: number): ChangesRead {
     return this.#changes.read(place, this.#revision, this.counter, units);
   }
 
@@ -307,7 +307,7 @@ function sizeOf(pair: Pair, keysOnly: boolean): number {
   return bytesOfPair(pair) - (keysOnly ? pair.value.length : 0);
 }
 
-function versionIn(item: Item, at: Wanted['at']): Pair | undefined {
+function versionIn(item: Item, at: RangeQuery['at']): Pair | undefined {
   if (at === 0) return item.newest;
   return item.asOf(typeof at === 'number' ? at : at(item.key));
 }

@@ -156,7 +156,7 @@ describe('leases', () => {
     for (let applied = store.begin(store.appliedIndex + 1, '', command, 50); applied === null;) {
       expect(store.hash()).toBe(hash);
       slices++;
-      applied = store.goOn();
+      applied = store.continueApply();
     }
     expect(slices).toBeGreaterThan(10);
     expect([store.keyCount, store.leaseCount]).toEqual([0, 0]);

@@ -29,7 +29,7 @@ export type SessionState = Readonly<Omit<Session, 'answers'>> & {
 };
 
 /** Records a write in entry `index`. Removes the answers below `lowest`, because the client has received them. */
-export function heard(session: Session, index: number, lowest: number): void {
+export function recordActivity(session: Session, index: number, lowest: number): void {
   const { lowestAwaited: from, answers } = session;
   session.lastActivity = index;
   if (lowest <= from) return;

@@ -39,7 +39,7 @@ function inSlices(store: Store, operation: Operation, units: number, between?: (
     return applied;
   };
   let applied = measured(store.begin(store.appliedIndex + 1, encodeCommand(command), null, units));
-  while (applied === null) applied = measured(store.goOn());
+  while (applied === null) applied = measured(store.continueApply());
   return { applied, slices };
 }
 
@@ -71,7 +71,7 @@ describe('an entry that takes several slices', () => {
             expect(sliced.hash()).toBe(hash);
             expect(sliced.changesFrom(oldest, 9)).toEqual(history);
             if (before !== null) expect(sliced.read(query)).toEqual(before);
-            applied = sliced.goOn();
+            applied = sliced.continueApply();
           }
           expect(applied).toEqual(expected);
           if (choices.flag()) expect(sliced.work(2)).toBe(whole.work(2));

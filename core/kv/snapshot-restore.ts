@@ -37,7 +37,7 @@ export interface Restored {
 }
 
 /** What was read so far. */
-class Reading {
+class RestoreProgress {
   lines = 0;
   /** The problem of the last line that was read, or null. All lines after it are ignored. */
   fault: string | null = null;
@@ -64,11 +64,11 @@ class Reading {
  * Restores a state from its lines, which arrive one by one while a file is read or received. Only the end of the file
  * shows whether the file is complete. So an invalid line is reported by `end`, and not earlier.
  */
-export class Restoration {
+export class SnapshotRestorer {
   /** Counts the work of the restoration, and later the work on the restored state. */
   readonly work: WorkCounter;
   readonly #sliceUnits: number;
-  #reading = new Reading();
+  #reading = new RestoreProgress();
 
   /** `sliceUnits` is the amount of work that one call of `finish` does (see `work.ts`). */
   constructor(work = new WorkCounter(), sliceUnits: number = Infinity) {
@@ -78,7 +78,7 @@ export class Restoration {
 
   /** Removes all lines and starts again. */
   begin(): void {
-    this.#reading = new Reading();
+    this.#reading = new RestoreProgress();
   }
 
   /** The format level in the head, or the first level if there is no valid head. */

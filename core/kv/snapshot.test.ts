@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import type { SnapshotCursor } from './snapshot-cursor.js';
-import { SnapshotMalformed, Restoration } from './snapshot-restore.js';
+import { SnapshotMalformed, SnapshotRestorer } from './snapshot-restore.js';
 import { compaction, encodeCommand } from './command-encoding.js';
 import { productionRules, type StateRules } from './rules.js';
 import { Store } from './store.js';
@@ -311,7 +311,7 @@ describe('a restoration', () => {
 
   test('forgets what came before another beginning, and what it has given out', () => {
     const lines = linesOfSome();
-    const restoration = new Restoration();
+    const restoration = new SnapshotRestorer();
     restoration.add('nonsense');
     restoration.begin();
     for (const line of lines) restoration.add(line);
@@ -325,7 +325,7 @@ describe('a restoration', () => {
     for (let at = 1; at <= 3_000; at++) store.apply(at, '', command(`${String(at % 1_000)}x`));
     const lines = [...store.lines()];
     const work = new WorkCounter();
-    const restoration = new Restoration(work, 100);
+    const restoration = new SnapshotRestorer(work, 100);
     for (const line of lines) restoration.add(line);
     const slices: number[] = [];
     for (let isDone = false; !isDone;) {

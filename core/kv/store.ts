@@ -4,7 +4,7 @@
  */
 import { Auth } from './auth.js';
 import { SnapshotCursor } from './snapshot-cursor.js';
-import type { Restoration, Restored } from './snapshot-restore.js';
+import type { SnapshotRestorer, Restored } from './snapshot-restore.js';
 import { CommandMalformed, decodeCommand } from './command-decoding.js';
 import { branchesOf, Execution, perform, rangeResult, checkSteps, stepsOf } from './execution.js';
 import { FIRST_FORMAT } from './format-level.js';
@@ -24,7 +24,7 @@ import type {
   LeaseView,
   Operation,
   OperationResult,
-  Place,
+  HistoryPosition,
   Range,
   Refused,
   SessionView,
@@ -43,7 +43,7 @@ import {
 } from './writes.js';
 
 /** An entry in progress. */
-interface Underway {
+interface EntryInProgress {
   readonly index: number;
   /** The work of one slice. */
   readonly units: number;
@@ -67,7 +67,7 @@ export class Store {
   /** The index of the last entry that was applied or skipped. Only this class changes it. */
   appliedIndex: number;
   #formatLevel: number;
-  #underway: Underway | null = null;
+  #underway: EntryInProgress | null = null;
   /** False: `work` has nothing to do before the next compaction, or before a cursor is closed. */
   hasWork = true;
 
@@ -90,7 +90,7 @@ export class Store {
 
   /** Restores the state from lines that `restoration` has already received. Throws `SnapshotMalformed`. */
   static restored(
-    restoration: Restoration,
+    restoration: SnapshotRestorer,
     appliedIndex: number,
     rules: StateRules = productionRules,
   ): Store {
@@ -160,13 +160,13 @@ export class Store {
   /** Applies entry `index`, which must follow `appliedIndex`, without a pause. */
   apply(index: number, text: string, known: Command | null = null): Applied {
     let applied = this.begin(index, text, known, Infinity);
-    while (applied === null) applied = this.goOn();
+    while (applied === null) applied = this.continueApply();
     return applied;
   }
 
   /**
    * Starts to apply entry `index`, which must follow `appliedIndex`, and does about `units` of work at most. Returns
-   * null if the entry is not finished. Then `goOn` continues, and reads do not see its changes yet. `known` is the
+   * null if the entry is not finished. Then `continueApply` continues, and reads do not see its changes yet. `known` is the
    * decoded command; if it is given, `text` is not parsed.
    */
   begin(index: number, text: string, known: Command | null, units: number): Applied | null {
@@ -189,11 +189,11 @@ export class Store {
         ? applyWrite(this.#state, command, index)
         : this.#expireLease(command);
     this.#underway = { index, units: this.#state.rules.sliceOf(units), steps };
-    return this.goOn();
+    return this.continueApply();
   }
 
   /** Does the next slice of the entry in progress. Returns null if it is not finished. */
-  goOn(): Applied | null {
+  continueApply(): Applied | null {
     const underway = this.#underway;
     if (underway === null) throw new Error('no entry is being applied.');
     this.#state.keyspace.counter.beginSlice(underway.units);
@@ -361,7 +361,7 @@ export class Store {
    * Reads the history from `place` on: at least one change if there is one, and then as many as fit into `units` of work.
    * Refuses a place whose revision is compacted.
    */
-  changesFrom(place: Place, units: number): ChangesRead | Refused {
+  changesFrom(place: HistoryPosition, units: number): ChangesRead | Refused {
     const { compacted } = this.#state.keyspace;
     if (place.revision <= compacted) return refusal.compactedAway(place.revision, compacted + 1);
     return this.#state.keyspace.changesFrom(place, units);

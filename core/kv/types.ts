@@ -304,7 +304,7 @@ export interface SessionView {
 export type Watch = KeyRange & {
   readonly kind: 'watch';
   /** The first change to send; null: the next one that happens. */
-  readonly from: Place | null;
+  readonly from: HistoryPosition | null;
   /** Another node has begun the watch, and served it up to `from`. */
   readonly isResumed: boolean;
   readonly puts: boolean;
@@ -334,7 +334,7 @@ export interface Change {
 }
 
 /** A place in the history: before the change of `key` at `revision`, or of the first key after it. */
-export interface Place {
+export interface HistoryPosition {
   readonly revision: number;
   /** Empty: before all changes of the revision. */
   readonly key: ByteString;
@@ -344,5 +344,5 @@ export interface ChangesRead {
   /** Ordered by revision and then by key. */
   readonly changes: readonly Change[];
   /** Where to go on. After the last change, this is the start of the next revision. */
-  readonly next: Place;
+  readonly next: HistoryPosition;
 }

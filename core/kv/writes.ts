@@ -14,7 +14,12 @@ import { LEASES_MAX, LEASES_OF_SESSION_MAX } from './lease-table.js';
 import { rebuildAnswer, withoutData, type Answer } from './cached-answer.js';
 import * as refusal from './refusal.js';
 import type { StateRules } from './rules.js';
-import { heard, outstandingFrom, type Session, type SessionTable } from './session-table.js';
+import {
+  recordActivity,
+  outstandingFrom,
+  type Session,
+  type SessionTable,
+} from './session-table.js';
 import type {
   Applied,
   AuthChange,
@@ -49,7 +54,7 @@ export function applyPut(state: WrittenState, write: Write, put: Put, index: num
   const session = state.sessions.toChange(write.session);
   if (session === undefined) return refusal.sessionEnded(write.session);
   const before = session.answers.size;
-  heard(session, index, write.lowestAwaited);
+  recordActivity(session, index, write.lowestAwaited);
   const { sequence } = write;
   const objection = objectionTo(state, session, sequence, session.lowestAwaited);
   const applied =
@@ -150,7 +155,7 @@ export function* applyWrite(state: WrittenState, write: Write, index: number): S
   else applied = yield* answerAgain(state, operation, session, sequence);
   sessions.toChange(id);
   const before = session.answers.size;
-  heard(session, index, lowestAwaited);
+  recordActivity(session, index, lowestAwaited);
   if (answer !== null) session.answers.set(sequence, answer);
   sessions.answered(session.answers.size - before);
   return applied;

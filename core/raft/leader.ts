@@ -16,7 +16,13 @@ import {
 } from './replication.js';
 import { onSnapshotOffset, sendSnapshot } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
-import { askNow, askTransferee, beginTransfer, bestTransferee, endTransfer } from './transfer.js';
+import {
+  sendTimeoutNow,
+  askTransferee,
+  beginTransfer,
+  bestTransferee,
+  endTransfer,
+} from './transfer.js';
 import type { LogIndex, Message, MessageOf, NodeId } from './types.js';
 import { mark } from './words.js';
 
@@ -114,7 +120,7 @@ export function onDiskStalled(core: Core): void {
 export function onDiskFailed(core: Core): void {
   onDiskStalled(core);
   const transfer = core.leadership?.transfer ?? null;
-  if (transfer?.asked === false) askNow(core, transfer);
+  if (transfer?.asked === false) sendTimeoutNow(core, transfer);
 }
 
 /** The process of a follower ended or was replaced. Messages in flight to it are lost. */

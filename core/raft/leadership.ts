@@ -71,7 +71,7 @@ export function progressOf(leadership: Leadership, node: NodeId): Progress | nul
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
 /** A snapshot that is being sent, one chunk at a time. */
-export interface Sending {
+export interface OutgoingSnapshot {
   snapshot: SnapshotMeta;
   /** Start of the chunk in flight: the offset that the follower last asked for. */
   offset: number;
@@ -102,7 +102,7 @@ export interface Progress {
   gone: boolean;
   /** The highest commit index that was sent in an append-request. */
   commitSent: LogIndex;
-  sending: Sending | null;
+  sending: OutgoingSnapshot | null;
 }
 
 /** Assumes at first that the follower has all entries of the leader. */

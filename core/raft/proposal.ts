@@ -70,7 +70,7 @@ export function changeMembership(core: Core, change: MembershipChange): void {
     core.effects.push({ type: 'change-refused', reason: 'this node does not lead' });
     return;
   }
-  const reason = notYet(core, leadership, change);
+  const reason = changeBlockedReason(core, leadership, change);
   const membership = reason ?? changed(core.log.membership, change);
   if (typeof membership === 'string') {
     core.effects.push({ type: 'change-refused', reason: membership });
@@ -80,7 +80,7 @@ export function changeMembership(core: Core, change: MembershipChange): void {
 }
 
 /** Why this leader cannot make the change yet, although it may be able to in a moment. Null if it can. */
-export function notYet(
+export function changeBlockedReason(
   core: Core,
   leadership: Leadership,
   change: MembershipChange,

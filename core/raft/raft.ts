@@ -4,7 +4,7 @@ import { coreOf, stateOf, type Core } from './core.js';
 import { leaderDeadline } from './leader.js';
 import type { Progress } from './leadership.js';
 import { changed } from './membership.js';
-import { notYet } from './proposal.js';
+import { changeBlockedReason } from './proposal.js';
 import { repeatDue } from './read-index.js';
 import { snapshotsInUse } from './snapshot-transfer.js';
 import { initialState, type RaftState } from './state.js';
@@ -124,9 +124,11 @@ export class Raft {
   }
 
   /** Why this node cannot make the change yet, although it may be able to in a moment. Null if it can. */
-  notYet(change: MembershipChange): string | null {
+  changeBlockedReason(change: MembershipChange): string | null {
     const { leadership } = this.core;
-    return leadership === null ? 'this node does not lead' : notYet(this.core, leadership, change);
+    return leadership === null
+      ? 'this node does not lead'
+      : changeBlockedReason(this.core, leadership, change);
   }
 
   /** The newest snapshot on this node's disk. */

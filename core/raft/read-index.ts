@@ -140,7 +140,7 @@ function sendQuestion(core: Core): void {
   if (leader === null) return;
   if (readIndexRequests.open.length === 0) readIndexRequests.silentSince = core.now;
   const id = readIndexRequests.nextId;
-  readIndexRequests.nextId = core.rules.nextQuestion(id);
+  readIndexRequests.nextId = core.rules.nextReadIndexId(id);
   readIndexRequests.open.push({ id, reads: readIndexRequests.waiting });
   readIndexRequests.waiting = [];
   readIndexRequests.sentAt = core.now;
@@ -159,7 +159,7 @@ export function repeatDue(core: Core): number {
  * arrive here but ours do not reach it, no reply will ever come. So after an election timeout the reads fail, and the
  * caller may ask again.
  */
-export function repeatQuestion(core: Core): void {
+export function retryReadIndex(core: Core): void {
   if (core.now < repeatDue(core)) return;
   if (core.now - core.readIndexRequests.silentSince >= core.config.electionTimeoutMsMax) {
     const leader = core.leader === null ? 'the leader' : mark(core.leader);

@@ -25,7 +25,7 @@ test('rules 13, 34: logs, and a snapshot, agree by the term at the index, not by
 });
 
 test('rules 29, 31: questions have numbers of their own, and no clock confirms a read', () => {
-  expect(RULES.nextQuestion(8)).toBe(9);
+  expect(RULES.nextReadIndexId(8)).toBe(9);
   expect(RULES.trustsClock([{ node: nodeId(2), lastHeard: 10 }], 10)).toBe(false);
 });
 

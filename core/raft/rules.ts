@@ -71,7 +71,7 @@ export interface Rules {
   /** Rule 29: each round of confirmations has its own number. */
   readonly nextRound: (previous: number) => number;
   /** Rule 29: each ReadIndex request of a follower has its own number, even if it repeats an earlier one. */
-  readonly nextQuestion: (previous: number) => number;
+  readonly nextReadIndexId: (previous: number) => number;
   /** Rule 31: a leader never relies on a clock to know that it still leads: clocks drift, and processes pause. */
   readonly trustsClock: (peers: readonly LastHeard[], now: number) => boolean;
   /** Rule 31: a leader may answer a read only after a quorum has confirmed that it still leads. */
@@ -125,7 +125,7 @@ export const RULES: Rules = Object.freeze<Rules>({
   isStillThere: (inLog, reported) => inLog === reported,
   mayAnswerReads: (committed, current) => committed === current,
   nextRound: (previous) => previous + 1,
-  nextQuestion: (previous) => previous + 1,
+  nextReadIndexId: (previous) => previous + 1,
   trustsClock: () => false,
   confirmsRead: isQuorum,
   isOldSnapshot: (snapshot, commit) => snapshot <= commit,

@@ -15,7 +15,7 @@ import {
 import { messageFlaw } from './message-flaw.js';
 import { persistVote, regainEntries, send, voteBecameDurable } from './outbox.js';
 import { changeMembership, propose } from './proposal.js';
-import { requestReadIndex, onReadIndexReply, repeatQuestion, takeRead } from './read-index.js';
+import { requestReadIndex, onReadIndexReply, retryReadIndex, takeRead } from './read-index.js';
 import { advanceCommit } from './replication.js';
 import {
   onSnapshotInstalled,
@@ -143,7 +143,7 @@ function tick(core: Core): void {
   }
   tickHint(core);
   if (core.now >= core.timers.electionDue) startPreVote(core, false);
-  repeatQuestion(core);
+  retryReadIndex(core);
 }
 
 function onVoteDurable(core: Core, vote: Vote): void {

@@ -49,10 +49,10 @@ export function askTransferee(core: Core, peer: Progress): void {
   const transfer = core.leadership?.transfer;
   if (!transfer || transfer.to !== peer.node) return;
   if (peer.matchIndex < core.log.lastIndex) return;
-  askNow(core, transfer);
+  sendTimeoutNow(core, transfer);
 }
 
-export function askNow(core: Core, transfer: Transfer): void {
+export function sendTimeoutNow(core: Core, transfer: Transfer): void {
   transfer.asked = true;
   send(core, transfer.to, { type: 'timeout-now', term: core.term });
 }

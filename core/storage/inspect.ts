@@ -19,7 +19,7 @@ import { recover } from './recovery.js';
 import { RULES } from './rules.js';
 import { headerOf, LogScanner, type BadLine, type Scan, type SegmentFile } from './scan.js';
 import { listDirectory, readFile, readParts, type Steps } from './start.js';
-import type { Expectation, Identity, Owner, Recovered, StateReader } from './types.js';
+import type { ExpectedIdentity, Identity, Owner, Recovered, StateReader } from './types.js';
 
 /**
  * `committed`: a note says that the entry is committed. `confirmed`: a note or a later segment says that it was synced.
@@ -234,7 +234,7 @@ function entryStatusOf(index: number, { committed, confirmed }: Scan): EntryStat
 
 /** The result that recovery would have. Recovery checks everything before its first change, and is stopped there. */
 function* judge(identity: Identity | null, scan: Scan | null): Steps<Inspection['verdict']> {
-  const expect: Expectation = identity ?? { clusterId: '', nodeId: nodeId(0), name: '' };
+  const expect: ExpectedIdentity = identity ?? { clusterId: '', nodeId: nodeId(0), name: '' };
   const steps = recover(expect, RULES, NO_READER);
   let step = steps.next();
   while (step.done !== true) {

@@ -74,7 +74,7 @@ export interface HeaderForm<Header> {
 }
 
 /** How far the file was read. */
-class Reading {
+class ReadProgress {
   /** The bytes from the last complete line on, which may be the footer. They are joined only when another line ends. */
   rest: Uint8Array[] = [];
   /** The size of `rest`. */
@@ -97,7 +97,7 @@ export interface LineFile<Header> {
 export class LineFileReader<Header> {
   readonly #form: HeaderForm<Header>;
   readonly #lines: StateReader;
-  readonly #state = new Reading();
+  readonly #state = new ReadProgress();
   /** Null until it is complete. */
   #header: Header | null = null;
 

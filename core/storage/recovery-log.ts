@@ -35,7 +35,7 @@ export function* readSegments(
   return files;
 }
 
-export function judgeLog(scan: Scan, rules: StorageRules): void {
+export function validateLog(scan: Scan, rules: StorageRules): void {
   const { bad, confirmed } = scan;
   if (bad === null || !(bad.isImpossible || rules.isDamage(bad.expected, confirmed))) return;
   const place = `${bad.path}, line ${bad.line}: ${bad.why}`;
@@ -47,7 +47,7 @@ export function judgeLog(scan: Scan, rules: StorageRules): void {
 }
 
 /** Truncates the end that was never synced, and removes segments that a snapshot has replaced. */
-export function* mendLog(
+export function* repairLog(
   files: readonly SegmentFile[],
   scan: Scan,
   rules: StorageRules,

@@ -22,7 +22,7 @@ import {
 } from './paths.js';
 import { moveAside } from './quarantine.js';
 import { RULES, type StorageRules } from './rules.js';
-import { judgeLog, mendLog, readSegments, settleLog } from './recovery-log.js';
+import { validateLog, repairLog, readSegments, settleLog } from './recovery-log.js';
 import { LogScanner, type Scan } from './scan.js';
 import { LINE_FEED } from './sealed.js';
 import { endOfCut } from './segments.js';
@@ -37,14 +37,21 @@ import {
   RESTORE,
   type Steps,
 } from './start.js';
-import type { Blank, Expectation, Identity, Recovered, Refusal, StateReader } from './types.js';
+import type {
+  Blank,
+  ExpectedIdentity,
+  Identity,
+  Recovered,
+  Refusal,
+  StateReader,
+} from './types.js';
 
 /** Every line in a log begins with these two characters. */
 const OPENING_BRACE = 0x7b;
 const QUOTE = 0x22;
 
 export function* recover(
-  expect: Expectation,
+  expect: ExpectedIdentity,
   rules: StorageRules = RULES,
   reader: StateReader = NO_READER,
 ): Steps<Recovered | Refusal | Blank> {
@@ -57,7 +64,7 @@ export function* recover(
 }
 
 function* recoverOrThrow(
-  expect: Expectation,
+  expect: ExpectedIdentity,
   rules: StorageRules,
   reader: StateReader,
 ): Steps<Recovered | Blank> {
@@ -84,12 +91,12 @@ function* recoverOrThrow(
   yield* judgeSnapshotOwners(identity, found);
   const cut = cutBytes === null ? null : checkCut(cutBytes, identity);
   const { scan } = scanner;
-  judgeLog(scan, rules);
+  validateLog(scan, rules);
   judgeSnapshots(found, scan);
   // If the process was killed, the files may exist only in the page cache, and all later changes depend on them.
   yield* syncAll([], files, found.newest?.meta ?? null);
   yield* removeUnfinished(names);
-  yield* mendLog(files, scan, rules, remarks);
+  yield* repairLog(files, scan, rules, remarks);
   if (cut !== null) yield* performAll(endOfCut(rules));
   const snapshot = found.newest;
   const log = yield* settleLog(identity, scan, snapshot?.header.at ?? null, rules, remarks);
@@ -134,7 +141,7 @@ function holdsMoreThanHeader(bytes: Uint8Array): boolean {
   return false;
 }
 
-function checkIdentity(bytes: Uint8Array, expect: Expectation, remarks: string[]): Identity {
+function checkIdentity(bytes: Uint8Array, expect: ExpectedIdentity, remarks: string[]): Identity {
   const identity = readIdentity(bytes);
   if (identity === null) {
     throw damaged(`${IDENTITY}, line 1: it is no identity whose checksum holds`);

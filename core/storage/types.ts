@@ -120,7 +120,7 @@ export interface Recovered {
 
 /** The identity that the directory must have. */
 /** `clusterId` may also be the name of the cluster; empty: any cluster. */
-export type Expectation = Pick<Identity, 'clusterId' | 'nodeId' | 'name'>;
+export type ExpectedIdentity = Pick<Identity, 'clusterId' | 'nodeId' | 'name'>;
 
 /** The directory has no data yet. `Storage.initialise` creates it. */
 export interface Blank {

@@ -24,7 +24,7 @@ const CLIENT_NAMES = namesIn(CLIENT_SETTINGS);
 const PROTO_LINE = /^\s*(?:export\s+)?__proto__\s*(?:=|:\s)/m;
 
 /** The folder where the user started the command. npm runs scripts in the package's folder, and sets INIT_CWD. */
-export function standingDirectory(environment: Environment, workingDirectory: string): string {
+export function invocationDirectory(environment: Environment, workingDirectory: string): string {
   const { INIT_CWD: started, npm_package_json: script } = environment;
   // Programs started by npm may start others in another folder. INIT_CWD does not apply to those.
   const isScript = script !== undefined && dirname(script) === workingDirectory;
@@ -36,7 +36,7 @@ export function standingDirectory(environment: Environment, workingDirectory: st
  * that one has a `.env` and the user's folder has none.
  */
 export function settingsDirectory(environment: Environment, workingDirectory: string): string {
-  const started = standingDirectory(environment, workingDirectory);
+  const started = invocationDirectory(environment, workingDirectory);
   if (existsSync(join(started, DOT_ENV))) return started;
   return existsSync(join(workingDirectory, DOT_ENV)) ? workingDirectory : started;
 }

@@ -1,7 +1,7 @@
 /** Settings: reads flags, environment, .env and defaults into one validated, frozen object. */
 export { listenError, portHolder } from './busy-port.js';
 export { type ClientConfig, loadClientConfig } from './client.js';
-export { settingsDirectory, standingDirectory } from './dot-env.js';
+export { settingsDirectory, invocationDirectory } from './dot-env.js';
 export { envExample, nodeUsage, proxyUsage } from './env-example.js';
 export { hostRole, type HostRole } from './host-role.js';
 export { loadNodeConfig, type NodeConfig } from './node.js';

@@ -39,7 +39,6 @@ export interface NodeConfig extends Omit<NodeValues, keyof Derived>, Derived {
   readonly clusterId: string;
   /** If true, a node with an empty data directory may vote and campaign. */
   readonly clusterIsNew: boolean;
-  readonly quorum: number;
   /** An absolute path. */
   readonly dataDirectory: string;
   readonly electionTimeoutMsMin: number;
@@ -96,7 +95,6 @@ function nodeConfig(
     nodeList,
     clusterId: clusterIdOf(clusterName, nodes),
     clusterIsNew: values.clusterState === 'new',
-    quorum: quorumOf(nodes.length),
     dataDirectory: resolve(directory, values.dataDirectory ?? `data/${name}`),
     electionTimeoutMsMin: electionTimeout.min,
     electionTimeoutMsMax: electionTimeout.max,

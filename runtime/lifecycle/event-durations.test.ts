@@ -38,18 +38,18 @@ test('events are counted by how long they took, for each type', () => {
   ]);
 });
 
-test('a pump measures each event that it hands over', () => {
+test('an event loop measures each event that it hands over', () => {
   const machine = { handle: () => undefined, deadline: () => Infinity };
-  const pump = new EventLoop<{ readonly type: 'asked' | 'tick' }>((error) => {
+  const eventLoop = new EventLoop<{ readonly type: 'asked' | 'tick' }>((error) => {
     throw error;
   });
-  pump.run(machine);
-  pump.handle({ type: 'asked' });
-  pump.handle({ type: 'tick' });
-  pump.handle({ type: 'asked' });
-  pump.close();
+  eventLoop.run(machine);
+  eventLoop.handle({ type: 'asked' });
+  eventLoop.handle({ type: 'tick' });
+  eventLoop.handle({ type: 'asked' });
+  eventLoop.close();
 
-  const { relevo_event_seconds: seconds } = toldBy(pump.durations);
+  const { relevo_event_seconds: seconds } = toldBy(eventLoop.durations);
   const { readings } = seconds as { readings: { labels: object; buckets: number[] }[] };
   const counts = readings.map(({ buckets }) => buckets.reduce((sum, count) => sum + count, 0));
   expect(readings.map(({ labels }) => labels)).toEqual([{ event: 'asked' }, { event: 'tick' }]);

@@ -41,19 +41,19 @@ function leased() {
   };
   const lease = new Disputed();
   const errors: unknown[] = [];
-  const pump = new EventLoop<Named>((error) => errors.push(error), lease);
-  pump.run(machine);
-  return { heard, lease, pump, errors };
+  const eventLoop = new EventLoop<Named>((error) => errors.push(error), lease);
+  eventLoop.run(machine);
+  return { heard, lease, eventLoop, errors };
 }
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test("while the directory may be another process's, nothing is heard; then all of it, in order", async () => {
-  const { heard, lease, pump, errors } = leased();
-  pump.handle({ type: 'before' });
+  const { heard, lease, eventLoop, errors } = leased();
+  eventLoop.handle({ type: 'before' });
   lease.dispute();
-  pump.handle({ type: 'a write is on the disk' });
-  pump.handle({ type: 'a vote is asked for' });
+  eventLoop.handle({ type: 'a write is on the disk' });
+  eventLoop.handle({ type: 'a vote is asked for' });
   await settled();
   expect(heard).toEqual(['before']);
 
@@ -65,13 +65,13 @@ test("while the directory may be another process's, nothing is heard; then all o
 });
 
 test('of a directory that was lost nothing is heard any more', async () => {
-  const { heard, lease, pump } = leased();
+  const { heard, lease, eventLoop } = leased();
   lease.dispute();
-  pump.handle({ type: 'a write is on the disk' });
+  eventLoop.handle({ type: 'a write is on the disk' });
 
   lease.decide(false);
   await settled();
-  pump.handle({ type: 'tick' });
+  eventLoop.handle({ type: 'tick' });
   await settled();
 
   expect(heard).toEqual([]);

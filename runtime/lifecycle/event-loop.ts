@@ -5,7 +5,7 @@ import { EVENT_BOUNDS_MS, EventDurations } from './event-durations.js';
 import { UNDISPUTED, type DirectoryLease } from './lock/directory-lock.js';
 
 /** A deterministic state machine. Times are ms of one monotonic clock. */
-export interface Machine<Event> {
+export interface StateMachine<Event> {
   handle(event: Event | { readonly type: 'tick' }, now: number): void;
   /** When the next tick is due. If work is pending, this is now or earlier. */
   deadline(): number;
@@ -14,17 +14,17 @@ export interface Machine<Event> {
 /** The longest delay of a Node timer, ms. A longer one would fire at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-type Heard<Event> = Event | { readonly type: 'tick' };
+type EventOrTick<Event> = Event | { readonly type: 'tick' };
 
 export class EventLoop<Event extends { readonly type: string }> {
   readonly durations = new EventDurations();
   /** Null before `run` and after `close`. */
-  #machine: Machine<Event> | null = null;
+  #machine: StateMachine<Event> | null = null;
   /** Called for a broken invariant or another bug. The process must stop. */
   readonly #broken: (error: unknown) => void;
   readonly #lease: DirectoryLease;
   /** Events that wait, in order, until the lease is sure again. */
-  #waiting: Heard<Event>[] = [];
+  #waiting: EventOrTick<Event>[] = [];
   #isAsking = false;
   #timer: NodeJS.Timeout | null = null;
   #timerAt = Infinity;
@@ -41,11 +41,11 @@ export class EventLoop<Event extends { readonly type: string }> {
   }
 
   /** Events before this are dropped. So what creates events can exist before the machine that needs it. */
-  run(machine: Machine<Event>): void {
+  run(machine: StateMachine<Event>): void {
     this.#machine = machine;
   }
 
-  handle(event: Heard<Event>): void {
+  handle(event: EventOrTick<Event>): void {
     const machine = this.#machine;
     if (machine === null) return;
     if (!this.#lease.isSure()) {
@@ -73,7 +73,7 @@ export class EventLoop<Event extends { readonly type: string }> {
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
-  #wait(event: Heard<Event>): void {
+  #wait(event: EventOrTick<Event>): void {
     this.#waiting.push(event);
     if (this.#isAsking) return;
     this.#isAsking = true;
@@ -97,7 +97,7 @@ export class EventLoop<Event extends { readonly type: string }> {
   }
 
   /** Moves the timer only if it would fire too late. If it fires too early, this method runs again. */
-  #schedule(machine: Machine<Event>, now: number): void {
+  #schedule(machine: StateMachine<Event>, now: number): void {
     const deadline = machine.deadline();
     if (deadline <= now) {
       this.#tickSoon();

@@ -2,8 +2,7 @@
 import type { RequestListener } from 'node:http';
 import type { Server, ServerOptions } from 'node:https';
 import { identityFiles, isLoopback, TlsIdentity, type Plaintext, type Role } from '../tls/index.js';
-
-type Log = (level: 'info' | 'warn', event: string, data: Record<string, unknown>) => void;
+import type { Log } from '../telemetry/index.js';
 
 /** Null: connections are plaintext. Throws TlsProblem if the files are missing or invalid. */
 export function identityOf(directory: string | null, role: Role, log: Log): TlsIdentity | null {

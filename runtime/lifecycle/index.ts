@@ -16,5 +16,5 @@ export {
   shareOpenFiles,
   type SharedFiles,
 } from './open-files.js';
-export { Pace } from './pace.js';
+export { UpdateThrottle } from './update-throttle.js';
 export { limitHeapGrowth } from './heap-growth.js';

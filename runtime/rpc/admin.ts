@@ -33,14 +33,14 @@ export function unheardState(nodeId: number, name: string): NodeState {
 export type { NodeView };
 export {
   healthText,
-  judgeCluster,
+  evaluateHealth,
   type ClusterView,
-  type HeardNode,
-  type JudgedCluster,
+  type ReportedNode,
+  type EvaluatedCluster,
 } from './health.js';
 
 /** With the client that asked. */
-export interface PassingOn extends Caller {
+export interface ForwardOptions extends Caller {
   /** `host:port` of the leader. */
   readonly address: string;
   readonly timeoutMs: number;
@@ -66,7 +66,7 @@ export type AdminCall<Response> = (
 /** Forwards a request to the leader, and returns its answer or its error. `address` empty: there is no leader. */
 function passOn<Response>(
   call: AdminCall<Response>,
-  { address, timeoutMs, identity, lastHop, ...caller }: PassingOn,
+  { address, timeoutMs, identity, lastHop, ...caller }: ForwardOptions,
   callback: (error: UnaryError | null, response?: Response) => void,
 ): void {
   if (address === '') {
@@ -93,7 +93,7 @@ function passOn<Response>(
 export function passToLeader<Response>(
   again: AdminCall<Response>,
   call: ServerUnaryCall<unknown, Response>,
-  leader: Pick<PassingOn, 'address' | 'identity' | 'lastHop'>,
+  leader: Pick<ForwardOptions, 'address' | 'identity' | 'lastHop'>,
   callback: (error: UnaryError | null, response?: Response) => void,
 ): void {
   const passing = { ...leader, ...callerOf(call), timeoutMs: timeLeft(call.getDeadline()) };
@@ -103,7 +103,7 @@ export function passToLeader<Response>(
 /** Makes one call to a node. Rejects with an `AdminFailed`. */
 export function askNode<Response>(
   call: AdminCall<Response>,
-  passing: PassingOn,
+  passing: ForwardOptions,
 ): Promise<Response> {
   return new Promise((resolve, reject) => {
     passOn(call, passing, (error, response) => {
@@ -138,7 +138,7 @@ export function listMembers(
   return askNode((client, ...others) => client.listMembers({}, ...others), passing);
 }
 
-export function wasPassedOn(metadata: Metadata): boolean {
+export function wasForwarded(metadata: Metadata): boolean {
   return metadata.get(PASSED_ON).length > 0;
 }
 

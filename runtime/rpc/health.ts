@@ -10,14 +10,14 @@ import type { ClusterHealth } from '../../proto/generated/relevo/v1/status.js';
 const SILENT_MS = 1_000;
 
 /** What a node reported, before its health is judged. */
-export type HeardNode = Omit<NodeView, 'problem' | 'problemText' | 'counts'>;
+export type ReportedNode = Omit<NodeView, 'problem' | 'problemText' | 'counts'>;
 
 /** The answer to `Admin.Cluster`. `health` is always present in releases that compute it. */
 export interface ClusterView extends ClusterResponse {
   readonly health: ClusterHealth;
 }
 
-export interface JudgedCluster {
+export interface EvaluatedCluster {
   readonly nodes: NodeView[];
   readonly health: ClusterHealth;
 }
@@ -34,7 +34,7 @@ interface Leadership {
   readonly voters: number;
 }
 
-export function judgeCluster(heard: readonly HeardNode[]): JudgedCluster {
+export function evaluateHealth(heard: readonly ReportedNode[]): EvaluatedCluster {
   const leadership = leadershipOf(heard);
   const nodes = heard.map((node): NodeView => {
     const problem = absence(node) ?? ownProblem(node) ?? strayness(node, leadership);
@@ -72,7 +72,7 @@ export function healthText({
   return `it serves: ${counted}; one more failure stops writes`;
 }
 
-function leadershipOf(heard: readonly HeardNode[]): Leadership | null {
+function leadershipOf(heard: readonly ReportedNode[]): Leadership | null {
   const following = heard
     .filter((node) => (absence(node) ?? ownProblem(node)) === null)
     .flatMap(({ state }) => (state !== undefined && state.leader !== 0 ? [state] : []));
@@ -85,7 +85,7 @@ function leadershipOf(heard: readonly HeardNode[]): Leadership | null {
   return { leader: first.leader, term, voters };
 }
 
-function absence({ connected, silentMs, address }: HeardNode): Problem | null {
+function absence({ connected, silentMs, address }: ReportedNode): Problem | null {
   const seconds = (silentMs / 1_000).toFixed(1);
   if (!connected) {
     const since = silentMs === 0 ? '' : ` for ${seconds} s`;
@@ -96,12 +96,12 @@ function absence({ connected, silentMs, address }: HeardNode): Problem | null {
   return { code: 'silent', message: `nothing was heard of it for ${seconds} s: see its host` };
 }
 
-function ownProblem({ state }: HeardNode): Problem | null {
+function ownProblem({ state }: ReportedNode): Problem | null {
   if (state === undefined || state.problem === '') return null;
   return { code: state.problem, message: state.problemText };
 }
 
-function strayness({ state }: HeardNode, leadership: Leadership | null): Problem | null {
+function strayness({ state }: ReportedNode, leadership: Leadership | null): Problem | null {
   if (state === undefined || state.leader === 0 || leadership === null) {
     return {
       code: 'no-leader',

@@ -65,16 +65,16 @@ export function metadataOf({ token, certificate, origin }: Caller): Metadata {
 
 /**
  * Replaces what the caller says of itself with what its certificate says. `names`: undefined without TLS.
- * `takesPassedOn`: nodes and proxies pass on calls to this port, and may name the client. Without TLS they can't be told
+ * `acceptsForwarded`: nodes and proxies pass on calls to this port, and may name the client. Without TLS they can't be told
  * from others, so the address is believed, and nobody has a certificate.
  */
 export function checkCaller(
   metadata: Metadata,
   names: CertificateNames | undefined,
-  takesPassedOn: boolean,
+  acceptsForwarded: boolean,
 ): void {
-  if (takesPassedOn && names?.isService === true) return;
+  if (acceptsForwarded && names?.isService === true) return;
   metadata.remove(CERTIFICATE);
-  if (!takesPassedOn || names !== undefined) metadata.remove(ORIGIN);
+  if (!acceptsForwarded || names !== undefined) metadata.remove(ORIGIN);
   if (names?.isService === false) metadata.set(CERTIFICATE, Buffer.from(names.name));
 }

@@ -9,6 +9,6 @@ export {
   startHttpPort,
 } from './http.js';
 export { escapeControl } from './plain.js';
-export { Logger, type LoggerOptions } from './logger.js';
-export { type BucketReading, Metrics, type Reading } from './metrics.js';
+export { type Log, Logger, type LoggerOptions } from './logger.js';
+export { type BucketReading, Metrics, type MetricValue } from './metrics.js';
 export { addReflection, ETCD_FILES, protoDirectory } from './reflection.js';

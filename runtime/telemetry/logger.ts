@@ -9,6 +9,9 @@ export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
 /** Common field names: `term`, `request` (the id `session:sequence`), `error`. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
+/** Writes one line to the log: the name of an event, and its data. The data never contains keys or values. */
+export type Log = (level: LogLevel, event: string, fields: LogFields) => void;
+
 export interface LoggerOptions {
   /** The name of the node or proxy. */
   readonly name: string;
@@ -83,14 +86,14 @@ export class Logger {
   }
 }
 
-interface Line {
+interface LogRecord {
   readonly time: string;
   readonly name: string;
   readonly fields: LogFields;
 }
 
 function jsonLine(info: winston.Logform.TransformableInfo): string {
-  const { time, name, fields } = info['line'] as Line;
+  const { time, name, fields } = info['line'] as LogRecord;
   const head = { time, level: info.level, node: name, event: String(info.message) };
   const { term, request, ...others } = plainFields(fields);
   const ordered = {
@@ -112,7 +115,7 @@ function prettyLine(isTerminal: boolean): (info: winston.Logform.TransformableIn
     debug: colors.gray,
   };
   return (info) => {
-    const { time, name, fields } = info['line'] as Line;
+    const { time, name, fields } = info['line'] as LogRecord;
     const { error, ...others } = plainFields(fields);
     const level = (paint[info.level] ?? String)(info.level.toUpperCase().padEnd(5));
     const members = Object.entries(others).map(

@@ -9,7 +9,7 @@ import {
 } from 'prom-client';
 import { PROGRAM } from '../../core/call/versions.js';
 
-export type Reading = number | readonly { readonly labels: Labels; readonly value: number }[];
+export type MetricValue = number | readonly { readonly labels: Labels; readonly value: number }[];
 export type Labels = Readonly<Record<string, string | number>>;
 
 /** The counts of a histogram that other code has collected. */
@@ -98,13 +98,18 @@ export class Metrics {
   counter(
     name: string,
     help: string,
-    read: () => Reading,
+    read: () => MetricValue,
     labelNames: readonly string[] = [],
   ): void {
     this.#add(Counter, name, help, read, labelNames);
   }
 
-  gauge(name: string, help: string, read: () => Reading, labelNames: readonly string[] = []): void {
+  gauge(
+    name: string,
+    help: string,
+    read: () => MetricValue,
+    labelNames: readonly string[] = [],
+  ): void {
     this.#add(Gauge, name, help, read, labelNames);
   }
 
@@ -112,7 +117,7 @@ export class Metrics {
     Kind: typeof Counter | typeof Gauge,
     name: string,
     help: string,
-    read: () => Reading,
+    read: () => MetricValue,
     labelNames: readonly string[],
   ): void {
     const registers = [this.registry];

@@ -92,7 +92,7 @@ export const PLAIN_CALL: CallSettings = Object.freeze({
 });
 
 /** The longest time that setTimeout can wait. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
+export const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class Calls {
   readonly #endpoints: readonly string[];

@@ -1,7 +1,8 @@
 /** Leases: keys with a time to live. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { RequestKind } from '../../core/call/frames.js';
 import { Operation, type LeaseInfo } from '../../proto/generated/relevo/v1/kv.js';
-import type { Calls, CallSettings } from './calls.js';
+import { type Calls, type CallSettings, TIMER_MS_MAX } from './calls.js';
 import { RelevoError } from './error.js';
 import { decoded, writtenAt, type Done } from './results.js';
 import type {
@@ -137,16 +138,7 @@ function countOf(value: number, what: string): number {
   throw new TypeError(`${what} has to be a whole number from 0 on, not ${value}`);
 }
 
-/** Ends early when the signal is aborted. */
+/** Ends early when the signal is aborted. A timer can't wait as long as any lease, and an earlier keep-alive does no harm. */
 function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    // setTimeout can't wait longer. An earlier keep-alive does no harm.
-    const timer = setTimeout(end, Math.min(ms, 2 ** 31 - 1));
-    signal.addEventListener('abort', end, { once: true });
-  });
+  return sleep(Math.min(ms, TIMER_MS_MAX), undefined, { signal }).catch(() => undefined);
 }

@@ -33,7 +33,8 @@ export function parseRequestId(text: string): RequestId {
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-function textOf(bytes: Uint8Array): string | null {
+/** Null if the bytes are not UTF-8. */
+export function textOf(bytes: Uint8Array): string | null {
   try {
     return UTF8.decode(bytes);
   } catch {

@@ -2,7 +2,7 @@
 import type { TlsIdentity } from '../../runtime/tls/index.js';
 import { dialSession, PeerKind, type SessionEvents } from '../../runtime/rpc/session/index.js';
 import type { Reply, Request, Welcome } from '../../core/call/frames.js';
-import { PROGRAM, spoken } from '../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../core/call/versions.js';
 
 /** The events of a link: `connected` is the first, `lost` the last. None is called before `dial` has returned. */
 export interface LinkEvents {
@@ -32,7 +32,7 @@ export function networkTransport(
   identity: TlsIdentity | null,
 ): Transport {
   const kind = PeerKind.PEER_KIND_CLIENT;
-  const greeting = { ...spoken(PROGRAM), kind, clusterId, name };
+  const greeting = { ...greetingVersions(PROGRAM), kind, clusterId, name };
   return {
     dial: (endpoint, events) => {
       const heard: SessionEvents = {

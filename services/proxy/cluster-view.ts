@@ -1,6 +1,6 @@
 /** The cluster as this proxy sees it, for `relevo cluster`, readiness, metrics and the page. */
 import type { ProxyConfig } from '../../runtime/config/index.js';
-import { judgeCluster, unheardState, type ClusterView } from '../../runtime/rpc/admin.js';
+import { evaluateHealth, unheardState, type ClusterView } from '../../runtime/rpc/admin.js';
 import type { Backend } from './backend.js';
 import type { RouterView } from './core/types.js';
 
@@ -17,5 +17,5 @@ export function clusterView(
     ...{ connected, reads, writes },
   }));
   const { clusterId } = known;
-  return { ...judgeCluster(heardNodes), clusterId, queued, servedBy, clockMs: Date.now() };
+  return { ...evaluateHealth(heardNodes), clusterId, queued, servedBy, clockMs: Date.now() };
 }

@@ -7,9 +7,9 @@ import {
   type SessionEvents,
 } from '../../runtime/rpc/session/index.js';
 import type { Welcome } from '../../core/call/frames.js';
-import { PROGRAM, spoken } from '../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../core/call/versions.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
-import type { ProxyLog } from './log.js';
+import type { Log } from '../../runtime/telemetry/index.js';
 
 export interface NodeEvents {
   readonly connected: (welcome: Welcome) => void;
@@ -40,7 +40,7 @@ export class NodeDialer {
   readonly #options: DialOptions;
   #address = '';
   readonly #events: NodeEvents;
-  readonly #log: ProxyLog;
+  readonly #log: Log;
   /** Null while there is no connection. */
   stream: DialedSession | null = null;
   #timer: NodeJS.Timeout | undefined;
@@ -51,7 +51,7 @@ export class NodeDialer {
   isUp = false;
   #isClosed = false;
 
-  constructor(id: number, options: DialOptions, events: NodeEvents, log: ProxyLog) {
+  constructor(id: number, options: DialOptions, events: NodeEvents, log: Log) {
     this.#id = id;
     this.#options = options;
     this.#events = events;
@@ -70,7 +70,7 @@ export class NodeDialer {
     const known = addresses();
     this.#address = known[this.#failures % known.length] ?? '';
     const kind = PeerKind.PEER_KIND_PROXY;
-    const greeting = { ...spoken(PROGRAM), kind, name, clusterId: options.clusterId() };
+    const greeting = { ...greetingVersions(PROGRAM), kind, name, clusterId: options.clusterId() };
     this.stream = dialSession(this.#address, greeting, events, options);
   }
 

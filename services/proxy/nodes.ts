@@ -10,11 +10,11 @@ import { HostNames } from '../../runtime/rpc/session/index.js';
 import type { NodeState, Request, Welcome } from '../../core/call/frames.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
 import type { RouterEvent } from './core/types.js';
-import type { ProxyLog } from './log.js';
 import { addEtcdServices, type KnownNode } from './etcd/index.js';
 import type { Backend, EtcdApiParts } from './backend.js';
 import type { Served } from './etcd/gateway.js';
 import { NodeDialer } from './node-dialer.js';
+import type { Log } from '../../runtime/telemetry/index.js';
 
 /** Used until a node has reported how long an idle session lives. */
 const SESSION_TIMEOUT_MS = 60_000;
@@ -24,7 +24,7 @@ export class Nodes implements Backend {
   /** Null: connections without TLS. */
   readonly #identity: TlsIdentity | null;
   readonly #handle: (event: RouterEvent) => void;
-  readonly #log: ProxyLog;
+  readonly #log: Log;
   readonly #hosts: HostNames;
   readonly #dialers = new Map<number, NodeDialer>();
   /** The names of all nodes that were ever connected. */
@@ -47,7 +47,7 @@ export class Nodes implements Backend {
     config: ProxyConfig,
     identity: TlsIdentity | null,
     handle: (event: RouterEvent) => void,
-    log: ProxyLog,
+    log: Log,
   ) {
     this.#config = config;
     this.#identity = identity;

@@ -59,7 +59,7 @@ describe('a proxy before one real node', () => {
     const fatal = (error: unknown): void => {
       throw error instanceof Error ? error : new Error(String(error));
     };
-    node = await startNode(nodeConfig, { bornLeader: true, log: quiet, fatal });
+    node = await startNode(nodeConfig, { asksToLead: true, log: quiet, fatal });
     const settings = { NODES: nodes, PROXY_PORT: `${proxyPort}`, PROXY_HTTP_PORT: `${httpPort}` };
     config = loadProxyConfig([], { ...settings, QUEUE_TIMEOUT: '10s' }, directory);
     proxy = await startProxy(config, (_level, event, data) => logged.push({ event, data }));

@@ -38,6 +38,7 @@ import {
   startHttpPort,
   type HttpPort,
   type HttpPortOptions,
+  type Log,
 } from '../../runtime/telemetry/index.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
 import { adminService, type AdminParts } from './admin-service.js';
@@ -49,7 +50,6 @@ import { HELD_BYTES_MAX, UnaryAnswers } from './unary-answers.js';
 import { UnaryCalls } from './unary-calls.js';
 import { UnarySessions } from './unary-sessions.js';
 import { kvService } from './kv-service.js';
-import type { ProxyLog } from './log.js';
 import { Nodes } from './nodes.js';
 import { onlyEtcd, OverEtcd } from './over-etcd/index.js';
 import { OwnClient } from './own-client.js';
@@ -86,7 +86,7 @@ export type Decorate = (ports: RouterPorts, unsent: Unsent) => RouterPorts;
 /** Rejects with a StartRefused if a port can't be opened. */
 export async function startProxy(
   config: ProxyConfig,
-  log: ProxyLog,
+  log: Log,
   decorate: Decorate = (ports) => ports,
 ): Promise<RunningProxy> {
   const proxy = new RunningProxy(config, log, decorate);
@@ -125,7 +125,7 @@ export class RunningProxy {
   #isStopping = false;
   #unfollow: () => void = () => undefined;
 
-  constructor(config: ProxyConfig, log: ProxyLog, decorate: Decorate) {
+  constructor(config: ProxyConfig, log: Log, decorate: Decorate) {
     this.#config = config;
     this.#log = new ReportLog(log, (node) => this.#nodes.nameOf(node));
     this.#identities = {
@@ -315,7 +315,7 @@ function backendFor(
   config: ProxyConfig,
   identity: TlsIdentity | null,
   handle: (event: RouterEvent) => void,
-  log: ProxyLog,
+  log: Log,
 ): Backend {
   return config.backend === null
     ? new Nodes(config, identity, handle, log)
@@ -388,7 +388,7 @@ function clientServer(
       fastHttp2,
       bodyTimeoutMs: requestTimeoutMs,
       explain: (refusal) => explainRefusal(refusal, sizes),
-      turnedAway: (report) => log.line('warn', 'connections rejected', { port, ...report }),
+      connectionRejected: (report) => log.line('warn', 'connections rejected', { port, ...report }),
     },
   );
 }

@@ -3,7 +3,7 @@ import type { ClusterView } from '../../runtime/rpc/admin.js';
 import { bucketReading } from '../../runtime/lifecycle/index.js';
 import { outcomeWord } from '../../runtime/rpc/errors.js';
 import { Outcome } from '../../core/call/frames.js';
-import type { Metrics, Reading } from '../../runtime/telemetry/index.js';
+import type { Metrics, MetricValue } from '../../runtime/telemetry/index.js';
 import { REQUEST_TYPES } from './core/request-type.js';
 import { LATENCY_BOUNDS_MS } from './core/request-metrics.js';
 import type { RouterNodeView, RouterView } from './core/types.js';
@@ -123,7 +123,7 @@ function addNodeMetrics(
   view: () => RouterView,
   nameOf: (node: number) => string,
 ): void {
-  const readings = (read: (node: RouterNodeView) => number) => (): Reading =>
+  const readings = (read: (node: RouterNodeView) => number) => (): MetricValue =>
     view().nodes.map((node) => ({
       labels: { node: nameOf(node.id), id: node.id },
       value: read(node),

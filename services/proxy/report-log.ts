@@ -1,21 +1,21 @@
 /** Writes the router's reports, and the other events of a proxy, to the log. Each line has the current term. */
 import { outcomeWord } from '../../runtime/rpc/errors.js';
 import { Outcome } from '../../core/call/frames.js';
-import type { ProxyLog } from './log.js';
 import type { RequestReport, RouterReport } from './core/types.js';
+import type { Log } from '../../runtime/telemetry/index.js';
 
 export class ReportLog {
-  readonly #log: ProxyLog;
+  readonly #log: Log;
   readonly #nameOf: (node: number) => string;
   /** The term of the last known leader; 0: there was none yet. */
   #term = 0;
 
-  constructor(log: ProxyLog, nameOf: (node: number) => string) {
+  constructor(log: Log, nameOf: (node: number) => string) {
     this.#log = log;
     this.#nameOf = nameOf;
   }
 
-  readonly line: ProxyLog = (level, event, data) =>
+  readonly line: Log = (level, event, data) =>
     this.#log(level, event, this.#term === 0 ? data : { term: this.#term, ...data });
 
   report(report: RouterReport): void {

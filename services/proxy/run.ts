@@ -12,8 +12,8 @@ import {
   type ProxyConfig,
 } from '../../runtime/config/index.js';
 import { runService } from '../../runtime/lifecycle/index.js';
-import type { ProxyLog } from './log.js';
 import { startProxy, type Decorate } from './process.js';
+import type { Log } from '../../runtime/telemetry/index.js';
 
 /**
  * Runs a proxy until a signal stops it. `argv`: the arguments without the name of the program. `decorate`: for the
@@ -26,7 +26,7 @@ export function runProxy(argv: readonly string[], decorate?: Decorate): Promise<
     proxyUsage,
     () => loadProxyConfig(argv, process.env, directory),
     async (config, { logger }) => {
-      const log: ProxyLog = (level, event, data) => logger.log(level, event, data);
+      const log: Log = (level, event, data) => logger.log(level, event, data);
       const proxy = await startProxy(config, log, decorate);
       noteInFolder(config, join(directory, DATA_FOLDER), log);
       return {
@@ -44,7 +44,7 @@ export function runProxy(argv: readonly string[], decorate?: Decorate): Promise<
 function noteInFolder(
   { host, port, clusterName: clusterId }: ProxyConfig,
   dataFolder: string,
-  log: ProxyLog,
+  log: Log,
 ): void {
   if (process.env['RELEVO_PARENT_PIPE'] === '1' || !existsSync(dataFolder)) return;
   const isEverywhere = host === '0.0.0.0' || host === '::';

@@ -5,8 +5,7 @@
  */
 import type { Link, Transport } from '../client/index.js';
 import { MESSAGE_BYTES_MAX } from '../../runtime/rpc/session/index.js';
-import { emptyRequest, Outcome, RequestKind, type Reply } from '../../core/call/frames.js';
-import { failure } from './core/answers.js';
+import { emptyRequest, Outcome, RequestKind, type Reply, failure } from '../../core/call/frames.js';
 
 /** The largest message that a gRPC client accepts by default, and the largest that we send. */
 export const ANSWER_BYTES_MAX = MESSAGE_BYTES_MAX;
@@ -59,7 +58,7 @@ export class UnaryAnswers {
     return {
       dial: (endpoint, events) => {
         const cancel = (id: number): void => link.send([emptyRequest(id, RequestKind.cancel)]);
-        const collected = new Collected(this, cancel);
+        const collected = new PartialAnswers(this, cancel);
         const link: Link = transport.dial(endpoint, {
           connected: (welcome) => events.connected(welcome),
           lost: (reason, rejected) => {
@@ -87,7 +86,7 @@ export class UnaryAnswers {
 }
 
 /** The long answers that are arriving over one link. */
-class Collected {
+class PartialAnswers {
   readonly #held: UnaryAnswers;
   readonly #cancel: (id: number) => void;
   /** Bytes so far, by request id; null: the answer was refused, and the rest of it is dropped. */

@@ -38,7 +38,7 @@ type Answered<Case extends keyof Results> = Results[Case] & {
   readonly servedBy: number;
 };
 
-export interface Question {
+export interface UnaryRequest {
   readonly kind: number;
   readonly operation: WireOperation;
   /** Null: the proxy numbers the write in its own session. */
@@ -46,18 +46,18 @@ export interface Question {
 }
 
 /** A request about leases that is not written to the log. */
-export function query(operation: WireOperation): Question {
+export function query(operation: WireOperation): UnaryRequest {
   return { kind: RequestKind.lease, operation, requestId: null };
 }
 
 export function write(
   operation: WireOperation,
   requestId: CallSettings['requestId'] = null,
-): Question {
+): UnaryRequest {
   return { kind: RequestKind.write, operation, requestId };
 }
 
-export function read(operation: WireOperation, stale: boolean): Question {
+export function read(operation: WireOperation, stale: boolean): UnaryRequest {
   const kind = stale ? RequestKind.staleRead : RequestKind.read;
   return { kind, operation, requestId: null };
 }
@@ -71,7 +71,7 @@ export function isReadOnly({ success, failure }: TxnRequest): boolean {
 
 /** Sends the question. `wanted`: the type of the result. */
 export type Ask = <Case extends keyof Results>(
-  question: Question,
+  question: UnaryRequest,
   wanted: Case,
 ) => Promise<Answered<Case>>;
 
@@ -118,7 +118,7 @@ export class UnaryCalls {
 
   /** For streams, which have small answers. */
   ask<Case extends keyof Results>(
-    { kind, operation, requestId }: Question,
+    { kind, operation, requestId }: UnaryRequest,
     wanted: Case,
     settings: CallerSettings,
   ): Promise<Answered<Case>> {
@@ -142,14 +142,14 @@ export class UnaryCalls {
   }
 
   /** Reads a range of any size in parts. Resolves with the last result, whose pairs `take` has got too. */
-  readInParts(call: CallEnd, question: Question, take: TakePart): Promise<Answered<'range'>> {
+  readInParts(call: CallEnd, question: UnaryRequest, take: TakePart): Promise<Answered<'range'>> {
     return this.#readInParts(new OpenCall(this.#held, call), question, take);
   }
 
   /** The same for a unary call. `keep` returns how many bytes of the answer it has kept so far. */
   collect(
     call: Call,
-    question: Question,
+    question: UnaryRequest,
     keep: (pairs: KeyValue[], isFirst: boolean) => number,
   ): Promise<Answered<'range'>> {
     const open = new OpenCall(this.#held, call);
@@ -160,7 +160,7 @@ export class UnaryCalls {
   /** For a call in another encoding than ours. Resolves with the payload of the result. */
   pass(
     call: CallEnd,
-    { kind, requestId }: Pick<Question, 'kind' | 'requestId'>,
+    { kind, requestId }: Pick<UnaryRequest, 'kind' | 'requestId'>,
     payload: Uint8Array,
   ): Promise<Uint8Array> {
     const open = new OpenCall(this.#held, call, requestId);
@@ -171,7 +171,7 @@ export class UnaryCalls {
 
   async #readInParts(
     open: OpenCall,
-    { kind, operation }: Question,
+    { kind, operation }: UnaryRequest,
     take: TakePart,
   ): Promise<Answered<'range'>> {
     open.onMessage = (part, isFirst) => take(pairsOf(part), isFirst);

@@ -3,8 +3,7 @@
  * its sessions like those of any other client.
  */
 import { RelevoError, type Link, type Transport } from '../client/index.js';
-import { NO_BYTES, Outcome, RequestKind, type Reply } from '../../core/call/frames.js';
-import { failure } from './core/answers.js';
+import { NO_BYTES, Outcome, RequestKind, type Reply, failure } from '../../core/call/frames.js';
 import { outcomeWord } from '../../runtime/rpc/errors.js';
 
 /** As long as the router counts a session that is not used. Then the connection is closed. */

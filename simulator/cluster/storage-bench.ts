@@ -4,7 +4,7 @@ import {
   Storage,
   type Blank,
   type DiskCompletion,
-  type Expectation,
+  type ExpectedIdentity,
   type Recovered,
   type Refusal,
   type StateReader,
@@ -16,7 +16,7 @@ import {
 import { SimulatedDisk } from './disk/disk.js';
 import { Random } from './random.js';
 
-export const BENCH_EXPECTATION: Expectation = {
+export const BENCH_EXPECTATION: ExpectedIdentity = {
   clusterId: 'a1b2c3d4',
   nodeId: nodeId(1),
   name: 'ada',
@@ -40,7 +40,7 @@ export type RecoveredWithLines = Recovered & { readonly stateLines: readonly str
 
 /** Like `Storage.recover`, but keeps the lines of the snapshot. */
 export function* recoverWithLines(
-  expect: Expectation,
+  expect: ExpectedIdentity,
   rules?: StorageRules,
 ): Steps<RecoveredWithLines | Refusal | Blank> {
   const state = new StateLines();

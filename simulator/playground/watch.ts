@@ -2,7 +2,7 @@
 import type { NodeId } from '../../core/raft/index.js';
 import type { NodeStatus } from '../../proto/generated/relevo/v1/status.js';
 import type { Invariants } from '../cluster/invariants/index.js';
-import { wordsOf, type PeerMessage, type Report } from '../cluster/state-machines.js';
+import { describeReport, type PeerMessage, type Report } from '../cluster/state-machines.js';
 import type { NodeViews } from '../cluster/node/views.js';
 import type { NodeWatch, SimulatedNode } from '../cluster/node/node.js';
 import type { Feed } from './feed.js';
@@ -72,7 +72,7 @@ export class PlayWatch implements NodeWatch {
   }
 
   reported(node: SimulatedNode, report: Report): void {
-    this.world.feed.add({ atMs: this.world.now, node: node.id, ...wordsOf(report) });
+    this.world.feed.add({ atMs: this.world.now, node: node.id, ...describeReport(report) });
   }
 
   private say(node: SimulatedNode, kind: string, text: string): void {

@@ -14,7 +14,7 @@ import {
   type SessionConnection,
 } from '../../runtime/rpc/session/index.js';
 import { emptyReply, Outcome } from '../../core/call/frames.js';
-import { PROGRAM, spoken } from '../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../core/call/versions.js';
 import {
   field,
   FLAG,
@@ -106,7 +106,7 @@ function polite({ target }: Served): GrpcConnection {
 async function expectServed({ target }: Served): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     const greeting = {
-      ...spoken(PROGRAM),
+      ...greetingVersions(PROGRAM),
       kind: PeerKind.PEER_KIND_CLIENT,
       clusterId: '',
       name: 'test',

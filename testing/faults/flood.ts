@@ -1,7 +1,7 @@
 /** A client that opens sessions as fast as it is let, and keeps them. */
 import { dialSession, PeerKind, type DialedSession } from '../../runtime/rpc/session/index.js';
 import { NO_BYTES, RequestKind, type Request } from '../../core/call/frames.js';
-import { PROGRAM, spoken } from '../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../core/call/versions.js';
 
 /** In flight at a time. */
 const BURST = 4_000;
@@ -17,7 +17,7 @@ export function flood(address: string, ms: number): Promise<number> {
         ...{ lowestAwaited: 0, timeoutMs: 0, minRevision: 0, payload: NO_BYTES, credit: 0 },
       }));
     const greeting = {
-      ...spoken(PROGRAM),
+      ...greetingVersions(PROGRAM),
       ...{ kind: PeerKind.PEER_KIND_CLIENT, clusterId: '', name: 'flood' },
     };
     const session: DialedSession = dialSession(address, greeting, {

@@ -25,7 +25,7 @@ import {
 import { SessionRequests } from '../../proto/generated/relevo/v1/session.js';
 import { Metrics, startHttpPort } from '../../runtime/telemetry/index.js';
 import type { Issued } from '../../runtime/tls/authority/index.js';
-import { PROGRAM, spoken } from '../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../core/call/versions.js';
 import {
   cluster,
   DAY_MS,
@@ -75,7 +75,7 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
   const limits = { ...SESSION_LIMITS, connectionsMax: 100, connectionsPerAddressMax: 100 };
   const server = new GrpcServer(SERVER_OPTIONS, {
     ...{ limits, identity },
-    turnedAway: ({ why }) => refused.push(why),
+    connectionRejected: ({ why }) => refused.push(why),
   });
   serveSession(server, {
     welcome: () => ({
@@ -89,7 +89,7 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
   const port = await server.listen('127.0.0.1', 0);
   cleanups.push(() => identity.close());
   cleanups.push(() => server.forceShutdown());
-  const greeting = { ...spoken(PROGRAM), kind, clusterId: '', name: 'somebody' };
+  const greeting = { ...greetingVersions(PROGRAM), kind, clusterId: '', name: 'somebody' };
   const bytes = SessionRequests.encode({ greeting, requests: [] }).finish();
   const address = `127.0.0.1:${port}`;
   return { address, path: SESSION_PATH, greeting: Buffer.from(bytes), opened, refused };
@@ -100,7 +100,7 @@ async function peerPort(): Promise<Port> {
   const [opened, refused]: [string[], string[]] = [[], []];
   const server = new PeerFace(PEER_SERVER_OPTIONS, {
     ...{ limits: PEER_PORT_LIMITS, identity },
-    turnedAway: ({ why }) => refused.push(why),
+    connectionRejected: ({ why }) => refused.push(why),
   });
   servePeers(
     server,

@@ -6,7 +6,7 @@ import type { Entry } from '../../core/raft/index.js';
 import {
   type Blank,
   type DiskOperation,
-  type Expectation,
+  type ExpectedIdentity,
   type Refusal,
   type StorageRules,
 } from '../../core/storage/index.js';
@@ -51,7 +51,7 @@ export const entryText = ({ term, body }: Entry): string =>
   `${term} ${JSON.stringify(body.kind === 'command' ? body.text : body)}`;
 
 export class Recoveries {
-  readonly #expect: Expectation;
+  readonly #expect: ExpectedIdentity;
   readonly #rules: StorageRules;
   readonly #states: CrashStates;
   /** By state; undefined while it is being worked on. */
@@ -60,7 +60,7 @@ export class Recoveries {
   /** Recoveries that changed something, and were cut. */
   cut = 0;
 
-  constructor(expect: Expectation, rules: StorageRules, states: CrashStates) {
+  constructor(expect: ExpectedIdentity, rules: StorageRules, states: CrashStates) {
     this.#expect = expect;
     this.#rules = rules;
     this.#states = states;

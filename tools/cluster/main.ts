@@ -7,7 +7,7 @@ import {
   DATA_FOLDER,
   noteRunning,
   settingsDirectory,
-  standingDirectory,
+  invocationDirectory,
 } from '../../runtime/config/index.js';
 import { Prompt, settingsFor, terminalWorld } from '../../services/client/cli/index.js';
 import { bannerLines, startLines } from './banner.js';
@@ -23,7 +23,7 @@ import { wrapped } from './wrap.js';
 
 // npm runs this in the package's folder, but paths are relative to the user's folder.
 const workingDirectory = settingsDirectory(process.env, process.cwd());
-process.chdir(standingDirectory(process.env, process.cwd()));
+process.chdir(invocationDirectory(process.env, process.cwd()));
 
 const say = (text: string): void => {
   process.stdout.write(`${text}\n`);

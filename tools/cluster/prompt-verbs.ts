@@ -1,7 +1,7 @@
 /** The prompt of `npm start`: the commands of the client, and commands that control the processes. */
 import {
   ExitCode,
-  NotNow,
+  PreconditionFailed,
   leaderOf,
   optional,
   required,
@@ -91,7 +91,7 @@ function endingOf(cluster: Cluster, { how, ...described }: Ending): Verb {
   const form = { ...described, usage: '<leader|NAME>' };
   return onNode(cluster, form, async (call, node) => {
     if (how === 'SIGSTOP' && cluster.node(node).process.state === 'paused') {
-      throw new NotNow(`${node} is already paused; to continue it: resume ${node}`);
+      throw new PreconditionFailed(`${node} is already paused; to continue it: resume ${node}`);
     }
     const work = endNode(cluster, node, how, () => call.client(), call.signal);
     const report = await noted(call, 'waiting for a new leader', work);
@@ -113,7 +113,7 @@ function start(cluster: Cluster): Verb {
     run: async (call, args, options) => {
       if (optional(args, 0) !== undefined) return one.run(call, args, options);
       const stopped = namesOf(cluster, form.states, false);
-      if (stopped.length === 0) throw new NotNow('all nodes are running; see: cluster');
+      if (stopped.length === 0) throw new PreconditionFailed('all nodes are running; see: cluster');
       let exit: ExitCode = ExitCode.ok;
       for (const node of stopped) if (exit === ExitCode.ok) exit = await startOne(call, node);
       return exit;
@@ -125,7 +125,8 @@ function thaw(cluster: Cluster): Verb {
   const form = { name: 'resume', usage: '<NAME>', summary: 'continue a paused node (SIGCONT)' };
   return onNode(cluster, { ...form, states: ['paused'] }, (call, node) => {
     const { state } = cluster.node(node).process;
-    if (state === 'running') throw new NotNow(`${node} is running, not paused; see: cluster`);
+    if (state === 'running')
+      throw new PreconditionFailed(`${node} is running, not paused; see: cluster`);
     return back(cluster, call, node, () => {
       cluster.resume(node);
       return Promise.resolve();
@@ -242,7 +243,7 @@ async function asUsage<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();
   } catch (error) {
-    if (error instanceof ClusterError) throw new NotNow(error.message);
+    if (error instanceof ClusterError) throw new PreconditionFailed(error.message);
     throw error;
   }
 }
@@ -252,5 +253,5 @@ async function nodeNamed(cluster: Cluster, name: string): Promise<string> {
   if (name !== 'leader') return cluster.node(name).name;
   const leader = leaderOf(await cluster.status());
   if (leader !== null) return leader.name;
-  throw new NotNow('there is no leader at the moment; give the name of a node');
+  throw new PreconditionFailed('there is no leader at the moment; give the name of a node');
 }

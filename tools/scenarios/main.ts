@@ -1,7 +1,7 @@
 /** `npm run scenario NAME`: runs scenarios and explains them step by step. */
 import process from 'node:process';
 import { CommanderError } from 'commander';
-import { standingDirectory } from '../../runtime/config/index.js';
+import { invocationDirectory } from '../../runtime/config/index.js';
 import { listing } from './command/listing.js';
 import { parseScenarioOptions, type ScenarioOptions } from './command/options.js';
 import { show } from './command/show.js';
@@ -9,7 +9,7 @@ import { ScenarioProblem } from '../../simulator/scenarios/language/index.js';
 import { lessonOf, scenarioNames, scenarioSource, type Lesson } from './files.js';
 
 // npm runs this in the package's folder, but paths in the options are relative to the user's folder.
-process.chdir(standingDirectory(process.env, process.cwd()));
+process.chdir(invocationDirectory(process.env, process.cwd()));
 
 const say = (line: string): void => {
   process.stdout.write(`${line}\n`);

@@ -1,7 +1,7 @@
 /** A store and its log index, for tests. */
 import { compaction, encodeCommand } from '../command-encoding.js';
 import type { StateRules } from '../rules.js';
-import { Restoration } from '../snapshot-restore.js';
+import { SnapshotRestorer } from '../snapshot-restore.js';
 import { Store } from '../store.js';
 import type {
   Applied,
@@ -40,7 +40,7 @@ export function txn(
 
 /** Restores the state from the lines of a snapshot. Throws `SnapshotMalformed`. */
 export function storeFrom(lines: Iterable<string>, appliedIndex: number): Store {
-  const restoration = new Restoration();
+  const restoration = new SnapshotRestorer();
   for (const line of lines) restoration.add(line);
   return Store.restored(restoration, appliedIndex);
 }

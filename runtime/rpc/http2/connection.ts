@@ -19,7 +19,7 @@ import {
   Setting,
 } from './frames.js';
 import { EMPTY_TABLE } from './hpack.js';
-import type { CallStatus, Carrier, Stream } from './stream.js';
+import type { CallStatus, StreamConnection, Stream } from './stream.js';
 
 export interface Http2Limits {
   /** The flow-control window for received data, of each stream and of the connection. More than 64 KiB. */
@@ -46,7 +46,7 @@ const TURN_MS = 10;
 /** How long the other side may take to read a GOAWAY. */
 const CLOSING_MS = 1_000;
 
-export abstract class Connection implements Carrier {
+export abstract class Connection implements StreamConnection {
   readonly limits: Http2Limits;
   sendWindow = DEFAULT_WINDOW_BYTES;
   unsentBytes = 0;

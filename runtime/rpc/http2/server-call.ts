@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import { status, type Metadata } from '@grpc/grpc-js';
 import { lateBody, type Explain } from '../transport/unary-errors.js';
 import { encodeTrailers, NOT_GRPC, OK, RESPONSE_HEADERS, type RequestHead } from './headers.js';
-import type { CallStatus, Carrier, Stream, StreamListener } from './stream.js';
+import type { CallStatus, StreamConnection, Stream, StreamListener } from './stream.js';
 
 type HandlerError = Partial<CallStatus> & { readonly message?: string };
 type Respond = (error: HandlerError | null, response?: unknown, metadata?: Metadata) => void;
@@ -27,7 +27,7 @@ export interface Services {
 }
 
 /** What a call needs from its connection. */
-export interface CallOrigin extends Pick<Carrier, 'sendHeaders'> {
+export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
   /** `host:port` of the client. */
   readonly peer: string;
   readonly services: Services;

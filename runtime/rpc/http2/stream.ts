@@ -32,7 +32,7 @@ export interface StreamListener {
 }
 
 /** What a stream needs from its connection. */
-export interface Carrier {
+export interface StreamConnection {
   readonly limits: { readonly windowBytes: number; readonly messageBytesMax: number };
   sendWindow: number;
   /** The bytes that wait in all its streams. */
@@ -75,7 +75,7 @@ export class Stream {
   promisedBytes = NaN;
   /** For how long the other side has read less than a frame, or has not closed a call that is over. */
   stalledMs = 0;
-  readonly #carrier: Carrier;
+  readonly #carrier: StreamConnection;
   /** A linked list, because `shift` copies all of a long array. */
   #firstUnsent: Unsent | null = null;
   #lastUnsent: Unsent | null = null;
@@ -89,7 +89,7 @@ export class Stream {
   /** True while messages are delivered, decompressed or postponed, and after the last one. */
   #isBusy = false;
 
-  constructor(carrier: Carrier) {
+  constructor(carrier: StreamConnection) {
     this.#carrier = carrier;
     this.receiveWindow = carrier.limits.windowBytes;
   }

@@ -6,7 +6,7 @@ import { PEER_CHANNEL_OPTIONS, streamEnd, type StreamEnd } from '../transport/ch
 import { HOST_NAMES, type HostNames } from '../transport/host-names.js';
 import { dialStream, type MessageStream } from '../transport/message-stream.js';
 import { peerSecurity } from '../transport/security.js';
-import { encodeBatches, encodePeerGreeting } from './codec.js';
+import { encodeEnvelopes, encodePeerGreeting } from './codec.js';
 import { envelopeBytes, type Envelope } from './envelope.js';
 import { greetingMismatch } from './greeting.js';
 import { NO_MEMBER, PEER_PATH } from './server.js';
@@ -162,7 +162,7 @@ export class PeerLink {
       {
         encode: (messages, push) => {
           this.#queuedBytes = 0;
-          encodeBatches(messages, push);
+          encodeEnvelopes(messages, push);
         },
         received: (message) => {
           this.#receive(stream, ours, message);

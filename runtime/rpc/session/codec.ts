@@ -4,7 +4,6 @@
  * number through a string. Greeting, Welcome and NodeState are rare, and use the generated codec.
  */
 import { Greeting, NodeState, Welcome } from '../../../proto/generated/relevo/v1/session.js';
-import { BATCH_BYTES_MAX } from '../transport/channel.js';
 import {
   ENUM_MAX,
   fieldBytes,
@@ -26,6 +25,7 @@ import {
   type Reply,
   type Request,
 } from '../../../core/call/frames.js';
+import { encodeBatches } from '../transport/batches.js';
 
 /** The content of one message from a client or proxy. */
 export interface RequestsMessage {
@@ -123,40 +123,6 @@ export function decodeRequest(bytes: Uint8Array): Request {
 /** Throws MalformedMessage. The payload is a view of `bytes`. */
 export function decodeReply(bytes: Uint8Array): Reply {
   return readReply(new WireReader(bytes), bytes.length);
-}
-
-/** Writes the items as field 2 of a batch. SessionRequests and SessionReplies both use that field. */
-function encodeBatches<Item>(
-  items: readonly Item[],
-  bytesOf: (item: Item, isSame: boolean) => number,
-  write: (bytes: Buffer, at: number, item: Item, isSame: boolean) => number,
-  emit: Emit,
-  isSame?: (item: Item, before: Item) => boolean,
-): void {
-  let first = 0;
-  while (first < items.length) {
-    const sizes: number[] = [];
-    const start = first;
-    const repeats = (at: number): boolean =>
-      isSame !== undefined && at > start && isSame(items[at] as Item, items[at - 1] as Item);
-    let total = 0;
-    for (let at = first; at < items.length; at += 1) {
-      const size = bytesOf(items[at] as Item, repeats(at));
-      const framed = 1 + varintBytes(size) + size;
-      // An item that repeats data has only a few bytes here.
-      if (sizes.length > 0 && total + framed > BATCH_BYTES_MAX && !repeats(at)) break;
-      sizes.push(size);
-      total += framed;
-    }
-    const bytes = Buffer.allocUnsafe(total);
-    let at = 0;
-    for (const size of sizes) {
-      bytes[at] = 0x12;
-      at = write(bytes, writeVarint(bytes, at + 1, size), items[first] as Item, repeats(first));
-      first += 1;
-    }
-    emit(bytes);
-  }
 }
 
 /** The encoded size of a request, without its tag and length. */

@@ -21,11 +21,11 @@ import {
   type RepliesMessage,
 } from './codec.js';
 import {
-  emptyReply,
   type NodeState,
   Outcome,
   type Reply,
   type Request,
+  failure,
 } from '../../../core/call/frames.js';
 import { SESSION_PATH } from './server.js';
 
@@ -133,11 +133,8 @@ function problemOf({ protocol, name, release }: Welcome, ours: Greeting): string
 }
 
 function tooLarge(request: Request, max: number): Reply {
-  return {
-    ...emptyReply(request.id, Outcome.refused),
-    code: 'too-large',
-    message:
-      `the request has ${requestBytes(request)} bytes, more than the ${max} that a request may have; ` +
-      'split it; a single value may have MAX_VALUE_BYTES, 1 MiB unless the nodes are told otherwise',
-  };
+  const message =
+    `the request has ${requestBytes(request)} bytes, more than the ${max} that a request may have; ` +
+    'split it; a single value may have MAX_VALUE_BYTES, 1 MiB unless the nodes are told otherwise';
+  return failure(request.id, Outcome.refused, 'too-large', message);
 }

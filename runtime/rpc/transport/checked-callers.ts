@@ -4,10 +4,10 @@ import type { CertificateNames } from '../../tls/index.js';
 import { checkCaller } from '../login.js';
 import { interceptorOf } from './unary-errors.js';
 
-/** `certified`: the names in the certificate of a caller; undefined without TLS. `takesPassedOn`: see checkCaller. */
+/** `certified`: the names in the certificate of a caller; undefined without TLS. `acceptsForwarded`: see checkCaller. */
 export function checkedCallers(
   certified: (peer: string) => CertificateNames | undefined,
-  takesPassedOn: boolean,
+  acceptsForwarded: boolean,
 ): ServerInterceptor {
   return interceptorOf((_method, call) => {
     const start = call.start.bind(call);
@@ -15,7 +15,7 @@ export function checkedCallers(
     call.start = (listener) => {
       start({
         onReceiveMetadata: (metadata) => {
-          checkCaller(metadata, certified(call.getPeer()), takesPassedOn);
+          checkCaller(metadata, certified(call.getPeer()), acceptsForwarded);
           listener.onReceiveMetadata(metadata);
         },
         onReceiveMessage: (message) => listener.onReceiveMessage(message),

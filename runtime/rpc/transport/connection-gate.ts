@@ -46,7 +46,7 @@ export interface ConnectionGateEvents {
   entered(socket: Socket, certificate: X509Certificate | null): void;
   /** The same for a request in HTTP/1.1. Without it, such connections are rejected. */
   readonly http1?: ((socket: Socket) => void) | undefined;
-  turnedAway(address: string, why: string): void;
+  connectionRejected(address: string, why: string): void;
 }
 
 /** How long a rejected peer may take to read the error, ms. */
@@ -141,7 +141,7 @@ export class ConnectionGate {
           this.#turnAway(secure, address, why, answer);
         },
         failed: (why) => {
-          this.#events.turnedAway(address, why);
+          this.#events.connectionRejected(address, why);
           socket.destroy();
         },
       });
@@ -208,7 +208,7 @@ export class ConnectionGate {
   }
 
   #turnAway(socket: Socket, address: string, why: string, answer: Buffer): void {
-    this.#events.turnedAway(address, why);
+    this.#events.connectionRejected(address, why);
     if (this.#rejected >= this.#rejectedMax) {
       if (socket instanceof TLSSocket) socket.destroy();
       else socket.resetAndDestroy();

@@ -35,11 +35,11 @@ export interface GrpcServerOptions {
   /** The TLS identity of this server. Default: plaintext connections. */
   readonly identity?: TlsIdentity | null;
   /** Nodes and proxies pass on calls of others to this port. Default: false. */
-  readonly takesPassedOn?: boolean;
+  readonly acceptsForwarded?: boolean;
   /** Takes connections that begin with a request in HTTP/1.1. Default: they are rejected. */
   readonly http1?: (socket: Socket) => void;
   /** Reports rejected and closed connections, at most once a second. */
-  readonly turnedAway?: (report: RejectionReport) => void;
+  readonly connectionRejected?: (report: RejectionReport) => void;
 }
 
 /** Serves a connection whose preface has arrived. `cut` reports why it was closed, if the client broke a rule. */
@@ -55,25 +55,25 @@ export class GrpcServer extends Server {
   #onDrained: (() => void) | null = null;
 
   constructor(options: Omit<ServerOptions, 'interceptors'>, port: GrpcServerOptions) {
-    const { limits, identity = null, turnedAway = () => undefined, http1 } = port;
+    const { limits, identity = null, connectionRejected = () => undefined, http1 } = port;
     const {
-      takesPassedOn = false,
+      acceptsForwarded = false,
       fastHttp2 = true,
       bodyTimeoutMs = 30_000,
       explain = () => null,
     } = port;
     const certified = new Map<string, CertificateNames>();
-    const callers = checkedCallers((peer) => certified.get(peer), takesPassedOn);
+    const callers = checkedCallers((peer) => certified.get(peer), acceptsForwarded);
     super({
       ...options,
       interceptors: [callers, explainedErrors(explain), bodyDeadline(bodyTimeoutMs)],
     });
     this.#certified = certified;
-    const refusals = new RejectionLog(turnedAway);
+    const refusals = new RejectionLog(connectionRejected);
     const { responseBytesMax, ...others } = limitsIn(options);
     const services = { methods: this.#methods, responseBytesMax, bodyTimeoutMs, explain };
     const serve = fastHttp2
-      ? this.#fastPath({ ...limits, ...others }, services, takesPassedOn)
+      ? this.#fastPath({ ...limits, ...others }, services, acceptsForwarded)
       : this.#grpcJsPath(limits);
     const events: ConnectionGateEvents = {
       entered: (socket, certificate) => {
@@ -81,7 +81,7 @@ export class GrpcServer extends Server {
         const { remoteAddress = 'unknown' } = socket;
         serve(socket, (why) => refusals.add(remoteAddress, why));
       },
-      turnedAway: (address, why) => refusals.add(address, why),
+      connectionRejected: (address, why) => refusals.add(address, why),
       http1,
     };
     this.#gate = new ConnectionGate(limits, events, identity);
@@ -105,12 +105,12 @@ export class GrpcServer extends Server {
     return true;
   }
 
-  #fastPath(limits: ServerLimits, services: Services, takesPassedOn: boolean): Serve {
+  #fastPath(limits: ServerLimits, services: Services, acceptsForwarded: boolean): Serve {
     return (socket, cut) => {
       socket.read(PREFACE.length);
       const names = this.#certified.get(`${socket.remoteAddress}:${socket.remotePort}`);
       const connection = new ServerConnection(socket, limits, services, {
-        checkCaller: (metadata) => checkCaller(metadata, names, takesPassedOn),
+        checkCaller: (metadata) => checkCaller(metadata, names, acceptsForwarded),
         cut,
       });
       this.#fastConnections.add(connection);

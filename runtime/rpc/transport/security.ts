@@ -12,7 +12,7 @@ export type Security = {
   readonly checkServerIdentity: (name: string, shown: PeerCertificate) => Error | undefined;
 } | null;
 
-type Judge = (certificate: PeerCertificate) => Error | undefined;
+type CertificateVerifier = (certificate: PeerCertificate) => Error | undefined;
 
 /**
  * For one connection to `address` (`host:port`); `identity` null: plaintext. The other side must present a certificate
@@ -35,7 +35,7 @@ export function peerSecurity(identity: TlsIdentity | null, nodeId: number): Secu
   });
 }
 
-function securityOf(identity: TlsIdentity | null, judge: Judge): Security {
+function securityOf(identity: TlsIdentity | null, judge: CertificateVerifier): Security {
   if (identity === null) return null;
   const { authority, key, certificate } = identity.material;
   return {

@@ -44,7 +44,7 @@ export interface Certificate {
   readonly done: 'made' | 'renewed' | 'kept';
 }
 
-export interface Terms {
+export interface CertificateOptions {
   /** How long the certificate of a process is valid. */
   readonly days: number;
   /** How long the certificate of an authority is valid. */
@@ -83,11 +83,11 @@ const nextOf = (name: AuthorityName): string => join('authorities', `${name}-ca-
 
 export class CertificateFolder {
   readonly #directory: string;
-  readonly #terms: Terms;
+  readonly #terms: CertificateOptions;
   readonly #done: Certificate[] = [];
   readonly #authorities = new Map<AuthorityName, Signing>();
 
-  constructor(directory: string, terms: Terms) {
+  constructor(directory: string, terms: CertificateOptions) {
     this.#directory = directory;
     this.#terms = terms;
   }

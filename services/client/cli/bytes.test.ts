@@ -1,5 +1,6 @@
 import fc from 'fast-check';
-import { argumentBytes, keyAfter, shown, textOf } from './bytes.js';
+import { argumentBytes, keyAfter, shown } from './bytes.js';
+import { textOf } from '../results.js';
 
 const bytes = (...codes: number[]): Uint8Array => new Uint8Array(codes);
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);

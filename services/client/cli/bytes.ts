@@ -1,17 +1,7 @@
 /** Converts keys and values between the text of the command line and the bytes of the store. */
 import { escapeCharacter, hexEscape, NAMED_ESCAPES } from './escapes.js';
 import { UsageError } from './exit-code.js';
-
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-/** Null: the bytes are not UTF-8. */
-export function textOf(bytes: Uint8Array): string | null {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    return null;
-  }
-}
+import { textOf } from '../results.js';
 
 /** The argument as UTF-8, or the bytes that it contains as base64. */
 export function argumentBytes(argument: string, isBase64: boolean): Uint8Array {

@@ -11,17 +11,22 @@ import type { Connections } from './connections.js';
 import { Interrupted } from './exit-code.js';
 import { Printer } from './printer.js';
 import type { Settings } from './settings.js';
-import type { StatusReader, World } from './world.js';
+import type { StatusReader, CliEnvironment } from './world.js';
 
 export class Call {
   readonly settings: Settings;
-  readonly world: World;
+  readonly world: CliEnvironment;
   readonly print: Printer;
   /** Aborted at Ctrl+C. */
   readonly signal: AbortSignal;
   readonly #connections: Connections;
 
-  constructor(settings: Settings, world: World, connections: Connections, signal: AbortSignal) {
+  constructor(
+    settings: Settings,
+    world: CliEnvironment,
+    connections: Connections,
+    signal: AbortSignal,
+  ) {
     this.settings = settings;
     this.world = world;
     this.print = new Printer(settings.form, world);

@@ -4,18 +4,18 @@
 import type { ConnectOptions, RelevoClient } from '../index.js';
 import { StatusUnavailable } from './status-client.js';
 import type { Settings } from './settings.js';
-import type { StatusReader, World } from './world.js';
+import type { StatusReader, CliEnvironment } from './world.js';
 
 const CLIENT_NAME = 'relevo';
 const CLOSE_MS_MAX = 1_000;
 const WAIT_NOTE_MS = 1_000;
 
 export class Connections {
-  readonly #world: World;
+  readonly #world: CliEnvironment;
   readonly #clients = new Map<string, Promise<RelevoClient>>();
   readonly #statuses = new Map<string, StatusReader>();
 
-  constructor(world: World) {
+  constructor(world: CliEnvironment) {
     this.#world = world;
   }
 

@@ -1,7 +1,7 @@
 /** The exit codes, and which failure leads to which code. */
 import { ConfigError } from '../../../runtime/config/index.js';
 import { RelevoError } from '../index.js';
-import type { JudgedCluster } from '../../../runtime/rpc/admin.js';
+import type { EvaluatedCluster } from '../../../runtime/rpc/admin.js';
 import { TlsProblem } from '../../../runtime/tls/index.js';
 import { AdminUnknown, AdminRefused, StatusUnavailable, WrongCluster } from './status-client.js';
 
@@ -29,7 +29,7 @@ export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 export function exitCodeOfHealth({
   nodes,
   health,
-}: Pick<JudgedCluster, 'nodes' | 'health'>): ExitCode {
+}: Pick<EvaluatedCluster, 'nodes' | 'health'>): ExitCode {
   if (!health.serves) return ExitCode.notServing;
   if (nodes.every(({ problem }) => problem === '')) return ExitCode.ok;
   return health.failuresTolerated > 0 ? ExitCode.impaired : ExitCode.noneToSpare;
@@ -41,7 +41,7 @@ export class UsageError extends Error {
 }
 
 /** The command is correct, but not possible at the moment. The message says what is possible. */
-export class NotNow extends UsageError {}
+export class PreconditionFailed extends UsageError {}
 
 /** Ctrl+C while no write was in flight. */
 export class Interrupted extends Error {

@@ -5,7 +5,7 @@ export type { NodeState } from '../../../proto/generated/relevo/v1/session.js';
 export { Call } from './call.js';
 export { StatusClient, leaderOf } from './status-client.js';
 export { newestStateFile } from './data-files.js';
-export { ExitCode, exitCodeOf, NotNow } from './exit-code.js';
+export { ExitCode, exitCodeOf, PreconditionFailed } from './exit-code.js';
 export { terminalWorld } from './process-world.js';
 export { Prompt } from './prompt.js';
 export { settingsFor } from './settings.js';

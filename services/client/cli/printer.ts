@@ -2,10 +2,11 @@
 import Table from 'cli-table3';
 import pc from 'picocolors';
 import type { Pair } from '../index.js';
-import { shown, textOf } from './bytes.js';
+import { shown } from './bytes.js';
 import { shownWords } from './escapes.js';
 import type { Form } from './settings.js';
-import type { Output, World } from './world.js';
+import type { Output, CliEnvironment } from './world.js';
+import { textOf } from '../results.js';
 
 type Colors = ReturnType<typeof pc.createColors>;
 
@@ -15,7 +16,7 @@ export class Printer {
   readonly #stdout: Output;
   readonly #stderr: Output;
 
-  constructor(form: Form, world: World) {
+  constructor(form: Form, world: CliEnvironment) {
     this.form = form;
     this.#stdout = world.stdout;
     this.#stderr = world.stderr;

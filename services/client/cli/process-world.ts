@@ -1,22 +1,22 @@
-/** The `World` of a real process. */
+/** The `CliEnvironment` of a real process. */
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { settingsDirectory, standingDirectory } from '../../../runtime/config/index.js';
+import { settingsDirectory, invocationDirectory } from '../../../runtime/config/index.js';
 import { Relevo } from '../index.js';
 import { PROGRAM } from '../../../core/call/versions.js';
 import { StatusClient } from './status-client.js';
-import type { Output, World } from './world.js';
+import type { Output, CliEnvironment } from './world.js';
 
-export function terminalWorld(): World {
+export function terminalWorld(): CliEnvironment {
   return {
     command: process.env['npm_lifecycle_event'] === 'client' ? 'npm run client --' : 'relevo',
     version: version(),
     program: PROGRAM,
     environment: process.env,
     directory: settingsDirectory(process.env, process.cwd()),
-    folder: standingDirectory(process.env, process.cwd()),
+    folder: invocationDirectory(process.env, process.cwd()),
     stdout: outputOf(process.stdout),
     stderr: outputOf(process.stderr),
     readInput: async () => {
@@ -40,7 +40,7 @@ function version(): string {
   return `relevo ${own}, Node ${process.version}`;
 }
 
-export function homeHistoryFile(environment: World['environment']): string {
+export function homeHistoryFile(environment: CliEnvironment['environment']): string {
   return environment['RELEVO_HISTORY'] ?? join(homedir(), '.relevo_history');
 }
 

@@ -4,7 +4,7 @@ import { ExitCode, exitCodeOf } from './exit-code.js';
 import { homeHistoryFile, terminalWorld } from './process-world.js';
 import { runCli } from './run-cli.js';
 import type { Verb } from './verb.js';
-import { standingDirectory } from '../../../runtime/config/index.js';
+import { invocationDirectory } from '../../../runtime/config/index.js';
 
 export async function runProgram(verbs: readonly Verb[]): Promise<void> {
   const interrupt = new AbortController();
@@ -14,7 +14,7 @@ export async function runProgram(verbs: readonly Verb[]): Promise<void> {
   });
   const world = terminalWorld();
   // Relative paths begin in the user's folder, but npm runs this program in another one.
-  process.chdir(standingDirectory(process.env, process.cwd()));
+  process.chdir(invocationDirectory(process.env, process.cwd()));
   const terminal = {
     input: process.stdin,
     output: process.stdout,

@@ -9,13 +9,13 @@ import { Printer } from './printer.js';
 import { runLine } from './run-line.js';
 import type { Settings } from './settings.js';
 import type { Verb } from './verb.js';
-import type { World } from './world.js';
+import type { CliEnvironment } from './world.js';
 
 const STATUS_MS_MAX = 300;
 const HISTORY_LINES = 1_000;
 
 export interface PromptOptions {
-  readonly world: World;
+  readonly world: CliEnvironment;
   readonly settings: Settings;
   readonly verbs: readonly Verb[];
   readonly historyFile: string;

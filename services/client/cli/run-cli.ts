@@ -7,7 +7,7 @@ import { runCommand } from './run-command.js';
 import { runLine } from './run-line.js';
 import { addGlobalOptions, settingsOf, type Settings } from './settings.js';
 import type { Verb } from './verb.js';
-import type { World } from './world.js';
+import type { CliEnvironment } from './world.js';
 
 const SUMMARY = 'The client of a Relevo cluster. Without a command, it opens a prompt.';
 
@@ -22,7 +22,7 @@ export interface Terminal {
 export async function runCli(
   words: readonly string[],
   verbs: readonly Verb[],
-  world: World,
+  world: CliEnvironment,
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<ExitCode> {
@@ -38,7 +38,7 @@ export async function runCli(
 }
 
 /** Null: the arguments contain a command, or a mistake that `runCommand` explains better. */
-function settingsWithoutCommand(words: readonly string[], world: World): Settings | null {
+function settingsWithoutCommand(words: readonly string[], world: CliEnvironment): Settings | null {
   const program = addGlobalOptions(new Command())
     .helpOption(false)
     .helpCommand(false)
@@ -58,7 +58,7 @@ function settingsWithoutCommand(words: readonly string[], world: World): Setting
 async function runScript(
   settings: Settings,
   verbs: readonly Verb[],
-  world: World,
+  world: CliEnvironment,
   signal: AbortSignal,
 ): Promise<ExitCode> {
   const connections = new Connections(world);

@@ -4,14 +4,14 @@ import { RelevoError } from '../index.js';
 import { shownWords } from './escapes.js';
 import { Call } from './call.js';
 import type { Connections } from './connections.js';
-import { ExitCode, exitCodeOf, Interrupted, NotNow, UsageError } from './exit-code.js';
+import { ExitCode, exitCodeOf, Interrupted, PreconditionFailed, UsageError } from './exit-code.js';
 import { addGlobalOptions, settingsOf, type Form } from './settings.js';
 import { quoted } from './shell-words.js';
 import { verbNamed, type Verb } from './verb.js';
-import type { World } from './world.js';
+import type { CliEnvironment } from './world.js';
 
 export interface CommandContext {
-  readonly world: World;
+  readonly world: CliEnvironment;
   readonly connections: Connections;
   readonly verbs: readonly Verb[];
   /** Aborted at Ctrl+C. */
@@ -115,7 +115,7 @@ function reportError(
   if (!cancelled || exit === ExitCode.unknown) {
     world.stderr.write(`relevo: ${shownWords(error.message)}\n`);
     if (error instanceof RelevoError) world.stderr.write(adviceFor(error, words, world.command));
-    else if (error instanceof UsageError && !(error instanceof NotNow))
+    else if (error instanceof UsageError && !(error instanceof PreconditionFailed))
       world.stderr.write(`${hintFor(words, verbs)}\n`);
   }
   return cancelled ? ExitCode.interrupted : exit;

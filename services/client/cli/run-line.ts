@@ -4,7 +4,7 @@ import { runCommand, type CommandContext } from './run-command.js';
 import type { Settings } from './settings.js';
 import { splitWords } from './shell-words.js';
 import type { Verb } from './verb.js';
-import type { World } from './world.js';
+import type { CliEnvironment } from './world.js';
 
 export interface LineContext extends Pick<
   CommandContext,
@@ -68,7 +68,7 @@ function firstSteps(verbs: readonly Verb[]): string {
  * The settings of the prompt become the environment of its lines. If the prompt uses the cluster of this folder, each
  * line looks for this cluster again, because it may have moved.
  */
-function worldOfLine(world: World, settings: Settings): World {
+function worldOfLine(world: CliEnvironment, settings: Settings): CliEnvironment {
   const { endpoints, clusterId, silence, timeoutMs, consistency, tlsDirectory, plaintext, user } =
     settings;
   const isFolders = clusterId !== null || silence !== null;

@@ -2,7 +2,7 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { loadClientConfig, type ClientConfig } from '../../../runtime/config/index.js';
 import { parseRequestId } from '../index.js';
-import type { World } from './world.js';
+import type { CliEnvironment } from './world.js';
 
 export const FORMS = ['table', 'json', 'ndjson', 'raw'] as const;
 export type Form = (typeof FORMS)[number];
@@ -64,7 +64,7 @@ export function addGlobalOptions(command: Command, form: Form = 'table'): Comman
 }
 
 /** Throws a ConfigError that names all mistakes. */
-export function settingsOf(options: Options, world: World): Settings {
+export function settingsOf(options: Options, world: CliEnvironment): Settings {
   const { node, output, requestId: id } = options;
   const endpoints = typeof node === 'string' ? nodeAddress(node) : options['endpoints'];
   const argv = argvOf({ ...options, endpoints }, CONFIG_FLAGS);
@@ -131,7 +131,7 @@ function requestId(text: string): string {
 /** For programs that open a prompt without a command line. */
 export function settingsFor(
   endpoints: readonly string[],
-  world: World,
+  world: CliEnvironment,
   tlsDirectory?: string,
 ): Settings {
   const tls = tlsDirectory === undefined ? {} : { tlsDir: tlsDirectory };

@@ -2,7 +2,7 @@
 import { Metadata, status, type CallOptions, type ServiceError } from '@grpc/grpc-js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import { identityOf } from '../security.js';
-import { adminClient, judgeCluster, type ClusterView } from '../../../runtime/rpc/admin.js';
+import { adminClient, evaluateHealth, type ClusterView } from '../../../runtime/rpc/admin.js';
 import { metadataOf } from '../../../runtime/rpc/login.js';
 import { OUTCOME_TRAILER } from '../../../runtime/rpc/errors.js';
 import type {
@@ -174,7 +174,7 @@ function plainWords<Answer>(answer: Answer): Answer {
 function plainly(response: ClusterResponse): ClusterView {
   const { health, ...plain } = plainWords(response);
   // An older release does not report the health, so it is determined here.
-  return health === undefined ? { ...plain, ...judgeCluster(plain.nodes) } : { ...plain, health };
+  return health === undefined ? { ...plain, ...evaluateHealth(plain.nodes) } : { ...plain, health };
 }
 
 /** Undefined: the error is one of gRPC itself. */

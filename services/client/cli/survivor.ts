@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import {
   decodeCommand,
   keyLine,
-  Restoration,
+  SnapshotRestorer,
   Store,
   type BackupTables,
   type Command,
@@ -100,7 +100,7 @@ function stateOfLog(
   newest: DataFile | undefined,
   { entries }: Inspection,
 ): State {
-  const restoration = new Restoration();
+  const restoration = new SnapshotRestorer();
   if (newest !== undefined) readDirectory(directory, readState(newest.index, restoration));
   const store = newest === undefined ? new Store() : Store.restored(restoration, newest.index);
   for (const { index, kind, text } of entries) {

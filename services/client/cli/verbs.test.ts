@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { HeardNode } from '../../../runtime/rpc/admin.js';
+import type { ReportedNode } from '../../../runtime/rpc/admin.js';
 import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
 import { AdminRefused } from './status-client.js';
 import { TestWorld, type HeardCluster } from './testing/test-world.js';
@@ -16,7 +16,7 @@ beforeEach(() => {
 
 afterEach(() => world.close());
 
-function view(id: number, name: string, role: NodeRole, applied: number): HeardNode {
+function view(id: number, name: string, role: NodeRole, applied: number): ReportedNode {
   return {
     connected: true,
     silentMs: 5,

@@ -16,7 +16,7 @@ export type StatusReader = Pick<
   'read' | 'transfer' | 'members' | 'changeMember' | 'close'
 >;
 
-export interface World {
+export interface CliEnvironment {
   /** How the user runs a command, for advice: `relevo`, or `npm run client --`. */
   readonly command: string;
   /** `relevo 1.2.3, Node v20.1.0`. */

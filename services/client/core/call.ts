@@ -122,7 +122,7 @@ export function requestIdOf(call: Call): RequestId | null {
 }
 
 /** A write without a session cannot be recognised by the server, so it must not be sent twice. */
-export const isForOnce = ({ kind, repeats, session }: Call): boolean =>
+export const isUnsafeToRetry = ({ kind, repeats, session }: Call): boolean =>
   kind === RequestKind.write && repeats && session === 0;
 
 /** Whether this is a write that an earlier attempt may have carried out, or may still carry out. */

@@ -7,7 +7,7 @@
 import { Outcome, RequestKind, type Reply, type Welcome } from '../../../core/call/frames.js';
 import { IdMap } from '../../../core/call/id-map.js';
 import { OutgoingCalls } from '../../../core/call/outgoing-calls.js';
-import { Call, creditFor, isForOnce, mayHappen, requestIdOf, takeMessage } from './call.js';
+import { Call, creditFor, isUnsafeToRetry, mayHappen, requestIdOf, takeMessage } from './call.js';
 import { Dialer, PATIENCE_MS_MIN } from './dialer.js';
 import {
   givenUp,
@@ -126,7 +126,7 @@ export class ClientSession {
     }
     if (now >= this.#earliest) this.#expire(now);
     if (now >= this.#givenUpAt()) this.#giveUpPeer(now);
-    this.#pump(now);
+    this.#sendWaiting(now);
     this.#tell();
   }
 
@@ -189,7 +189,7 @@ export class ClientSession {
       call.mayHaveHappened = true;
       if (call.purpose !== 'call') this.#writes.drop(call);
       else if (call.settled) continue;
-      else if (isForOnce(call)) this.#fail(call, 'unknown', 'connection-lost', reason);
+      else if (isUnsafeToRetry(call)) this.#fail(call, 'unknown', 'connection-lost', reason);
       else if (call.kind !== RequestKind.write) again.push(call);
       else if (this.#rules.keepsNumberWhenResent()) again.push(call);
       else this.#queue.renumber(call);
@@ -266,7 +266,7 @@ export class ClientSession {
       this.#succeed(call, reply);
     } else if (
       isForLaterWatch(call, reply) ||
-      (!isForOnce(call) && isForLater(reply, this.#dialer.peerIsNode))
+      (!isUnsafeToRetry(call) && isForLater(reply, this.#dialer.peerIsNode))
     ) {
       this.#tryLater(call, reply, now);
     } else if (expired && call.kind === RequestKind.write) {
@@ -399,7 +399,7 @@ export class ClientSession {
     this.#lost('it was not heard for long', now);
   }
 
-  #pump(now: number): void {
+  #sendWaiting(now: number): void {
     const dialer = this.#dialer;
     if (this.#writes.mayHaveExpired(now)) this.#renew(now);
     const wanted = this.#life === 'open' || this.#calls.size > 0;

@@ -7,7 +7,7 @@ import {
   type Applied,
   type SnapshotCursor,
   type Command,
-  type Restoration,
+  type SnapshotRestorer,
   type StateRules,
 } from '../../../core/kv/index.js';
 import type { LogGrowth } from '../../leader/core/index.js';
@@ -77,7 +77,7 @@ export class Applier {
    */
   apply(entry: Entry, known: Command | null): Applied | null {
     const { body, index } = entry;
-    if (this.store.isUnderway) return this.store.goOn();
+    if (this.store.isUnderway) return this.store.continueApply();
     switch (body.kind) {
       case 'command':
         this.#sinceMarker.commandsSinceMarker += 1;
@@ -120,7 +120,7 @@ export class Applier {
   }
 
   /** Replaces the state with a snapshot from another node. */
-  install(snapshot: SnapshotMeta, state: Restoration): void {
+  install(snapshot: SnapshotMeta, state: SnapshotRestorer): void {
     this.#next?.cursor.close();
     this.#next = null;
     this.deadline = Infinity;

@@ -1,5 +1,5 @@
 import { NO_BYTES, RequestKind, type Request } from '../../../core/call/frames.js';
-import { addBurst, workOff, type Backlog } from './backlog.js';
+import { addBurst, drainBacklog, type Backlog } from './backlog.js';
 
 const requests = (from: number, count: number): Request[] =>
   Array.from({ length: count }, (_, at) => ({
@@ -14,7 +14,7 @@ const burst = (connection: number, from: number, count: number) => ({
 /** What one event handles, if it may handle `most` requests: each as `connection: id`. */
 function event(backlog: Backlog, most = Infinity): string[] {
   const handled: string[] = [];
-  workOff(
+  drainBacklog(
     backlog,
     () => handled.length >= most,
     ({ connection }, { id }) => handled.push(`${connection}: ${id}`),

@@ -37,7 +37,7 @@ export function addBurst(backlog: Backlog, burst: Burst): void {
 }
 
 /** Passes requests to `handle` until `isFull` returns true, or the maximum for one event is reached. */
-export function workOff(
+export function drainBacklog(
   backlog: Backlog,
   isFull: () => boolean,
   handle: (burst: Burst, request: Request) => void,

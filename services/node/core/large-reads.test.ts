@@ -4,7 +4,7 @@ import { nodeId } from '../../../core/raft/index.js';
 import { Operation } from '../../../proto/generated/relevo/v1/kv.js';
 import { Outcome, RequestKind, type Reply } from '../../../core/call/frames.js';
 import type { Ports } from './ports.js';
-import { ReplicaFigures, type ReplicaConfig } from './replica-config.js';
+import { ReplicaCounters, type ReplicaConfig } from './replica-config.js';
 import { RequestHandler } from './request-handler.js';
 import type { RequestContext } from './request-context.js';
 import { protobufPayloads } from '../wire/payload-codec.js';
@@ -50,7 +50,7 @@ class Bench {
       txnOperationsMax: 128,
     };
     const config = { nodeId: nodeId(1), name: 'ada', seed: 5, readTimeoutMs: 30_000, limits };
-    this.desk = new RequestHandler(config as ReplicaConfig, ports, new ReplicaFigures());
+    this.desk = new RequestHandler(config as ReplicaConfig, ports, new ReplicaCounters());
     this.#standing = {
       ...{ role: 'follower', leader: nodeId(2), store, duties: null },
       ...{ caughtUp: true, unapplied: 0, stopping: false, failure: null },

@@ -6,14 +6,12 @@
 import type { Range, RangeCursor, RangeResult, Refused, Store } from '../../../core/kv/index.js';
 import type { ConnectionId } from './ports.js';
 import { ReadShares } from './read-shares.js';
-import type { WaitingRead } from './reads.js';
+import { type WaitingRead, hasCredit, UNREAD_BYTES_MAX } from './reads.js';
 
 /** The interval between slices. A slice takes about 2 ms. */
 const SLICE_EVERY_MS = 4;
 const SLICE_ANSWERS_MAX = 1_000;
 const SLICE_BYTES_MAX = 1024 * 1024;
-/** A connection with more unsent bytes of replies than this gets no further part. */
-const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 /** The maximum number of open ranges, on the node and for one connection. */
 export const OPEN_MAX = 128;
 export const OPEN_PER_CONNECTION_MAX = 32;
@@ -34,7 +32,7 @@ interface OpenRange {
 }
 
 /** The ranges of one connection. */
-class Line {
+class RangeQueue {
   /** Ranges that are being read; the first is next. */
   open: OpenRange[] = [];
   waiting: LongRead[] = [];
@@ -63,7 +61,7 @@ export class LongRanges {
   /** The maximum number of keys in one part. */
   readonly #keysMax: number | undefined;
   /** In the order of their turns. */
-  readonly #lines = new Map<ConnectionId, Line>();
+  readonly #queues = new Map<ConnectionId, RangeQueue>();
   #open = 0;
   #sliceAt = 0;
 
@@ -84,28 +82,28 @@ export class LongRanges {
 
   /** When the next slice is due, ms. */
   get deadline(): number {
-    return this.#lines.size === 0 ? Infinity : this.#sliceAt;
+    return this.#queues.size === 0 ? Infinity : this.#sliceAt;
   }
 
   add(read: LongRead): void {
     this.#shares.enter(read);
     const { connection, dueAt } = read;
-    const line = this.#lines.get(connection) ?? new Line(connection);
-    line.waiting.push(read);
-    line.expiresAt = Math.min(line.expiresAt, dueAt);
-    this.#lines.set(connection, line);
+    const queue = this.#queues.get(connection) ?? new RangeQueue(connection);
+    queue.waiting.push(read);
+    queue.expiresAt = Math.min(queue.expiresAt, dueAt);
+    this.#queues.set(connection, queue);
   }
 
   /** Allows this many further messages. Does nothing if the range is not open. */
   grant(connection: ConnectionId, id: number, credit: number): void {
-    for (const range of this.#lines.get(connection)?.open ?? []) {
+    for (const range of this.#queues.get(connection)?.open ?? []) {
       if (range.read.id === id) range.credit += credit;
     }
   }
 
   /** Cancels the range. Returns its read; null if there is no such range. */
   cancel(connection: ConnectionId, id: number): WaitingRead | null {
-    const [gone] = this.#drop(this.#lines.get(connection), ({ read }) => read.id === id);
+    const [gone] = this.#drop(this.#queues.get(connection), ({ read }) => read.id === id);
     return gone ?? null;
   }
 
@@ -114,12 +112,12 @@ export class LongRanges {
     if (now < this.deadline) return [];
     this.#sliceAt = now + SLICE_EVERY_MS;
     const slice: Part[] = [];
-    const turns = [...this.#lines.values()];
+    const turns = [...this.#queues.values()];
     let bytes = 0;
-    for (let line = turns.shift(); line !== undefined; line = turns.shift()) {
-      const part = this.#nextPart(line, store, now);
+    for (let queue = turns.shift(); queue !== undefined; queue = turns.shift()) {
+      const part = this.#nextPart(queue, store, now);
       if (part === null) continue;
-      turns.push(line);
+      turns.push(queue);
       slice.push(part);
       if (part.more || part.number > 0) break;
       if (part.result.kind === 'range') bytes += bytesOfPairs(part.result);
@@ -134,80 +132,79 @@ export class LongRanges {
    */
   expire(now: number): WaitingRead[] {
     const expired: WaitingRead[] = [];
-    for (const line of [...this.#lines.values()]) {
-      if (now < line.expiresAt) continue;
-      expired.push(...this.#drop(line, (range) => endOf(range) <= now));
-      const ends = [...line.open, ...line.waiting.map((read) => ({ read }))].map(endOf);
-      line.expiresAt = ends.reduce((least, end) => Math.min(least, end), Infinity);
+    for (const queue of [...this.#queues.values()]) {
+      if (now < queue.expiresAt) continue;
+      expired.push(...this.#drop(queue, (range) => endOf(range) <= now));
+      const ends = [...queue.open, ...queue.waiting.map((read) => ({ read }))].map(endOf);
+      queue.expiresAt = ends.reduce((least, end) => Math.min(least, end), Infinity);
     }
     return expired;
   }
 
   /** Drops the reads of a closed connection. */
   forget(connection: ConnectionId): void {
-    this.#drop(this.#lines.get(connection), () => true);
+    this.#drop(this.#queues.get(connection), () => true);
   }
 
   /** The next part for this connection, which then moves to the end of the order. Null if it can't have one now. */
-  #nextPart(line: Line, store: Store, now: number): Part | null {
-    if (this.#unread(line.connection) > UNREAD_BYTES_MAX) return null;
-    const at = line.open.findIndex(mayGoOn);
-    const hasRoom = this.#open < OPEN_MAX && line.open.length < OPEN_PER_CONNECTION_MAX;
-    const begins = line.waiting.length > 0 && hasRoom && (line.beginsNext || at < 0);
+  #nextPart(queue: RangeQueue, store: Store, now: number): Part | null {
+    if (this.#unread(queue.connection) > UNREAD_BYTES_MAX) return null;
+    const at = queue.open.findIndex(hasCredit);
+    const hasRoom = this.#open < OPEN_MAX && queue.open.length < OPEN_PER_CONNECTION_MAX;
+    const begins = queue.waiting.length > 0 && hasRoom && (queue.beginsNext || at < 0);
     if (!begins && at < 0) return null;
-    line.beginsNext = !begins;
-    this.#lines.delete(line.connection);
-    this.#lines.set(line.connection, line);
-    const part = begins ? this.#begin(line, store, now) : this.#goOn(line, at, now);
+    queue.beginsNext = !begins;
+    this.#queues.delete(queue.connection);
+    this.#queues.set(queue.connection, queue);
+    const part = begins ? this.#begin(queue, store, now) : this.#continue(queue, at, now);
     if (!part.more) this.#shares.leave(part.read);
-    this.#forgetIfEmpty(line);
+    this.#forgetIfEmpty(queue);
     return part;
   }
 
-  #begin(line: Line, store: Store, now: number): Part {
-    const read = line.waiting.shift() as LongRead;
+  #begin(queue: RangeQueue, store: Store, now: number): Part {
+    const read = queue.waiting.shift() as LongRead;
     const cursor = store.beginRange(read.operation);
     if ('kind' in cursor) return { read, result: cursor, number: 0, more: false, position: null };
     this.#open += 1;
-    line.open.push({ read, cursor, credit: read.credit, movedAt: now });
-    line.expiresAt = Math.min(line.expiresAt, now + STALLED_MS);
-    return this.#goOn(line, line.open.length - 1, now);
+    queue.open.push({ read, cursor, credit: read.credit, movedAt: now });
+    queue.expiresAt = Math.min(queue.expiresAt, now + STALLED_MS);
+    return this.#continue(queue, queue.open.length - 1, now);
   }
 
-  #goOn(line: Line, at: number, now: number): Part {
-    const [range] = line.open.splice(at, 1) as [OpenRange];
+  #continue(queue: RangeQueue, at: number, now: number): Part {
+    const [range] = queue.open.splice(at, 1) as [OpenRange];
     const { read, cursor } = range;
     const number = cursor.parts;
     const result = cursor.next(this.#keysMax);
     range.credit -= 1;
     range.movedAt = now;
-    if (cursor.isOpen) line.open.push(range);
+    if (cursor.isOpen) queue.open.push(range);
     else this.#open -= 1;
     const position = cursor.isOpen ? cursor.position : null;
     return { read, result, number, more: cursor.isOpen, position };
   }
 
-  #drop(line: Line | undefined, goes: (range: Pick<OpenRange, 'read'>) => boolean): WaitingRead[] {
-    if (line === undefined) return [];
-    const open = line.open.filter(goes);
-    const waiting = line.waiting.filter((read) => goes({ read }));
-    if (open.length > 0) line.open = line.open.filter((range) => !open.includes(range));
-    if (waiting.length > 0) line.waiting = line.waiting.filter((read) => !goes({ read }));
+  #drop(
+    queue: RangeQueue | undefined,
+    goes: (range: Pick<OpenRange, 'read'>) => boolean,
+  ): WaitingRead[] {
+    if (queue === undefined) return [];
+    const open = queue.open.filter(goes);
+    const waiting = queue.waiting.filter((read) => goes({ read }));
+    if (open.length > 0) queue.open = queue.open.filter((range) => !open.includes(range));
+    if (waiting.length > 0) queue.waiting = queue.waiting.filter((read) => !goes({ read }));
     for (const { cursor } of open) cursor.close();
     this.#open -= open.length;
-    this.#forgetIfEmpty(line);
+    this.#forgetIfEmpty(queue);
     const gone = [...open.map(({ read }) => read), ...waiting];
     for (const read of gone) this.#shares.leave(read);
     return gone;
   }
 
-  #forgetIfEmpty({ connection, open, waiting }: Line): void {
-    if (open.length === 0 && waiting.length === 0) this.#lines.delete(connection);
+  #forgetIfEmpty({ connection, open, waiting }: RangeQueue): void {
+    if (open.length === 0 && waiting.length === 0) this.#queues.delete(connection);
   }
-}
-
-function mayGoOn({ read, credit }: OpenRange): boolean {
-  return read.credit === 0 || credit > 0;
 }
 
 /** When the range times out if no further part is sent, ms. */

@@ -86,7 +86,7 @@ export function addRecords(members: Members, entries: readonly Entry[], applied:
     if (!isAboutMembers(entry)) continue;
     const { index, body } = entry;
     if (body.kind === 'membership') {
-      const kept = everyone(body.membership);
+      const kept = allMembers(body.membership);
       members.logged.push({ index, kept });
       forgetOthers(members, kept);
       continue;
@@ -135,7 +135,7 @@ export function memberCommands(
     const address = config.nodes.get(config.nodeId) ?? '';
     const own = { storeId, name: config.name, address, capacity: config.capacity };
     const all = new Map(members.greeted).set(config.nodeId, own);
-    for (const node of everyone(membership)) {
+    for (const node of allMembers(membership)) {
       const said = all.get(node);
       // A node that is not connected may return with another data directory, if it was removed and added again.
       const isThere = node === config.nodeId || members.formats.has(node);
@@ -164,7 +164,7 @@ function readableLevel(
   { nodeId: self, program = PROGRAM, rules }: ReplicaConfig,
   membership: Membership,
 ): number {
-  const others = everyone(membership).filter((member) => member !== self);
+  const others = allMembers(membership).filter((member) => member !== self);
   const read = others.map((member) => formats.get(member) ?? 0);
   return (rules?.node ?? NODE_RULES).formatToWrite(program.formatWritten, read);
 }
@@ -178,7 +178,7 @@ export function ownDirectory(
 ): Directory {
   const recorded = (node: NodeId): string => store.memberOf(node)?.storeId ?? '';
   const recordedAt = recorded(self) === storeId ? store.appliedIndex : 0;
-  return { storeId, recordedAt, recordedStores: everyone(membership).map(recorded) };
+  return { storeId, recordedAt, recordedStores: allMembers(membership).map(recorded) };
 }
 
 /** Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer. */
@@ -234,7 +234,7 @@ function knownDirectory(
 }
 
 /** Why a leader turns away a node that is no member. A member that gets this answer has been removed. */
-export function strangerText(node: NodeId, address: string): string {
+export function notMemberText(node: NodeId, address: string): string {
   const where = address === '' ? '' : `=${address}`;
   return `node ${node} is no member of this cluster; to add it, run: relevo member add ${node}${where}`;
 }
@@ -258,7 +258,7 @@ export function addressesOf(
 }
 
 /** Voters and learners, ascending. */
-export function everyone({ voters, learners }: Membership): NodeId[] {
+export function allMembers({ voters, learners }: Membership): NodeId[] {
   return [...voters, ...learners].sort((a, b) => a - b);
 }
 

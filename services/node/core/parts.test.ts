@@ -1,6 +1,6 @@
 /** What a node is when it starts: by its log first, then by its vote, then by its settings. */
 import { logIndex, nodeId, term, type Vote } from '../../../core/raft/index.js';
-import { Restoration } from '../../../core/kv/index.js';
+import { SnapshotRestorer } from '../../../core/kv/index.js';
 import { commands, StorageBench } from '../../../simulator/cluster/index.js';
 import { Replica } from './replica.js';
 import type { Ports } from './ports.js';
@@ -19,7 +19,7 @@ function configOf(clusterIsNew: boolean): ReplicaConfig {
     ...{ nodeId: nodeId(1), name: 'ada', address: '', dataDirectory: '', processId: 1 },
     ...{ incarnation: 'one', nodes: new Map(), capacity: 0, seed: 1, clusterIsNew },
     ...{ electionTimeoutMsMin: 1_000, electionTimeoutMsMax: 2_000, heartbeatMs: 100 },
-    ...{ bornLeader: false, readTimeoutMs: 1_000, trailingEntries: 100 },
+    ...{ asksToLead: false, readTimeoutMs: 1_000, trailingEntries: 100 },
     ...{ trailingBytes: 1 << 20 },
     leader: {
       snapshot: { entriesMax: 100, bytesMax: 1 << 20, quietMs: 1_000 },
@@ -42,7 +42,7 @@ function mutedAfter(vote: Vote | null, entries: number, clusterIsNew: boolean): 
   const recovered = bench.start();
   expect(recovered.vote).toEqual(vote ?? { term: 0, votedFor: null });
   expect(recovered.entries.at(-1)?.index ?? 0).toBe(logIndex(entries));
-  const from = { ...recovered, state: new Restoration() };
+  const from = { ...recovered, state: new SnapshotRestorer() };
   return new Replica(configOf(clusterIsNew), from, ports).raft.dump().muted;
 }
 

@@ -3,7 +3,7 @@ import {
   formatRaisedBy,
   productionRules,
   RAISE_FORMAT,
-  Restoration,
+  SnapshotRestorer,
   Store,
 } from '../../../core/kv/index.js';
 import {
@@ -20,7 +20,7 @@ import { healthy, type NodeHealth } from './node-health.js';
 import { eventWork, type EventWork } from './event-work.js';
 import { addRecords, newMembers, type Members } from './members.js';
 import type { Ports } from './ports.js';
-import { sliceUnitsOf, type ReplicaConfig, ReplicaFigures } from './replica-config.js';
+import { sliceUnitsOf, type ReplicaConfig, ReplicaCounters } from './replica-config.js';
 import { RequestHandler } from './request-handler.js';
 
 /**
@@ -31,7 +31,7 @@ const COMMIT_DELAY_MS = 2;
 
 /** The contents of the data directory, with the state of its snapshot. */
 export interface RecoveredReplica extends Recovered {
-  readonly state: Restoration;
+  readonly state: SnapshotRestorer;
 }
 
 /** An entry whose commit time is measured: from its append until a majority has it on disk. */
@@ -55,12 +55,12 @@ export interface Parts {
   readonly raft: Raft;
   readonly storage: Storage;
   /** The state of the snapshot that another node is sending, as far as it has arrived. */
-  readonly incoming: Restoration;
+  readonly incoming: SnapshotRestorer;
   readonly applier: Applier;
   readonly requests: RequestHandler;
   readonly members: Members;
   readonly health: NodeHealth;
-  readonly figures: ReplicaFigures;
+  readonly figures: ReplicaCounters;
   readonly work: EventWork;
   /** By the token of the read request. */
   readonly chunks: Map<number, Chunk>;
@@ -83,7 +83,7 @@ export function recoveredParts(
   const { identity, snapshot, state } = recovered;
   const { rules } = config;
   const { work } = state;
-  const incoming = new Restoration(work, restoredAtOnce(config));
+  const incoming = new SnapshotRestorer(work, restoredAtOnce(config));
   const storage = new Storage(ports.disk, recovered, optionsOf(config, incoming));
   const store =
     snapshot === null
@@ -92,7 +92,7 @@ export function recoveredParts(
   const membership = membershipOf(recovered);
   const members = newMembers(identity.storeId);
   addRecords(members, recovered.entries, store.appliedIndex);
-  const figures = new ReplicaFigures();
+  const figures = new ReplicaCounters();
   return {
     ...{ config, ports },
     raft: new Raft(coreConfig(config), startOf(config, recovered)),
@@ -109,7 +109,7 @@ export function recoveredParts(
     earlySnapshot: null,
     duties: null,
     timedEntry: null,
-    askingToLead: config.bornLeader && !identity.askedToLead ? identity : null,
+    askingToLead: config.asksToLead && !identity.askedToLead ? identity : null,
   };
 }
 
@@ -130,7 +130,7 @@ function restoredAtOnce(config: ReplicaConfig): number {
 
 function optionsOf(
   { rules }: ReplicaConfig,
-  reader: Restoration,
+  reader: SnapshotRestorer,
 ): ConstructorParameters<typeof Storage>[2] {
   return rules?.storage === undefined ? { reader } : { reader, rules: rules.storage };
 }

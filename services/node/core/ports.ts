@@ -25,7 +25,7 @@ export type PeerMessage =
   | { readonly type: 'raft'; readonly message: Message }
   | { readonly type: 'forward-request'; readonly id: number; readonly request: Request }
   | { readonly type: 'forward-reply'; readonly id: number; readonly reply: Reply }
-  /** Asks the leader to hand over. A node with `bornLeader` sends it once, on its first start. */
+  /** Asks the leader to hand over. A node with `asksToLead` sends it once, on its first start. */
   | { readonly type: 'leadership-request' };
 
 export interface Network {

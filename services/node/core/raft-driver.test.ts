@@ -1,5 +1,5 @@
 /** A leader whose disk and whose follower are played by the test. */
-import { Restoration } from '../../../core/kv/index.js';
+import { SnapshotRestorer } from '../../../core/kv/index.js';
 import { NO_BYTES, RequestKind } from '../../../core/call/frames.js';
 import { logIndex, nodeId, term, type Message } from '../../../core/raft/index.js';
 import type { DiskRequest } from '../../../core/storage/index.js';
@@ -15,7 +15,7 @@ const NUMBERS = { session: 0, sequence: 0, lowestAwaited: 0, timeoutMs: 0, minRe
 const config = {
   ...{ nodeId: nodeId(1), name: 'ada', incarnation: 'one', nodes: new Map(), seed: 1 },
   ...{ electionTimeoutMsMin: 1_000, electionTimeoutMsMax: 1_000, heartbeatMs: 100 },
-  ...{ clusterIsNew: true, bornLeader: false, readTimeoutMs: 1_000, diskStallMs: 1_000 },
+  ...{ clusterIsNew: true, asksToLead: false, readTimeoutMs: 1_000, diskStallMs: 1_000 },
   ...{ trailingEntries: 0, trailingBytes: 0 },
   leader: {
     snapshot: { entriesMax: 100, bytesMax: 1 << 20, quietMs: 1_000_000 },
@@ -32,7 +32,7 @@ class Leader {
   constructor() {
     const found = new StorageBench(3).start();
     const identity = { ...found.identity, voters: [1, 2].map(nodeId) };
-    const from = { ...found, identity, state: new Restoration() };
+    const from = { ...found, identity, state: new SnapshotRestorer() };
     this.replica = new Replica(config, from, {
       disk: { submit: (request) => this.#writes.push(request) },
       network: {

@@ -26,7 +26,7 @@ import {
   CLIENT_BOUNDS,
   clientUnitsOf,
   type ReplicaConfig,
-  type ReplicaFigures,
+  type ReplicaCounters,
 } from './replica-config.js';
 import type { Replies } from './replies.js';
 import type { NodeRules } from './rules.js';
@@ -49,7 +49,7 @@ type Answering = Pick<RequestContext, 'store' | 'duties' | 'caughtUp'>;
 export class ReadHandler {
   readonly #config: ReplicaConfig;
   readonly #ports: Ports;
-  readonly #figures: ReplicaFigures;
+  readonly #figures: ReplicaCounters;
   readonly #replies: Replies;
   readonly #rules: NodeRules;
   /** Counts all pending reads, in total and for each connection. */
@@ -66,7 +66,7 @@ export class ReadHandler {
   constructor(
     config: ReplicaConfig,
     ports: Ports,
-    figures: ReplicaFigures,
+    figures: ReplicaCounters,
     replies: Replies,
     rules: NodeRules,
   ) {

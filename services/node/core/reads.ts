@@ -59,7 +59,7 @@ export class Reads {
   readonly #byTime = new Heap<WaitingRead>();
   readonly #revisionWaiters = new Map<ConnectionId, Map<WaitingRead, Places>>();
   readonly #shares: ReadShares;
-  #nextQuestion = 1;
+  #nextReadIndexId = 1;
 
   constructor(rules: NodeRules = NODE_RULES, shares = new ReadShares()) {
     this.#rules = rules;
@@ -73,7 +73,7 @@ export class Reads {
   /** Starts a ReadIndex request for all collected reads, and returns its id; null if there are none. */
   question(): number | null {
     if (this.#collected.reads.length === 0) return null;
-    const id = this.#nextQuestion++;
+    const id = this.#nextReadIndexId++;
     this.#asked.set(id, this.#collected);
     this.#collected = emptyBatch();
     return id;
@@ -193,4 +193,12 @@ export class Reads {
 
 function emptyBatch(): Batch {
   return { reads: [], dueAt: Infinity };
+}
+
+/** A connection with more unsent bytes of replies than this gets no further message of a range or a watch. */
+export const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Whether the client allows another message. `credit`: what is left. A read without any credit has no limit. */
+export function hasCredit(open: { readonly read: WaitingRead; readonly credit: number }): boolean {
+  return open.read.credit === 0 || open.credit > 0;
 }

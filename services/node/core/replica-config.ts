@@ -63,7 +63,7 @@ export interface ReplicaConfig {
   /** True for CLUSTER_STATE=new: a node with an empty directory may vote and campaign. */
   readonly clusterIsNew: boolean;
   /** The node asks for the leadership once, on its first start. */
-  readonly bornLeader: boolean;
+  readonly asksToLead: boolean;
   readonly leader: LeaderConfig;
   /** A disk that does not complete a request for this long, in ms, counts as stalled; a leader then hands over. */
   readonly diskStallMs: number;
@@ -105,7 +105,7 @@ export function clientUnitsOf(config: ReplicaConfig): number {
 }
 
 /** Counters since the start, for metrics. */
-export class ReplicaFigures {
+export class ReplicaCounters {
   elections = 0;
   leaderChanges = 0;
   proposed = 0;

@@ -3,28 +3,24 @@
  * handler, and does all I/O through ports. `handle` processes one event completely: it carries out what Raft asks for,
  * in that order, applies committed entries (in slices), and sends the replies in batches.
  */
-import { encodeCommand, Restoration, ROOT, unitsOf, type Store } from '../../../core/kv/index.js';
+import { encodeCommand, SnapshotRestorer, unitsOf, type Store } from '../../../core/kv/index.js';
 import { logIndex, type NodeId, type Raft, type RaftEvent } from '../../../core/raft/index.js';
 import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
 import type { NodeState } from '../../../core/call/frames.js';
 import {
   Storage,
   type Blank,
-  type Expectation,
-  type Identity,
+  type ExpectedIdentity,
   type Refusal,
   type Steps,
   type StorageRules,
 } from '../../../core/storage/index.js';
-import type { LeaderDuties } from '../../leader/core/index.js';
-import { isTimeToLead } from '../../follower/core/index.js';
-import { addBurst, unitsToRead, workOff, type Backlog } from './backlog.js';
+import { addBurst, unitsToRead, drainBacklog, type Backlog } from './backlog.js';
 import { askingAt, beginAsking, endAsking, heardLeader, OWN_READ } from './contact.js';
 import { beginEvent, bytesOf, countAs, countBytes, totalOf, type WorkDone } from './event-work.js';
 import {
   addressesOf,
   isReplaying,
-  memberCommands,
   ownDirectory,
   checkDirectory,
   type Directory,
@@ -37,17 +33,18 @@ import {
   clientUnitsOf,
   sliceUnitsOf,
   type ReplicaConfig,
-  type ReplicaFigures,
+  type ReplicaCounters,
   type ReplicaLoad,
 } from './replica-config.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 import type { RequestContext } from './request-context.js';
 import { stateOf, statusOf } from './status.js';
+import { performDuties } from './role-duties.js';
 
 /** The most entries that one event applies, however small they are: about 1 ms of work. */
 const APPLIED_AT_ONCE = 250;
 
-export { named, wordsOf, type Words } from './report-words.js';
+export { named, describeReport, type ReportDescription } from './report-text.js';
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
 export { NODE_RULES, type NodeRules } from './rules.js';
 export { formatOfDirectory, type RecoveredReplica } from './parts.js';
@@ -91,10 +88,10 @@ export class Replica {
 
   /** Reads the data directory. The state is restored from the lines of the snapshot while they are read. */
   static *recover(
-    expect: Expectation,
+    expect: ExpectedIdentity,
     rules?: StorageRules,
   ): Steps<RecoveredReplica | Refusal | Blank> {
-    const state = new Restoration();
+    const state = new SnapshotRestorer();
     const found = yield* Storage.recover(expect, rules, state);
     return 'code' in found ? found : { ...found, state };
   }
@@ -157,7 +154,7 @@ export class Replica {
   }
 
   /** Counters since the start. */
-  get figures(): ReplicaFigures {
+  get figures(): ReplicaCounters {
     return this.#parts.figures;
   }
 
@@ -278,7 +275,7 @@ export class Replica {
     const unitsEnd = store.workDone + clientUnitsOf(this.#config);
     let read = 0;
     const isFull = (): boolean => store.workDone + handler.replies.units + read >= unitsEnd;
-    workOff(this.#backlog, isFull, (burst, request) => {
+    drainBacklog(this.#backlog, isFull, (burst, request) => {
       read += unitsToRead(request);
       countBytes(work, request.payload.length);
       handler.clientRequest(burst, request, context, this.#now);
@@ -353,44 +350,7 @@ export class Replica {
     const { raft, requests: handler } = this.#parts;
     if (this.#now >= raft.deadline()) this.#step({ type: 'tick' });
     handler.tick(this.#now);
-    const { duties, askingToLead } = this.#parts;
-    if (duties !== null && this.#now >= duties.lookAt) this.#lead(duties);
-    if (askingToLead !== null) this.#askToLead(askingToLead);
-  }
-
-  /** Performs the periodic duties of a leader. */
-  #lead(duties: LeaderDuties): void {
-    const { raft, applier, members, requests: handler, storage, health, figures } = this.#parts;
-    const { store } = applier;
-    const { revision, compactedRevision, historyBytes: bytes, memory, quota } = store;
-    const own = memberCommands(members, this.#config, raft.membership, store);
-    const view = {
-      lastIndex: raft.lastIndex,
-      growth: applier.growth(raft.snapshot?.size ?? 0),
-      history: {
-        ...{ revision, compactedRevision, bytes, room: quota - memory + bytes },
-        user: store.auth.enabled ? ROOT : undefined,
-      },
-      expiring: store,
-    };
-    const { commands, marker } = duties.look(view, this.#now);
-    storage.keepSnapshots(raft.snapshotsInUse());
-    for (const command of [...own, ...commands]) {
-      handler.propose({ kind: 'command', text: encodeCommand(command) });
-      if (command.kind === 'expire-session') figures.sessionsExpired += 1;
-      if (command.kind === 'expire-lease') figures.leasesExpired += 1;
-    }
-    if (marker) handler.propose({ kind: 'snapshot' });
-    if (health.isDiskStalled) this.#step({ type: 'disk-stalled' });
-  }
-
-  /** The node saves that it has asked before it asks, so that it asks only once in its life. */
-  #askToLead(identity: Identity): void {
-    const { raft, applier, members, storage } = this.#parts;
-    if (!isTimeToLead(raft, this.#config.nodeId, applier.store.appliedIndex, members.greeted))
-      return;
-    this.#parts.askingToLead = null;
-    storage.saveIdentity({ ...identity, askedToLead: true });
+    performDuties(this.#parts, this.#config, this.#now);
   }
 
   /** Completes the work that the event caused: proposes, applies, and answers reads. */

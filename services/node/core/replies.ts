@@ -8,7 +8,13 @@ import {
   type RangeResult,
   type Refused,
 } from '../../../core/kv/index.js';
-import { emptyReply, Outcome, type Reply, type ReplyCode } from '../../../core/call/frames.js';
+import {
+  emptyReply,
+  Outcome,
+  type Reply,
+  type ReplyCode,
+  failure,
+} from '../../../core/call/frames.js';
 import type { ConnectionId, PayloadCodec, PayloadResult } from './ports.js';
 import type { WatchMessage } from './watch-feed.js';
 
@@ -20,12 +26,12 @@ const PAYLOAD_BYTES_MAX = (4 << 20) - (64 << 10);
 /** The work for a new watch, in units. It counts twice: when the request is read, and when the watch begins. */
 export const NEW_WATCH_UNITS = 50;
 /** Who has asked: the connection, and the id of the request on it. */
-interface Asker {
+interface Requester {
   readonly connection: ConnectionId;
   readonly id: number;
 }
 
-interface Reader extends Asker {
+interface Reader extends Requester {
   readonly linearizable: boolean;
 }
 
@@ -53,7 +59,7 @@ export class Replies {
   }
 
   /** Adds the reply to an applied write. */
-  applied(to: Asker, applied: Applied): void {
+  applied(to: Requester, applied: Applied): void {
     switch (applied.kind) {
       case 'refused':
         this.refused(to, applied);
@@ -76,7 +82,7 @@ export class Replies {
   }
 
   /** Adds the reply to a request about leases or users, or to a compaction. */
-  other(to: Asker, result: PayloadResult): void {
+  other(to: Requester, result: PayloadResult): void {
     this.#payload(to, this.#codec.encodeResult(result), true);
   }
 
@@ -120,11 +126,11 @@ export class Replies {
     }
   }
 
-  done(to: Asker): void {
+  done(to: Requester): void {
     this.#ok(to);
   }
 
-  refused(to: Asker, { code, message }: { code: ReplyCode; message: string }): void {
+  refused(to: Requester, { code, message }: { code: ReplyCode; message: string }): void {
     this.#error(to, Outcome.refused, code, message);
   }
 
@@ -132,16 +138,16 @@ export class Replies {
    * The request was not executed and will not be, so it is safe to send it again. `leader`: the id of the current
    * leader, if the client should go there; otherwise 0.
    */
-  notDone(to: Asker, code: ReplyCode, message: string, leader = 0): void {
+  notDone(to: Requester, code: ReplyCode, message: string, leader = 0): void {
     this.#error(to, Outcome.notDone, code, message).leader = leader;
   }
 
-  unknown(to: Asker, code: ReplyCode, message: string): void {
+  unknown(to: Requester, code: ReplyCode, message: string): void {
     this.#error(to, Outcome.unknown, code, message);
   }
 
   /** Passes on the reply of another node. */
-  forwarded({ connection, id }: Asker, reply: Reply): void {
+  forwarded({ connection, id }: Requester, reply: Reply): void {
     this.#add(connection, { ...reply, id });
   }
 
@@ -154,18 +160,16 @@ export class Replies {
     return gathered;
   }
 
-  #ok({ connection, id }: Asker): Reply {
+  #ok({ connection, id }: Requester): Reply {
     const reply = emptyReply(id, Outcome.ok);
     reply.servedBy = this.#nodeId;
     this.#add(connection, reply);
     return reply;
   }
 
-  #error({ connection, id }: Asker, outcome: number, code: ReplyCode, message: string): Reply {
-    const reply = emptyReply(id, outcome);
+  #error({ connection, id }: Requester, outcome: number, code: ReplyCode, message: string): Reply {
+    const reply = failure(id, outcome, code, message);
     reply.servedBy = this.#nodeId;
-    reply.code = code;
-    reply.message = message;
     this.#add(connection, reply);
     return reply;
   }
@@ -174,14 +178,14 @@ export class Replies {
    * An applied write must be reported as successful. If its result is too large for a message, the data read is left
    * out.
    */
-  #appliedResult(to: Asker, result: OperationResult): void {
+  #appliedResult(to: Requester, result: OperationResult): void {
     const whole = this.#codec.encodeResult(result);
     const fits = whole.length <= PAYLOAD_BYTES_MAX;
     const payload = fits ? whole : this.#codec.encodeResult(withoutWhatWasRead(result));
     this.#payload(to, payload, true);
   }
 
-  #payload(to: Asker, payload: Uint8Array, linearizable: boolean): Reply {
+  #payload(to: Requester, payload: Uint8Array, linearizable: boolean): Reply {
     const reply = this.#ok(to);
     reply.payload = payload;
     reply.linearizable = linearizable;

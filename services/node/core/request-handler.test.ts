@@ -12,7 +12,7 @@ import {
 } from '../../../core/call/frames.js';
 import {
   CLIENT_BOUNDS,
-  ReplicaFigures,
+  ReplicaCounters,
   type ClientBounds,
   type ReplicaConfig,
 } from './replica-config.js';
@@ -77,7 +77,7 @@ class Bench {
       ...{ electionTimeoutMsMax: 2_000, leader: LEADER },
       ...{ bounds: { ...CLIENT_BOUNDS, ...bounds }, limits: LIMITS },
     };
-    this.desk = new RequestHandler(config as ReplicaConfig, ports, new ReplicaFigures());
+    this.desk = new RequestHandler(config as ReplicaConfig, ports, new ReplicaCounters());
   }
 
   write(id: number, now = 0): void {

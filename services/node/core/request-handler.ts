@@ -32,7 +32,7 @@ import {
   type Proposed,
 } from './proposals.js';
 import { ReadHandler } from './read-handler.js';
-import { CLIENT_BOUNDS, type ReplicaConfig, type ReplicaFigures } from './replica-config.js';
+import { CLIENT_BOUNDS, type ReplicaConfig, type ReplicaCounters } from './replica-config.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 import { Replies } from './replies.js';
 import { RequestLog } from '../../../core/call/request-log.js';
@@ -49,7 +49,7 @@ export class RequestHandler {
   readonly #config: ReplicaConfig;
   readonly #rules: NodeRules;
   readonly #ports: Ports;
-  readonly #figures: ReplicaFigures;
+  readonly #figures: ReplicaCounters;
   readonly proposals = noProposals();
   readonly reads: ReadHandler;
   readonly replies: Replies;
@@ -62,7 +62,7 @@ export class RequestHandler {
   readonly #owners = new Map<ConnectionId, SessionOwner>();
   #expireAt = Infinity;
 
-  constructor(config: ReplicaConfig, ports: Ports, figures: ReplicaFigures) {
+  constructor(config: ReplicaConfig, ports: Ports, figures: ReplicaCounters) {
     this.#config = config;
     this.#rules = config.rules?.node ?? NODE_RULES;
     this.#ports = ports;

@@ -2,7 +2,7 @@
  * The rules of a node outside Raft: what it applies, whom it answers, and which peers it accepts. Production uses
  * `NODE_RULES`. Tests and lessons replace one rule to show what goes wrong without it.
  */
-import type { Place } from '../../../core/kv/index.js';
+import type { HistoryPosition } from '../../../core/kv/index.js';
 import type { LogIndex } from '../../../core/raft/index.js';
 
 export interface NodeRules {
@@ -30,9 +30,9 @@ export interface NodeRules {
   /** A watch asks the leader before it begins, so that it misses nothing that was committed before. */
   readonly watchAsksLeader: () => boolean;
   /** A watch that another node has begun goes on at the place up to which it was served. */
-  readonly resumesWatchAt: (served: Place) => Place;
+  readonly resumesWatchAt: (served: HistoryPosition) => HistoryPosition;
   /** A watch whose client is slow goes on with the changes that were not sent, and not after all that were read. */
-  readonly servesSlowWatchFrom: (unsent: Place, read: Place) => Place;
+  readonly servesSlowWatchFrom: (unsent: HistoryPosition, read: HistoryPosition) => HistoryPosition;
   /**
    * The format level that the leader may write: this release writes it, and all members can read it. `read`: the
    * highest level of each other member; 0 for one that is not connected, because it may run any release.

@@ -8,7 +8,7 @@ import type {
   NodeStatus,
   TimerStatus,
 } from '../../../proto/generated/relevo/v1/status.js';
-import { addressesOf, everyone } from './members.js';
+import { addressesOf, allMembers } from './members.js';
 import { problemOf } from './node-health.js';
 import type { Parts } from './parts.js';
 import type { ReplicaConfig } from './replica-config.js';
@@ -63,7 +63,7 @@ export function stateOf(config: ReplicaConfig, parts: Parts): NodeState {
 }
 
 function memberList(config: ReplicaConfig, { raft, members, applier }: Parts): string {
-  return everyone(raft.membership)
+  return allMembers(raft.membership)
     .flatMap((node) => {
       const [address] = addressesOf(members, config, applier.store, node);
       return address === undefined ? [] : [`${node}=${address}`];

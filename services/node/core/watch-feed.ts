@@ -4,7 +4,7 @@ import {
   RangeMap,
   type Change,
   type ChangesRead,
-  type Place,
+  type HistoryPosition,
   type Store,
   type Watch,
   type WatchResult,
@@ -36,7 +36,7 @@ export interface OpenWatch {
   /** Null while no feed serves it. */
   topic: Topic | null;
   /** Where to go on. It counts only while no feed serves it. */
-  next: Place;
+  next: HistoryPosition;
 }
 
 /** Watches that want the same, from the same place on. */
@@ -45,7 +45,7 @@ interface Topic {
   readonly wants: Watch;
   readonly name: string;
   /** Earlier changes are not for them. */
-  readonly from: Place;
+  readonly from: HistoryPosition;
   readonly watches: Set<OpenWatch>;
   /** What they get now. */
   changes: Change[];
@@ -59,9 +59,9 @@ interface Topic {
 
 export class WatchFeed {
   /** All changes before this place were read. */
-  at: Place;
+  at: HistoryPosition;
   /** Where the changes begin that are being sent. */
-  #before: Place;
+  #before: HistoryPosition;
   readonly #rules: NodeRules;
   readonly #topics = new RangeMap<Topic>();
   /** Those whose `from` is reached, by what they want. */
@@ -73,7 +73,7 @@ export class WatchFeed {
   #gathered: ChangesRead | null = null;
   #sending: Topic[] = [];
 
-  constructor(at: Place, rules: NodeRules) {
+  constructor(at: HistoryPosition, rules: NodeRules) {
     this.at = at;
     this.#rules = rules;
     this.#before = at;
@@ -177,7 +177,7 @@ export class WatchFeed {
   }
 
   /** The history begins at this place. Ends the watches that are before it. */
-  #end(oldest: Place): void {
+  #end(oldest: HistoryPosition): void {
     this.at = oldest;
     const over = [...this.#reached.values(), ...this.#ahead].filter(({ from }) =>
       isBefore(from, oldest),
@@ -298,7 +298,7 @@ export function messageOf(
   reads: readonly WaitingRead[],
   wants: Watch,
   changes: readonly Change[],
-  at: Place,
+  at: HistoryPosition,
   oldest = 0,
 ): WatchMessage {
   const isPartial = at.key !== '';
@@ -311,7 +311,7 @@ export function messageOf(
   };
 }
 
-export function isBefore(one: Place, other: Place): boolean {
+export function isBefore(one: HistoryPosition, other: HistoryPosition): boolean {
   return one.revision < other.revision || (one.revision === other.revision && one.key < other.key);
 }
 

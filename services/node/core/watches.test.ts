@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { inRange } from '../../../core/kv/keyspace.js';
-import type { Change, Place, Store, Watch } from '../../../core/kv/index.js';
+import type { Change, HistoryPosition, Store, Watch } from '../../../core/kv/index.js';
 import { Driver, put, remove, txn } from '../../../core/kv/testing/driver.js';
 import type { WatchMessage, WatchRead } from './watch-feed.js';
 import { PROGRESS_EVERY_MS, Watches } from './watches.js';
@@ -52,7 +52,7 @@ class Client {
 }
 
 /** The changes that a watch must get, from its first place on. */
-function expected(store: Store, wants: Watch, from: Place): string[] {
+function expected(store: Store, wants: Watch, from: HistoryPosition): string[] {
   const history = store.changesFrom(from, Infinity);
   if ('kind' in history) throw new Error(history.message);
   return history.changes
@@ -94,7 +94,7 @@ test('each watch gets each change once and in order, over slow clients, full con
       let unread = 0;
       let watches = new Watches(() => unread);
       const clients: Client[] = [];
-      const first: Place[] = [];
+      const first: HistoryPosition[] = [];
       let now = 0;
       const deliver = (messages: readonly WatchMessage[]): void => {
         for (const message of messages) {
@@ -152,7 +152,7 @@ test('each watch gets each change once and in order, over slow clients, full con
         clients.forEach((_, id) => watches.grant(1, id, 1));
       }
       clients.forEach(({ seen, wants }, id) => {
-        expect(seen).toEqual(expected(store, wants, first[id] as Place));
+        expect(seen).toEqual(expected(store, wants, first[id] as HistoryPosition));
       });
     }),
     { numRuns: 150 },
@@ -228,7 +228,7 @@ describe('watches', () => {
 });
 
 describe('many watches on one key', () => {
-  function crowd(size: number, from: Place | null = null) {
+  function crowd(size: number, from: HistoryPosition | null = null) {
     const driver = new Driver();
     const watches = new Watches(() => 0);
     for (let id = 0; id < size; id += 1) watches.add(read(id, wanting({ from })), driver.store, 0);

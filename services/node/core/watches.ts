@@ -5,7 +5,7 @@
  * Most watches are at the end of the history (`#live`). Those that begin in the past, or whose client was slow, read it
  * together (`#late`) until they have caught up.
  */
-import type { Place, Store } from '../../../core/kv/index.js';
+import type { HistoryPosition, Store } from '../../../core/kv/index.js';
 import type { ConnectionId } from './ports.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 import {
@@ -17,11 +17,10 @@ import {
   type WatchMessage,
   type WatchRead,
 } from './watch-feed.js';
+import { hasCredit, UNREAD_BYTES_MAX } from './reads.js';
 
 /** A watch that gets no changes hears this often that there were none. So another node can always go on with it. */
 export const PROGRESS_EVERY_MS = 5_000;
-/** A connection with more unsent bytes of replies than this gets no changes. */
-const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 const LOOK_AGAIN_MS = 20;
 /** The work of one event, in units: about half a millisecond. A message has at most about 128 KiB, or one change. */
 const READ_UNITS = 500;
@@ -237,14 +236,10 @@ export class Watches {
   }
 }
 
-function hasCredit({ read, credit }: OpenWatch): boolean {
-  return read.credit === 0 || credit > 0;
-}
+const START: HistoryPosition = { revision: 0, key: '' };
 
-const START: Place = { revision: 0, key: '' };
-
-function earliestOf(watches: Iterable<OpenWatch>): Place {
-  let earliest: Place = { revision: Infinity, key: '' };
+function earliestOf(watches: Iterable<OpenWatch>): HistoryPosition {
+  let earliest: HistoryPosition = { revision: Infinity, key: '' };
   for (const { next } of watches) if (isBefore(next, earliest)) earliest = next;
   return earliest;
 }

@@ -6,7 +6,7 @@ import type {
   Steps,
 } from '../../../core/storage/index.js';
 import type { NodeDisk } from '../process/environment.js';
-import type { FaultBook } from './fault-book.js';
+import type { ActiveFaults } from './active-faults.js';
 
 /** The operations that fail on a full disk. */
 const TAKES_ROOM: ReadonlySet<DiskRequest['op']> = new Set(['append', 'append-sync', 'write-file']);
@@ -19,10 +19,14 @@ const CHANGES: ReadonlySet<DiskRequest['op']> = new Set([
 export class BreakableDisk implements NodeDisk {
   readonly #inner: NodeDisk;
   readonly #deliver: (completions: DiskCompletion[]) => void;
-  readonly #book: FaultBook;
+  readonly #book: ActiveFaults;
   #held: DiskRequest[] = [];
 
-  constructor(inner: NodeDisk, deliver: (completions: DiskCompletion[]) => void, book: FaultBook) {
+  constructor(
+    inner: NodeDisk,
+    deliver: (completions: DiskCompletion[]) => void,
+    book: ActiveFaults,
+  ) {
     this.#inner = inner;
     this.#deliver = deliver;
     this.#book = book;

@@ -1,8 +1,8 @@
 /** A network whose outgoing links can be cut. Incoming messages still arrive. */
 import type { Network } from '../core/ports.js';
-import { CALLERS, type FaultBook } from './fault-book.js';
+import { CALLERS, type ActiveFaults } from './active-faults.js';
 
-export function breakableNetwork(inner: Network, book: FaultBook): Network {
+export function breakableNetwork(inner: Network, book: ActiveFaults): Network {
   /**
    * Replies for proxies and clients, which are sent when the link works again: their streams stay open during the cut.
    */

@@ -5,17 +5,17 @@ import { runNode } from '../process/run.js';
 import type { Environment } from '../process/environment.js';
 import { BreakableDisk } from './breakable-disk.js';
 import { breakableNetwork } from './breakable-network.js';
-import { FaultBook } from './fault-book.js';
+import { ActiveFaults } from './active-faults.js';
 import { waitAtStartLine } from './start-line.js';
 
-export async function runBreakableNode(bornLeader: boolean): Promise<void> {
-  const book = new FaultBook();
+export async function runBreakableNode(asksToLead: boolean): Promise<void> {
+  const faults = new ActiveFaults();
   const environment: Environment = {
-    inflictor: book,
+    faultInjector: faults,
     disk: (root, deliver, lease, delayed) =>
-      new BreakableDisk(new FileDisk(root, deliver, lease, delayed), deliver, book),
-    ports: (ports) => ({ ...ports, network: breakableNetwork(ports.network, book) }),
+      new BreakableDisk(new FileDisk(root, deliver, lease, delayed), deliver, faults),
+    ports: (ports) => ({ ...ports, network: breakableNetwork(ports.network, faults) }),
   };
   await waitAtStartLine(process.env.START_LINE);
-  await runNode(bornLeader, process.argv.slice(2), environment);
+  await runNode(asksToLead, process.argv.slice(2), environment);
 }

@@ -2,13 +2,13 @@
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import { endpointText, nodeAddressOf, type NodeConfig } from '../../../runtime/config/index.js';
 import {
-  judgeCluster,
+  evaluateHealth,
   passToLeader,
   timeLeft,
   unheardState,
-  wasPassedOn,
+  wasForwarded,
   type AdminCall,
-  type HeardNode,
+  type ReportedNode,
 } from '../../../runtime/rpc/admin.js';
 import { unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
 import {
@@ -22,8 +22,8 @@ import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { ReplicaEvent } from '../core/ports.js';
 import type { Replica } from '../core/replica.js';
-import { everyone } from '../core/members.js';
-import type { HandOverEnd, HandOvers } from './hand-overs.js';
+import { allMembers } from '../core/members.js';
+import type { TransferOutcome, LeadershipTransfers } from './leadership-transfers.js';
 import { changeMember, ChangeFailed, memberList } from './member-changes.js';
 import type { Peers } from './peers.js';
 import type { Operators } from './operators.js';
@@ -32,7 +32,7 @@ export interface AdminParts {
   readonly config: NodeConfig;
   readonly replica: Replica;
   readonly handle: (event: ReplicaEvent) => void;
-  readonly handOvers: HandOvers;
+  readonly transfers: LeadershipTransfers;
   readonly peers: Peers;
   readonly operators: Operators;
   /** The TLS identity for requests that are forwarded to the leader; null: a connection without TLS. */
@@ -112,7 +112,7 @@ function atLeader<Request, Response>(
     work(timeLeft(call.getDeadline()));
     return;
   }
-  const isLost = leader === null || wasPassedOn(call.metadata);
+  const isLost = leader === null || wasForwarded(call.metadata);
   const address = isLost ? '' : clientAddress(replica, leader);
   passToLeader(again, call, { address, identity, lastHop: true }, callback);
 }
@@ -125,12 +125,12 @@ function clientAddress(replica: Replica, node: NodeId): string {
 
 function clusterResponse(parts: AdminParts): ClusterResponse {
   const { clusterId, name, nodeId: self } = parts.config;
-  const heard = everyone(parts.replica.raft.membership).map((id) => {
+  const heard = allMembers(parts.replica.raft.membership).map((id) => {
     const view = id === self ? ownView(parts) : peerView(parts, id);
     return { ...view, address: clientAddress(parts.replica, id) };
   });
   return {
-    ...judgeCluster(heard),
+    ...evaluateHealth(heard),
     clusterId,
     queued: 0,
     clockMs: Date.now(),
@@ -138,7 +138,7 @@ function clusterResponse(parts: AdminParts): ClusterResponse {
   };
 }
 
-type View = Omit<HeardNode, 'address'>;
+type View = Omit<ReportedNode, 'address'>;
 
 function ownView({ replica }: AdminParts): View {
   const { readsServed, staleReadsServed, proposed } = replica.figures;
@@ -190,14 +190,14 @@ function checkTransferee({ replica }: AdminParts, to: number): UnaryError | null
 }
 
 function handOver(parts: AdminParts, to: number, timeoutMs: number, callback: Answer): void {
-  const { config, replica, handOvers } = parts;
+  const { config, replica, transfers } = parts;
   const previous = config.nodeId;
   if (to === previous) {
     callback(null, { leader: to, previous, term: replica.raft.term, tookMs: 0 });
     return;
   }
   const began = performance.now();
-  handOvers.begin(to, timeoutMs, (end) => {
+  transfers.begin(to, timeoutMs, (end) => {
     const tookMs = Math.round(performance.now() - began);
     if (end.type === 'done')
       callback(null, { leader: end.leader, previous, term: end.term, tookMs });
@@ -208,7 +208,7 @@ function handOver(parts: AdminParts, to: number, timeoutMs: number, callback: An
 function unfinished(
   name: string,
   to: number,
-  end: Exclude<HandOverEnd, { readonly type: 'done' }>,
+  end: Exclude<TransferOutcome, { readonly type: 'done' }>,
 ): UnaryError {
   if (end.type === 'lost') {
     const message = `${name} gave the leadership away, and nobody was heard to lead in time; look at the cluster`;

@@ -1,10 +1,9 @@
 /** The file of the audit log: one JSON object in each line (docs/operate.md). */
 import { appendFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
-import { escapeControl } from '../../../runtime/telemetry/index.js';
+import { escapeControl, type Log } from '../../../runtime/telemetry/index.js';
 import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import type { AuditRecord } from '../core/ports.js';
-import type { NodeLog } from './report-log.js';
 
 const RETRY_MS = 1_000;
 /** If the file can't be written for so long, further lines are lost. */
@@ -13,21 +12,21 @@ const LINES_MAX = 100_000;
 export class AuditLog {
   readonly #path: string;
   readonly #node: string;
-  readonly #log: NodeLog;
+  readonly #log: Log;
   #lines: string[] = [];
   #lost = 0;
   #writing: Promise<void> | null = null;
   #isClosed = false;
 
   /** `node`: the name of this node. Rejects with a StartRefused if the file can't be written. */
-  static async open(path: string, node: string, log: NodeLog): Promise<AuditLog> {
+  static async open(path: string, node: string, log: Log): Promise<AuditLog> {
     await appendFile(path, '', FILE).catch((error: unknown) => {
       throw new StartRefused(`AUDIT_LOG ${path}: ${String(error)}`);
     });
     return new AuditLog(path, node, log);
   }
 
-  private constructor(path: string, node: string, log: NodeLog) {
+  private constructor(path: string, node: string, log: Log) {
     this.#path = path;
     this.#node = node;
     this.#log = log;

@@ -5,6 +5,7 @@
 import { constants, fdatasync, write } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
+import { promisify } from 'node:util';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { addDuration, noDurations } from '../../../core/call/durations.js';
@@ -317,14 +318,7 @@ function writeSome(file: number, data: Uint8Array, from: number, at: number): Pr
   );
 }
 
-function syncData(file: number): Promise<void> {
-  return new Promise((resolve, reject) =>
-    fdatasync(file, (error) => {
-      if (error === null) resolve();
-      else reject(error);
-    }),
-  );
-}
+const syncData = promisify(fdatasync);
 
 /** Syncs a directory, so that new names in it are durable. Windows can't do this; its file system journals them. */
 export async function syncDirectory(name: string): Promise<void> {

@@ -51,7 +51,7 @@ export interface Environment {
   ): NodeDisk;
   ports(ports: Ports, unsent: Unsent): Ports;
   /** Default: no fault injection. */
-  readonly inflictor?: FaultInjector;
+  readonly faultInjector?: FaultInjector;
   /** The release that the node behaves like: its protocol versions and format levels. Default: this release. */
   readonly program?: Program;
 }

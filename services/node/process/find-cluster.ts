@@ -6,7 +6,7 @@ import { listMembers } from '../../../runtime/rpc/admin.js';
 import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import { clusterNameOf } from '../../../core/call/cluster-id.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
-import type { NodeLog } from './report-log.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 /** See `Identity`. */
 export interface FoundCluster {
@@ -26,7 +26,7 @@ const AGAIN_MS = 1_000;
 export async function findCluster(
   config: NodeConfig,
   identity: TlsIdentity | null,
-  log: NodeLog,
+  log: Log,
 ): Promise<FoundCluster> {
   for (let asked = 0; ; asked += 1) {
     const found = await askNodes(config, identity);

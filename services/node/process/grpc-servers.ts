@@ -12,9 +12,8 @@ import {
   SESSION_LIMITS,
   type RejectionReport,
 } from '../../../runtime/rpc/session/index.js';
-import { HTTP_CONNECTIONS } from '../../../runtime/telemetry/index.js';
+import { HTTP_CONNECTIONS, type Log } from '../../../runtime/telemetry/index.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
-import type { NodeLog } from './report-log.js';
 
 export interface GrpcServers {
   /** For clients and proxies. */
@@ -38,24 +37,24 @@ export function connectionLimits(config: NodeConfig): SharedFiles {
   return shareOpenFiles({ clients: config, peers: PEER_PORT_LIMITS, http: HTTP_CONNECTIONS });
 }
 
-export function grpcServers(config: NodeConfig, identities: Identities, log: NodeLog): GrpcServers {
+export function grpcServers(config: NodeConfig, identities: Identities, log: Log): GrpcServers {
   const limits = connectionLimits(config);
   if (limits.warning !== null) log('warn', 'few open files', { message: limits.warning });
-  const turnedAway = (port: number) => (report: RejectionReport) =>
+  const connectionRejected = (port: number) => (report: RejectionReport) =>
     log('warn', 'connections rejected', { port, ...report });
   const clients = new GrpcServer(SERVER_OPTIONS, {
     limits: { ...SESSION_LIMITS, ...limits.clients },
     identity: identities.server,
     fastHttp2: config.fastHttp2,
     bodyTimeoutMs: config.requestTimeoutMs,
-    takesPassedOn: true,
-    turnedAway: turnedAway(config.port),
+    acceptsForwarded: true,
+    connectionRejected: connectionRejected(config.port),
   });
   const peers = new PeerGrpcServer(PEER_SERVER_OPTIONS, {
     limits: { ...PEER_PORT_LIMITS, ...limits.peers },
     identity: identities.peer,
     fastHttp2: config.fastHttp2,
-    turnedAway: turnedAway(config.peerPort),
+    connectionRejected: connectionRejected(config.peerPort),
   });
   return { clients, peers };
 }

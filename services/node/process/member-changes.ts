@@ -14,7 +14,7 @@ import {
   type MembershipChange,
   type NodeId,
 } from '../../../core/raft/index.js';
-import { everyone } from '../core/members.js';
+import { allMembers } from '../core/members.js';
 import type { ReplicaEvent } from '../core/ports.js';
 import type { Replica } from '../core/replica.js';
 import type { Peers } from './peers.js';
@@ -44,7 +44,7 @@ export function memberList({ config, replica }: ChangeParts): MemberList {
   const matches = new Map(raft.progress().map(({ node, matchIndex }) => [node, matchIndex]));
   return {
     clusterId: config.clusterId,
-    members: everyone(raft.membership).map((node) => ({
+    members: allMembers(raft.membership).map((node) => ({
       id: node,
       name: store.memberOf(node)?.name ?? '',
       address: replica.addressesOf(node)[0] ?? '',
@@ -69,7 +69,7 @@ export async function changeMember(
   }
   const change = changeOf(asked);
   if (change !== null) {
-    const reason = replica.raft.notYet(change);
+    const reason = replica.raft.changeBlockedReason(change);
     const isLeaderChanging = !replica.caughtUp || replica.raft.transferTarget !== null;
     if (reason !== null) throw notDone(isLeaderChanging ? 'leader-changed' : 'not-changed', reason);
     const problem = problemOf(parts, change);

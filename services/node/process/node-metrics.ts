@@ -4,7 +4,7 @@ import type { NodeConfig } from '../../../runtime/config/index.js';
 import { addProcessMetrics, bucketReading } from '../../../runtime/lifecycle/index.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { Metrics } from '../../../runtime/telemetry/index.js';
-import { everyone } from '../core/members.js';
+import { allMembers } from '../core/members.js';
 import type { RunningNode } from './start.js';
 
 export function addNodeMetrics(
@@ -24,7 +24,7 @@ export function addNodeMetrics(
     'relevo_peer_connected',
     '1 while the stream to this peer is up.',
     () =>
-      everyone(node.replica.raft.membership)
+      allMembers(node.replica.raft.membership)
         .filter((peer) => peer !== config.nodeId)
         .map((peer) => ({ labels: { peer }, value: node.connectedTo(peer) ? 1 : 0 })),
     ['peer'],

@@ -5,7 +5,7 @@
  */
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { performance } from 'node:perf_hooks';
-import { Pace } from '../../../runtime/lifecycle/index.js';
+import { UpdateThrottle } from '../../../runtime/lifecycle/index.js';
 import type { NodeReport, ObserveRequest } from '../../../proto/generated/relevo/v1/observe.js';
 import type {
   FeedLine,
@@ -14,7 +14,7 @@ import type {
 } from '../../../proto/generated/relevo/v1/status.js';
 import type { PeerMessage, Report } from '../core/ports.js';
 import type { Replica } from '../core/replica.js';
-import { wordsOf, type Words } from '../core/report-words.js';
+import { describeReport, type ReportDescription } from '../core/report-text.js';
 import type { Peers } from './peers.js';
 import { rootProblem } from './operators.js';
 import type { FaultInjector, NodeDisk } from './environment.js';
@@ -39,7 +39,7 @@ export interface Observed {
   readonly disk: NodeDisk;
   readonly peers: Peers;
   /** Null if this process allows no fault injection. */
-  readonly inflictor: FaultInjector | null;
+  readonly faultInjector: FaultInjector | null;
 }
 
 interface Watcher {
@@ -63,7 +63,7 @@ export class Observation {
   #said = 0;
   /** The open streams. */
   readonly watchers = new Set<Watcher>();
-  readonly #pace = new Pace();
+  readonly #pace = new UpdateThrottle();
   #timer: NodeJS.Timeout | null = null;
   /** The syncs of the log until the last report. */
   #syncs = 0;
@@ -77,11 +77,11 @@ export class Observation {
   }
 
   report(report: Report): void {
-    this.say(wordsOf(report));
+    this.say(describeReport(report));
     if (report.type === 'role') this.hurry();
   }
 
-  say(words: Words): void {
+  say(words: ReportDescription): void {
     this.#lines.push({ atMs: performance.now(), node: this.#node, ...words });
     this.#said += 1;
     if (this.#lines.length > LINES_KEPT) this.#lines.shift();
@@ -117,7 +117,7 @@ export class Observation {
       watcher.isFull = false;
     });
     this.#timer ??= setInterval(() => {
-      if (!this.#pace.leavesOut(this.#observed().replica.store.appliedIndex)) this.#look();
+      if (!this.#pace.shouldSkip(this.#observed().replica.store.appliedIndex)) this.#look();
     }, REPORT_EVERY_MS);
     this.#tell(watcher);
   }
@@ -145,7 +145,7 @@ export class Observation {
 
   #tell(watcher: Watcher): void {
     const { call, cells, told, unsaid } = watcher;
-    const { replica, inflictor, peers } = this.#observed();
+    const { replica, faultInjector, peers } = this.#observed();
     // Authentication may have been enabled since the stream began.
     const problem = rootProblem(replica, call);
     if (problem !== null) {
@@ -167,8 +167,8 @@ export class Observation {
       status: replica.status(now, cells),
       feed: told === this.#said ? [] : this.#lines.slice(told - this.#said),
       sent: [...unsaid.values()],
-      faults: [...(inflictor?.ailments() ?? [])],
-      cutTo: [...(inflictor?.cuts() ?? [])],
+      faults: [...(faultInjector?.ailments() ?? [])],
+      cutTo: [...(faultInjector?.cuts() ?? [])],
       connected: replica.raft.membership.voters.filter((node) => peers.connectedTo(node)),
       figures: this.#figures,
     });

@@ -14,7 +14,7 @@ export interface ObserverParts {
   readonly dataDirectory: string;
   readonly observation: Observation;
   /** Null if this process allows no fault injection. */
-  readonly inflictor: FaultInjector | null;
+  readonly faultInjector: FaultInjector | null;
 }
 
 interface Refusal {
@@ -23,7 +23,7 @@ interface Refusal {
 }
 
 export function observerService(parts: ObserverParts): ObserverServer {
-  const { dataDirectory, observation, inflictor, operators } = parts;
+  const { dataDirectory, observation, faultInjector, operators } = parts;
   return {
     observe: (call) => {
       const refusal = operators.checkRights(call, 'observe');
@@ -48,16 +48,16 @@ export function observerService(parts: ObserverParts): ObserverServer {
         callback(notRoot);
         return;
       }
-      if (inflictor === null) {
+      if (faultInjector === null) {
         callback(notAllowed());
         return;
       }
-      const refusal = inflictor.inflict(request.fault, request.lastsMs);
+      const refusal = faultInjector.inflict(request.fault, request.lastsMs);
       if (refusal !== null) {
         callback({ code: status.INVALID_ARGUMENT, details: refusal });
         return;
       }
-      callback(null, { faults: [...inflictor.active()] });
+      callback(null, { faults: [...faultInjector.active()] });
     },
   };
 }

@@ -21,10 +21,10 @@ import {
 import { commonProtocol, releaseOf, type Program } from '../../../core/call/versions.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { PeerMessage, ReplicaEvent } from '../core/ports.js';
-import { everyone, strangerText } from '../core/members.js';
+import { allMembers, notMemberText } from '../core/members.js';
 import type { Replica } from '../core/replica.js';
-import type { NodeLog } from './report-log.js';
 import { fromWire, toWire } from '../wire/peer-codec.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 export interface PeersConfig extends Pick<
   NodeConfig,
@@ -44,7 +44,7 @@ export interface PeersEvents {
   readonly event: (event: ReplicaEvent) => void;
   /** This node was removed from the cluster. The process must stop. */
   readonly removed: (error: StartRefused) => void;
-  readonly log: NodeLog;
+  readonly log: Log;
 }
 
 export class Peers {
@@ -76,7 +76,7 @@ export class Peers {
       greeting: () => this.#greeting(0),
       refusal: (greeting) => replica.checkDirectory(nodeId(greeting.nodeId), greeting),
       exclusion: ({ nodeId: peer, address }) =>
-        this.#isExcluded(peer) ? strangerText(nodeId(peer), address) : null,
+        this.#isExcluded(peer) ? notMemberText(nodeId(peer), address) : null,
       opened: (greeting) => {
         refusals.forget();
         this.#greeted(greeting);
@@ -105,7 +105,7 @@ export class Peers {
    * nodes in NODES, to say where it is.
    */
   connect(): void {
-    const members = everyone(this.#replica.raft.membership).map(Number);
+    const members = allMembers(this.#replica.raft.membership).map(Number);
     const { nodeId: self, nodes } = this.#config;
     const listed = members.includes(self) ? [] : nodes.map(({ id }) => id);
     const wanted = new Set([...members, ...listed]);

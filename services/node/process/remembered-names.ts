@@ -5,11 +5,11 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { HostNames } from '../../../runtime/rpc/peer/index.js';
-import type { NodeLog } from './report-log.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 const FILE = 'addresses.json';
 
-export async function rememberedNames(directory: string, log: NodeLog): Promise<HostNames> {
+export async function rememberedNames(directory: string, log: Log): Promise<HostNames> {
   const path = join(directory, FILE);
   let writing = Promise.resolve();
   return new HostNames({

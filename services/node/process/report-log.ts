@@ -1,15 +1,12 @@
 /** Writes the reports of a replica to the log. */
 import type { Report } from '../core/ports.js';
-import { lossWords, named, type Names } from '../core/report-words.js';
-
-export type LogLevel = 'info' | 'warn' | 'error' | 'debug';
-/** Writes one log line: the name of an event and its data, which never includes keys or values. */
-export type NodeLog = (level: LogLevel, event: string, data: Record<string, unknown>) => void;
+import { lossWords, named, type Names } from '../core/report-text.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 /** `log` must add the term to lines without one. In decisions, node ids are replaced by names. */
 export function logReport(
   report: Report,
-  log: NodeLog,
+  log: Log,
   names: Names,
   /** Returns the text to log for a decision, or null to leave out a repeated one. */
   tell: (text: string) => string | null,

@@ -24,11 +24,11 @@ import {
   Metrics,
   startHttpPort,
   type SetServing,
+  type Log,
 } from '../../../runtime/telemetry/index.js';
 import { AuditLog } from './audit-log.js';
 import { hasRoom } from './disk-room.js';
 import { connectionLimits } from './grpc-servers.js';
-import type { NodeLog } from './report-log.js';
 import { addNodeMetrics } from './node-metrics.js';
 import { startNode, type RunningNode } from './start.js';
 import { PRODUCTION, type Environment } from './environment.js';
@@ -40,7 +40,7 @@ const SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
  * for the entry points of tests and lessons.
  */
 export function runNode(
-  bornLeader: boolean,
+  asksToLead: boolean,
   argv: readonly string[],
   environment: Environment = PRODUCTION,
 ): Promise<void> {
@@ -49,7 +49,7 @@ export function runNode(
     nodeUsage,
     () => loadNodeConfig(argv, process.env, settingsDirectory(process.env, process.cwd())),
     (config, tools) =>
-      serveAgain(config, environment, tools, () => serve(config, bornLeader, environment, tools)),
+      serveAgain(config, environment, tools, () => serve(config, asksToLead, environment, tools)),
   );
 }
 
@@ -70,7 +70,7 @@ interface ServingNode extends RunningService {
  */
 async function serveAgain(
   { dataDirectory }: NodeConfig,
-  { inflictor }: Environment,
+  { faultInjector }: Environment,
   { logger, fatal }: ServiceTools,
   serve: () => Promise<ServingNode>,
 ): Promise<RunningService> {
@@ -81,7 +81,7 @@ async function serveAgain(
   let startedMs = -Infinity;
   const look = async (): Promise<void> => {
     if (!serving.isFull() || performance.now() - startedMs < BETWEEN_STARTS_MS) return;
-    const isInflicted = (inflictor?.ailments().length ?? 0) > 0;
+    const isInflicted = (faultInjector?.ailments().length ?? 0) > 0;
     if (isInflicted || !(await hasRoom(dataDirectory))) return;
     logger.warn('starts again', { message: 'its disk was full, and has room again' });
     await serving.stop();
@@ -104,13 +104,13 @@ async function serveAgain(
 
 async function serve(
   config: NodeConfig,
-  bornLeader: boolean,
+  asksToLead: boolean,
   environment: Environment,
   { logger, fatal }: ServiceTools,
 ): Promise<ServingNode> {
   const metrics = new Metrics({ node: config.name });
   let setServing: SetServing = () => undefined;
-  const log: NodeLog = (level, event, data) => logger.log(level, event, data);
+  const log: Log = (level, event, data) => logger.log(level, event, data);
   const { tlsDirectory, auditLog } = config;
   const audit = auditLog === null ? null : await AuditLog.open(auditLog, config.name, log);
   const identities = {
@@ -119,7 +119,7 @@ async function serve(
     client: identityOf(tlsDirectory, 'client', log),
   };
   const node = await startNode(config, {
-    ...{ bornLeader, environment, identities, log, fatal },
+    ...{ asksToLead, environment, identities, log, fatal },
     audit: audit?.add.bind(audit),
     extend: (server) => {
       setServing = addHealth(server, SERVICES);

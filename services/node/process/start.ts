@@ -38,7 +38,7 @@ import { makeDataDirectory } from './data-directory.js';
 import { detachLog } from './detach-log.js';
 import { findCluster, isElsewhere } from './find-cluster.js';
 import { grpcServers, type GrpcServers, type Identities } from './grpc-servers.js';
-import { HandOvers } from './hand-overs.js';
+import { LeadershipTransfers } from './leadership-transfers.js';
 import { Observation } from './observation.js';
 import { Operators } from './operators.js';
 import { observerService } from './observer-service.js';
@@ -46,16 +46,17 @@ import { Peers } from './peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent } from '../core/ports.js';
 import { formatOfDirectory, Replica, type RecoveredReplica } from '../core/replica.js';
 import type { ReplicaConfig } from '../core/replica-config.js';
-import type { Names } from '../core/report-words.js';
+import type { Names } from '../core/report-text.js';
 import { rememberedNames } from './remembered-names.js';
-import { Repeats } from './repeats.js';
-import { logReport, type NodeLog } from './report-log.js';
+import { LogDeduplicator } from './log-deduplicator.js';
+import { logReport } from './report-log.js';
 import { PRODUCTION, type FaultInjector, type NodeDisk, type Environment } from './environment.js';
 import { plaintextPayloads, protobufPayloads } from '../wire/payload-codec.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 export interface StartOptions {
-  readonly bornLeader: boolean;
-  readonly log: NodeLog;
+  readonly asksToLead: boolean;
+  readonly log: Log;
   /** The TLS identities. Default: connections without TLS. */
   readonly identities?: Identities;
   /** Called when the disk fails or an invariant is violated. The process must then exit. */
@@ -117,39 +118,39 @@ async function startLocked(
   lock: DirectoryLock,
 ): Promise<RunningNode> {
   const incarnation = randomBytes(8).toString('hex');
-  const pump = new EventLoop<ReplicaEvent>(options.fatal, lock);
-  const handle = pump.handle.bind(pump);
+  const eventLoop = new EventLoop<ReplicaEvent>(options.fatal, lock);
+  const handle = eventLoop.handle.bind(eventLoop);
   const { environment: environment = PRODUCTION, identities = PLAIN } = options;
   const disk = diskOf(given, options, lock, handle);
-  const { program = PROGRAM, inflictor = null } = environment;
+  const { program = PROGRAM, faultInjector = null } = environment;
   const recovered = await recoverDirectory(given, disk, program, identities.client, options.log);
   // No function below may use `recovered`: it would keep the log in memory.
   const { identity, vote } = recovered;
   const { clusterId, storeId } = identity;
   const config = { ...given, clusterId, capacity: given.dataBytesMax ?? capacityOfHeap() };
-  let handOvers: HandOvers | null = null;
+  let transfers: LeadershipTransfers | null = null;
   /** Every log line from here on has the current term; until the replica exists, the term of the saved vote. */
   let term = (): number => vote.term;
   let names: Names = { get: () => undefined };
-  const log: NodeLog = (level, event, data) => options.log(level, event, { term: term(), ...data });
+  const log: Log = (level, event, data) => options.log(level, event, { term: term(), ...data });
   const servers = grpcServers(config, identities, log);
   // Until it has caught up, this node may not know that authentication was enabled.
   const hasUsers = (): boolean => replica.store.auth.enabled || !replica.caughtUp;
   const clients = clientStreams(servers.clients, config, program, log, { handle, hasUsers });
-  const settings = { ...replicaConfigOf(config, options.bornLeader, incarnation), program };
+  const settings = { ...replicaConfigOf(config, options.asksToLead, incarnation), program };
   const observation = new Observation(config.nodeId, () => {
-    return { replica, disk, peers, inflictor };
+    return { replica, disk, peers, faultInjector };
   });
-  const repeats = new Repeats();
+  const deduplicator = new LogDeduplicator();
   const ports: Ports = {
     ...{ disk, secret: () => randomInt(2 ** 48 - 1) },
     codec: identities.client === null ? plaintextPayloads : protobufPayloads,
     ...(options.audit !== undefined && { audit: options.audit }),
     network: networkOf(() => peers, clients, observation),
     report: (report) => {
-      logReport(report, log, names, (text) => repeats.tell(text, performance.now()));
+      logReport(report, log, names, (text) => deduplicator.tell(text, performance.now()));
       observation.report(report);
-      handOvers?.report(report);
+      transfers?.report(report);
       if (report.type === 'membership') peers.connect();
       if (report.type === 'failed') options.fatal(new Error(report.message));
     },
@@ -158,28 +159,28 @@ async function startLocked(
   const replica: Replica = new Replica(settings, recovered, environment.ports(ports, unsent));
   term = () => replica.raft.term;
   names = { get: (node) => replica.store.memberOf(node)?.name };
-  handOvers = new HandOvers(replica, handle);
+  transfers = new LeadershipTransfers(replica, handle);
   const known = { ...config, storeId, incarnation, program };
   const hosts = await rememberedNames(config.dataDirectory, log);
   const { fatal: removed } = options;
   const own = { identity: identities.peer, names: hosts, event: handle, log, removed };
   const peers: Peers = new Peers(servers.peers, known, replica, own);
-  const node: ShownNode = { config, replica, handle, handOvers, peers, observation, inflictor };
+  const node: ShownNode = { config, replica, handle, transfers, peers, observation, faultInjector };
   addOperatorServices(servers.clients, node, options, log);
   options.extend?.(servers.clients);
   await listen(config, servers);
   log('info', 'listening', { ...addressesOf(config), incarnation, processId: process.pid });
-  pump.run(replica);
-  pump.handle({ type: 'tick' });
+  eventLoop.run(replica);
+  eventLoop.handle({ type: 'tick' });
   peers.connect();
-  const faces = { clients, servers, observation };
-  const running = { replica, disk, peers, pump, lock, log, handOvers, ...faces };
+  const apis = { clients, servers, observation };
+  const running = { replica, disk, peers, eventLoop, lock, log, transfers, ...apis };
   return {
     replica,
     disk,
     connections: () => clients.size,
     connectedTo: (peer) => peers.connectedTo(peer),
-    durations: pump.durations,
+    durations: eventLoop.durations,
     handle,
     stop: () => stopNode(running),
   };
@@ -188,23 +189,23 @@ async function startLocked(
 interface ShownNode extends Omit<AdminParts, 'operators' | 'identity'> {
   readonly observation: Observation;
   /** Null if this process allows no fault injection. */
-  readonly inflictor: FaultInjector | null;
+  readonly faultInjector: FaultInjector | null;
 }
 
 function addOperatorServices(
   server: Server,
   node: ShownNode,
   { audit, identities = PLAIN }: StartOptions,
-  log: NodeLog,
+  log: Log,
 ): void {
-  const { config, replica, observation, inflictor, handle } = node;
+  const { config, replica, observation, faultInjector, handle } = node;
   const operators = new Operators(replica, audit);
   server.addService(
     AdminService,
     adminService({ ...node, operators, identity: identities.client }),
   );
-  if (inflictor !== null) showFaults(inflictor, observation, handle, log);
-  const shown = { ...config, operators, observation, inflictor };
+  if (faultInjector !== null) showFaults(faultInjector, observation, handle, log);
+  const shown = { ...config, operators, observation, faultInjector };
   server.addService(ObserverService, observerService(shown));
 }
 
@@ -239,13 +240,13 @@ function networkOf(peers: () => Peers, clients: ClientStreams, observation: Obse
 }
 
 function showFaults(
-  inflictor: FaultInjector,
+  faultInjector: FaultInjector,
   observation: Observation,
   handle: (event: ReplicaEvent) => void,
-  log: NodeLog,
+  log: Log,
 ): void {
-  inflictor.attach(handle, () => {
-    const faults = inflictor.active();
+  faultInjector.attach(handle, () => {
+    const faults = faultInjector.active();
     log('warn', 'faults', { faults });
     const text = faults.length === 0 ? 'no fault is inflicted on it any more' : faults.join('; ');
     observation.say({ kind: 'fault', text });
@@ -271,24 +272,24 @@ interface NodeParts {
   readonly disk: NodeDisk;
   readonly clients: ClientStreams;
   readonly peers: Peers;
-  readonly pump: EventLoop<ReplicaEvent>;
+  readonly eventLoop: EventLoop<ReplicaEvent>;
   readonly servers: GrpcServers;
   readonly lock: DirectoryLock;
-  readonly log: NodeLog;
-  readonly handOvers: HandOvers;
+  readonly log: Log;
+  readonly transfers: LeadershipTransfers;
   readonly observation: Observation;
 }
 
 async function stopNode(node: NodeParts): Promise<void> {
-  const { replica, pump, servers } = node;
-  pump.handle({ type: 'stop' });
+  const { replica, eventLoop, servers } = node;
+  eventLoop.handle({ type: 'stop' });
   const deadline = performance.now() + STOP_MS_MAX;
   while (!replica.stopped() && performance.now() < deadline) await sleep(STOP_LOOK_MS);
   node.log('info', 'stopped', { finished: replica.stopped(), last: replica.raft.lastIndex });
   node.observation.close();
   node.clients.close();
-  node.handOvers.close();
-  pump.close();
+  node.transfers.close();
+  eventLoop.close();
   node.peers.close();
   servers.clients.forceShutdown();
   servers.peers.forceShutdown();
@@ -306,7 +307,7 @@ async function recoverDirectory(
   disk: NodeDisk,
   program: Program,
   client: TlsIdentity | null,
-  log: NodeLog,
+  log: Log,
 ): Promise<RecoveredReplica> {
   const { clusterName, name } = config;
   const id = nodeId(config.nodeId);
@@ -357,7 +358,7 @@ async function startRefused({ code, message }: Refusal, directory: string): Prom
 
 function replicaConfigOf(
   config: NodeConfig & { readonly capacity: number },
-  bornLeader: boolean,
+  asksToLead: boolean,
   incarnation: string,
 ): ReplicaConfig {
   return {
@@ -368,7 +369,7 @@ function replicaConfigOf(
     incarnation,
     nodes: new Map(config.nodes.map((node) => [nodeId(node.id), nodeAddressText(node)])),
     seed: randomInt(2 ** 31),
-    bornLeader,
+    asksToLead,
     leader: {
       snapshot: {
         entriesMax: config.snapshotEntries,
@@ -392,7 +393,7 @@ function clientStreams(
   server: Server,
   config: NodeConfig,
   versions: Program,
-  log: NodeLog,
+  log: Log,
   { handle, hasUsers }: Pick<RunningNode, 'handle'> & { readonly hasUsers: () => boolean },
 ): ClientStreams {
   const events = {

@@ -1,13 +1,13 @@
 /** Replies that the router gives itself, when no node can answer. */
 import {
-  emptyReply,
   Outcome,
   type Reply,
   type ReplyCode,
   type Request,
+  failure,
 } from '../../../core/call/frames.js';
 import type { PendingRequest } from './pending-request.js';
-import { isHarmless } from './request-type.js';
+import { isSafeToRetry } from './request-type.js';
 import { valueBytesOf } from './put-size.js';
 import type { RouterConfig } from './types.js';
 
@@ -15,7 +15,7 @@ import type { RouterConfig } from './types.js';
  * Whether this answer of a node puts the request back into the queue instead of going to the client. `hasOthers`:
  * another node could take over the leadership.
  */
-export function isForElsewhere(reply: Reply, hasOthers: boolean): boolean {
+export function shouldRedispatch(reply: Reply, hasOthers: boolean): boolean {
   if (reply.outcome !== Outcome.notDone && reply.outcome !== Outcome.unknown) return false;
   switch (reply.code as ReplyCode) {
     case 'not-leader':
@@ -32,17 +32,10 @@ export function isForElsewhere(reply: Reply, hasOthers: boolean): boolean {
   }
 }
 
-export function failure(id: number, outcome: number, code: ReplyCode, message: string): Reply {
-  const reply = emptyReply(id, outcome);
-  reply.code = code;
-  reply.message = message;
-  return reply;
-}
-
 /** The outcome of a request that no node answered: "not done" if it was never sent or is harmless, else "unknown". */
 export function outcomeUnanswered(pending: PendingRequest): number {
   const sent = pending.node !== null || pending.mayHaveHappened;
-  return sent && !isHarmless(pending.request.kind) ? Outcome.unknown : Outcome.notDone;
+  return sent && !isSafeToRetry(pending.request.kind) ? Outcome.unknown : Outcome.notDone;
 }
 
 /** The reply to a request whose time is over. */

@@ -78,8 +78,12 @@ export class NodeConnection implements RouterNodeView {
     }
   }
 
-  /** The request is no longer in flight here. `isAnswered`: false if it was taken back, cancelled or timed out. */
+  /**
+   * The request is no longer in flight here. `isAnswered`: false if it was taken back, cancelled or timed out. Then a node
+   * that has begun its answer is told to stop.
+   */
   end(pending: PendingRequest, isAnswered = false): void {
+    if (!isAnswered && pending.isServed) this.calls.cancel(pending.id);
     if (isAnswered) this.calls.end(pending.id, pending);
     else this.calls.withdraw(pending.id, pending);
     pending.node = null;

@@ -5,7 +5,7 @@ import type { NodeConnection } from './node-connection.js';
 import type { NodePool } from './node-pool.js';
 import { isOwed, type PendingRequest } from './pending-request.js';
 import type { RouterRules } from './rules.js';
-import type { RouterConfig, RouterReport, TakenBack } from './types.js';
+import type { RouterConfig, RouterReport, RedispatchReason } from './types.js';
 
 /** What it uses of the router. */
 interface RouterParts {
@@ -70,7 +70,7 @@ export class Redispatcher {
 
   #takeReads(
     node: NodeConnection,
-    reason: TakenBack,
+    reason: RedispatchReason,
     now: number,
     which: (pending: PendingRequest) => boolean,
   ): number {
@@ -99,15 +99,14 @@ export class Redispatcher {
 
   #takeBack(
     node: NodeConnection,
-    reason: TakenBack,
+    reason: RedispatchReason,
     now: number,
     which: (pending: PendingRequest) => boolean,
   ): number {
     const { clients } = this.#of;
     let requests = 0;
-    for (const [id, pending] of node.calls.open) {
+    for (const [, pending] of node.calls.open) {
       if (!which(pending)) continue;
-      if (pending.isServed) node.calls.cancel(id);
       node.end(pending);
       if (!pending.client.open || pending.isSettled) continue;
       requests += 1;

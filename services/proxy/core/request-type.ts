@@ -28,7 +28,7 @@ export function typeOf(kind: number): RequestType | null {
 }
 
 /** Whether the request can be carried out any number of times without harm. If it gets no answer, it is "not done". */
-export function isHarmless(kind: number): boolean {
+export function isSafeToRetry(kind: number): boolean {
   switch (kind) {
     case RequestKind.read:
     case RequestKind.staleRead:

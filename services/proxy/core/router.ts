@@ -13,7 +13,7 @@ import {
 } from '../../../core/call/frames.js';
 import {
   cancelled,
-  isForElsewhere,
+  shouldRedispatch,
   overloadedQueue,
   stopping,
   timedOut,
@@ -122,7 +122,7 @@ export class Router {
     }
     if (this.#clients.stopped) this.#turnOut(now);
     if (now >= this.#earliest) this.#expire(now);
-    if (this.#queue.length > 0) this.#pump(now);
+    if (this.#queue.length > 0) this.#sendWaiting(now);
     if (now >= this.#log.windowEnd) this.#log.nextWindow(now);
     this.#clients.flush();
     this.#flushNodes();
@@ -216,10 +216,7 @@ export class Router {
     if (pending === undefined || !(pending.begun || pending.isWatch)) return;
     this.#clients.settle(pending, cancelled(requestId), now);
     if (pending.node === null) this.#queue.removeUnless((other) => other !== pending);
-    else if (pending.isServed) {
-      pending.node.calls.cancel(pending.id);
-      pending.node.end(pending);
-    }
+    else if (pending.isServed) pending.node.end(pending);
   }
 
   #admit(client: ClientLink, request: Request, type: RequestType, now: number): void {
@@ -268,7 +265,7 @@ export class Router {
   }
 
   /** Sends waiting requests until no node takes more, or until the limit for one event is reached. */
-  #pump(now: number): void {
+  #sendWaiting(now: number): void {
     const { queueRequestsAtOnce, queueBytesAtOnce } = this.#config;
     const mayGo = ({ client, type, bytes }: PendingRequest): boolean =>
       type !== 'write' || this.#clients.shares.allows(client, bytes, now);
@@ -330,7 +327,6 @@ export class Router {
     if (reply.more) {
       node.serves(pending, now);
       if (pending.isSettled || !pending.client.open) {
-        node.calls.cancel(pending.id);
         node.end(pending);
         return;
       }
@@ -341,7 +337,7 @@ export class Router {
     node.end(pending, true);
     if (!pending.client.open || pending.isSettled) return;
     const done = reply.outcome === Outcome.ok;
-    if (!done && isForElsewhere(reply, this.#nodePool.hasOthers(node))) {
+    if (!done && shouldRedispatch(reply, this.#nodePool.hasOthers(node))) {
       node.doubted = true;
       if (reply.outcome === Outcome.unknown) pending.mayHaveHappened = true;
       if (now < pending.deadline && this.#redispatcher.mayGoAgain(pending)) {
@@ -404,10 +400,9 @@ export class Router {
     };
     for (const pending of this.#queue.removeUnless(isLive)) this.#giveUp(pending, now);
     for (const node of this.#nodePool.nodes) {
-      for (const [id, pending] of node.calls.open) {
+      for (const [, pending] of node.calls.open) {
         if (isLive(pending)) continue;
         this.#giveUp(pending, now);
-        if (pending.isServed) node.calls.cancel(id);
         node.end(pending);
       }
     }

@@ -5,7 +5,7 @@
 import { NodeRole, RequestKind, type NodeState } from '../../../core/call/frames.js';
 import type { NextId } from '../../../core/call/outgoing-calls.js';
 
-export interface NodeCondition {
+export interface NodeAvailability {
   readonly connected: boolean;
   readonly state: NodeState | null;
   /** It sent something within `nodeSilenceMs`. */
@@ -27,15 +27,15 @@ export interface RouterRules {
   /** Gives each attempt to send a request its own id, so that answers to earlier attempts are ignored. */
   readonly nextSending: NextId;
   /** Linearizable reads go only to followers and learners that are healthy, know a leader, and are not far behind. */
-  readonly readsOnlyFromFresh: (node: NodeCondition, lag: number, lagMax: number) => boolean;
+  readonly readsOnlyFromFresh: (node: NodeAvailability, lag: number, lagMax: number) => boolean;
   /** Writes go only to a leader whose term is at least the newest term that is known to have had a leader. */
-  readonly writesOnlyToNewestLeader: (node: NodeCondition, newestLedTerm: number) => boolean;
+  readonly writesOnlyToNewestLeader: (node: NodeAvailability, newestLedTerm: number) => boolean;
   /**
    * Reads are taken back from a node that is silent, reports a problem, or has answered no read for too long. Other
    * nodes answer them. `unansweredMs`: for how long it has answered none.
    */
   readonly takesReadsBack: (
-    node: NodeCondition,
+    node: NodeAvailability,
     unansweredMs: number,
     patienceMs: number,
   ) => ReadsHeld;
@@ -43,7 +43,7 @@ export interface RouterRules {
    * When the proxy can't reach the leader, it sends writes to a healthy follower, which is in touch with the leader
    * and forwards them.
    */
-  readonly writesThroughFollower: (node: NodeCondition, newestLedTerm: number) => boolean;
+  readonly writesThroughFollower: (node: NodeAvailability, newestLedTerm: number) => boolean;
   /**
    * If a write was sent once, an expired session means "not done". If an earlier attempt may have been carried out
    * before the session expired, the outcome is "unknown".
@@ -55,9 +55,9 @@ export interface RouterRules {
 
 /** It is connected, sends messages, reports no problem, and has this role. */
 const isHealthy = (
-  node: NodeCondition,
+  node: NodeAvailability,
   role: NodeRole,
-): node is NodeCondition & { state: NodeState } =>
+): node is NodeAvailability & { state: NodeState } =>
   node.connected &&
   node.fresh &&
   !node.doubted &&
@@ -68,18 +68,18 @@ export const ROUTER_RULES: RouterRules = Object.freeze({
   resendsOnlyWithSession: (kind: number, session: number) =>
     kind !== RequestKind.write || session > 0,
   nextSending: (last: number) => last + 1,
-  readsOnlyFromFresh: (node: NodeCondition, lag: number, lagMax: number) =>
+  readsOnlyFromFresh: (node: NodeAvailability, lag: number, lagMax: number) =>
     (isHealthy(node, NodeRole.follower) || isHealthy(node, NodeRole.learner)) &&
     node.state.leader !== 0 &&
     lag <= lagMax,
-  writesOnlyToNewestLeader: (node: NodeCondition, newestLedTerm: number) =>
+  writesOnlyToNewestLeader: (node: NodeAvailability, newestLedTerm: number) =>
     isHealthy(node, NodeRole.leader) && node.state.term >= newestLedTerm,
-  takesReadsBack: (node: NodeCondition, unansweredMs: number, patienceMs: number) => {
+  takesReadsBack: (node: NodeAvailability, unansweredMs: number, patienceMs: number) => {
     if (!node.fresh) return 'silent';
     if (!['', 'stopping'].includes(node.state?.problem ?? '')) return 'unhealthy';
     return unansweredMs >= patienceMs ? 'unanswered' : null;
   },
-  writesThroughFollower: (node: NodeCondition, newestLedTerm: number) =>
+  writesThroughFollower: (node: NodeAvailability, newestLedTerm: number) =>
     isHealthy(node, NodeRole.follower) &&
     node.state.leader !== 0 &&
     node.state.term >= newestLedTerm,

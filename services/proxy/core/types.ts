@@ -111,7 +111,7 @@ export interface RouterWork {
 }
 
 /** Why the router takes requests back from a node. */
-export type TakenBack = 'lost' | 'silent' | 'unhealthy' | 'unanswered' | 'deposed';
+export type RedispatchReason = 'lost' | 'silent' | 'unhealthy' | 'unanswered' | 'deposed';
 
 /** For the log; never reported on the hot path. */
 export type RouterReport =
@@ -131,7 +131,7 @@ export type RouterReport =
       readonly type: 'taken-back';
       readonly node: number;
       readonly requests: number;
-      readonly reason: TakenBack;
+      readonly reason: RedispatchReason;
     }
   | RequestReport
   | MoreRequests;

@@ -53,7 +53,7 @@ import {
 
 const NOTHING = { user: '', role: '', salt: '', proof: new Uint8Array(), token: '' };
 
-interface Means {
+interface AuthDependencies {
   readonly calls: UnaryCalls;
   readonly facts: ClusterFacts;
   /** Makes the change with this name (AuthChangeRequest in kv.proto). */
@@ -68,18 +68,18 @@ interface Means {
 }
 
 export function authService(calls: UnaryCalls, facts: ClusterFacts): AuthServer {
-  const change: Means['change'] = async (ask, name, details) => {
+  const change: AuthDependencies['change'] = async (ask, name, details) => {
     const value = { ...NOTHING, change: name, ...details };
     const result = await ask(write({ $case: 'authChange', value }), 'authChange');
     return { header: facts.header(result.servedBy, result.revision) };
   };
-  const view: Means['view'] = (ask, user = '') =>
+  const view: AuthDependencies['view'] = (ask, user = '') =>
     ask(read({ $case: 'authView', value: { user, secrets: false } }, false), 'authView');
   const means = { calls, facts, change, view, queue: new LoginQueue() };
   return { ...loginCalls(means), ...userCalls(means), ...roleCalls(means) };
 }
 
-function loginCalls({ calls, facts, change, view, queue }: Means) {
+function loginCalls({ calls, facts, change, view, queue }: AuthDependencies) {
   return {
     authEnable: calls.handler((_request, ask) => change(ask, 'enable', {}), failureOf),
     authDisable: calls.handler((_request, ask) => change(ask, 'disable', {}), failureOf),
@@ -100,7 +100,7 @@ function loginCalls({ calls, facts, change, view, queue }: Means) {
   } satisfies Partial<AuthServer>;
 }
 
-function userCalls({ calls, facts, change, view, queue }: Means) {
+function userCalls({ calls, facts, change, view, queue }: AuthDependencies) {
   const secretOf = (password: string) => queue.run(() => newSecret(password));
   return {
     userAdd: calls.handler<AuthUserAddRequest, AuthUserAddResponse>(
@@ -143,7 +143,7 @@ function userCalls({ calls, facts, change, view, queue }: Means) {
   } satisfies Partial<AuthServer>;
 }
 
-function roleCalls({ calls, facts, change, view }: Means) {
+function roleCalls({ calls, facts, change, view }: AuthDependencies) {
   return {
     roleAdd: calls.handler<AuthRoleAddRequest, AuthRoleAddResponse>(
       ({ name: role }, ask) => change(ask, 'add-role', { role }),

@@ -16,7 +16,7 @@ import { leaseService } from './lease-service.js';
 import { maintenanceService } from './maintenance-service.js';
 import { addOwnershipServices } from './ownership-services.js';
 import { serveWatches } from './watch-service.js';
-import { WATCH_SERVICE, watchWords } from './watch-words.js';
+import { WATCH_SERVICE, watchCodec } from './watch-codec.js';
 
 export type { KnownNode } from './cluster-service.js';
 export { etcdGateway } from './gateway.js';
@@ -37,7 +37,7 @@ export interface EtcdParts extends EtcdApiParts, Pick<Addresses, 'nodes'> {
 export function addEtcdServices(server: Server, parts: EtcdParts): readonly Served[] {
   const { calls, watches, held, view, clusterId, askLeader } = parts;
   const facts = new ClusterFacts(view, clusterId);
-  const words = watchWords(facts);
+  const words = watchCodec(facts);
   const services = [
     [KV_SERVICE, kvService(calls, facts)],
     [WATCH_SERVICE, { watch: serveWatches(watches, held, words) }],

@@ -27,14 +27,14 @@ import type { Served } from './gateway.js';
 import { clientOf, ownApi, type Client } from './own-api.js';
 import { Ownership, rangeOf, type Owner } from './ownership.js';
 import { send } from './range-calls.js';
-import type { WatchWords } from './watch-service.js';
+import type { WatchCodec } from './watch-service.js';
 
 /** `services`: those that are there already. Returns them and the new ones. */
 export function addOwnershipServices(
   server: Server,
   services: readonly Served[],
   { calls, watches }: { readonly calls: UnaryCalls; readonly watches: Calls },
-  words: WatchWords<unknown>,
+  words: WatchCodec<unknown>,
 ): readonly Served[] {
   const ownership = new Ownership(ownApi(services), watches, words);
   const added: readonly Served[] = [

@@ -29,7 +29,7 @@ import { endOfPrefix, type Calls } from '../../client/index.js';
 import { equal } from './equal.js';
 import { EtcdError } from './errors.js';
 import type { Client, OwnApi } from './own-api.js';
-import type { WatchWords } from './watch-service.js';
+import type { WatchCodec } from './watch-service.js';
 
 /** In seconds, as in etcd: of a lease that the client did not choose. */
 const LEASE_TTL = 60;
@@ -50,12 +50,12 @@ interface Candidates {
 export class Ownership {
   readonly #api: OwnApi;
   readonly #watches: Calls;
-  readonly #words: Pick<WatchWords<unknown>, 'payloadFor' | 'newsIn'>;
+  readonly #words: Pick<WatchCodec<unknown>, 'payloadFor' | 'decodeUpdate'>;
 
   constructor(
     api: OwnApi,
     watches: Calls,
-    words: Pick<WatchWords<unknown>, 'payloadFor' | 'newsIn'>,
+    words: Pick<WatchCodec<unknown>, 'payloadFor' | 'decodeUpdate'>,
   ) {
     this.#api = api;
     this.#watches = watches;
@@ -141,7 +141,7 @@ export class Ownership {
     try {
       await new Promise<unknown>((resolve, reject) => {
         const take = (part: Uint8Array): void => {
-          if (this.#words.newsIn(part).events.length > 0) resolve(null);
+          if (this.#words.decodeUpdate(part).events.length > 0) resolve(null);
         };
         this.#watches.watch(payload, stop.signal, take, caller.token).ended.then(resolve, reject);
       });

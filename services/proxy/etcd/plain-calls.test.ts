@@ -8,7 +8,7 @@ import {
 } from '../../../proto/generated/etcd/rpc.js';
 import { Operation, OperationResult } from '../../../proto/generated/relevo/v1/kv.js';
 import { senderFields } from '../../../runtime/rpc/session/index.js';
-import { read, write, type Question } from '../unary-calls.js';
+import { read, write, type UnaryRequest } from '../unary-calls.js';
 import { checkPut, checkRange } from './checks.js';
 import { putOf, putResponse, rangeResponse } from './operations.js';
 import { plainGet, plainPut, plainResponse, type PlainCall } from './plain-calls.js';
@@ -44,7 +44,7 @@ const request = fc
 
 function expectSame(
   plain: (request: Buffer) => PlainCall | null,
-  general: (request: Buffer) => Question,
+  general: (request: Buffer) => UnaryRequest,
 ): void {
   let plainCalls = 0;
   fc.assert(

@@ -7,7 +7,7 @@ import type {
   RangeRequest,
   RangeStreamResponse,
 } from '../../../proto/generated/etcd/rpc.js';
-import { read, type Question, type UnaryCalls } from '../unary-calls.js';
+import { read, type UnaryRequest, type UnaryCalls } from '../unary-calls.js';
 import { checkRange } from './checks.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import { compacted, notSupported, readFailureOf } from './errors.js';
@@ -40,7 +40,7 @@ export function rangeCalls(
  * A node waits for a revision that it does not have yet, if old data is allowed. Only a linearizable read finds out that
  * no node has it.
  */
-function questionOf(request: RangeRequest, facts: ClusterFacts): Question {
+function questionOf(request: RangeRequest, facts: ClusterFacts): UnaryRequest {
   const value = rangeOf(request);
   const isKnown = value.revision === 0 || value.revision <= facts.revision;
   return read({ $case: 'range', value }, request.serializable && isKnown);

@@ -10,7 +10,7 @@ import { OwnClient } from '../own-client.js';
 import { UnaryAnswers } from '../unary-answers.js';
 import { ClusterFacts } from './cluster-facts.js';
 import { serveWatches } from './watch-service.js';
-import { watchWords } from './watch-words.js';
+import { watchCodec } from './watch-codec.js';
 
 test('what a client has not read no longer counts when its stream has ended', async () => {
   const value = { revision: 1, changes: [], partial: false, oldest: 0 };
@@ -37,7 +37,7 @@ test('what a client has not read no longer counts when its stream has ended', as
   serveWatches(
     calls,
     held,
-    watchWords(
+    watchCodec(
       new ClusterFacts(
         () => ({ nodes: [] }),
         () => 'a',

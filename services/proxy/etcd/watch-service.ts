@@ -24,7 +24,7 @@ const LARGE_BYTES = 64 * 1024;
 type Stream = ServerDuplexStream<WatchRequest, unknown>;
 
 /** What the nodes say about a watch. */
-export interface WatchNews<Event> {
+export interface WatchUpdate<Event> {
   /** All events up to this revision were sent. If `partial` is set, more of this revision follow. */
   readonly revision: number;
   readonly partial: boolean;
@@ -40,9 +40,9 @@ export type WatchAnswer<Event> = Omit<WatchResponse, 'header' | 'events'> & {
 };
 
 /** How watches are written for the nodes, and how the nodes and the client write events. */
-export interface WatchWords<Event> {
+export interface WatchCodec<Event> {
   payloadFor(request: WatchCreateRequest, caller: Caller): Uint8Array;
-  newsIn(payload: Uint8Array): WatchNews<Event>;
+  decodeUpdate(payload: Uint8Array): WatchUpdate<Event>;
   revisionOf(event: Event): number;
   responseFor(answer: WatchAnswer<Event>, revision: number): unknown;
   /** The newest revision that this proxy knows. */
@@ -53,7 +53,7 @@ export interface WatchWords<Event> {
 export function serveWatches<Event>(
   calls: Calls,
   held: UnaryAnswers,
-  words: WatchWords<Event>,
+  words: WatchCodec<Event>,
 ): (stream: Stream) => void {
   return (stream) => new WatchStream(stream, calls, held, words);
 }
@@ -76,7 +76,7 @@ class WatchStream<Event> {
   readonly #stream: Stream;
   readonly #calls: Calls;
   readonly #held: UnaryAnswers;
-  readonly #words: WatchWords<Event>;
+  readonly #words: WatchCodec<Event>;
   readonly #address: string;
   readonly #watches = new Map<number, Watching<Event>>();
   #nextId = 0;
@@ -89,9 +89,9 @@ class WatchStream<Event> {
   /** Each function sends a message that waits for the client. There is at most one for each watch. */
   readonly #unsent = new Set<() => void>();
   /** How many of these messages have each payload. It takes its memory only once. */
-  readonly #payloads = new Map<Uint8Array, { readonly news: WatchNews<Event>; count: number }>();
+  readonly #payloads = new Map<Uint8Array, { readonly news: WatchUpdate<Event>; count: number }>();
 
-  constructor(stream: Stream, calls: Calls, held: UnaryAnswers, words: WatchWords<Event>) {
+  constructor(stream: Stream, calls: Calls, held: UnaryAnswers, words: WatchCodec<Event>) {
     this.#stream = stream;
     this.#calls = calls;
     this.#held = held;
@@ -145,7 +145,7 @@ class WatchStream<Event> {
     this.#awaited?.add(watching);
     watch.ended.then(
       ({ payload }) => {
-        const { oldest, reason } = this.#words.newsIn(payload);
+        const { oldest, reason } = this.#words.decodeUpdate(payload);
         this.#ended(id, watching, oldest, reason);
       },
       (error: unknown) => {
@@ -194,7 +194,7 @@ class WatchStream<Event> {
       this.#ended(id, watching, 0, problem);
       return null;
     }
-    const news = this.#payloads.get(payload)?.news ?? this.#words.newsIn(payload);
+    const news = this.#payloads.get(payload)?.news ?? this.#words.decodeUpdate(payload);
     const tell = (): void => {
       if (this.#watches.get(id) !== watching) return;
       this.#tell(id, watching, news, isFirst);
@@ -217,7 +217,7 @@ class WatchStream<Event> {
   }
 
   /** Counts the payload as unread, until the returned function is called. */
-  #hold(payload: Uint8Array, news: WatchNews<Event>): () => void {
+  #hold(payload: Uint8Array, news: WatchUpdate<Event>): () => void {
     const held = this.#payloads.get(payload) ?? { news, count: 0 };
     this.#payloads.set(payload, held);
     if (held.count++ === 0) this.#held.hold(payload.length, this.#address);
@@ -244,7 +244,7 @@ class WatchStream<Event> {
     }
   }
 
-  #tell(id: number, watching: Watching<Event>, news: WatchNews<Event>, isFirst: boolean): void {
+  #tell(id: number, watching: Watching<Event>, news: WatchUpdate<Event>, isFirst: boolean): void {
     const { revision, partial } = news;
     const { request } = watching;
     if (isFirst && !watching.isCreated) {

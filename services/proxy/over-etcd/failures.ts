@@ -1,8 +1,7 @@
 /** The errors of etcd and of the connection to it. */
 import { status, type ServiceError } from '@grpc/grpc-js';
-import { Outcome, type Reply, type Request } from '../../../core/call/frames.js';
+import { Outcome, type Reply, type Request, failure } from '../../../core/call/frames.js';
 import { ONLY_ETCD } from '../backend.js';
-import { failure } from '../core/answers.js';
 import { EtcdError } from '../etcd/errors.js';
 
 /** Codes of replies with an error for the client begin with this, and end with the name of the gRPC status. */

@@ -1,9 +1,8 @@
 /** A watch at one member of etcd. Each message has the position from which another member continues. */
 import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { emptyReply, Outcome, type Reply } from '../../../core/call/frames.js';
+import { emptyReply, Outcome, type Reply, failure } from '../../../core/call/frames.js';
 import { WatchCreateRequest } from '../../../proto/generated/etcd/rpc.js';
 import { Event, WatchRequest, WatchResponse } from '../../../proto/generated/etcd/passing.js';
-import { failure } from '../core/answers.js';
 import { LOGIN_LOST } from '../etcd/watch-service.js';
 import { payloadOf, type EtcdCall } from './call.js';
 import { replyFor } from './failures.js';

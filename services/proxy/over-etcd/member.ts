@@ -16,8 +16,8 @@ import {
   type Reply,
   type Request,
   type Welcome,
+  failure,
 } from '../../../core/call/frames.js';
-import { failure } from '../core/answers.js';
 import { StatusResponse } from '../../../proto/generated/etcd/passing.js';
 import {
   CHANNEL_OPTIONS,
@@ -27,7 +27,6 @@ import {
   type Security,
 } from '../../../runtime/rpc/session/index.js';
 import type { NodeEvents } from '../node-dialer.js';
-import type { ProxyLog } from '../log.js';
 import { callIn, type Ask, type EtcdCall } from './call.js';
 import { notConnected, onlyEtcd, replyFor, textOf } from './failures.js';
 import { fieldsFor, metadataFor, remedyFor, type OwnLogin } from './login.js';
@@ -35,6 +34,7 @@ import { hasOrderedProgress, MemberWatch } from './member-watch.js';
 import { SESSION_TTL, SessionExpired, type WriteSessions } from './write-sessions.js';
 import { RecordsGone } from './once.js';
 import { ProgressRounds } from './progress-rounds.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 /** How often a member is asked for its state, in ms; and while there is no leader. */
 const LOOK_MS = 150;
@@ -77,7 +77,7 @@ export class EtcdMember {
   readonly id: number;
   readonly #options: MemberOptions;
   readonly #events: NodeEvents;
-  readonly #log: ProxyLog;
+  readonly #log: Log;
   #client: Client | null = null;
   /** For the calls of the KV service, which are nearly all. Opened by the first of them. */
   #fastConnection: ClientConnection | null = null;
@@ -102,7 +102,7 @@ export class EtcdMember {
     return this.#options.address;
   }
 
-  constructor(id: number, options: MemberOptions, events: NodeEvents, log: ProxyLog) {
+  constructor(id: number, options: MemberOptions, events: NodeEvents, log: Log) {
     this.id = id;
     this.#options = options;
     this.#events = events;

@@ -11,13 +11,13 @@ import type { EtcdBackend } from '../../../runtime/config/index.js';
 import { HostNames } from '../../../runtime/rpc/session/index.js';
 import type { Backend } from '../backend.js';
 import type { RouterEvent } from '../core/types.js';
-import type { ProxyLog } from '../log.js';
 import { OwnLogin } from './login.js';
 import { EtcdMember } from './member.js';
 import { nudge, type Survivor } from './nudge.js';
 import { BackendSecurity } from './security.js';
 import { EtcdViewers } from './viewers.js';
 import { SESSION_TTL, WriteSessions } from './write-sessions.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 /** A member is asked for its state more often than that. */
 const SILENCE_MS = 500;
@@ -33,7 +33,7 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   readonly hasUsers = false;
   readonly #config: EtcdBackend;
   readonly #handle: (event: RouterEvent) => void;
-  readonly #log: ProxyLog;
+  readonly #log: Log;
   readonly #hosts: HostNames;
   readonly #security: BackendSecurity;
   readonly #login: OwnLogin;
@@ -56,7 +56,7 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   /** The highest term in any header. Clients such as Patroni take a lower one for a sign of stale data. */
   #highestTerm = 0;
 
-  constructor(config: EtcdBackend, handle: (event: RouterEvent) => void, log: ProxyLog) {
+  constructor(config: EtcdBackend, handle: (event: RouterEvent) => void, log: Log) {
     this.#config = config;
     this.#handle = handle;
     this.#log = log;

@@ -3,7 +3,7 @@ import { RequestKind } from '../../../core/call/frames.js';
 import { RangeRequest } from '../../../proto/generated/etcd/rpc.js';
 import { TxnRequest } from '../../../proto/generated/etcd/passing.js';
 import { ONCE } from '../../client/index.js';
-import type { Question } from '../unary-calls.js';
+import type { UnaryRequest } from '../unary-calls.js';
 
 /** To the leader, and again if it gives no answer. */
 const REPEATED = { kind: RequestKind.lease, requestId: null };
@@ -14,10 +14,10 @@ const SENT_ONCE = { kind: RequestKind.write, requestId: ONCE };
 const READ = { kind: RequestKind.read, requestId: null };
 const STALE_READ = { kind: RequestKind.staleRead, requestId: null };
 
-export type Way = Pick<Question, 'kind' | 'requestId'>;
+export type Routing = Pick<UnaryRequest, 'kind' | 'requestId'>;
 
 /** All other methods are `SENT_ONCE`. */
-const WAYS: Readonly<Record<string, Way | ((message: Uint8Array) => Way)>> = {
+const ROUTINGS: Readonly<Record<string, Routing | ((message: Uint8Array) => Routing)>> = {
   'KV/Range': (message) => (RangeRequest.decode(message).serializable ? STALE_READ : READ),
   'KV/Put': WRITE,
   'KV/DeleteRange': WRITE,
@@ -47,7 +47,7 @@ function isReadOnly({ success, failure }: TxnRequest): boolean {
 }
 
 /** `method`: such as `KV/Put`. */
-export function wayOf(method: string, message: Uint8Array): Way {
-  const way = WAYS[method] ?? SENT_ONCE;
+export function routingOf(method: string, message: Uint8Array): Routing {
+  const way = ROUTINGS[method] ?? SENT_ONCE;
   return typeof way === 'function' ? way(message) : way;
 }

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import type { EtcdBackend } from '../../../runtime/config/index.js';
 import type { Security } from '../../../runtime/rpc/session/index.js';
-import type { ProxyLog } from '../log.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 /** With the names that Node.js has for them. */
 export interface SecurityFiles {
@@ -15,11 +15,11 @@ export interface SecurityFiles {
 
 export class BackendSecurity {
   readonly #config: EtcdBackend;
-  readonly #log: ProxyLog;
+  readonly #log: Log;
   #files: SecurityFiles;
 
   /** Throws if a file can't be read. */
-  constructor(config: EtcdBackend, log: ProxyLog) {
+  constructor(config: EtcdBackend, log: Log) {
     this.#config = config;
     this.#log = log;
     this.#files = read(config);

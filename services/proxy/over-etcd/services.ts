@@ -37,9 +37,9 @@ import { payloadOf } from './call.js';
 import { statusIn } from './failures.js';
 import { NOBODY } from './login.js';
 import type { EtcdMembers } from './members.js';
-import { wayOf } from './methods.js';
+import { routingOf } from './methods.js';
 import { cutRecords } from './records.js';
-import { watchWords } from './watch-words.js';
+import { watchCodec } from './watch-codec.js';
 import { isOurLease } from './write-sessions.js';
 
 const SERVICES: readonly ServiceDefinition[] = [
@@ -58,11 +58,11 @@ export function passOnEtcdApi(
   parts: EtcdApiParts,
 ): readonly Served[] {
   const { calls, watches, held, endpoints, isSecure } = parts;
-  const words = watchWords(members);
+  const words = watchCodec(members);
   const pass = async (method: string, given: Uint8Array, call: CallEnd): Promise<Uint8Array> => {
     const message = cutRecords(method, given);
     const payload = payloadOf({ method, token: tokenOf(call), message });
-    const way = wayOf(method, message);
+    const way = routingOf(method, message);
     const response = await calls.pass(call, way, payload);
     if (way.kind === RequestKind.write) members.saw(Headed.decode(response).header);
     return response;

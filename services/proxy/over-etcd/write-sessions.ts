@@ -12,10 +12,10 @@ import {
 import { Headed, LeaseGrantRequest, LeaseResponse } from '../../../proto/generated/etcd/passing.js';
 import { isLost } from './failures.js';
 import type { Ask, EtcdCall } from './call.js';
-import type { ProxyLog } from '../log.js';
 import { OnceWrite, ownerKey, wantedBy, type RecordOwner, type WriteRecord } from './once.js';
 import { PutBatches } from './put-batches.js';
 import { Recorded, Repeatable, SentOnce, type Write } from './writes.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 /** In seconds. As long as the cluster can't be reached for less, no write has an unknown outcome. */
 export const SESSION_TTL = 600;
@@ -74,9 +74,9 @@ export class WriteSessions {
   /** By the id of their lease. */
   readonly #sessions = new Map<number, Session>();
   readonly #batchesPuts: boolean;
-  readonly #log: ProxyLog;
+  readonly #log: Log;
 
-  constructor(batchesPuts: boolean, log: ProxyLog) {
+  constructor(batchesPuts: boolean, log: Log) {
     this.#batchesPuts = batchesPuts;
     this.#log = log;
   }

@@ -45,7 +45,7 @@ export interface ActAnswer {
   readonly succeeded?: boolean;
 }
 
-export interface Means extends Processes {
+export interface ActDependencies extends Processes {
   /** Nodes that run but no longer write anything, for example after their disk was full. */
   readonly failed: () => readonly number[];
   /** A client of this proxy, or of one node. The caller must close it. */
@@ -78,7 +78,7 @@ const OUTCOMES = {
 } as const;
 
 /** Never rejects: an error becomes an answer. */
-export async function perform(act: LiveAct, means: Means): Promise<ActAnswer> {
+export async function perform(act: LiveAct, means: ActDependencies): Promise<ActAnswer> {
   try {
     return await attempt(act, means);
   } catch (error) {
@@ -90,7 +90,7 @@ export async function perform(act: LiveAct, means: Means): Promise<ActAnswer> {
   }
 }
 
-function attempt(act: LiveAct, means: Means): Promise<ActAnswer> {
+function attempt(act: LiveAct, means: ActDependencies): Promise<ActAnswer> {
   switch (act.type) {
     case 'set':
     case 'get':
@@ -126,7 +126,7 @@ function attempt(act: LiveAct, means: Means): Promise<ActAnswer> {
 
 type KeyAct = Extract<LiveAct, { readonly via: 'proxy' | number }>;
 
-async function throughClient(act: KeyAct, means: Means): Promise<ActAnswer> {
+async function throughClient(act: KeyAct, means: ActDependencies): Promise<ActAnswer> {
   const relevo = await means.client(act.via);
   try {
     return await onKey(act, relevo, means.nameOf);
@@ -172,7 +172,7 @@ async function onKey(
 async function onProcess(
   type: ProcessAct,
   node: number,
-  { supervisor }: Means,
+  { supervisor }: ActDependencies,
 ): Promise<ActAnswer> {
   if (supervisor === null) {
     const reason =
@@ -185,7 +185,7 @@ async function onProcess(
 }
 
 /** Cuts the links between the node and all others, in both directions. */
-async function isolate(node: number, means: Means): Promise<ActAnswer> {
+async function isolate(node: number, means: ActDependencies): Promise<ActAnswer> {
   const others = means.nodes().filter(({ id }) => id !== node);
   const cuts = others.flatMap(({ id }) => [
     inflict(means, node, { $case: 'cutLink', value: { to: id, cut: true } }),
@@ -195,7 +195,7 @@ async function isolate(node: number, means: Means): Promise<ActAnswer> {
 }
 
 /** Ends all faults. Nodes that are down stay down. */
-async function heal(means: Means): Promise<ActAnswer> {
+async function heal(means: ActDependencies): Promise<ActAnswer> {
   const { supervisor, nodes } = means;
   const failed = means.failed();
   const frozen = nodes().filter(({ id }) => supervisor?.stateOf(id) === 'paused');
@@ -215,7 +215,7 @@ function firstRefusal(answers: readonly ActAnswer[]): ActAnswer {
 }
 
 async function inflict(
-  means: Means,
+  means: ActDependencies,
   id: number,
   fault: InflictRequest['fault'],
 ): Promise<ActAnswer> {

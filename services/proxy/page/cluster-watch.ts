@@ -12,7 +12,7 @@ import type {
 } from '../../../proto/generated/relevo/v1/status.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { RouterView } from '../core/types.js';
-import { Examination } from './examination.js';
+import { SafetyChecker } from './safety-checker.js';
 import { NodeWatch, type NodeReports, type WatchedNode } from './node-watch.js';
 import { RouterReports } from './router-reports.js';
 import type { Supervisor } from './supervisor.js';
@@ -43,7 +43,7 @@ export class ClusterWatch {
   readonly #options: WatchOptions;
   readonly #beganAt = performance.now();
   #watches: readonly NodeReports[] = [];
-  readonly #examination = new Examination();
+  readonly #examination = new SafetyChecker();
   readonly #feed: FeedLine[] = [];
   /** How many lines the feed has had in total. */
   said = 0;

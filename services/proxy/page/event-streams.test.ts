@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { EventEmitter } from 'node:events';
 import type { ServerResponse } from 'node:http';
-import { judgeCluster, type ClusterView } from '../../../runtime/rpc/admin.js';
+import { evaluateHealth, type ClusterView } from '../../../runtime/rpc/admin.js';
 import { noMetrics } from '../core/request-metrics.js';
 import type { RouterView } from '../core/types.js';
 import { ClusterWatch } from './cluster-watch.js';
@@ -24,7 +24,7 @@ const VIEW: RouterView = {
 };
 
 const CLUSTER: ClusterView = {
-  ...judgeCluster([]),
+  ...evaluateHealth([]),
   ...{ clusterId: 'c', servedBy: 'proxy', queued: 0, clockMs: 0 },
 };
 

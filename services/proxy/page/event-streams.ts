@@ -6,9 +6,9 @@
  */
 import type { ServerResponse } from 'node:http';
 import { randomBytes } from 'node:crypto';
-import { Pace } from '../../../runtime/lifecycle/index.js';
+import { UpdateThrottle } from '../../../runtime/lifecycle/index.js';
 import type { ClusterWatch } from './cluster-watch.js';
-import { Past } from './past.js';
+import { StatusHistory } from './status-history.js';
 
 const EVERY_MS = 100;
 /** How often a comment is sent, so that nothing on the way to the browser closes the stream as idle. */
@@ -36,8 +36,8 @@ export class EventStreams {
   /** Identifies this process, because another process has other lines. */
   readonly #epoch = randomBytes(4).toString('hex');
   readonly #pages = new Set<Page>();
-  readonly #pace = new Pace();
-  readonly #past = new Past();
+  readonly #pace = new UpdateThrottle();
+  readonly #past = new StatusHistory();
   #timer: NodeJS.Timeout | undefined;
   #pings: NodeJS.Timeout | undefined;
   #linger: NodeJS.Timeout | undefined;
@@ -118,7 +118,7 @@ export class EventStreams {
   }
 
   #tellAll(): void {
-    if (this.#pages.size === 0 || this.#pace.leavesOut(this.#watch.newestIndex)) return;
+    if (this.#pages.size === 0 || this.#pace.shouldSkip(this.#watch.newestIndex)) return;
     this.#past.see(() => this.#watch.status(), performance.now());
     // Nearly all pages need the same text, because they have the same lines.
     const texts = new Map<number, string>();

@@ -7,13 +7,13 @@ import { HAND_OVER_MS_MAX, askNode, type ClusterView } from '../../../runtime/rp
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { Viewers } from '../backend.js';
 import type { UnaryAnswers } from '../unary-answers.js';
-import type { ProxyLog } from '../log.js';
 import type { RouterView } from '../core/types.js';
-import type { Means } from './acts.js';
+import type { ActDependencies } from './acts.js';
 import { ClusterWatch } from './cluster-watch.js';
 import { PageLogin } from './page-login.js';
 import { PageServer } from './page-server.js';
 import { Supervisor } from './supervisor.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 export type { PageServer };
 
@@ -24,9 +24,9 @@ const STATE_TEXTS = { up: 'runs', down: 'is down', paused: 'is frozen' } as cons
 
 export interface PageOptions {
   readonly config: ProxyConfig;
-  readonly log: ProxyLog;
+  readonly log: Log;
   readonly nameOf: (node: number) => string;
-  readonly nodes: Means['nodes'];
+  readonly nodes: ActDependencies['nodes'];
   /** The proxy's own client, with the limits of `held`. */
   readonly transport: Transport;
   readonly held: UnaryAnswers;
@@ -55,7 +55,7 @@ export function pageServer(options: PageOptions): PageServer {
     ...processes,
     ...{ view, cluster, proxyName: config.name, isOverEtcd: config.backend !== null },
   });
-  const means: Means = {
+  const means: ActDependencies = {
     ...processes,
     failed: () => watch.failed().map(([id]) => id),
     client: async (via) => {

@@ -15,16 +15,22 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ProxyConfig } from '../../../runtime/config/index.js';
 import { performance } from 'node:perf_hooks';
 import { beginningOf } from '../../../runtime/rpc/shown-files.js';
-import { send, type KeepOpen } from '../../../runtime/telemetry/index.js';
+import { send, type KeepOpen, type Log } from '../../../runtime/telemetry/index.js';
 import { ONLY_ETCD } from '../backend.js';
-import type { ProxyLog } from '../log.js';
-import { askNode, parseAct, perform, type ActAnswer, type LiveAct, type Means } from './acts.js';
+import {
+  askNode,
+  parseAct,
+  perform,
+  type ActAnswer,
+  type LiveAct,
+  type ActDependencies,
+} from './acts.js';
 import type { ClusterWatch } from './cluster-watch.js';
 import { EventStreams, PAGES_MAX } from './event-streams.js';
 import { Guard, type Denial } from './guard.js';
 import { shownHistory, shownKeys } from './keys.js';
 import type { PageLogin } from './page-login.js';
-import { OnceOnly } from './once-only.js';
+import { IdempotencyCache } from './idempotency-cache.js';
 import { builtPage } from './static-files.js';
 
 const BODY_BYTES_MAX = 128 * 1024;
@@ -46,8 +52,8 @@ const SECURITY: Readonly<Record<string, string>> = {
 
 export interface PageParts {
   readonly config: ProxyConfig;
-  readonly log: ProxyLog;
-  readonly means: Means;
+  readonly log: Log;
+  readonly means: ActDependencies;
   readonly watch: ClusterWatch;
   readonly login: PageLogin;
   /** Whether `login` must check each request. */
@@ -67,7 +73,7 @@ export class PageServer {
   readonly #streams: EventStreams;
   /** Null: the page was not built. */
   readonly #site = builtPage();
-  readonly #once = new OnceOnly<ActAnswer>();
+  readonly #once = new IdempotencyCache<ActAnswer>();
   #asks = 0;
 
   constructor(parts: PageParts) {

@@ -61,7 +61,7 @@ export function replicaConfigOf(
     ...(plan.hintPauses === undefined ? {} : { hintPauses: plan.hintPauses }),
     seed,
     clusterIsNew,
-    bornLeader: false,
+    asksToLead: false,
     leader: {
       snapshot: {
         entriesMax: plan.snapshotEntries,

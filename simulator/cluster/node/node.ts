@@ -5,7 +5,7 @@ import type { Refusal } from '../../../core/storage/index.js';
 import type { NodeState } from '../../../core/call/frames.js';
 import { formatProblem, PROGRAM, type Program } from '../../../core/call/versions.js';
 import { SimulatedDisk } from '../disk/disk.js';
-import { formatOfDirectory, wordsOf } from '../state-machines.js';
+import { formatOfDirectory, describeReport } from '../state-machines.js';
 import type { PeerMessage, RecoveredReplica, Replica, Report } from '../state-machines.js';
 import type { Stream } from '../network.js';
 import { listed, showReply, showRequest } from './words.js';
@@ -322,7 +322,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       codec: this.world.wire?.payloads ?? jsonPayloads,
       report: (report) => {
         this.watch.reported(this, report);
-        this.say(wordsOf(report).text);
+        this.say(describeReport(report).text);
       },
     });
     this.watch.started(this);

@@ -5,7 +5,7 @@
 import type {
   DiskCompletion,
   DiskResult,
-  Expectation,
+  ExpectedIdentity,
   Refusal,
   StorageRules,
 } from '../../../core/storage/index.js';
@@ -30,7 +30,7 @@ export class NodeStart {
 
   constructor(
     private readonly disk: SimulatedDisk,
-    private readonly expectation: Expectation,
+    private readonly expectation: ExpectedIdentity,
     private readonly voters: readonly NodeId[],
     private readonly newStoreId: () => string,
     private readonly rules: StorageRules | undefined,

@@ -3,7 +3,13 @@
  * return what this copy has at that revision. So no read comes from the future, from a fork, or from an incomplete
  * snapshot.
  */
-import type { Applied, Change, Command, Place, RangeResult } from '../../../core/kv/index.js';
+import type {
+  Applied,
+  Change,
+  Command,
+  HistoryPosition,
+  RangeResult,
+} from '../../../core/kv/index.js';
 import { decodeCommand, productionRules, Store } from '../../../core/kv/index.js';
 import type { Entry } from '../../../core/raft/index.js';
 import { rangeOf, statusOf } from '../actions.js';
@@ -39,7 +45,7 @@ export class ReferenceStore {
   }
 
   /** All changes from this place on, up to this revision. */
-  changes(from: Place, revision: number): readonly Change[] {
+  changes(from: HistoryPosition, revision: number): readonly Change[] {
     const changes: Change[] = [];
     for (let next = from; next.revision <= Math.min(revision, this.revision);) {
       const read = this.store.changesFrom(next, UNITS_AT_ONCE);

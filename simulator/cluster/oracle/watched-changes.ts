@@ -3,13 +3,13 @@
  * changes of a revision come in one message, unless the message says that more follow.
  */
 import { inRange } from '../../../core/kv/keyspace.js';
-import type { Change, Place, Watch, WatchResult } from '../../../core/kv/index.js';
+import type { Change, HistoryPosition, Watch, WatchResult } from '../../../core/kv/index.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import type { ReferenceStore } from './reference-store.js';
 
 export class WatchedChanges {
   /** Before the first change that the watch has not sent; null: the watch has not begun. */
-  private next: Place | null = null;
+  private next: HistoryPosition | null = null;
   /** A watch of the next changes begins after this revision, because it was committed before the request. */
   private readonly committed: number;
 
@@ -71,7 +71,7 @@ export class WatchedChanges {
     this.broken(`${text}; revisions up to ${String(compactedRevision)} are compacted`);
   }
 
-  private due(from: Place, revision: number): readonly Change[] {
+  private due(from: HistoryPosition, revision: number): readonly Change[] {
     const { wants } = this;
     return this.reference
       .changes(from, revision)

@@ -5,7 +5,7 @@
 import { RequestKind, type Reply, type Request } from '../../../core/call/frames.js';
 import { encodeCommand, Store, type Range } from '../../../core/kv/index.js';
 import { nodeId } from '../../../core/raft/index.js';
-import { ReplicaFigures, type ReplicaConfig } from '../../../services/node/core/replica-config.js';
+import { ReplicaCounters, type ReplicaConfig } from '../../../services/node/core/replica-config.js';
 import { RequestHandler } from '../../../services/node/core/request-handler.js';
 import type { RequestContext } from '../../../services/node/core/request-context.js';
 import { nodeState } from '../../../services/proxy/testing/bench.js';
@@ -204,7 +204,7 @@ class World {
     return new RequestHandler(
       { ...config, limits, partKeys: 1 } as ReplicaConfig,
       { codec: jsonPayloads, disk: { submit: () => undefined }, network, report: () => undefined },
-      new ReplicaFigures(),
+      new ReplicaCounters(),
     );
   }
 

@@ -2,7 +2,7 @@
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
 import { PeerKind } from '../../../runtime/rpc/session/index.js';
-import { PROGRAM, spoken } from '../../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../../core/call/versions.js';
 import { encodeGreeting } from '../../../runtime/rpc/session/codec.js';
 import { message } from './frames.js';
 import { ATTACKER, type Target } from './raw-connection.js';
@@ -23,7 +23,7 @@ export interface GrpcCall {
 
 export const GREETING = message(
   encodeGreeting({
-    ...spoken(PROGRAM),
+    ...greetingVersions(PROGRAM),
     kind: PeerKind.PEER_KIND_CLIENT,
     clusterId: '',
     name: 'attacker',

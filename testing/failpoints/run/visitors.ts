@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { RelevoError, type Relevo } from '../../../services/client/index.js';
 import type { Cluster } from '../../../tools/cluster/index.js';
 import { dialSession, PeerKind } from '../../../runtime/rpc/session/index.js';
-import { PROGRAM, spoken } from '../../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../../core/call/versions.js';
 import { emptyReply, NO_BYTES, Outcome, RequestKind } from '../../../core/call/frames.js';
 import { LoadRecord } from '../../../tools/cluster/load-record.js';
 
@@ -93,7 +93,7 @@ function leaveOrphan(address: string): Promise<void> {
     };
     const timer = setTimeout(leave, ORPHAN_MS_MAX);
     const greeting = {
-      ...{ ...spoken(PROGRAM), kind: PeerKind.PEER_KIND_CLIENT },
+      ...{ ...greetingVersions(PROGRAM), kind: PeerKind.PEER_KIND_CLIENT },
       ...{ name: 'orphan', clusterId: '' },
     };
     const stream = dialSession(address, greeting, {

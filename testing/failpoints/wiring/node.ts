@@ -6,7 +6,7 @@ import { FailpointDisk } from './disk.js';
 import { FailpointNetwork } from './network.js';
 import { Trigger } from './trigger.js';
 
-export async function runFailpointNode(bornLeader: boolean): Promise<void> {
+export async function runFailpointNode(asksToLead: boolean): Promise<void> {
   const trigger = Trigger.ofProcess(process.env['NODE_NAME'] ?? '');
   decorateApplier(trigger);
   const environment: Environment = {
@@ -20,5 +20,5 @@ export async function runFailpointNode(bornLeader: boolean): Promise<void> {
       },
     }),
   };
-  await runNode(bornLeader, process.argv.slice(2), environment);
+  await runNode(asksToLead, process.argv.slice(2), environment);
 }

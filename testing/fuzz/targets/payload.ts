@@ -9,7 +9,7 @@ import {
 } from '../../../core/kv/index.js';
 import { protobufPayloads } from '../../../services/node/index.js';
 import { OperationResult } from '../../../proto/generated/relevo/v1/kv.js';
-import { admit, withoutCaller } from '../../../services/node/core/admission.js';
+import { admitRead, withoutCaller } from '../../../services/node/core/admission.js';
 import { MalformedPayload } from '../../../services/node/core/ports.js';
 import { decodeAny } from '../../../services/node/wire/payload-codec.js';
 import { valueBytesOf } from '../../../services/proxy/core/put-size.js';
@@ -49,7 +49,7 @@ export const payload: Target = {
       size === null || size <= bytes.length,
       () => `a value of ${size} bytes in ${bytes.length}`,
     );
-    const admitted = admit(bytes, protobufPayloads, LIMITS);
+    const admitted = admitRead(bytes, protobufPayloads, LIMITS);
     if (admitted.kind === 'inadmissible') {
       checkWords(admitted.message);
       return 'refused';

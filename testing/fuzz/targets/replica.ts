@@ -36,7 +36,7 @@ function configOf(): ReplicaConfig {
     ...{ nodeId: nodeId(1), name: 'ada', address: 'a:1', dataDirectory: 'ada', processId: 1 },
     ...{ incarnation: 'i', nodes: new Map(), capacity: 0 },
     ...{ electionTimeoutMsMin: 300, electionTimeoutMsMax: 600, heartbeatMs: 30, seed: 7 },
-    ...{ clusterIsNew: true, bornLeader: true, readTimeoutMs: 200, trailingEntries: 10 },
+    ...{ clusterIsNew: true, asksToLead: true, readTimeoutMs: 200, trailingEntries: 10 },
     ...{ trailingBytes: 1 << 20 },
     leader: {
       snapshot: { entriesMax: 20, bytesMax: 1 << 20, quietMs: 100 },

@@ -11,7 +11,7 @@ import {
   servePeers,
   PEER_SERVER_OPTIONS,
 } from '../index.js';
-import { PROGRAM, spoken } from '../../../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../../../core/call/versions.js';
 import { Journal } from '../../transport/testing/journal.js';
 
 const NODE_LIST = '1=127.0.0.1:1,2=127.0.0.1:2';
@@ -21,7 +21,7 @@ export const greetingOf = (
   toNodeId: number,
   change: Partial<PeerGreeting> = {},
 ) => ({
-  ...spoken(PROGRAM),
+  ...greetingVersions(PROGRAM),
   ...{ formatMax: 1, formatLevel: 1 },
   clusterId: 'c0ffee',
   nodeId,

@@ -3,7 +3,7 @@ import { Journal } from '../../transport/testing/journal.js';
 import { SERVER_OPTIONS, SESSION_LIMITS, type StreamEnd } from '../../transport/channel.js';
 import { GrpcServer } from '../../transport/grpc-server.js';
 import { PeerKind } from '../../../../proto/generated/relevo/v1/session.js';
-import { PROGRAM, spoken } from '../../../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../../../core/call/versions.js';
 import { type DialedSession, dialSession } from '../dial.js';
 import {
   emptyReply,
@@ -29,7 +29,7 @@ export const WELCOME: Welcome = {
 };
 
 export const GREETING = {
-  ...spoken(PROGRAM),
+  ...greetingVersions(PROGRAM),
   kind: PeerKind.PEER_KIND_CLIENT,
   clusterId: '',
   name: 'test',

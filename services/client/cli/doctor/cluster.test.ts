@@ -1,4 +1,4 @@
-import { judgeCluster, unheardState } from '../../../../runtime/rpc/admin.js';
+import { evaluateHealth, unheardState } from '../../../../runtime/rpc/admin.js';
 import { healthFindings } from './cluster.js';
 
 const MIB = 1024 * 1024;
@@ -6,7 +6,13 @@ const MIB = 1024 * 1024;
 function dataFinding(dataBytes: number, dataLimitBytes: number) {
   const state = { ...unheardState(1, 'ada'), incarnation: 'x', dataBytes, dataLimitBytes };
   const node = { state, address: '', connected: true, silentMs: 0, reads: 0, writes: 0 };
-  const view = { clusterId: 'c', servedBy: 'ada', queued: 0, clockMs: 0, ...judgeCluster([node]) };
+  const view = {
+    clusterId: 'c',
+    servedBy: 'ada',
+    queued: 0,
+    clockMs: 0,
+    ...evaluateHealth([node]),
+  };
   return healthFindings(view).find(({ what }) => what === 'data');
 }
 

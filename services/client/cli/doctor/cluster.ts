@@ -3,15 +3,15 @@ import { isOfCluster } from '../../../../core/call/cluster-id.js';
 import type { NodeAddress } from '../../../../runtime/config/index.js';
 import {
   healthText,
-  judgeCluster,
+  evaluateHealth,
   unheardState,
   type ClusterView,
 } from '../../../../runtime/rpc/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { releaseOf, saidBy } from '../../../../core/call/versions.js';
-import { dataRoomOf } from '../data-room.js';
+import { releaseOf, normalizeVersions } from '../../../../core/call/versions.js';
+import { quotaUsageOf } from '../quota-usage.js';
 import { ExitCode, exitCodeOfHealth } from '../exit-code.js';
-import { problemAmong } from '../side-by-side.js';
+import { problemAmong } from '../compatibility.js';
 import type { StatusReader } from '../world.js';
 import { bad, poor, well, type Finding } from './finding.js';
 
@@ -68,7 +68,7 @@ export function viewOfNodes(
     const address = `${host}:${port}`;
     return { state, address, connected: false, silentMs: 0, reads: 0, writes: 0 };
   });
-  return { ...first, ...judgeCluster(heard) };
+  return { ...first, ...evaluateHealth(heard) };
 }
 
 /** Checks that the processes belong to the cluster that this host's settings name. */
@@ -127,7 +127,7 @@ export function healthFindings(view: ClusterView): Finding[] {
 }
 
 function dataFindings(view: ClusterView): Finding[] {
-  const room = dataRoomOf(view);
+  const room = quotaUsageOf(view);
   if (room === null) return [];
   const grades = { enough: well, low: poor, refused: bad } as const;
   return [grades[room.state]('data', room.text, room.remedy)];
@@ -136,7 +136,7 @@ function dataFindings(view: ClusterView): Finding[] {
 /** `states`: the nodes that have reported their state. A node that is asked reports only its own. */
 function releasesFinding(states: readonly NodeState[]): Finding {
   const seen = states
-    .map((state) => `${state.name} ${saidBy(state).release || '(unknown release)'}`)
+    .map((state) => `${state.name} ${normalizeVersions(state).release || '(unknown release)'}`)
     .join(', ');
   const apart = problemAmong(states);
   if (apart !== null) return bad('releases', seen, apart);

@@ -1,8 +1,8 @@
-/** The `World` for tests: a node in memory, and outputs that the test can read. */
+/** The `CliEnvironment` for tests: a node in memory, and outputs that the test can read. */
 import { Relevo } from '../../index.js';
 import { runCli, type Terminal } from '../run-cli.js';
 import { VERBS } from '../verbs/index.js';
-import { judgeCluster, type HeardNode } from '../../../../runtime/rpc/admin.js';
+import { evaluateHealth, type ReportedNode } from '../../../../runtime/rpc/admin.js';
 import type {
   MemberChange,
   MemberList,
@@ -11,7 +11,7 @@ import type {
 import { PROGRAM } from '../../../../core/call/versions.js';
 import type { ExitCode } from '../exit-code.js';
 import type { Verb } from '../verb.js';
-import type { Output, World } from '../world.js';
+import type { Output, CliEnvironment } from '../world.js';
 import { MemoryNode } from './memory-node.js';
 
 export interface Ran {
@@ -26,10 +26,10 @@ export interface HeardCluster {
   readonly clusterId: string;
   readonly servedBy: string;
   readonly queued: number;
-  readonly nodes: readonly HeardNode[];
+  readonly nodes: readonly ReportedNode[];
 }
 
-export class TestWorld implements World {
+export class TestWorld implements CliEnvironment {
   readonly node = new MemoryNode();
   readonly command = 'relevo';
   readonly version = 'relevo 0.0.0';
@@ -61,20 +61,20 @@ export class TestWorld implements World {
     return Promise.resolve(this.input);
   }
 
-  connect: World['connect'] = (endpoints, options) => {
+  connect: CliEnvironment['connect'] = (endpoints, options) => {
     this.dialled.push(endpoints.join(','));
     const client = Relevo.over(this.node, endpoints, options);
     this.#clients.push(client);
     return client;
   };
 
-  openStatus: World['openStatus'] = () => ({
+  openStatus: CliEnvironment['openStatus'] = () => ({
     read: () =>
       this.cluster === null
         ? Promise.reject(new Error('this world has no cluster'))
         : Promise.resolve({
             ...this.cluster,
-            ...judgeCluster(this.cluster.nodes),
+            ...evaluateHealth(this.cluster.nodes),
             clockMs: Date.now(),
           }),
     transfer: (to) => this.transfer(to),

@@ -3,9 +3,9 @@ import type { Command } from 'commander';
 import { healthText, type ClusterView } from '../../../../runtime/rpc/admin.js';
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { saidBy } from '../../../../core/call/versions.js';
+import { normalizeVersions } from '../../../../core/call/versions.js';
 import type { Call } from '../call.js';
-import { dataRoomOf } from '../data-room.js';
+import { quotaUsageOf } from '../quota-usage.js';
 import { ExitCode, exitCodeOfHealth } from '../exit-code.js';
 import { tableLines, type Printer } from '../printer.js';
 import type { Verb } from '../verb.js';
@@ -102,7 +102,7 @@ function rowOf(view: NodeView, committed: number): readonly string[] {
  * that the node reads. Members of etcd have only a release.
  */
 function versionCells(state: NodeState): readonly string[] {
-  const { release, protocolMin, protocolMax, formatMax } = saidBy(state);
+  const { release, protocolMin, protocolMax, formatMax } = normalizeVersions(state);
   if (release.startsWith('etcd-')) return [release, '-', '-'];
   const protocol = protocolMin === protocolMax ? `${protocolMin}` : `${protocolMin}-${protocolMax}`;
   return [release || '-', protocol, `${Math.max(1, state.formatLevel)} of ${formatMax}`];
@@ -180,7 +180,7 @@ function healthLines(view: ClusterView): readonly string[] {
 }
 
 function dataLines(view: ClusterView): readonly string[] {
-  const room = dataRoomOf(view);
+  const room = quotaUsageOf(view);
   if (room === null) return [];
   return [`data: ${room.text}${room.remedy === '' ? '' : `; ${room.remedy}`}`];
 }

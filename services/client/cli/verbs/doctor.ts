@@ -89,14 +89,14 @@ interface Host {
   readonly dataDirectory: string | null;
 }
 
-interface Examination {
+interface DoctorReport {
   readonly findings: readonly Finding[];
   /** Null: no process answered, or none could be asked. */
   readonly view: ClusterView | null;
   readonly isAsked: boolean;
 }
 
-async function examined(call: Call, role: HostRole): Promise<Examination> {
+async function examined(call: Call, role: HostRole): Promise<DoctorReport> {
   const host = hostOf(call, role);
   const { targets, tlsDirectory, dataDirectory } = host;
   // First, and alone: the time for reading certificates would be measured as time of the network.

@@ -7,7 +7,7 @@ import {
 } from '../../../../proto/generated/relevo/v1/admin.js';
 import { clusterNameOf } from '../../../../core/call/cluster-id.js';
 import type { Call } from '../call.js';
-import { ExitCode, Interrupted, NotNow, UsageError } from '../exit-code.js';
+import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { duration } from '../settings.js';
 import { leaderOf, StatusUnavailable } from '../status-client.js';
 import { numberOption } from '../verb.js';
@@ -137,7 +137,7 @@ async function promoted(call: Call, id: number, waitMs: number): Promise<MemberL
     if (typeof reason !== 'string') return reason;
     if (call.signal.aborted) throw new Interrupted();
     if (call.world.now() >= end) {
-      throw new NotNow(
+      throw new PreconditionFailed(
         `${reason}. Node ${id} is still a learner; check that it runs, and try again`,
       );
     }

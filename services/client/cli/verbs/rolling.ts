@@ -5,9 +5,9 @@ import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/
 import { healthText } from '../../../../runtime/rpc/admin.js';
 import type { Call } from '../call.js';
 import { AdminUnknown, leaderOf } from '../status-client.js';
-import { ExitCode, Interrupted, NotNow, UsageError } from '../exit-code.js';
+import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { duration, wholeNumber } from '../settings.js';
-import { problemAmong, problemOfNewcomer } from '../side-by-side.js';
+import { problemAmong, problemOfNewcomer } from '../compatibility.js';
 import { numberOption, type Verb } from '../verb.js';
 
 const BACK_MS_MAX = 120_000;
@@ -62,7 +62,7 @@ export const rolling: Verb = {
   },
 };
 
-interface Terms {
+interface RollingOptions {
   readonly lagMax: number;
   readonly waitMs: number;
 }
@@ -74,7 +74,7 @@ interface Terms {
 async function refuseIncompatible(call: Call): Promise<void> {
   const problem = problemOfNewcomer(call.world.program, 'the new release', await statesOf(call));
   if (problem === null) return;
-  throw new NotNow(
+  throw new PreconditionFailed(
     `the releases are not compatible, so no node was changed: ${problem}. This command assumes that the nodes will ` +
       'run its own release; use the relevo command of the release that you install',
   );
@@ -86,7 +86,12 @@ async function nextOf(call: Call, done: ReadonlySet<number>): Promise<NodeState 
   return left.find(({ role }) => role !== LEADER) ?? left[0] ?? null;
 }
 
-async function step(call: Call, node: NodeState, template: string, terms: Terms): Promise<void> {
+async function step(
+  call: Call,
+  node: NodeState,
+  template: string,
+  terms: RollingOptions,
+): Promise<void> {
   const { print } = call;
   const { name } = node;
   const began = performance.now();
@@ -95,7 +100,7 @@ async function step(call: Call, node: NodeState, template: string, terms: Terms)
   print.line(`${name}: ${words}`);
   const exit = await shell(call, words);
   if (exit !== 0) {
-    throw new NotNow(
+    throw new PreconditionFailed(
       `${name}: the command failed with exit code ${exit}, and the remaining nodes were not changed. Repair ${name}, ` +
         'check the cluster with `relevo cluster`, and run this command again',
     );
@@ -129,7 +134,8 @@ async function isReplaced(call: Call, { nodeId, incarnation }: NodeState): Promi
  */
 async function handOver(call: Call, { nodeId, name }: NodeState): Promise<void> {
   const leader = await transferAway(call, nodeId);
-  if (leader === nodeId) throw new NotNow(`${name} could not transfer the leadership; try again`);
+  if (leader === nodeId)
+    throw new PreconditionFailed(`${name} could not transfer the leadership; try again`);
   const next = (await statesOf(call)).find((state) => state.nodeId === leader);
   call.print.line(`${name}: transferred the leadership to ${next?.name ?? `node ${leader}`}`);
 }
@@ -172,14 +178,18 @@ function shell(call: Call, words: string): Promise<number> {
 }
 
 /** Waits until every node is connected, healthy and up to date, and one node leads. */
-async function untilHealthy(call: Call, { lagMax, waitMs }: Terms, when: string): Promise<void> {
+async function untilHealthy(
+  call: Call,
+  { lagMax, waitMs }: RollingOptions,
+  when: string,
+): Promise<void> {
   const end = performance.now() + waitMs;
   for (;;) {
     const problem = await problemOf(call, lagMax);
     if (problem === null) return;
     if (call.signal.aborted) throw new Interrupted();
     if (performance.now() > end) {
-      throw new NotNow(
+      throw new PreconditionFailed(
         `${when}: ${problem}, for ${waitMs / 1_000} s; correct this, and run this command again`,
       );
     }

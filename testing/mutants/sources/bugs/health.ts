@@ -116,7 +116,7 @@ export const HEALTH: readonly SourceBug[] = [
   {
     name: 'old-term-in-watch',
     what: 'A watch that repeats old events gets them with the term of that time.',
-    file: 'services/proxy/etcd/watch-words.ts',
+    file: 'services/proxy/etcd/watch-codec.ts',
     edits: [{ text: 'common?.term !== term', replacement: 'common === undefined' }],
     test: {
       file: 'services/proxy/etcd/cluster-facts.test.ts',

@@ -8,35 +8,35 @@ const ATTEMPTS_MAX = 3;
 /** Between two attempts, in which writes wait, those that have waited are done. */
 const PAUSE_MS = 200;
 
-export type HandOverEnd =
+export type TransferOutcome =
   | { readonly type: 'done'; readonly leader: number; readonly term: number }
   /** This node is still the leader, or was elected again. */
   | { readonly type: 'kept'; readonly reason: string }
   /** This node is no longer the leader, and knows no new one. */
   | { readonly type: 'lost' };
 
-interface HandOver {
+interface PendingTransfer {
   /** The transferee; 0: the follower with the longest log. */
   readonly to: number;
   /** The term in which this node led at the request. */
   readonly term: number;
-  readonly ended: (end: HandOverEnd) => void;
+  readonly ended: (end: TransferOutcome) => void;
   attempts: number;
   timer: NodeJS.Timeout | null;
   /** Set between two attempts. */
   pause: NodeJS.Timeout | null;
 }
 
-interface Led {
+interface TransferReplica {
   readonly raft: Pick<Raft, 'role' | 'term' | 'leader' | 'transferTarget'>;
 }
 
-export class HandOvers {
-  readonly #replica: Led;
+export class LeadershipTransfers {
+  readonly #replica: TransferReplica;
   readonly #handle: (event: ReplicaEvent) => void;
-  readonly #running = new Set<HandOver>();
+  readonly #running = new Set<PendingTransfer>();
 
-  constructor(replica: Led, handle: (event: ReplicaEvent) => void) {
+  constructor(replica: TransferReplica, handle: (event: ReplicaEvent) => void) {
     this.#replica = replica;
     this.#handle = handle;
   }
@@ -45,9 +45,9 @@ export class HandOvers {
    * Starts a transfer; this node must be the leader. If it chooses the transferee (`to` is 0), it tries up to three times.
    * `ended` is called once, within `timeoutMs`.
    */
-  begin(to: number, timeoutMs: number, ended: (end: HandOverEnd) => void): void {
+  begin(to: number, timeoutMs: number, ended: (end: TransferOutcome) => void): void {
     const { raft } = this.#replica;
-    const handOver: HandOver = {
+    const handOver: PendingTransfer = {
       ...{ to, term: raft.term, ended },
       ...{ attempts: 0, timer: null, pause: null },
     };
@@ -56,7 +56,7 @@ export class HandOvers {
     this.#attempt(handOver);
   }
 
-  #attempt(handOver: HandOver): void {
+  #attempt(handOver: PendingTransfer): void {
     const { to } = handOver;
     handOver.pause = null;
     handOver.attempts += 1;
@@ -64,7 +64,7 @@ export class HandOvers {
   }
 
   /** Whether another attempt follows. */
-  #triesAgain(handOver: HandOver): boolean {
+  #triesAgain(handOver: PendingTransfer): boolean {
     if (handOver.pause !== null) return true;
     if (handOver.to !== 0 || handOver.attempts === ATTEMPTS_MAX) return false;
     handOver.pause = setTimeout(() => this.#attempt(handOver), PAUSE_MS);
@@ -89,7 +89,7 @@ export class HandOvers {
   }
 
   /** Returns how the transfer ended; null if it is still running. */
-  #endOf({ to, term }: HandOver, reason: string): HandOverEnd | null {
+  #endOf({ to, term }: PendingTransfer, reason: string): TransferOutcome | null {
     const { raft } = this.#replica;
     if (raft.role !== 'leader') {
       const { leader } = raft;
@@ -107,13 +107,13 @@ export class HandOvers {
       : { type: 'kept', reason: `it was asked to hand over to node ${transferTarget} instead` };
   }
 
-  #standingAtTheEnd(): HandOverEnd {
+  #standingAtTheEnd(): TransferOutcome {
     return this.#replica.raft.role === 'leader'
       ? { type: 'kept', reason: 'the time was up' }
       : { type: 'lost' };
   }
 
-  #end(handOver: HandOver, end: HandOverEnd): void {
+  #end(handOver: PendingTransfer, end: TransferOutcome): void {
     if (!this.#running.delete(handOver)) return;
     clearTimeout(handOver.timer ?? undefined);
     clearTimeout(handOver.pause ?? undefined);

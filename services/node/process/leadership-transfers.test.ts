@@ -1,12 +1,15 @@
 import { jest } from '@jest/globals';
 import { nodeId, term, type NodeId } from '../../../core/raft/index.js';
 import type { ReplicaEvent } from '../core/ports.js';
-import { HandOvers, type HandOverEnd } from './hand-overs.js';
+import { LeadershipTransfers, type TransferOutcome } from './leadership-transfers.js';
 
 const TIMEOUT_MS = 5_000;
 
 /** A leader whose transferees are too slow until the attempt `takenAt`. */
-function leaderWith(takenAt: number): { handOvers: HandOvers; asked: (NodeId | null)[] } {
+function leaderWith(takenAt: number): {
+  transfers: LeadershipTransfers;
+  asked: (NodeId | null)[];
+} {
   const raft = {
     ...{ role: 'leader' as 'leader' | 'follower', term: term(3) },
     ...{ leader: nodeId(1), transferTarget: null as NodeId | null },
@@ -21,15 +24,15 @@ function leaderWith(takenAt: number): { handOvers: HandOvers; asked: (NodeId | n
       if (asked.length >= takenAt) {
         Object.assign(raft, { role: 'follower', term: term(4), leader: nodeId(2) });
       }
-      handOvers.report({ type: 'decision', text: 'node 2 was too slow' });
+      transfers.report({ type: 'decision', text: 'node 2 was too slow' });
     }, 250);
   };
-  const handOvers = new HandOvers({ raft }, handle);
-  return { handOvers, asked };
+  const transfers = new LeadershipTransfers({ raft }, handle);
+  return { transfers, asked };
 }
 
-function endOf(handOvers: HandOvers, to: number): Promise<HandOverEnd> {
-  const end = new Promise<HandOverEnd>((resolve) => handOvers.begin(to, TIMEOUT_MS, resolve));
+function endOf(transfers: LeadershipTransfers, to: number): Promise<TransferOutcome> {
+  const end = new Promise<TransferOutcome>((resolve) => transfers.begin(to, TIMEOUT_MS, resolve));
   jest.advanceTimersByTime(TIMEOUT_MS);
   return end;
 }
@@ -38,16 +41,20 @@ beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
 
 test('a leader that chooses the transferee tries again if that one is too slow', async () => {
-  const { handOvers, asked } = leaderWith(3);
+  const { transfers, asked } = leaderWith(3);
 
-  await expect(endOf(handOvers, 0)).resolves.toEqual({ type: 'done', leader: 2, term: 4 });
+  await expect(endOf(transfers, 0)).resolves.toEqual({
+    type: 'done',
+    leader: 2,
+    term: 4,
+  });
   expect(asked).toEqual([null, null, null]);
 });
 
 test('after three attempts it says why it still leads', async () => {
-  const { handOvers, asked } = leaderWith(4);
+  const { transfers, asked } = leaderWith(4);
 
-  await expect(endOf(handOvers, 0)).resolves.toEqual({
+  await expect(endOf(transfers, 0)).resolves.toEqual({
     type: 'kept',
     reason: 'node 2 was too slow',
   });
@@ -55,17 +62,17 @@ test('after three attempts it says why it still leads', async () => {
 });
 
 test('a node that was named is asked once', async () => {
-  const { handOvers, asked } = leaderWith(2);
+  const { transfers, asked } = leaderWith(2);
 
-  await expect(endOf(handOvers, 2)).resolves.toMatchObject({ type: 'kept' });
+  await expect(endOf(transfers, 2)).resolves.toMatchObject({ type: 'kept' });
   expect(asked).toEqual([nodeId(2)]);
 });
 
 test('nothing is tried again after the end of the node', async () => {
-  const { handOvers, asked } = leaderWith(2);
-  const end = new Promise<HandOverEnd>((resolve) => handOvers.begin(0, TIMEOUT_MS, resolve));
+  const { transfers, asked } = leaderWith(2);
+  const end = new Promise<TransferOutcome>((resolve) => transfers.begin(0, TIMEOUT_MS, resolve));
   jest.advanceTimersByTime(300);
-  handOvers.close();
+  transfers.close();
   jest.advanceTimersByTime(TIMEOUT_MS);
 
   await expect(end).resolves.toMatchObject({ type: 'kept' });

@@ -1,9 +1,9 @@
 import { jest } from '@jest/globals';
 import type { ReplicaEvent } from '../core/ports.js';
-import { FaultBook } from './fault-book.js';
+import { ActiveFaults } from './active-faults.js';
 
 function attached() {
-  const book = new FaultBook();
+  const book = new ActiveFaults();
   const events: ReplicaEvent[] = [];
   const changed = jest.fn();
   const mended = jest.fn();

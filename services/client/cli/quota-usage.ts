@@ -1,7 +1,7 @@
 /** How much data the cluster has, and how much it may have. */
 import type { ClusterView } from '../../../runtime/rpc/admin.js';
 
-export interface DataRoom {
+export interface QuotaUsage {
   /** `refused`: writes that add data are refused. */
   readonly state: 'enough' | 'low' | 'refused';
   /** For example `120 of 1400 MiB (9 %)`. */
@@ -16,7 +16,7 @@ const MIB = 1024 * 1024;
 const REMEDY = 'delete what nobody needs, or give every node more memory';
 
 /** Null: no node reports a limit. The fullest node counts, because others may not have applied everything. */
-export function dataRoomOf({ nodes }: ClusterView): DataRoom | null {
+export function quotaUsageOf({ nodes }: ClusterView): QuotaUsage | null {
   const [fullest] = nodes
     .flatMap(({ state }) => (state !== undefined && state.dataLimitBytes > 0 ? [state] : []))
     .sort((one, other) => shareOf(other) - shareOf(one));

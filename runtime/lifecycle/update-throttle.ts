@@ -7,12 +7,12 @@
 const BUSY_ENTRIES = 100;
 const LEFT_OUT = 2;
 
-export class Pace {
+export class UpdateThrottle {
   #index = 0;
   #left = 0;
 
   /** Whether to skip the update that is due. `index`: the newest log index. */
-  leavesOut(index: number): boolean {
+  shouldSkip(index: number): boolean {
     const isBusy = index - this.#index > BUSY_ENTRIES;
     this.#index = index;
     this.#left = isBusy && this.#left === 0 ? LEFT_OUT : Math.max(0, this.#left - 1);

@@ -1,6 +1,6 @@
 import type { NodeState } from '../../../proto/generated/relevo/v1/session.js';
 import { unheardState } from '../../../runtime/rpc/admin.js';
-import { problemAmong, problemOfNewcomer } from './side-by-side.js';
+import { problemAmong, problemOfNewcomer } from './compatibility.js';
 
 const node = (name: string, said: Partial<NodeState>): NodeState => ({
   ...unheardState(1, name),

@@ -1,5 +1,5 @@
 import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { Examination } from './examination.js';
+import { SafetyChecker } from './safety-checker.js';
 
 const cell = (index: number, term: number, text = `put x = ${index}`) => ({
   ...{ index, term, kind: 'command', text },
@@ -24,8 +24,8 @@ function statusOf(node: number, changes: Partial<NodeStatus> = {}): NodeStatus {
   };
 }
 
-function examined(...statuses: readonly NodeStatus[]): Examination {
-  const examination = new Examination();
+function examined(...statuses: readonly NodeStatus[]): SafetyChecker {
+  const examination = new SafetyChecker();
   for (const status of statuses) examination.heard(status);
   return examination;
 }

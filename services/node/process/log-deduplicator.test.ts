@@ -1,9 +1,9 @@
-import { Repeats } from './repeats.js';
+import { LogDeduplicator } from './log-deduplicator.js';
 
 const WORDS = 'refuses its heartbeat';
 
 /** What is told of words that come every `everyMs`, `count` times, from 0 on. */
-function told(count: number, everyMs: number, repeats = new Repeats()): string[] {
+function told(count: number, everyMs: number, repeats = new LogDeduplicator()): string[] {
   const times = Array.from({ length: count }, (_, at) => at * everyMs);
   return times.flatMap((now) => repeats.tell(WORDS, now) ?? []);
 }
@@ -26,7 +26,7 @@ test('what comes seldom is told each time', () => {
 });
 
 test('other words are told meanwhile, and no more of them are kept than so many', () => {
-  const repeats = new Repeats();
+  const repeats = new LogDeduplicator();
   told(20, 1, repeats);
 
   expect(repeats.tell('votes', 21)).toBe('votes');

@@ -8,7 +8,7 @@ const SIGHTS_MAX = 300;
 /** How many entries of each log are kept: as many as a page has columns. */
 const CELLS = 18;
 
-export class Past {
+export class StatusHistory {
   readonly #statuses: string[] = [];
   #keptMs = -Infinity;
   /** One buffer for all pages, because some of them read it slowly. */

@@ -29,7 +29,7 @@ class Agreement {
   }
 }
 
-export class Examination {
+export class SafetyChecker {
   /** The first property that was violated, with the reason. Nodes are written as `#id`. Empty: all properties hold. */
   broken = '';
   /** How many reports were checked. */

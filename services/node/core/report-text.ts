@@ -2,9 +2,9 @@
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { Report } from './ports.js';
 
-export type Words = Omit<FeedLine, 'atMs' | 'node'>;
+export type ReportDescription = Omit<FeedLine, 'atMs' | 'node'>;
 
-export function wordsOf(report: Report): Words {
+export function describeReport(report: Report): ReportDescription {
   switch (report.type) {
     case 'role':
       return {

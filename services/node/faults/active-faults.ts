@@ -12,7 +12,7 @@ export const CALLERS = 0;
 
 export type DiskFault = (typeof DISK_FAULTS)[number];
 
-export class FaultBook implements FaultInjector {
+export class ActiveFaults implements FaultInjector {
   readonly #cuts = new Map<number, NodeJS.Timeout>();
   #disk: { readonly how: DiskFault; readonly ends: NodeJS.Timeout } | null = null;
   #handle: (event: ReplicaEvent) => void = () => undefined;

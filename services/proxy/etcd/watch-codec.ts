@@ -17,14 +17,14 @@ import {
   writeNumber,
 } from '../../../runtime/rpc/transport/wire.js';
 import type { ClusterFacts } from './cluster-facts.js';
-import type { WatchAnswer, WatchNews, WatchWords } from './watch-service.js';
+import type { WatchAnswer, WatchUpdate, WatchCodec } from './watch-service.js';
 
 export interface EncodedEvent {
   readonly revision: number;
   readonly bytes: Uint8Array;
 }
 
-/** `watchWords` encodes the responses. */
+/** `watchCodec` encodes the responses. */
 export const WATCH_SERVICE = {
   watch: { ...WatchService.watch, responseSerialize: (response: Buffer) => response },
 };
@@ -35,16 +35,16 @@ const WATCH_ID_TAG = 0x10;
 const EVENTS_TAG = 0x5a;
 const RECENT_MAX = 4;
 
-export function watchWords(facts: ClusterFacts): WatchWords<EncodedEvent> {
+export function watchCodec(facts: ClusterFacts): WatchCodec<EncodedEvent> {
   /** Watches of the same keys get equal messages, one after the other. Each is translated once. */
-  const recent: { payload: Uint8Array; readonly news: WatchNews<EncodedEvent> }[] = [];
+  const recent: { payload: Uint8Array; readonly news: WatchUpdate<EncodedEvent> }[] = [];
   /** Their responses differ only in the id of the watch. This is the rest, with the term in its header. */
   const shared = new WeakMap<readonly EncodedEvent[], { term: number; bytes: Buffer }>();
   const encoded = (answer: WatchAnswer<EncodedEvent>, revision: number): Buffer =>
     encodeResponse(answer, facts.header(facts.speaker?.nodeId ?? 0, revision));
   return {
     payloadFor,
-    newsIn: (payload) => {
+    decodeUpdate: (payload) => {
       const known = recent.find(
         (each) =>
           each.payload === payload ||
@@ -54,7 +54,7 @@ export function watchWords(facts: ClusterFacts): WatchWords<EncodedEvent> {
         known.payload = payload;
         return known.news;
       }
-      const news = newsIn(payload);
+      const news = decodeUpdate(payload);
       if (recent.unshift({ payload, news }) > RECENT_MAX) recent.pop();
       return news;
     },
@@ -117,7 +117,7 @@ function payloadFor(request: WatchCreateRequest, caller: Caller): Uint8Array {
   return Operation.encode({ kind: { $case: 'watch', value }, ...senderFields(caller) }).finish();
 }
 
-function newsIn(payload: Uint8Array): WatchNews<EncodedEvent> {
+function decodeUpdate(payload: Uint8Array): WatchUpdate<EncodedEvent> {
   const { kind } = decode(OperationResult, payload);
   if (kind?.$case !== 'watch')
     throw new Error(`a node answered a watch with ${kind?.$case ?? 'nothing'}`);

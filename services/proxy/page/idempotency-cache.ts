@@ -5,7 +5,7 @@
  */
 const KEPT_MAX = 1_000;
 
-export class OnceOnly<Answer> {
+export class IdempotencyCache<Answer> {
   /** Oldest first. */
   readonly #answers = new Map<string, Promise<Answer>>();
 

@@ -1,7 +1,7 @@
 /** How watches and their events are written for an etcd cluster. Events stay encoded. */
 import { WatchCreateRequest } from '../../../proto/generated/etcd/rpc.js';
 import { Event, WatchResponse } from '../../../proto/generated/etcd/passing.js';
-import type { WatchWords } from '../etcd/watch-service.js';
+import type { WatchCodec } from '../etcd/watch-service.js';
 import { payloadOf } from './call.js';
 import { NOBODY } from './login.js';
 import type { EtcdMembers } from './members.js';
@@ -9,7 +9,7 @@ import { withoutRecords } from './records.js';
 
 const ALL_KEYS = Uint8Array.of(0);
 
-export function watchWords(members: EtcdMembers): WatchWords<Uint8Array> {
+export function watchCodec(members: EtcdMembers): WatchCodec<Uint8Array> {
   return {
     payloadFor: (request, { token = NOBODY }) => {
       const key = request.key.length === 0 ? ALL_KEYS : request.key;
@@ -18,7 +18,7 @@ export function watchWords(members: EtcdMembers): WatchWords<Uint8Array> {
       const message = withoutRecords(WatchCreateRequest.encode(wanted).finish());
       return payloadOf({ method: 'Watch/Watch', token, message });
     },
-    newsIn: (payload) => {
+    decodeUpdate: (payload) => {
       const { header, events, compactRevision, cancelReason } = WatchResponse.decode(payload);
       const revision = header?.revision ?? 0;
       members.saw(header);

@@ -8,15 +8,15 @@ const QUIET_MS = 10_000;
 /** The maximum number of texts that are remembered; the oldest are dropped. */
 const KEPT = 64;
 
-interface Heard {
+interface RepeatCount {
   times: number;
   /** The number of times since the text was last logged. */
   omitted: number;
   loggedAt: number;
 }
 
-export class Repeats {
-  readonly #heard = new Map<string, Heard>();
+export class LogDeduplicator {
+  readonly #heard = new Map<string, RepeatCount>();
 
   /** Returns the text to log, or null to leave it out. `now`: ms. */
   tell(words: string, now: number): string | null {

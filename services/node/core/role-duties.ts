@@ -1,0 +1,50 @@
+/** Carries out what a node does by itself in its role. `services/leader/` and `services/follower/` decide what that is. */
+import { encodeCommand, ROOT } from '../../../core/kv/index.js';
+import type { Identity } from '../../../core/storage/index.js';
+import { isTimeToLead } from '../../follower/core/index.js';
+import type { LeaderDuties } from '../../leader/core/index.js';
+import { memberCommands } from './members.js';
+import type { Parts } from './parts.js';
+import { stepRaft } from './raft-driver.js';
+import type { ReplicaConfig } from './replica-config.js';
+
+/** Call it at each tick. */
+export function performDuties(parts: Parts, config: ReplicaConfig, now: number): void {
+  const { duties, askingToLead } = parts;
+  if (duties !== null && now >= duties.lookAt) lead(parts, config, duties, now);
+  if (askingToLead !== null) askToLead(parts, config, askingToLead);
+}
+
+/** Performs the periodic duties of a leader. */
+function lead(parts: Parts, config: ReplicaConfig, duties: LeaderDuties, now: number): void {
+  const { raft, applier, members, requests: handler, storage, health, figures } = parts;
+  const { store } = applier;
+  const { revision, compactedRevision, historyBytes: bytes, memory, quota } = store;
+  const own = memberCommands(members, config, raft.membership, store);
+  const view = {
+    lastIndex: raft.lastIndex,
+    growth: applier.growth(raft.snapshot?.size ?? 0),
+    history: {
+      ...{ revision, compactedRevision, bytes, room: quota - memory + bytes },
+      user: store.auth.enabled ? ROOT : undefined,
+    },
+    expiring: store,
+  };
+  const { commands, marker } = duties.look(view, now);
+  storage.keepSnapshots(raft.snapshotsInUse());
+  for (const command of [...own, ...commands]) {
+    handler.propose({ kind: 'command', text: encodeCommand(command) });
+    if (command.kind === 'expire-session') figures.sessionsExpired += 1;
+    if (command.kind === 'expire-lease') figures.leasesExpired += 1;
+  }
+  if (marker) handler.propose({ kind: 'snapshot' });
+  if (health.isDiskStalled) stepRaft(parts, { type: 'disk-stalled' }, now);
+}
+
+/** The node saves that it has asked before it asks, so that it asks only once in its life. */
+function askToLead(parts: Parts, config: ReplicaConfig, identity: Identity): void {
+  const { raft, applier, members, storage } = parts;
+  if (!isTimeToLead(raft, config.nodeId, applier.store.appliedIndex, members.greeted)) return;
+  parts.askingToLead = null;
+  storage.saveIdentity({ ...identity, askedToLead: true });
+}

@@ -4,7 +4,7 @@
  */
 import { crc32c, fromHex, hex } from './crc32c.js';
 import { concatenate } from './log-cache.js';
-import { LINE_FEED, textOf } from './sealed.js';
+import { LINE_FEED, textOf, bytesOfLines } from './sealed.js';
 import type { StateReader } from './types.js';
 
 const encoder = new TextEncoder();
@@ -43,7 +43,7 @@ export class LineFileWriter {
   }
 
   #part(): Uint8Array {
-    const lines = encoder.encode(this.#text);
+    const lines = bytesOfLines(this.#text);
     const header = this.#header;
     this.#crc = crc32c(lines, 0, lines.length, this.#crc);
     this.#header = null;

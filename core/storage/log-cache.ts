@@ -6,7 +6,7 @@ import { InvariantBroken, type Entry, type EntrySource } from '../raft/index.js'
 import { readHex } from './crc32c.js';
 import type { ChainPosition, LogLines, Piece } from './log-state.js';
 import { chained, commandsIn, draft, finish, StoredEntry, type LineRun } from './record.js';
-import { TAIL_BYTES } from './sealed.js';
+import { TAIL_BYTES, bytesOfLines } from './sealed.js';
 
 const ARENA_BYTES = 256 * 1024;
 const encoder = new TextEncoder();
@@ -89,7 +89,7 @@ export class LogCache {
       this.#arenaAt += written;
       if (read === text.length) return { bytes: this.#arena, start, end: this.#arenaAt };
     }
-    const bytes = encoder.encode(text);
+    const bytes = bytesOfLines(text);
     return { bytes, start: 0, end: bytes.length };
   }
 
@@ -218,33 +218,20 @@ export class LogCache {
     return positionIn(piece, index - piece.first);
   }
 
-  /** The lines of the entries [first, last]. Throws if one of them is not in memory. Do not change the bytes. */
-  lines(first: number, last: number): Uint8Array {
-    if (last < first) return new Uint8Array(0);
-    const at = this.#find(first);
-    const piece = this.#pieces[at];
-    if (piece === undefined || last > this.last.index) {
-      throw new Error(`entries ${first} to ${last} are not all in memory`);
-    }
-    const start = piece.starts[first - piece.first] ?? 0;
-    const end = piece.starts[last - piece.first + 1];
-    return end === undefined ? this.#joined(at, start, last) : piece.bytes.subarray(start, end);
-  }
-
-  #joined(firstPiece: number, start: number, last: number): Uint8Array {
-    const parts: Uint8Array[] = [];
-    let size = 0;
-    let from: number | null = start;
-    for (let at = firstPiece; at < this.#pieces.length; at++) {
+  /**
+   * The lines of the entries [first, last], after the bytes in `front`. Throws if one of them is not in memory. Do not
+   * change the bytes.
+   */
+  lines(first: number, last: number, front: readonly Uint8Array[] = []): Uint8Array {
+    const parts = [...front];
+    for (let index = first, at = this.#find(first); index <= last; at++) {
       const piece = this.#pieces[at];
-      if (piece === undefined || piece.first > last) break;
-      const end = piece.starts[last - piece.first + 1] ?? endOf(piece);
-      const part = piece.bytes.subarray(from ?? piece.starts[0], end);
-      parts.push(part);
-      size += part.length;
-      from = null;
+      if (piece === undefined) throw new Error(`entries ${first} to ${last} are not all in memory`);
+      const end = Math.min(last + 1 - piece.first, countOf(piece));
+      parts.push(piece.bytes.subarray(piece.starts[index - piece.first], piece.starts[end]));
+      index = piece.first + end;
     }
-    return concatenate(parts, size);
+    return concatenate(parts);
   }
 
   /**
@@ -278,13 +265,10 @@ function positionIn({ first, bytes, starts }: Piece, line: number): ChainPositio
   return { index: first + line, term: termAt(bytes, starts[line] ?? 0), chain };
 }
 
-export function concatenate(
-  parts: readonly Uint8Array[],
-  size = parts.reduce((sum, part) => sum + part.length, 0),
-): Uint8Array {
+export function concatenate(parts: readonly Uint8Array[]): Uint8Array {
   const only = parts[0];
   if (parts.length === 1 && only !== undefined) return only;
-  const joined = new Uint8Array(size);
+  const joined = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;
   for (const part of parts) {
     joined.set(part, at);

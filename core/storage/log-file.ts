@@ -4,7 +4,7 @@
  */
 import type { Entry } from '../raft/index.js';
 import type { ChainPosition, LogProgress, LogState, Note, Segment } from './log-state.js';
-import { concatenate, LogCache } from './log-cache.js';
+import { LogCache } from './log-cache.js';
 import { noteLine } from './note.js';
 import { LOG, segmentPath } from './paths.js';
 import { submit, submitAll, type Requests } from './requests.js';
@@ -229,7 +229,7 @@ export class LogFile {
     // Every segment gets at least one entry, even if its header and its note already fill it.
     const limit = Math.max(this.#segmentBytes, offset + 1);
     const placed = this.cache.place(after.index + 1, last, offset, limit, active.positions);
-    const data = concatenate([...parts, this.cache.lines(after.index + 1, placed)]);
+    const data = this.cache.lines(after.index + 1, placed, parts);
     active.size = start + data.length;
     this.#progress.submitted = placed;
     this.#progress.unsynced = false;

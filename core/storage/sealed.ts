@@ -60,6 +60,12 @@ function parse(body: Uint8Array): unknown {
   }
 }
 
+/** The UTF-8 of a long text. Lines are mostly ASCII, and `encode` takes twice as long because it counts the bytes first. */
+export function bytesOfLines(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
+}
+
 /** Null if the bytes are not UTF-8. */
 export function textOf(bytes: Uint8Array): string | null {
   try {

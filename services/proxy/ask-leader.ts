@@ -42,7 +42,9 @@ export function leaderAsker({ address, isStopping, identity }: LeaderAccess): As
     for (;;) {
       try {
         const timeoutMs = allowedMs - passedMs();
-        return await askNode(ask, { address: address(), timeoutMs, ...caller });
+        const answer = askNode(ask, { address: address(), timeoutMs, ...caller });
+        // A change can't be taken back, and a transfer replaces the leader before it is answered.
+        return await (kind === 'read' ? unlessReplaced(answer, address) : answer);
       } catch (error) {
         if (!(error instanceof AdminFailed)) throw error;
         if (isBroken(error) && kind === 'change') throw unknownOutcome(error);
@@ -55,6 +57,20 @@ export function leaderAsker({ address, isStopping, identity }: LeaderAccess): As
       }
     }
   };
+}
+
+/** Rejects as soon as another node leads. A leader that is frozen or cut off neither answers nor breaks its connection. */
+function unlessReplaced<Response>(answer: Promise<Response>, address: () => string): Promise<Response> {
+  const asked = address();
+  let timer: NodeJS.Timeout;
+  const replaced = new Promise<never>((_, reject) => {
+    timer = setInterval(() => {
+      if (address() === asked || address() === '') return;
+      const message = `the leader at ${asked} was replaced before it answered; try again`;
+      reject(new AdminFailed(unaryError({ code: 'leader-changed', outcome: 'not-done', message })));
+    }, PAUSE_MS);
+  });
+  return Promise.race([answer, replaced]).finally(() => clearInterval(timer));
 }
 
 /** The connection broke after the call was sent. */

@@ -24,6 +24,18 @@ test('calls of operators wait for the next leader', async () => {
   });
 });
 
+test('a question of an operator to a frozen leader is answered by the next one', async () => {
+  await withCluster({}, async ({ cluster }) => {
+    const frozen = await leaderOf(cluster);
+    cluster.pause(frozen);
+    try {
+      expect((await cluster.admin.members(TIMEOUT_MS)).members).toHaveLength(3);
+    } finally {
+      cluster.resume(frozen);
+    }
+  });
+});
+
 test('without a majority, an operator hears before the deadline that nothing was done', async () => {
   await withCluster({}, async ({ cluster }) => {
     await Promise.all(cluster.nodes.map(({ name }) => cluster.kill(name)));

@@ -10,6 +10,7 @@ import { KeyIndex } from './key-index.js';
 import { changesAfter } from './restored-changes.js';
 import type { ByteString, ChangesRead, KeyRange, Pair, HistoryPosition } from './types.js';
 import { KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from './work.js';
+import { ShardedMap } from './sharded-map.js';
 
 export interface PairsFound {
   /** Empty if the pairs have more bytes than `bytesMax`. */
@@ -57,7 +58,7 @@ export class Keyspace {
    * A cache of the keys of both maps that were looked up, at about 40 bytes each. Without it, a lookup in the tree
    * takes about 15 string comparisons, most of them outside the CPU caches.
    */
-  readonly #found = new Map<ByteString, Item>();
+  readonly #found = new ShardedMap<Item>();
   readonly #changes = new ChangeLog();
   #revision = 1;
   /** The number of keys at `#revision`. */

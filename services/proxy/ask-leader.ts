@@ -60,7 +60,10 @@ export function leaderAsker({ address, isStopping, identity }: LeaderAccess): As
 }
 
 /** Rejects as soon as another node leads. A leader that is frozen or cut off neither answers nor breaks its connection. */
-function unlessReplaced<Response>(answer: Promise<Response>, address: () => string): Promise<Response> {
+function unlessReplaced<Response>(
+  answer: Promise<Response>,
+  address: () => string,
+): Promise<Response> {
   const asked = address();
   let timer: NodeJS.Timeout;
   const replaced = new Promise<never>((_, reject) => {

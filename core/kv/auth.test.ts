@@ -186,9 +186,9 @@ test('any users survive a snapshot', () => {
       const state = new State();
       for (const each of changes) state.write(each, state.store.auth.enabled ? 'root' : undefined);
       const lines = [...state.store.lines()];
-      const restoration = new SnapshotRestorer();
-      for (const line of lines) restoration.add(line);
-      const restored = Store.restored(restoration, state.store.appliedIndex);
+      const restorer = new SnapshotRestorer();
+      for (const line of lines) restorer.add(line);
+      const restored = Store.restored(restorer, state.store.appliedIndex);
       expect([...restored.lines()]).toEqual(lines);
       expect(restored.auth.tables).toEqual(state.store.auth.tables);
       expect(restored.memory).toBe(state.store.memory);

@@ -44,21 +44,21 @@ export type Simple = Put | Range | Delete;
 export function* perform(
   operation: Operation,
   branches: Iterator<boolean>,
-  performer: OperationExecutor,
+  executor: OperationExecutor,
 ): Steps<OperationResult> {
   switch (operation.kind) {
     case 'put':
-      return yield* performer.put(operation);
+      return yield* executor.put(operation);
     case 'range':
-      return yield* performer.range(operation);
+      return yield* executor.range(operation);
     case 'delete':
-      return yield* performer.delete(operation);
+      return yield* executor.delete(operation);
     case 'txn': {
       const succeeded = branches.next().value === true;
       const taken = succeeded ? operation.success : operation.failure;
       const results: OperationResult[] = [];
-      for (const each of taken) results.push(yield* perform(each, branches, performer));
-      return { kind: 'txn', revision: performer.revision, succeeded, results };
+      for (const each of taken) results.push(yield* perform(each, branches, executor));
+      return { kind: 'txn', revision: executor.revision, succeeded, results };
     }
   }
 }

@@ -184,9 +184,9 @@ export class Keyspace {
   }
 
   /** Finds the pairs of a range. Nothing may change before it is finished. */
-  *pairs(range: KeyRange, wanted: RangeQuery): Steps<PairsFound> {
-    const { at, limit, bytesMax, keysOnly } = wanted;
-    if (range.end === null) return this.#onePair(range.key, wanted);
+  *pairs(range: KeyRange, query: RangeQuery): Steps<PairsFound> {
+    const { at, limit, bytesMax, keysOnly } = query;
+    if (range.end === null) return this.#onePair(range.key, query);
     let pairs: Pair[] = [];
     let count = 0;
     let bytes = 0;

@@ -68,7 +68,7 @@ export class SnapshotRestorer {
   /** Counts the work of the restoration, and later the work on the restored state. */
   readonly work: WorkCounter;
   readonly #sliceUnits: number;
-  #reading = new RestoreProgress();
+  #progress = new RestoreProgress();
 
   /** `sliceUnits` is the amount of work that one call of `finish` does (see `work.ts`). */
   constructor(work = new WorkCounter(), sliceUnits: number = Infinity) {
@@ -78,37 +78,37 @@ export class SnapshotRestorer {
 
   /** Removes all lines and starts again. */
   begin(): void {
-    this.#reading = new RestoreProgress();
+    this.#progress = new RestoreProgress();
   }
 
   /** The format level in the head, or the first level if there is no valid head. */
   get formatLevel(): number {
-    return this.#reading.head?.formatLevel ?? FIRST_FORMAT;
+    return this.#progress.head?.formatLevel ?? FIRST_FORMAT;
   }
 
   add(line: string): void {
-    if (this.#reading.fault !== null) return;
-    this.#reading.lines += 1;
+    if (this.#progress.fault !== null) return;
+    this.#progress.lines += 1;
     this.work.total += 1 + unitsOf(line.length);
     try {
       this.#take(line);
     } catch (error) {
-      this.#reading.fault = faultOf(error);
+      this.#progress.fault = faultOf(error);
     }
   }
 
   /** Does a slice of the remaining work after the last line, before `end`. Returns true if nothing remains. */
   finish(): boolean {
-    if (this.#reading.fault !== null || this.#reading.restored !== null) return true;
-    this.#reading.steps ??= this.#finished();
+    if (this.#progress.fault !== null || this.#progress.restored !== null) return true;
+    this.#progress.steps ??= this.#finished();
     this.work.beginSlice(this.#sliceUnits);
     try {
-      const step = this.#reading.steps.next();
-      if (step.done === true) this.#reading.restored = step.value;
+      const step = this.#progress.steps.next();
+      if (step.done === true) this.#progress.restored = step.value;
       return step.done === true;
     } catch (error) {
-      this.#reading.fault = faultOf(error);
-      this.#reading.lines += 1;
+      this.#progress.fault = faultOf(error);
+      this.#progress.lines += 1;
       return true;
     }
   }
@@ -116,9 +116,9 @@ export class SnapshotRestorer {
   /** Returns the restored state and resets this object. Throws `SnapshotMalformed`. */
   end(): Restored {
     while (!this.finish());
-    const restored = this.#reading.restored;
+    const restored = this.#progress.restored;
     if (restored === null)
-      throw new SnapshotMalformed(this.#reading.lines, this.#reading.fault ?? '');
+      throw new SnapshotMalformed(this.#progress.lines, this.#progress.fault ?? '');
     this.begin();
     return restored;
   }
@@ -126,8 +126,8 @@ export class SnapshotRestorer {
   #take(text: string): void {
     const line = parseStateLine(text);
     if (line.kind === 'head') {
-      if (this.#reading.head !== null) throw new Malformed('is a second head');
-      this.#reading.head = line.head;
+      if (this.#progress.head !== null) throw new Malformed('is a second head');
+      this.#progress.head = line.head;
       return;
     }
     const head = this.#headRead();
@@ -139,21 +139,21 @@ export class SnapshotRestorer {
         this.#addOld(line.version, head);
         return;
       case 'session': {
-        const { sessions, lastSession } = this.#reading;
+        const { sessions, lastSession } = this.#progress;
         inOrder(lastSession, line.session.opened);
         if (sessions.get(line.session.session) !== undefined)
           throw new Malformed('is a second line of a session');
-        this.#reading.lastSession = line.session.opened;
+        this.#progress.lastSession = line.session.opened;
         sessions.add(line.session);
         return;
       }
       case 'lease': {
         const { lease } = line;
-        const { leases, lastLease } = this.#reading;
+        const { leases, lastLease } = this.#progress;
         if (!isBefore(lastLease, lease)) throw new Malformed('is out of order');
         if (leases.get(lease.lease) !== undefined)
           throw new Malformed('is a second line of a lease');
-        this.#reading.lastLease = lease;
+        this.#progress.lastLease = lease;
         leases.add(lease);
         return;
       }
@@ -161,20 +161,20 @@ export class SnapshotRestorer {
       case 'user':
       case 'role':
       case 'login':
-        this.#reading.auth.add(line);
+        this.#progress.auth.add(line);
         return;
       case 'member':
-        inOrder(this.#reading.lastMember, line.node);
-        this.#reading.lastMember = line.node;
-        this.#reading.members.set(line.node, line.member);
+        inOrder(this.#progress.lastMember, line.node);
+        this.#progress.lastMember = line.node;
+        this.#progress.members.set(line.node, line.member);
     }
   }
 
   *#finished(): Steps<Restored> {
     const head = this.#headRead();
     this.#checkLastOld();
-    const { live, dead, leases, sessions, members, bytes } = this.#reading;
-    const { auth } = this.#reading;
+    const { live, dead, leases, sessions, members, bytes } = this.#progress;
+    const { auth } = this.#progress;
     expectCount('keys', live.size, head.keys);
     expectCount('sessions', sessions.size, head.sessions);
     expectCount('leases', leases.size, head.leases);
@@ -192,25 +192,25 @@ export class SnapshotRestorer {
   }
 
   #headRead(): StateHead {
-    if (this.#reading.head === null) throw new Malformed('comes before the head');
-    return this.#reading.head;
+    if (this.#progress.head === null) throw new Malformed('comes before the head');
+    return this.#progress.head;
   }
 
   #addKey(pair: Pair, head: StateHead): void {
-    if (this.#reading.live.size > 0 && this.#reading.lastKey >= pair.key)
+    if (this.#progress.live.size > 0 && this.#progress.lastKey >= pair.key)
       throw new Malformed('is out of order');
     if (pair.key === '') throw new Malformed('has an empty key');
     if (pair.modRevision > head.revision) throw new Malformed('is newer than the state');
-    if (this.#reading.lastOld !== null) throw new Malformed('is a key after older versions');
-    if (pair.lease !== 0) this.#reading.leases.move(pair.key, 0, pair.lease);
+    if (this.#progress.lastOld !== null) throw new Malformed('is a key after older versions');
+    if (pair.lease !== 0) this.#progress.leases.move(pair.key, 0, pair.lease);
     const item = new Item(pair);
-    this.#reading.live.append(pair.key, item);
-    this.#reading.bytes += item.bytes;
-    this.#reading.lastKey = pair.key;
+    this.#progress.live.append(pair.key, item);
+    this.#progress.bytes += item.bytes;
+    this.#progress.lastKey = pair.key;
   }
 
   #addOld(version: Pair, head: StateHead): void {
-    const last = this.#reading.lastOld;
+    const last = this.#progress.lastOld;
     const isSameKey = last?.key === version.key;
     if (version.modRevision > head.revision) throw new Malformed('is newer than the state');
     if (last !== null && last.key > version.key) throw new Malformed('is out of order');
@@ -221,24 +221,24 @@ export class SnapshotRestorer {
       throw new Malformed('deletes a key that was not there');
     }
     if (!isSameKey) this.#checkLastOld();
-    this.#reading.lastOld = version;
-    const live = this.#reading.live.get(version.key);
+    this.#progress.lastOld = version;
+    const live = this.#progress.live.get(version.key);
     if (live === undefined) this.#addDead(version);
     else if (version.modRevision < live.changedAt) live.precede(version);
     else throw new Malformed('follows a version newer than its key');
   }
 
   #addDead(version: Pair): void {
-    const item = this.#reading.dead.get(version.key);
-    if (item === undefined) this.#reading.dead.set(version.key, new Item(version));
+    const item = this.#progress.dead.get(version.key);
+    if (item === undefined) this.#progress.dead.set(version.key, new Item(version));
     else if (isTombstone(version)) item.deletedAt = version.modRevision;
     else item.supersede(version);
   }
 
   /** Called after all older versions of a key: the key must exist now, or end with a deletion. */
   #checkLastOld(): void {
-    const last = this.#reading.lastOld;
-    if (last === null || isTombstone(last) || this.#reading.live.get(last.key) !== undefined)
+    const last = this.#progress.lastOld;
+    if (last === null || isTombstone(last) || this.#progress.live.get(last.key) !== undefined)
       return;
     throw new Malformed('follows a version of a key that is nowhere');
   }

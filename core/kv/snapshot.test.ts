@@ -311,13 +311,13 @@ describe('a restoration', () => {
 
   test('forgets what came before another beginning, and what it has given out', () => {
     const lines = linesOfSome();
-    const restoration = new SnapshotRestorer();
-    restoration.add('nonsense');
-    restoration.begin();
-    for (const line of lines) restoration.add(line);
-    expect(Store.restored(restoration, 8).keyCount).toBe(4);
-    for (const line of lines) restoration.add(line);
-    expect([...Store.restored(restoration, 8).lines()]).toEqual(lines);
+    const restorer = new SnapshotRestorer();
+    restorer.add('nonsense');
+    restorer.begin();
+    for (const line of lines) restorer.add(line);
+    expect(Store.restored(restorer, 8).keyCount).toBe(4);
+    for (const line of lines) restorer.add(line);
+    expect([...Store.restored(restorer, 8).lines()]).toEqual(lines);
   });
 
   test('is finished in slices, each of a bounded part', () => {
@@ -325,18 +325,18 @@ describe('a restoration', () => {
     for (let at = 1; at <= 3_000; at++) store.apply(at, '', command(`${String(at % 1_000)}x`));
     const lines = [...store.lines()];
     const work = new WorkCounter();
-    const restoration = new SnapshotRestorer(work, 100);
-    for (const line of lines) restoration.add(line);
+    const restorer = new SnapshotRestorer(work, 100);
+    for (const line of lines) restorer.add(line);
     const slices: number[] = [];
     for (let isDone = false; !isDone;) {
       const before = work.total;
-      isDone = restoration.finish();
+      isDone = restorer.finish();
       slices.push(work.total - before);
     }
     expect(slices.length).toBeGreaterThan(100);
     expect(Math.max(...slices)).toBeLessThan(140);
     const before = work.total;
-    const restored = Store.restored(restoration, 3_000);
+    const restored = Store.restored(restorer, 3_000);
     expect(work.total).toBe(before);
     expect([...restored.lines()]).toEqual(lines);
     expect(restored.changesFrom({ revision: 2, key: '' }, Infinity)).toEqual(

@@ -88,13 +88,13 @@ export class Store {
     this.appliedIndex = appliedIndex;
   }
 
-  /** Restores the state from lines that `restoration` has already received. Throws `SnapshotMalformed`. */
+  /** Restores the state from lines that `restorer` has already received. Throws `SnapshotMalformed`. */
   static restored(
-    restoration: SnapshotRestorer,
+    restorer: SnapshotRestorer,
     appliedIndex: number,
     rules: StateRules = productionRules,
   ): Store {
-    const restored = restoration.end();
+    const restored = restorer.end();
     const sessions = rules.restoresSessions() ? restored.sessions : new SessionTable();
     return new Store(rules, { ...restored, sessions }, rules.appliedBySnapshot(appliedIndex));
   }

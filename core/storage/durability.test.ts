@@ -2,7 +2,11 @@
 import fc from 'fast-check';
 import { logIndex, nodeId, term, type Entry, type LogIndex, type Vote } from '../raft/index.js';
 import { plainEntry } from '../raft/testing/plain-entry.js';
-import { commands, StorageBench, type RecoveredWithLines } from '../../simulator/cluster/index.js';
+import {
+  commands,
+  StorageHarness,
+  type RecoveredWithLines,
+} from '../../simulator/cluster/index.js';
 import { RULES } from './rules.js';
 import type { StorageEvent } from './types.js';
 
@@ -66,7 +70,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
 
 /** The storage's user: what it appended, what it was told, what it may therefore rely on. */
 class User {
-  readonly bench: StorageBench;
+  readonly bench: StorageHarness;
   /** What was ever appended at each index, as text: nothing else may come back. */
   readonly #everAppended = new Map<number, Set<string>>();
   /** The log as the user sees it; index 1 is at 0. */
@@ -82,7 +86,7 @@ class User {
   #seen = 0;
 
   constructor(seed: number, rules = RULES) {
-    this.bench = new StorageBench(seed, { segmentBytes: 1500, rules });
+    this.bench = new StorageHarness(seed, { segmentBytes: 1500, rules });
     this.bench.start();
   }
 

@@ -1,11 +1,11 @@
 import { logIndex, nodeId, term } from '../raft/index.js';
-import { commands, StorageBench } from '../../simulator/cluster/index.js';
+import { commands, StorageHarness } from '../../simulator/cluster/index.js';
 import { voteFile } from './identity.js';
 import { compare, inspect, type Inspection } from './inspect.js';
 import { segmentPath } from './paths.js';
 
-function written(seed: number, entryTerm = 1): StorageBench {
-  const bench = new StorageBench(seed);
+function written(seed: number, entryTerm = 1): StorageHarness {
+  const bench = new StorageHarness(seed);
   bench.start();
   bench.storage.saveVote({ term: term(2), votedFor: nodeId(3) });
   bench.storage.append(commands(1, 3));
@@ -16,7 +16,7 @@ function written(seed: number, entryTerm = 1): StorageBench {
   return bench;
 }
 
-const inspected = (bench: StorageBench): Inspection => bench.disk.runStart(inspect());
+const inspected = (bench: StorageHarness): Inspection => bench.disk.runStart(inspect());
 
 test('an inspection tells what is committed, what is confirmed, and what is not', () => {
   const bench = written(1);
@@ -88,7 +88,10 @@ test("a file of another node's directory is named", () => {
 });
 
 test('an empty directory is blank', () => {
-  expect(inspected(new StorageBench(1))).toMatchObject({ verdict: { code: 'blank' }, entries: [] });
+  expect(inspected(new StorageHarness(1))).toMatchObject({
+    verdict: { code: 'blank' },
+    entries: [],
+  });
 });
 
 test('directories of equal logs do not differ, however far each one is', () => {

@@ -1,7 +1,7 @@
 /** How much of the log may stay in memory is said in bytes, and given back in small pieces. */
 import fc from 'fast-check';
 import { logIndex, term, type Entry } from '../raft/index.js';
-import { StorageBench } from '../../simulator/cluster/index.js';
+import { StorageHarness } from '../../simulator/cluster/index.js';
 import { LogCache } from './log-cache.js';
 import { decodeLines } from './record.js';
 
@@ -23,7 +23,7 @@ test('how far back so many bytes reach', () => {
       fc.integer({ min: 0, max: 1_000_000 }),
       fc.nat(),
       (sizes, bytesMax, some) => {
-        const bench = new StorageBench(1);
+        const bench = new StorageHarness(1);
         bench.start();
         for (const entry of entries(sizes)) bench.storage.append([entry]);
         const last = 1 + (some % sizes.length);
@@ -39,7 +39,7 @@ test('how far back so many bytes reach', () => {
 });
 
 test('a start keeps the log in pieces that can be let go one by one', () => {
-  const bench = new StorageBench(1);
+  const bench = new StorageHarness(1);
   bench.start();
   bench.storage.append(entries(Array.from({ length: 12 }, () => 200_000)));
   bench.settle();
@@ -52,7 +52,7 @@ test('a start keeps the log in pieces that can be let go one by one', () => {
 });
 
 test('a slice of a snapshot is bounded in bytes, however long its lines are', () => {
-  const bench = new StorageBench(1);
+  const bench = new StorageHarness(1);
   bench.start();
   const marker = { index: logIndex(1), term: term(1), membership: { voters: [], learners: [] } };
   bench.storage.append([{ ...marker, body: { kind: 'snapshot' } }]);
@@ -88,7 +88,7 @@ test('a command that is made again from its line is equal to it', () => {
     fc.property(
       fc.array(fc.oneof(fc.nat(400), fc.nat(40_000)), { minLength: 1, maxLength: 12 }),
       (sizes) => {
-        const bench = new StorageBench(1);
+        const bench = new StorageHarness(1);
         bench.start();
         const appended = entries(sizes).map((entry, at) => ({
           ...entry,
@@ -129,7 +129,7 @@ test('consecutive commands share their source, but not with a log that a snapsho
 });
 
 test('the lines in memory are right when texts that are not ASCII reach the end of a buffer', () => {
-  const bench = new StorageBench(1);
+  const bench = new StorageHarness(1);
   bench.start();
   const body = { kind: 'command', text: `"text":"${'€'.repeat(9_000)}"` } as const;
   const appended = entries(Array<number>(25).fill(0)).map((entry) => ({ ...entry, body }));

@@ -1,6 +1,6 @@
 /** The write path: group commit, notes, rotation, cuts, failures. */
 import { logIndex, nodeId, term } from '../raft/index.js';
-import { BENCH_EXPECTATION, commands, StorageBench } from '../../simulator/cluster/index.js';
+import { BENCH_EXPECTATION, commands, StorageHarness } from '../../simulator/cluster/index.js';
 import { segmentPath } from './paths.js';
 import { Storage } from './storage.js';
 import type { DiskRequest, Recovered } from './types.js';
@@ -13,7 +13,7 @@ class ManualDisk {
   readonly storage: Storage;
 
   constructor() {
-    const bench = new StorageBench(1);
+    const bench = new StorageHarness(1);
     const recovered: Recovered = bench.start();
     this.storage = new Storage(this, recovered);
   }
@@ -151,7 +151,7 @@ test('a failed sync is reported once, and nothing is written after it', () => {
 });
 
 test('a full disk is said to be full, and what was acknowledged stays', () => {
-  const bench = new StorageBench(2);
+  const bench = new StorageHarness(2);
   bench.start();
   bench.storage.append(commands(1, 3));
   bench.settle();
@@ -181,7 +181,7 @@ test('rule 2: the vote is replaced by write, sync, rename, sync of the directory
 });
 
 test('R40: segments rotate at their size, and are removed oldest first as far as asked', () => {
-  const bench = new StorageBench(4, { segmentBytes: 700 });
+  const bench = new StorageHarness(4, { segmentBytes: 700 });
   bench.start();
   for (let first = 1; first <= 40; first += 2) {
     bench.storage.append(commands(first, 2));
@@ -223,7 +223,7 @@ test('R40: segments rotate at their size, and are removed oldest first as far as
 });
 
 test('R26: an entry stands in the file as soon as it is durable, as text', () => {
-  const bench = new StorageBench(6);
+  const bench = new StorageHarness(6);
   bench.start();
   bench.storage.append(commands(1, 1));
   bench.settle();
@@ -235,7 +235,7 @@ test('R26: an entry stands in the file as soon as it is durable, as text', () =>
 
 test('R38: on two nodes that batch differently, the entry lines are the same bytes', () => {
   const lines = [1, 2].map((node) => {
-    const bench = new StorageBench(node, { segmentBytes: node * 900 });
+    const bench = new StorageHarness(node, { segmentBytes: node * 900 });
     bench.start();
     for (let first = 1; first <= 60; first += node * 3) {
       bench.storage.append(commands(first, node * 3));
@@ -257,7 +257,7 @@ test('R38: on two nodes that batch differently, the entry lines are the same byt
 });
 
 test('recovery of the identity tells what it was made for', () => {
-  const bench = new StorageBench(9);
+  const bench = new StorageHarness(9);
   const { identity } = bench.start();
   bench.storage.saveIdentity({ ...identity, askedToLead: true });
   bench.settle();
@@ -270,7 +270,7 @@ test('recovery of the identity tells what it was made for', () => {
 });
 
 test('a log that ends at a marker goes on in the empty segment behind it', () => {
-  const bench = new StorageBench(5, { segmentBytes: 800 });
+  const bench = new StorageHarness(5, { segmentBytes: 800 });
   bench.start();
   bench.storage.append(commands(1, 9));
   bench.storage.append([{ index: logIndex(10), term: term(1), body: { kind: 'snapshot' } }]);

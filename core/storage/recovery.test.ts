@@ -1,6 +1,10 @@
 /** R38, rule 41: what a start makes of files that are not as they were written. */
 import { plainEntry } from '../raft/testing/plain-entry.js';
-import { commands, StorageBench, type RecoveredWithLines } from '../../simulator/cluster/index.js';
+import {
+  commands,
+  StorageHarness,
+  type RecoveredWithLines,
+} from '../../simulator/cluster/index.js';
 import { segmentPath } from './paths.js';
 import { noteLine } from './note.js';
 import {
@@ -18,7 +22,7 @@ const encoder = new TextEncoder();
 const summary = ({ entries, vote, snapshot, stateLines, identity }: RecoveredWithLines): string =>
   JSON.stringify({ entries: entries.map(plainEntry), vote, snapshot, stateLines, identity });
 
-function undamaged(bench: StorageBench): string {
+function undamaged(bench: StorageHarness): string {
   const before = bench.disk.snapshot();
   const found = bench.recover();
   bench.disk.restore(before);
@@ -27,7 +31,7 @@ function undamaged(bench: StorageBench): string {
 }
 
 /** The last entries before a snapshot, unconfirmed by their own segment: the snapshot may stand for them. */
-function withoutReplaced(bench: StorageBench): string {
+function withoutReplaced(bench: StorageHarness): string {
   const before = bench.disk.snapshot();
   const found = bench.recover();
   bench.disk.restore(before);
@@ -130,7 +134,7 @@ describe('rule 41: lines that are not where they were', () => {
 });
 
 test('rule 41: an unsynced tail of which a later page survived without an earlier one is cut', () => {
-  const bench = new StorageBench(3);
+  const bench = new StorageHarness(3);
   bench.start();
   bench.storage.append(commands(1, 3));
   bench.settle();
@@ -202,7 +206,7 @@ test('a torn tail of the log that a snapshot has replaced is no damage', () => {
 });
 
 test('a segment missing in the middle is damage, unless a snapshot stands for it (R40)', () => {
-  const bench = new StorageBench(5, { segmentBytes: 600 });
+  const bench = new StorageHarness(5, { segmentBytes: 600 });
   bench.start();
   for (let first = 1; first <= 30; first++) {
     bench.storage.append(commands(first, 1));

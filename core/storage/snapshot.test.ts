@@ -5,7 +5,7 @@ import {
   BENCH_EXPECTATION,
   commands,
   SimulatedDisk,
-  StorageBench,
+  StorageHarness,
 } from '../../simulator/cluster/index.js';
 import { snapshotPath, segmentPath } from './paths.js';
 import { Storage } from './storage.js';
@@ -18,9 +18,9 @@ const linesUpTo = (count: number): string[] =>
   Array.from({ length: count }, (_, at) => `{"key":"k${at}","value":"${'é'.repeat(at % 30)}"}`);
 
 /** A node with entries to 12 and a snapshot of 10. */
-function withSnapshot(seed: number, lines = linesUpTo(50), batch = 3): StorageBench {
+function withSnapshot(seed: number, lines = linesUpTo(50), batch = 3): StorageHarness {
   // Small enough that a marker ends a segment.
-  const bench = new StorageBench(seed, { segmentBytes: 8192 });
+  const bench = new StorageHarness(seed, { segmentBytes: 8192 });
   bench.start();
   for (let first = 1; first <= 9; first += batch) {
     bench.storage.append(commands(first, Math.min(batch, 10 - first)));
@@ -38,7 +38,7 @@ function withSnapshot(seed: number, lines = linesUpTo(50), batch = 3): StorageBe
   return bench;
 }
 
-const savedIn = (bench: StorageBench): SnapshotMeta => {
+const savedIn = (bench: StorageHarness): SnapshotMeta => {
   const event = bench.events.find(({ type }) => type === 'snapshot-saved');
   if (event?.type !== 'snapshot-saved') throw new Error('no snapshot was saved');
   return event.snapshot;
@@ -48,8 +48,8 @@ const typesOf = (events: readonly StorageEvent[]): string[] => events.map(({ typ
 
 /** Sends the source's snapshot from `from` on, in parts; returns what the receiver reported. */
 function transfer(
-  source: StorageBench,
-  target: StorageBench,
+  source: StorageHarness,
+  target: StorageHarness,
   part: number,
   from = 0,
   to = Infinity,
@@ -77,7 +77,7 @@ test('R38: the same state is the same file, whoever writes it and in whatever sl
 });
 
 test('writes go on while a snapshot is written', () => {
-  const bench = new StorageBench(1);
+  const bench = new StorageHarness(1);
   bench.start();
   bench.storage.append([{ index: logIndex(1), term: term(1), body: { kind: 'snapshot' } }]);
   bench.settle();
@@ -110,7 +110,7 @@ test('writes go on while a snapshot is written', () => {
 
 test("another cluster's snapshot is not installed", () => {
   const source = withSnapshot(1);
-  const target = new StorageBench(2);
+  const target = new StorageHarness(2);
   const node = { format: 1, clusterId: 'ffff', storeId: '77', voters: [], askedToLead: false };
   const identity = { ...BENCH_EXPECTATION, ...node };
   target.disk.runStart(Storage.initialise(identity, { term: term(0), votedFor: null }));
@@ -135,7 +135,7 @@ test("another cluster's snapshot is not installed", () => {
 });
 
 test('a large snapshot is synced on the way, so that no sync is a long one', () => {
-  const bench = new StorageBench(1);
+  const bench = new StorageHarness(1);
   bench.start();
   bench.storage.append([{ index: logIndex(1), term: term(1), body: { kind: 'snapshot' } }]);
   bench.settle();
@@ -174,7 +174,7 @@ test('a large snapshot is synced on the way, so that no sync is a long one', () 
 
 test.each([1, 7, 64, 100_000])('rule 32: a transfer in parts of %i bytes is installed', (part) => {
   const source = withSnapshot(1);
-  const target = new StorageBench(2);
+  const target = new StorageHarness(2);
   target.start();
   target.storage.append(commands(1, 4));
   target.settle();
@@ -199,7 +199,7 @@ test.each([1, 7, 64, 100_000])('rule 32: a transfer in parts of %i bytes is inst
 test('another leader goes on where one stopped; what does not fit is answered with what does', () => {
   const first = withSnapshot(1);
   const second = withSnapshot(2, undefined, 1);
-  const target = new StorageBench(3);
+  const target = new StorageHarness(3);
   target.start();
   transfer(first, target, 100, 0, 500);
   target.events = [];
@@ -216,7 +216,7 @@ test('any byte of a received snapshot changed: it is rejected, and starts over',
   const source = withSnapshot(1, linesUpTo(3));
   const meta = savedIn(source);
   const file = source.file(FILE);
-  const target = new StorageBench(2);
+  const target = new StorageHarness(2);
   target.start();
   for (let at = 0; at < file.length; at++) {
     const changed = file.slice();
@@ -235,7 +235,7 @@ test('any byte of a received snapshot changed: it is rejected, and starts over',
 
 test('rule 35: a snapshot that is not newer than what is committed is not taken', () => {
   const source = withSnapshot(1);
-  const target = new StorageBench(2);
+  const target = new StorageHarness(2);
   target.start();
   target.storage.append(commands(1, 11));
   target.settle();
@@ -254,7 +254,7 @@ test('rules 32, 34: whatever a crash leaves of an installation is the old state 
   fc.assert(
     fc.property(fc.nat(), fc.nat(80), fc.integer({ min: 1, max: 14 }), (seed, steps, entries) => {
       const source = withSnapshot(1);
-      const target = new StorageBench(seed, { segmentBytes: 300 });
+      const target = new StorageHarness(seed, { segmentBytes: 300 });
       target.start();
       // Entries of another term: a suffix that conflicts with the snapshot, where it is long enough.
       for (let first = 1; first <= entries; first++) {

@@ -1,6 +1,6 @@
 /** R38: whose directory it is, and whether it is one yet. */
 import { nodeId, term } from '../raft/index.js';
-import { BENCH_EXPECTATION, StorageBench } from '../../simulator/cluster/index.js';
+import { BENCH_EXPECTATION, StorageHarness } from '../../simulator/cluster/index.js';
 import { snapshotHeader } from './snapshot-file.js';
 import { footerOf } from './line-file.js';
 import { crc32c } from './crc32c.js';
@@ -24,7 +24,7 @@ test.each([
 });
 
 test('a half-made directory is blank, and is made again', () => {
-  const bench = new StorageBench(11);
+  const bench = new StorageHarness(11);
   bench.start();
   bench.kill();
   bench.disk.plant('identity.json', null);
@@ -42,7 +42,7 @@ test.each([
 ])(
   'a half-made directory may hold %s of an earlier, longer header, and is blank',
   (_what, left) => {
-    const bench = new StorageBench(11);
+    const bench = new StorageHarness(11);
     bench.start();
     bench.kill();
     bench.disk.plant('identity.json', null);
@@ -100,8 +100,8 @@ describe('R38: a file of another directory is refused by name, and nothing is ch
   });
 });
 
-function madeFor(owner: Partial<Owner>): StorageBench {
-  const bench = new StorageBench(1);
+function madeFor(owner: Partial<Owner>): StorageHarness {
+  const bench = new StorageHarness(1);
   const node = { format: 1, storeId: '0011223344', voters: [], askedToLead: false };
   const identity = { ...BENCH_EXPECTATION, ...node, ...owner };
   bench.disk.runStart(Storage.initialise(identity, { term: term(9), votedFor: nodeId(1) }));

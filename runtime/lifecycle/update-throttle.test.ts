@@ -1,9 +1,9 @@
 import { UpdateThrottle } from './update-throttle.js';
 
 /** Which of ten looks are made, while the log grows by so many entries from one to the next. */
-function made(entries: number, pace = new UpdateThrottle()): number[] {
+function made(entries: number, throttle = new UpdateThrottle()): number[] {
   return Array.from({ length: 10 }, (_, look) => look).filter(
-    (look) => !pace.shouldSkip((look + 1) * entries),
+    (look) => !throttle.shouldSkip((look + 1) * entries),
   );
 }
 
@@ -17,9 +17,9 @@ test('one of three is made under load', () => {
 });
 
 test('all are made again when the load ends', () => {
-  const pace = new UpdateThrottle();
-  made(1_000, pace);
+  const throttle = new UpdateThrottle();
+  made(1_000, throttle);
 
-  expect([10_000, 10_000, 10_000].map((index) => pace.shouldSkip(index)).at(-1)).toBe(false);
-  expect(pace.shouldSkip(10_050)).toBe(false);
+  expect([10_000, 10_000, 10_000].map((index) => throttle.shouldSkip(index)).at(-1)).toBe(false);
+  expect(throttle.shouldSkip(10_050)).toBe(false);
 });

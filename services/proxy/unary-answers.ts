@@ -58,16 +58,16 @@ export class UnaryAnswers {
     return {
       dial: (endpoint, events) => {
         const cancel = (id: number): void => link.send([emptyRequest(id, RequestKind.cancel)]);
-        const collected = new PartialAnswers(this, cancel);
+        const partial = new PartialAnswers(this, cancel);
         const link: Link = transport.dial(endpoint, {
           connected: (welcome) => events.connected(welcome),
           lost: (reason, rejected) => {
-            collected.clear();
+            partial.clear();
             events.lost(reason, rejected);
           },
           replies: (replies) => {
             const passed = replies
-              .map((reply) => collected.take(reply))
+              .map((reply) => partial.take(reply))
               .filter((reply) => reply !== null);
             if (passed.length > 0) events.replies(passed);
           },
@@ -75,7 +75,7 @@ export class UnaryAnswers {
         return {
           send: (requests) => link.send(requests),
           close: () => {
-            collected.clear();
+            partial.clear();
             link.close();
           },
         };

@@ -71,7 +71,7 @@ export function isReadOnly({ success, failure }: TxnRequest): boolean {
 
 /** Sends the question. `wanted`: the type of the result. */
 export type Ask = <Case extends keyof Results>(
-  question: UnaryRequest,
+  unary: UnaryRequest,
   wanted: Case,
 ) => Promise<Answered<Case>>;
 
@@ -142,19 +142,19 @@ export class UnaryCalls {
   }
 
   /** Reads a range of any size in parts. Resolves with the last result, whose pairs `take` has got too. */
-  readInParts(call: CallEnd, question: UnaryRequest, take: TakePart): Promise<Answered<'range'>> {
-    return this.#readInParts(new OpenCall(this.#held, call), question, take);
+  readInParts(call: CallEnd, unary: UnaryRequest, take: TakePart): Promise<Answered<'range'>> {
+    return this.#readInParts(new OpenCall(this.#held, call), unary, take);
   }
 
   /** The same for a unary call. `keep` returns how many bytes of the answer it has kept so far. */
   collect(
     call: Call,
-    question: UnaryRequest,
+    unary: UnaryRequest,
     keep: (pairs: KeyValue[], isFirst: boolean) => number,
   ): Promise<Answered<'range'>> {
     const open = new OpenCall(this.#held, call);
     open.resize(0);
-    return this.#readInParts(open, question, (pairs, isFirst) => open.resize(keep(pairs, isFirst)));
+    return this.#readInParts(open, unary, (pairs, isFirst) => open.resize(keep(pairs, isFirst)));
   }
 
   /** For a call in another encoding than ours. Resolves with the payload of the result. */

@@ -1,5 +1,5 @@
 /** One fault, or links cut between proxies and nodes: nobody's call may fail, and nobody waits for long. */
-import { notice, quietPlan } from './availability.js';
+import { measureFaultImpact, quietPlan } from './availability.js';
 import type { SimulatedNode } from './node/node.js';
 import { complaintOf, GAP_MS_MAX, ONE_FAULTS, oneWay, without } from './one-fault.js';
 import type { World } from './world.js';
@@ -49,7 +49,7 @@ describe('whatever links are cut between proxies and nodes, one that is left wil
       const subsets = SUBSETS.filter(reachesSome);
       expect(subsets).toHaveLength(37);
       for (const subset of subsets) {
-        const noticed = notice(quietPlan(2, FEW), (world, leader) => {
+        const noticed = measureFaultImpact(quietPlan(2, FEW), (world, leader) => {
           cutLinks(world, leader, [subset]);
         });
         const { failed, objection } = noticed;
@@ -62,7 +62,9 @@ describe('whatever links are cut between proxies and nodes, one that is left wil
 
   test('five nodes, of which only the last receives from the proxy', () => {
     const plan = quietPlan(2, FEW, 5);
-    const noticed = notice(plan, (world, leader) => cutLinks(world, leader, [0b00_01_01_01_01]));
+    const noticed = measureFaultImpact(plan, (world, leader) =>
+      cutLinks(world, leader, [0b00_01_01_01_01]),
+    );
     expect(noticed).toMatchObject({ failed: [], objection: null });
     expect(noticed.gapMs).toBeLessThan(GAP_MS_MAX);
   });
@@ -74,9 +76,12 @@ describe('whatever links are cut between proxies and nodes, one that is left wil
       const some = PAIRS.filter((_, at) => at % 40 === 0);
       expect(whole.length).toBeGreaterThan(20);
       for (const pair of [...whole, ...some]) {
-        const noticed = notice(quietPlan(3, { ...FEW, proxies: 2 }), (world, leader) => {
-          cutLinks(world, leader, pair);
-        });
+        const noticed = measureFaultImpact(
+          quietPlan(3, { ...FEW, proxies: 2 }),
+          (world, leader) => {
+            cutLinks(world, leader, pair);
+          },
+        );
         const { failed, objection } = noticed;
         expect({ pair, failed, objection }).toEqual({ pair, failed: [], objection: null });
       }

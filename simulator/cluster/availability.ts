@@ -8,7 +8,7 @@ import type { Call } from './oracle/history.js';
 import { judge } from './oracle/index.js';
 import { drawPlan, type Parameters, type Plan } from './plan.js';
 import { finalStatuses } from './run.js';
-import type { SceneOptions } from './scene.js';
+import type { SimulationOptions } from './simulation.js';
 import { Trace } from './trace.js';
 import { World } from './world.js';
 
@@ -34,7 +34,7 @@ const QUIET: Partial<Parameters> = {
   ...{ directChance: 0, transcode: false, readersPerNode: 0, readerThinkMs: 0, watchers: 0 },
 };
 
-export interface Noticed {
+export interface FaultImpact {
   /** Calls that were made after the fault began, or were pending at that time. */
   readonly calls: number;
   /** Descriptions of the calls that were not answered correctly. */
@@ -55,12 +55,12 @@ export function quietPlan(seed: number, fixed: Partial<Parameters> = {}, nodes =
 }
 
 /** `strike` injects the fault; it gets the current leader. The fault lasts until the end of the measurement. */
-export function notice(
+export function measureFaultImpact(
   plan: Plan,
   strike: (world: World, leader: SimulatedNode) => void,
-  options: SceneOptions = {},
+  options: SimulationOptions = {},
   sink: ((line: string) => void) | null = null,
-): Noticed {
+): FaultImpact {
   const world = new World(plan, new Trace(sink), null, options);
   world.begin();
   world.run(WARM_UP_MS);

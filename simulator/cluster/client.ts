@@ -16,7 +16,7 @@ interface Caller {
 }
 
 /** An observer of the answers. */
-export interface ClientWatch {
+export interface ClientObserver {
   newestRevision(): number;
   acknowledged(call: Call, requestId: string | null): void;
 }
@@ -38,7 +38,7 @@ export class SimulatedClient extends ClientProcess {
     endpoints: readonly Process[],
     private readonly workload: Workload,
     private readonly history: History,
-    private readonly watch: ClientWatch,
+    private readonly watch: ClientObserver,
     private readonly onlyReads = false,
   ) {
     super(world, number, name, clockRate, endpoints);

@@ -2,7 +2,7 @@
 export { run, runPlan } from './run.js';
 export type { RunFailure, RunFigures, RunOptions, RunResult } from './run.js';
 export { FAULT_KINDS } from './faults/kinds.js';
-export type { FaultKind, Strike } from './faults/kinds.js';
+export type { FaultKind, PlannedFault } from './faults/kinds.js';
 export type { WorldRules } from './state-machines.js';
 export { drawPlan } from './plan.js';
 export type { Plan, PlanOverrides } from './plan.js';
@@ -19,6 +19,6 @@ export {
   commandBody,
   commands,
   recoverWithLines,
-  StorageBench,
-} from './storage-bench.js';
-export type { RecoveredWithLines } from './storage-bench.js';
+  StorageHarness,
+} from './storage-harness.js';
+export type { RecoveredWithLines } from './storage-harness.js';

@@ -7,7 +7,7 @@ import type { SimulatedNode } from './node/node.js';
 import type { Action } from './oracle/history.js';
 import { quietPlan } from './availability.js';
 import { Random } from './random.js';
-import type { SceneOptions } from './scene.js';
+import type { SimulationOptions } from './simulation.js';
 import { Trace } from './trace.js';
 import { Workload } from './workload.js';
 import { World } from './world.js';
@@ -62,7 +62,7 @@ class SteadyWorkload extends Workload {
 }
 
 /** Simulates so many hours. */
-export function liveLong(hours: number, seed = 1, options: SceneOptions = {}): LongLife {
+export function liveLong(hours: number, seed = 1, options: SimulationOptions = {}): LongLife {
   const end = hours * HOUR_MS;
   const quiet = quietPlan(seed, {
     ...{ clients: 3, callersPerClient: 2, thinkMs: 5_000, historyRevisions: 200 },

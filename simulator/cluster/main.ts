@@ -1,5 +1,5 @@
 /** `npm run simulate`: runs seeds, and prints the failures with the commands that repeat them. */
-import { runCrew } from './command/crew.js';
+import { runWorkerPool } from './command/worker-pool.js';
 import { runLife } from './command/life.js';
 import { readOptions, USAGE, type Options } from './command/options.js';
 import { Progress } from './command/progress.js';
@@ -39,7 +39,7 @@ async function runMany(options: Options): Promise<number> {
   const workers = Math.min(options.workers, options.seeds);
   const endingNow = ending(options);
   const progress = new Progress();
-  await runCrew(workers, tasks(options), (result) => {
+  await runWorkerPool(workers, tasks(options), (result) => {
     tally.add(result);
     if (result.failure !== null) {
       failed.push(result.seed);

@@ -1,4 +1,4 @@
-import { Agenda } from './agenda.js';
+import { EventQueue } from './event-queue.js';
 import { Network } from './network.js';
 import type { NetworkEvent, Side, NetworkConditions } from './network.js';
 import { Random } from './random.js';
@@ -17,11 +17,11 @@ class Pair {
   readonly received: number[] = [];
   listening = true;
   now = 0;
-  readonly agenda = new Agenda<NetworkEvent>();
+  readonly eventQueue = new EventQueue<NetworkEvent>();
   readonly network: Network<number>;
 
   constructor(seed: number) {
-    this.network = new Network<number>(this.agenda, new Random(seed), CONDITIONS, {
+    this.network = new Network<number>(this.eventQueue, new Random(seed), CONDITIONS, {
       accept: () => (this.listening ? -2 : null),
       opened: (process) => this.told.push(`${String(process)} opened`),
       received: (_process, _stream, _side: Side, messages) => this.received.push(...messages),
@@ -33,8 +33,8 @@ class Pair {
   }
 
   run(until = 100_000): void {
-    for (let next = this.agenda.nextTime; next <= until; next = this.agenda.nextTime) {
-      const item = this.agenda.take();
+    for (let next = this.eventQueue.nextTime; next <= until; next = this.eventQueue.nextTime) {
+      const item = this.eventQueue.take();
       if (item === undefined) return;
       this.now = item.time;
       this.network.handle(item.event, item.time);

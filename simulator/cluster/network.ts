@@ -4,7 +4,7 @@
  * one direction of a link is cut, its messages wait (TCP sends them again) until the link is restored or keepalive ends
  * the stream.
  */
-import type { Agenda } from './agenda.js';
+import type { EventQueue } from './event-queue.js';
 import type { Random } from './random.js';
 
 /** The side of a stream: 0 dialled it, 1 accepted it. */
@@ -37,7 +37,7 @@ export interface Lane<WireMessage> {
   /** In order; `at` never decreases. */
   readonly queue: Sent<WireMessage>[];
   lastAt: number;
-  /** The agenda contains a `lane` event for it. */
+  /** The eventQueue contains a `lane` event for it. */
   scheduled: boolean;
   /** Since when the first message waits at a cut link; null: it does not wait. */
   stalledSince: number | null;
@@ -106,7 +106,7 @@ export class Network<WireMessage> {
   private nextNumber = 1;
 
   constructor(
-    private readonly agenda: Pick<Agenda<NetworkEvent>, 'add'>,
+    private readonly eventQueue: Pick<EventQueue<NetworkEvent>, 'add'>,
     private readonly random: Random,
     private readonly conditions: NetworkConditions,
     private readonly processes: Processes<WireMessage>,
@@ -132,7 +132,7 @@ export class Network<WireMessage> {
       dialsLeft: DIALS,
     };
     this.streams.set(stream.id, stream);
-    this.agenda.add(now + this.delay(from, to), { type: 'dial', stream: stream.id });
+    this.eventQueue.add(now + this.delay(from, to), { type: 'dial', stream: stream.id });
     return stream.id;
   }
 
@@ -161,7 +161,7 @@ export class Network<WireMessage> {
     stream.phase = 'broken';
     const after =
       Math.max(stream.lanes[to].lastAt, now) + this.delay(stream.ends[side], stream.ends[to]);
-    this.agenda.add(after, { type: 'learn', stream: id, side: to });
+    this.eventQueue.add(after, { type: 'learn', stream: id, side: to });
   }
 
   /**
@@ -177,7 +177,7 @@ export class Network<WireMessage> {
       if (!arrives) this.loseSuffix(stream.lanes[side]);
       const wait = side === late ? this.conditions.keepAliveMs : this.random.exponential(2);
       const after = Math.max(now + wait, stream.lanes[side].lastAt);
-      this.agenda.add(after, { type: 'learn', stream: id, side });
+      this.eventQueue.add(after, { type: 'learn', stream: id, side });
     }
   }
 
@@ -195,7 +195,7 @@ export class Network<WireMessage> {
       const [from, peer] = [stream.ends[side], stream.ends[to]];
       const wait = this.isCut(from, peer) ? this.conditions.keepAliveMs : this.delay(from, peer);
       const after = Math.max(now + wait, stream.lanes[to].lastAt);
-      this.agenda.add(after, { type: 'learn', stream: stream.id, side: to });
+      this.eventQueue.add(after, { type: 'learn', stream: stream.id, side: to });
     }
   }
 
@@ -247,7 +247,11 @@ export class Network<WireMessage> {
         if (lane.stalledSince === null) continue;
         lane.stalledSince = null;
         lane.scheduled = true;
-        this.agenda.add(now + this.delay(from, to), { type: 'lane', stream: stream.id, to: side });
+        this.eventQueue.add(now + this.delay(from, to), {
+          type: 'lane',
+          stream: stream.id,
+          to: side,
+        });
       }
     }
   }
@@ -306,13 +310,13 @@ export class Network<WireMessage> {
       this.retryDial(stream, now);
     } else if (answer === null) {
       const back = now + this.delay(to, from);
-      this.agenda.add(back, { type: 'dial-failed', stream: stream.id, refused: true });
+      this.eventQueue.add(back, { type: 'dial-failed', stream: stream.id, refused: true });
     } else {
       stream.answer = answer;
       stream.phase = 'accepted';
       const lane = stream.lanes[0];
       lane.lastAt = now + this.delay(to, from);
-      this.agenda.add(lane.lastAt, { type: 'opened', stream: stream.id });
+      this.eventQueue.add(lane.lastAt, { type: 'opened', stream: stream.id });
       this.processes.opened(to, stream);
     }
   }
@@ -320,9 +324,9 @@ export class Network<WireMessage> {
   private retryDial(stream: Stream<WireMessage>, now: number): void {
     stream.dialsLeft -= 1;
     if (stream.dialsLeft > 0) {
-      this.agenda.add(now + DIAL_RETRY_MS, { type: 'dial', stream: stream.id });
+      this.eventQueue.add(now + DIAL_RETRY_MS, { type: 'dial', stream: stream.id });
     } else {
-      this.agenda.add(now, { type: 'dial-failed', stream: stream.id, refused: false });
+      this.eventQueue.add(now, { type: 'dial-failed', stream: stream.id, refused: false });
     }
   }
 
@@ -333,7 +337,8 @@ export class Network<WireMessage> {
       const lane = stream.lanes[0];
       lane.lastAt = Math.max(lane.lastAt, now + DIAL_RETRY_MS);
       stream.dialsLeft -= 1;
-      if (stream.dialsLeft > 0) this.agenda.add(lane.lastAt, { type: 'opened', stream: stream.id });
+      if (stream.dialsLeft > 0)
+        this.eventQueue.add(lane.lastAt, { type: 'opened', stream: stream.id });
       else this.break(stream.id, now);
       return;
     }
@@ -351,7 +356,7 @@ export class Network<WireMessage> {
     if (this.isCut(stream.ends[from], stream.ends[to])) {
       lane.stalledSince = now;
       const at = now + this.conditions.keepAliveMs;
-      this.agenda.add(at, { type: 'stall', stream: stream.id, to, since: now });
+      this.eventQueue.add(at, { type: 'stall', stream: stream.id, to, since: now });
       return;
     }
     let due = 0;
@@ -369,7 +374,7 @@ export class Network<WireMessage> {
     // Messages of the acceptor wait until the dialler knows that the stream is open.
     if (to === 0 && stream.phase === 'accepted') return;
     lane.scheduled = true;
-    this.agenda.add(Math.max(head.at, now), { type: 'lane', stream: stream.id, to });
+    this.eventQueue.add(Math.max(head.at, now), { type: 'lane', stream: stream.id, to });
   }
 
   private finish(stream: Stream<WireMessage>, side: Side, tell: boolean, refused = false): void {

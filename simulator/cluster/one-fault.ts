@@ -1,8 +1,8 @@
 /** All faults of a single node, disk or link in an otherwise healthy world, and what callers may notice of each. */
-import { notice, quietPlan, type Noticed } from './availability.js';
+import { measureFaultImpact, quietPlan, type FaultImpact } from './availability.js';
 import type { SimulatedNode } from './node/node.js';
 import type { Process } from './process.js';
-import type { SceneOptions } from './scene.js';
+import type { SimulationOptions } from './simulation.js';
 import type { World } from './world.js';
 
 type Strike = (world: World, leader: SimulatedNode, follower: SimulatedNode) => void;
@@ -63,7 +63,7 @@ export const ONE_FAULTS: readonly string[] = [LEADER_STAYS, LEADER_GOES].flatMap
 export function complaintOf(
   fault: string,
   seed: number,
-  options: SceneOptions = {},
+  options: SimulationOptions = {},
   sink: ((line: string) => void) | null = null,
 ): string | null {
   const strike = LEADER_STAYS[fault] ?? LEADER_GOES[fault];
@@ -72,11 +72,11 @@ export function complaintOf(
     const [follower] = without(world, leader);
     if (follower !== undefined) strike(world, leader, follower);
   };
-  const noticed = notice(quietPlan(seed), struck, options, sink);
+  const noticed = measureFaultImpact(quietPlan(seed), struck, options, sink);
   return complaint(noticed, fault in LEADER_STAYS);
 }
 
-function complaint(noticed: Noticed, leaderStays: boolean): string | null {
+function complaint(noticed: FaultImpact, leaderStays: boolean): string | null {
   const { calls, failed, objection, gapMs, slowestReadMs } = noticed;
   if (objection !== null) return objection;
   if (failed.length > 0)

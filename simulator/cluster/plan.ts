@@ -8,7 +8,7 @@ import {
   MEMBERSHIP_KINDS,
   OWN_DRAW_KINDS,
   type FaultKind,
-  type Strike,
+  type PlannedFault,
 } from './faults/kinds.js';
 import type { NetworkConditions } from './network.js';
 import { Random } from './random.js';
@@ -24,7 +24,7 @@ export interface Plan {
   /** How long faults are injected, ms. */
   readonly faultsMs: number;
   /** In order of time. */
-  readonly strikes: readonly Strike[];
+  readonly strikes: readonly PlannedFault[];
   /** The numbers of the calls that are made; null: all of them. */
   readonly calls: readonly number[] | null;
   readonly electionTimeoutMsMin: number;
@@ -179,8 +179,8 @@ function drawStrikes(
   kinds: readonly FaultKind[],
   shares: readonly number[],
   only: PlanOverrides,
-): readonly Strike[] {
-  const strikes: Strike[] = [];
+): readonly PlannedFault[] {
+  const strikes: PlannedFault[] = [];
   const share = random.pick(shares);
   for (const kind of kinds) {
     // Drawn even for disabled kinds, so that each kind keeps its draws.

@@ -22,7 +22,7 @@ import type { Random } from './random.js';
 import type { Trace } from './trace.js';
 
 /** A message between nodes, as an object or as bytes. */
-export type Travelling = PeerMessage | Uint8Array;
+export type PeerPayload = PeerMessage | Uint8Array;
 
 export type ReplicaMaker = (config: ReplicaConfig, from: RecoveredReplica, ports: Ports) => Replica;
 
@@ -44,7 +44,7 @@ export type WireMessage =
     }
   | { readonly type: 'greeting'; readonly from: 'client' | 'proxy'; readonly name: string }
   | { readonly type: 'welcome'; readonly welcome: Welcome }
-  | { readonly type: 'peer'; readonly message: Travelling }
+  | { readonly type: 'peer'; readonly message: PeerPayload }
   | { readonly type: 'requests'; readonly requests: readonly Request[] }
   | { readonly type: 'replies'; readonly replies: readonly Reply[] }
   | { readonly type: 'state'; readonly state: NodeState };
@@ -77,7 +77,7 @@ export type Signal =
     }
   | { readonly type: 'disk'; readonly completion: DiskCompletion }
   /** A message of a peer outside its stream: late, duplicated or out of order. */
-  | { readonly type: 'stray'; readonly from: number; readonly message: Travelling };
+  | { readonly type: 'stray'; readonly from: number; readonly message: PeerPayload };
 
 /** A process in one of its incarnations. */
 export interface Addressee {
@@ -98,7 +98,7 @@ export interface Environment {
   /** The probability that a Raft message is lost. */
   readonly lossChance: number;
   /** Loses a message on the way to the node that accepted this stream. */
-  lose(stream: number, message: Travelling): void;
+  lose(stream: number, message: PeerPayload): void;
   readonly network: Network<WireMessage>;
   /** Null: messages travel as objects. */
   readonly wire: Wire | null;

@@ -3,11 +3,11 @@
  * network and simulated disks, in simulated time. The seed determines every step.
  */
 import type { NodeId } from '../../core/raft/index.js';
-import { SimulatedClient, type ClientWatch } from './client.js';
+import { SimulatedClient, type ClientObserver } from './client.js';
 import { kindsOf, ownRandom } from './plan.js';
 import { Flooder } from './flooder.js';
 import { Faults } from './faults/faults.js';
-import type { FaultEvent } from './faults/reach.js';
+import type { FaultEvent } from './faults/fault-context.js';
 import { Invariants } from './invariants/index.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
 import { LeaseHolder } from './lease-holder.js';
@@ -21,7 +21,7 @@ import type { Wire } from './codecs.js';
 import type { Plan } from './plan.js';
 import { SimulatedProxy } from './proxy.js';
 import { Random } from './random.js';
-import { Scene, type SceneOptions } from './scene.js';
+import { Simulation, type SimulationOptions } from './simulation.js';
 import type { Trace } from './trace.js';
 import { Watcher } from './watcher.js';
 import { Workload } from './workload.js';
@@ -30,14 +30,14 @@ type WorldEvent = FaultEvent | { readonly type: 'examine' } | { readonly type: '
 
 const EXAMINE_EVERY_MS = 1_000;
 
-export interface WorldOptions extends SceneOptions {
+export interface WorldOptions extends SimulationOptions {
   /** Default: the random workload of the plan. */
   readonly workload?: Workload;
   /** How often the expensive invariants are checked, ms. Default: every second. */
   readonly examineEveryMs?: number;
 }
 
-export class World extends Scene<WorldEvent> {
+export class World extends Simulation<WorldEvent> {
   /** All nodes, including future and former members. */
   readonly allNodes: readonly SimulatedNode[];
   readonly proxies: readonly SimulatedProxy[];
@@ -286,7 +286,7 @@ export class World extends Scene<WorldEvent> {
   }
 
   /** Creates a client for each node, so that every leader and former leader constantly gets reads. */
-  private makeReaders(first: number, watch: ClientWatch): SimulatedClient[] {
+  private makeReaders(first: number, watch: ClientObserver): SimulatedClient[] {
     const nodes = this.plan.readersPerNode > 0 ? this.allNodes.slice(0, this.plan.nodes) : [];
     return nodes.map(
       (node, i) =>

@@ -4,7 +4,7 @@ export { Playground, type DataFile, type Resolve } from './playground.js';
 export { cutWords } from './cut-words.js';
 export { ELECTION_HEARTBEATS, SCRIPT_LIMITS } from './checks.js';
 export { decodeScript, encodeScript, scriptUntil } from './script.js';
-export { Tape } from './tape.js';
+export { ScriptPlayer } from './script-player.js';
 export type {
   Act,
   ActResult,

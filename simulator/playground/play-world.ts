@@ -6,12 +6,12 @@ import type { WorldRules } from '../cluster/state-machines.js';
 import { namedNode, type Named } from '../cluster/node/config.js';
 import type { SimulatedNode } from '../cluster/node/node.js';
 import { Operator } from '../cluster/faults/operator.js';
-import type { Process, Signal, Travelling } from '../cluster/process.js';
+import type { Process, Signal, PeerPayload } from '../cluster/process.js';
 import { SimulatedProxy } from '../cluster/proxy.js';
 import { Random } from '../cluster/random.js';
-import { Scene } from '../cluster/scene.js';
+import { Simulation } from '../cluster/simulation.js';
 import { Trace } from '../cluster/trace.js';
-import { Asker } from './asker.js';
+import { ManualClient } from './manual-client.js';
 import { CALM, calmPlan, JITTER } from './calm-plan.js';
 import { Feed } from './feed.js';
 import { fork, type Forked } from './fork.js';
@@ -31,7 +31,7 @@ type PlayEvent =
   /** The former leader campaigns as soon as it is connected. */
   | { readonly type: 'campaign'; readonly node: SimulatedNode; readonly looks: number };
 
-export class PlayWorld extends Scene<PlayEvent> {
+export class PlayWorld extends Simulation<PlayEvent> {
   /** All nodes that ever existed. Removed ones are not in service. */
   readonly nodes: SimulatedNode[] = [];
   readonly proxy: SimulatedProxy;
@@ -46,7 +46,7 @@ export class PlayWorld extends Scene<PlayEvent> {
   readonly dismissed = new Set<SimulatedNode>();
   /** As the user has set them. */
   readonly conditions: SimulatedConditions;
-  private readonly askers = new Map<number, Asker>();
+  private readonly askers = new Map<number, ManualClient>();
   private readonly cast: readonly Named[];
   private readonly voters: readonly NodeId[];
   private readonly watch: PlayWatch;
@@ -83,7 +83,7 @@ export class PlayWorld extends Scene<PlayEvent> {
   }
 
   /** People see the message on its way. */
-  override lose(stream: number, message: Travelling): void {
+  override lose(stream: number, message: PeerPayload): void {
     this.network.send(stream, 0, { type: 'peer', message }, this.now, true);
   }
 
@@ -111,7 +111,7 @@ export class PlayWorld extends Scene<PlayEvent> {
   }
 
   /** `id` 0: the client that uses the proxy. */
-  asker(id: number): Asker | null {
+  asker(id: number): ManualClient | null {
     return this.askers.get(id) ?? null;
   }
 
@@ -130,18 +130,18 @@ export class PlayWorld extends Scene<PlayEvent> {
 
   addAsker(id: number, endpoint: Process): void {
     const name = id === 0 ? 'client' : `client of ${endpoint.name}`;
-    const asker = new Asker(this, PROXY + 1 + this.askers.size, name, endpoint);
-    this.put(asker);
-    this.askers.set(id, asker);
-    asker.start();
+    const manualClient = new ManualClient(this, PROXY + 1 + this.askers.size, name, endpoint);
+    this.put(manualClient);
+    this.askers.set(id, manualClient);
+    manualClient.start();
   }
 
   name(process: number): { readonly node: number; readonly name: string } {
     const node = this.nodes[process];
     if (node !== undefined) return { node: node.id, name: node.name };
     if (process === PROXY) return { node: 0, name: this.proxy.name };
-    const asker = [...this.askers.values()].find(({ number }) => number === process);
-    return { node: 0, name: asker?.name ?? '' };
+    const manualClient = [...this.askers.values()].find(({ number }) => number === process);
+    return { node: 0, name: manualClient?.name ?? '' };
   }
 
   /** Advances the time to this moment, unless an event comes first. */

@@ -4,7 +4,7 @@
  */
 import type { ClusterStatus, FeedLine } from '../../proto/generated/relevo/v1/status.js';
 import type { WorldRules } from '../cluster/state-machines.js';
-import { Acting } from './acting.js';
+import { ActExecutor } from './act-executor.js';
 import { Faults } from './faults.js';
 import { Calls } from './calls.js';
 import { digestOf } from './digest.js';
@@ -42,7 +42,7 @@ export class Playground {
   private readonly world: PlayWorld;
   private readonly faults: Faults;
   private readonly asked = new Calls();
-  private readonly acting: Acting;
+  private readonly executor: ActExecutor;
 
   /** Throws a RangeError that explains what is wrong with the start. */
   constructor(start: Start, resolve: Resolve = noRules) {
@@ -50,7 +50,7 @@ export class Playground {
     const { rulesOff = [] } = this.start;
     this.world = new PlayWorld(this.start, rulesOff.length === 0 ? {} : resolve(rulesOff));
     this.faults = new Faults(this.world);
-    this.acting = new Acting(this.world, this.faults, this.asked);
+    this.executor = new ActExecutor(this.world, this.faults, this.asked);
   }
 
   /** Runs a script from its start. */
@@ -126,7 +126,7 @@ export class Playground {
     const checked = tried(act);
     if (typeof checked === 'string') return { ok: false, reason: checked };
     const { events: at, now: atMs } = this.world;
-    const result = this.acting.act(checked);
+    const result = this.executor.act(checked);
     if (result.ok) this.acts.push({ at, atMs, act: checked });
     return result;
   }

@@ -5,7 +5,7 @@
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ATTACKS } from './attacks/index.js';
-import type { Face, Finding, Targets } from './attacks/attack.js';
+import type { Listener, Finding, Targets } from './attacks/attack.js';
 
 export interface Order {
   readonly attack: string;
@@ -27,7 +27,7 @@ process.on('disconnect', () => process.exit(0));
 async function play({ attack, targets }: Order): Promise<Played> {
   const found = ATTACKS.find(({ name }) => name === attack);
   if (found === undefined) throw new Error(`there is no attack ${attack}`);
-  const findings = found.against.map(async (face: Face): Promise<Finding> => {
+  const findings = found.against.map(async (face: Listener): Promise<Finding> => {
     const timeUp = pause(PLAY_MS_MAX, null, { ref: false });
     const own = await Promise.race([found.play(targets[face], face), timeUp]);
     if (own === null) {

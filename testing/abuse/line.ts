@@ -1,5 +1,5 @@
 /** A trial as one line for people, and the words of its offenders on request. */
-import type { Judged } from './course.js';
+import type { Judged } from './attack-runner.js';
 import { growths } from './verdict.js';
 
 const NAME_WIDTH = 20;

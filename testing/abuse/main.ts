@@ -12,7 +12,7 @@ import { Cluster } from '../../tools/cluster/index.js';
 import { AttackerProcess } from './attacker-process.js';
 import { ATTACKS } from './attacks/index.js';
 import type { Attack } from './attacks/attack.js';
-import { Course, type Judged } from './course.js';
+import { AttackRunner, type Judged } from './attack-runner.js';
 import { detailsOf, lineOf } from './line.js';
 import type { Holding } from './processes.js';
 
@@ -101,18 +101,18 @@ async function attackAll(
   attacks: readonly Attack[],
   details: boolean,
 ): Promise<number> {
-  const course = await Course.begin(cluster, attacker);
-  const before = course.holdings();
+  const runner = await AttackRunner.begin(cluster, attacker);
+  const before = runner.holdings();
   const all: Judged[] = [];
   for (const attack of attacks) {
-    const judged = await course.play(attack);
+    const judged = await runner.play(attack);
     all.push(judged);
     console.log(lineOf(judged));
     if (details) for (const line of detailsOf(judged)) console.log(line);
   }
   await pause(REST_MS);
-  const left = leftOf(before, course.holdings());
-  await course.end();
+  const left = leftOf(before, runner.holdings());
+  await runner.end();
   const violated = all.filter(({ violations }) => violations.length > 0);
   const isBack = left.every(({ mib }) => mib <= LEFT_MIB_MAX);
   console.log(summaryOf(all, violated.length, left));

@@ -1,4 +1,4 @@
-import type { Window } from './healthy.js';
+import type { Window } from './healthy-clients.js';
 import { GROWTH_MIB_MAX, growths, violationsOf, type Trial } from './verdict.js';
 
 const WINDOW: Window = {

@@ -1,6 +1,6 @@
 /** What must hold while a cluster is attacked, and whether it did. */
 import type { Finding } from './attacks/attack.js';
-import type { Window } from './healthy.js';
+import type { Window } from './healthy-clients.js';
 import type { Holding } from './processes.js';
 
 export interface Trial {

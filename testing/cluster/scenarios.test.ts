@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { parseScenario, type PerformanceRecord } from '../../simulator/scenarios/index.js';
+import { parseScenario, type ScenarioRunRecord } from '../../simulator/scenarios/index.js';
 import { perform as performance } from '../../simulator/scenarios/language/index.js';
 import { ProcessStage } from '../../tools/scenarios/processes/process-stage.js';
 import { runOnProcesses } from '../../tools/scenarios/processes/run-on-processes.js';
@@ -21,7 +21,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-async function perform(text: string): Promise<PerformanceRecord> {
+async function perform(text: string): Promise<ScenarioRunRecord> {
   return runOnProcesses(parseScenario('t', text), {
     dataDirectory: join(folder, 'data'),
     saveDirectory: join(folder, 'saved'),
@@ -30,7 +30,7 @@ async function perform(text: string): Promise<PerformanceRecord> {
 }
 
 /** With what was seen instead. */
-function notHeld({ steps }: PerformanceRecord): readonly string[] {
+function notHeld({ steps }: ScenarioRunRecord): readonly string[] {
   return steps
     .flatMap(({ statements }) => statements)
     .filter(({ verdict }) => verdict !== 'held')

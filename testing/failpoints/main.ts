@@ -10,7 +10,7 @@ import { POINTS, STEPS, nameOf } from './catalogue.js';
 import { HOWS } from './order.js';
 import { Random } from '../../simulator/cluster/random.js';
 import { casesOf, nameOfCase, replayOf, type Case, type Share } from './run/case.js';
-import { Course, type CaseResult } from './run/course.js';
+import { CaseRunner, type CaseResult } from './run/case-runner.js';
 
 interface Options {
   readonly only?: string;
@@ -104,10 +104,10 @@ async function runAll(
   const endMs = performance.now() + minutes * MINUTE_MS;
   let lastId = 0;
   const work = async (): Promise<void> => {
-    const course = new Course(directory, () => (lastId += 1));
+    const runner = new CaseRunner(directory, () => (lastId += 1));
     for (let one = waiting.shift(); one !== undefined; one = waiting.shift()) {
-      if (performance.now() >= endMs) return course.end();
-      const result = await course.run(one);
+      if (performance.now() >= endMs) return runner.end();
+      const result = await runner.run(one);
       results.set(one, result);
       const verdict = result.objection === null ? 'passed' : `FAILED: ${result.objection}`;
       console.error(
@@ -115,7 +115,7 @@ async function runAll(
           `${String(result.acknowledged)} acknowledged, ${result.seconds.toFixed(1)} s, ${verdict}`,
       );
     }
-    await course.end();
+    await runner.end();
   };
   await Promise.all(Array.from({ length: Math.min(clusters, cases.length) }, work));
   return results;

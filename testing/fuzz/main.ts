@@ -6,7 +6,7 @@
 import process from 'node:process';
 import { Progress } from '../../simulator/cluster/command/progress.js';
 import { readOptions, USAGE, type Options } from './options.js';
-import { Crew } from './run/crew.js';
+import { WorkerPool } from './run/worker-pool.js';
 import { examine, inputOf, kindOf } from './run/examine.js';
 import { Figures } from './run/figures.js';
 import { shrink } from './run/shrink.js';
@@ -35,7 +35,7 @@ async function runMany(options: Options, chosen: readonly number[]): Promise<num
   // What was begun comes to its end; a second one ends it all.
   for (const signal of SIGNALS) process.once(signal, () => (endMs = performance.now()));
   const progress = new Progress();
-  const crew = new Crew({
+  const pool = new WorkerPool({
     workers: options.workers,
     hangMs: options.hangMs,
     tasks: tasksOf(
@@ -59,7 +59,7 @@ async function runMany(options: Options, chosen: readonly number[]): Promise<num
       failures.push(failure);
     },
   });
-  await crew.run();
+  await pool.run();
   progress.end();
   const seconds = (performance.now() - began) / 1000;
   for (const failure of firstOfEachKind(failures)) await tell(failure);
@@ -73,7 +73,7 @@ async function runMany(options: Options, chosen: readonly number[]): Promise<num
         `other ones begin at --start ${options.start + figures.inputs}`,
     );
   }
-  console.log(figures.line(seconds, crew.peakBytes));
+  console.log(figures.line(seconds, pool.peakBytes));
   return figures.failures === 0 && oneSided.length === 0 ? 0 : 1;
 }
 

@@ -9,8 +9,8 @@ import process from 'node:process';
 import { Command, InvalidArgumentError } from 'commander';
 import { run } from './arena/command.js';
 import { REPOSITORY } from './arena/repository.js';
-import { runCourse } from './course.js';
-import { endWithParent, isInside, missing, runInside } from './enclosure.js';
+import { runNemesis } from './run.js';
+import { endWithParent, isInside, missing, runInside } from './namespaces.js';
 import { calibrate } from './etcd/calibration.js';
 import { FAULT_NAMES, type FaultName } from './faults/index.js';
 
@@ -61,7 +61,7 @@ async function main(options: Options): Promise<number> {
   const about = { seed, minutes, nodes, clients, thinkMs: options.think, directory, say };
   const passed =
     options.calibrate === undefined
-      ? await runCourse({ ...about, kinds: faults })
+      ? await runNemesis({ ...about, kinds: faults })
       : await calibrate({ ...about, directory: join(directory, 'calibration') });
   // The kernel ends whatever is left.
   process.exit(passed ? 0 : 1);

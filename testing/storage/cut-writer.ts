@@ -19,7 +19,7 @@ import { Random } from '../../simulator/cluster/random.js';
 import {
   recoverWithLines,
   type RecoveredWithLines,
-} from '../../simulator/cluster/storage-bench.js';
+} from '../../simulator/cluster/storage-harness.js';
 import { entryOf, MARKER_EVERY, PLANTED, stateOf, voteOf, type CutReport } from './cut-report.js';
 
 const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };

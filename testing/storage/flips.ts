@@ -3,7 +3,7 @@
  * never gives a value that was not written, nor a vote out of a damaged file.
  */
 import { plainEntry } from '../../core/raft/testing/plain-entry.js';
-import type { RecoveredWithLines } from '../../simulator/cluster/storage-bench.js';
+import type { RecoveredWithLines } from '../../simulator/cluster/storage-harness.js';
 import { readHeader, readNote } from '../../core/storage/note.js';
 import { alterations, linesOf, type Alteration, type Thoroughness } from './alterations.js';
 import { CUT } from '../../core/storage/paths.js';

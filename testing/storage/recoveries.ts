@@ -13,7 +13,7 @@ import {
 import {
   recoverWithLines,
   type RecoveredWithLines,
-} from '../../simulator/cluster/storage-bench.js';
+} from '../../simulator/cluster/storage-harness.js';
 import { isReadAtStart, type CrashState, type CrashStates } from './crash-states.js';
 import { Volume } from './volume.js';
 

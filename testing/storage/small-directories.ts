@@ -4,7 +4,7 @@ import { Storage } from '../../core/storage/index.js';
 import {
   recoverWithLines,
   type RecoveredWithLines,
-} from '../../simulator/cluster/storage-bench.js';
+} from '../../simulator/cluster/storage-harness.js';
 import { cutFile } from '../../core/storage/identity.js';
 import { CUT } from '../../core/storage/paths.js';
 import { RecordingDisk } from './recording-disk.js';

@@ -9,7 +9,7 @@ import {
   settingsDirectory,
   invocationDirectory,
 } from '../../runtime/config/index.js';
-import { Prompt, settingsFor, terminalWorld } from '../../services/client/cli/index.js';
+import { Prompt, settingsFor, terminalEnvironment } from '../../services/client/cli/index.js';
 import { bannerLines, startLines } from './banner.js';
 import { Cluster } from './cluster.js';
 import { ControlSocket } from './control-socket.js';
@@ -105,11 +105,11 @@ async function stayUp(cluster: Cluster, ending: Ending): Promise<void> {
     stopWatching();
     return;
   }
-  const terminal = terminalWorld();
-  const world = { ...terminal, environment: { ...terminal.environment, ...cluster.environment } };
+  const terminal = terminalEnvironment();
+  const cli = { ...terminal, environment: { ...terminal.environment, ...cluster.environment } };
   const prompt = new Prompt({
-    world,
-    settings: settingsFor(cluster.endpoints, world, cluster.tlsDirectory),
+    cli,
+    settings: settingsFor(cluster.endpoints, cli, cluster.tlsDirectory),
     verbs: promptVerbs(cluster),
     historyFile: join(cluster.dataDirectory, '.prompt-history'),
     input: process.stdin,

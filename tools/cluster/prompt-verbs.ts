@@ -189,8 +189,8 @@ async function noted<Result>(call: Call, text: string, work: Promise<Result>): P
   }
 }
 
-function print({ print: printer, world }: Call, text: string): void {
-  const lines = printer.decorated ? wrapped(text, world.stdout.columns) : text.split('\n');
+function print({ print: printer, cli }: Call, text: string): void {
+  const lines = printer.decorated ? wrapped(text, cli.stdout.columns) : text.split('\n');
   for (const line of lines) printer.line(line);
 }
 

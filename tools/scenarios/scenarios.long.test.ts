@@ -7,7 +7,7 @@ import {
   parseScenario,
   runInPlayground,
   runsOf,
-  type PerformanceRecord,
+  type ScenarioRunRecord,
 } from '../../simulator/scenarios/index.js';
 
 const stage = {
@@ -18,7 +18,7 @@ const stage = {
 const lessons = scenarioNames().map((name) => lessonOf(scenarioSource(name)));
 
 /** What did not hold, with what was seen instead. */
-function failures({ steps }: PerformanceRecord): readonly string[] {
+function failures({ steps }: ScenarioRunRecord): readonly string[] {
   return steps.flatMap(({ statements }) =>
     statements
       .filter(({ verdict }) => verdict === 'failed')
@@ -55,7 +55,7 @@ describe('R65 the scenarios', () => {
 
   test('the same scenario twice is the same to the last remark', () => {
     const { scenario } = lessonOf(scenarioSource('leader-off'));
-    const run = (): PerformanceRecord =>
+    const run = (): ScenarioRunRecord =>
       runInPlayground(scenario, { ruleOff: false, fast: false }, stage);
     expect(run()).toEqual(run());
   });

@@ -40,9 +40,9 @@ export function txn(
 
 /** Restores the state from the lines of a snapshot. Throws `SnapshotMalformed`. */
 export function storeFrom(lines: Iterable<string>, appliedIndex: number): Store {
-  const restoration = new SnapshotRestorer();
-  for (const line of lines) restoration.add(line);
-  return Store.restored(restoration, appliedIndex);
+  const restorer = new SnapshotRestorer();
+  for (const line of lines) restorer.add(line);
+  return Store.restored(restorer, appliedIndex);
 }
 
 export const EVERYTHING: KeyRange = { key: '\0', end: '\0' };

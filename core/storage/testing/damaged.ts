@@ -1,6 +1,6 @@
 /** Data directories for tests, and the result of recovery after one of their files was changed. */
 import { logIndex, nodeId, term } from '../../raft/index.js';
-import { commands, StorageBench } from '../../../simulator/cluster/index.js';
+import { commands, StorageHarness } from '../../../simulator/cluster/index.js';
 import { segmentPath } from '../paths.js';
 import type { Recovered } from '../types.js';
 
@@ -8,9 +8,9 @@ export const LOG = segmentPath(1);
 export const MEMBERSHIP = { voters: [nodeId(1), nodeId(2), nodeId(3)], learners: [] };
 
 /** A directory with some entries from three writes. A note confirms all of them. */
-export function written(): StorageBench {
+export function written(): StorageHarness {
   // Small enough that a new segment starts at a marker.
-  const bench = new StorageBench(7, { segmentBytes: 8192 });
+  const bench = new StorageHarness(7, { segmentBytes: 8192 });
   bench.start();
   bench.storage.saveVote({ term: term(1), votedFor: nodeId(2) });
   for (const first of [1, 4, 7]) {
@@ -23,7 +23,7 @@ export function written(): StorageBench {
   return bench;
 }
 
-export function withSnapshot(): StorageBench {
+export function withSnapshot(): StorageHarness {
   const bench = written();
   bench.start();
   const marker = { index: logIndex(10), term: term(1), membership: MEMBERSHIP };
@@ -43,7 +43,11 @@ export function withSnapshot(): StorageBench {
 const bytes = new TextDecoder('latin1');
 
 /** The result of recovery after one file was replaced, on a copy of the disk. */
-export function withFile(bench: StorageBench, path: string, contents: Uint8Array | null): Outcome {
+export function withFile(
+  bench: StorageHarness,
+  path: string,
+  contents: Uint8Array | null,
+): Outcome {
   const before = bench.disk.snapshot();
   bench.disk.plant(path, contents);
   const planted = textOf(bench);
@@ -54,7 +58,7 @@ export function withFile(bench: StorageBench, path: string, contents: Uint8Array
 }
 
 /** All files as one text, with a character for each byte. */
-function textOf({ disk }: StorageBench): string {
+function textOf({ disk }: StorageHarness): string {
   return disk
     .files()
     .flatMap(([path, data]) => [path, bytes.decode(data)])
@@ -62,7 +66,7 @@ function textOf({ disk }: StorageBench): string {
 }
 
 export interface Outcome {
-  readonly found: ReturnType<StorageBench['recover']>;
+  readonly found: ReturnType<StorageHarness['recover']>;
   readonly untouched: boolean;
 }
 

@@ -19,13 +19,13 @@ export function performLesson(name: string, text: string, ruleOff: boolean): Per
   const stage = new PlaygroundStage({ resolve: resolveRules, sha256: fingerprint });
   /** When each statement was done. */
   const places = new Map<StatementRecord, Place>();
-  const audience = {
+  const observer = {
     statementDone: (record: StatementRecord) => {
       const { atMs, acts } = stage.playground.moment;
       places.set(record, { atMs, acts });
     },
   };
-  const performance = perform(parseScenario(name, text), { ruleOff, fast: true, audience });
+  const performance = perform(parseScenario(name, text), { ruleOff, fast: true, observer });
   /** The number of acts before each step. */
   const acts: number[] = [];
   let turn = performance.next();

@@ -4,7 +4,7 @@ import {
   encodeScript,
   Playground,
   scriptUntil,
-  Tape,
+  ScriptPlayer,
   type Moment,
   type Script,
 } from '../../../simulator/playground/index.js';
@@ -24,7 +24,7 @@ const STEP_MS_MIN = 0.01;
 const KEYS_MAX = 200;
 
 let playground: Playground | null = null;
-let tape: Tape | null = null;
+let player: ScriptPlayer | null = null;
 let speed = 0;
 let lastAt = performance.now();
 const NONE: Moment = { events: -1, atMs: -1, acts: -1 };
@@ -60,8 +60,8 @@ function pass(world: Playground, ms: number): void {
     const pace = paceAt(speed, world.travelMs);
     const step = Math.min(left * pace, Math.max(STEP_MS_MIN, world.nextMs - world.atMs));
     left -= step / pace;
-    if (tape === null) world.advance(step);
-    else if (tape.advance(world, step)) {
+    if (player === null) world.advance(step);
+    else if (player.advance(world, step)) {
       speed = 0;
       show();
       post({ type: 'held' });
@@ -75,7 +75,7 @@ function take(message: ToWorker): void {
     case 'lesson': {
       const { steps, script } = performLesson(message.name, message.text, message.ruleOff);
       begin(new Playground(script.start, resolveRules));
-      tape = new Tape(script);
+      player = new ScriptPlayer(script);
       post({ type: 'lesson', steps });
       return;
     }
@@ -103,16 +103,16 @@ function take(message: ToWorker): void {
 
 /** Plays the part of the lesson between two places. If `from` has passed, the lesson first runs again up to there. */
 function playTo(from: Place, to: Place): void {
-  if (tape === null || playground === null) return;
+  if (player === null || playground === null) return;
   const { atMs, acts } = playground.moment;
   if (atMs > from.atMs || acts > from.acts) {
-    const { script } = tape;
+    const { script } = player;
     begin(new Playground(script.start, resolveRules));
-    tape = new Tape(script);
+    player = new ScriptPlayer(script);
   }
-  tape.end = from;
-  tape.advance(playground, Infinity);
-  tape.end = to;
+  player.end = from;
+  player.advance(playground, Infinity);
+  player.end = to;
   show();
 }
 
@@ -123,7 +123,7 @@ function load(script: Script): void {
   const story = new Playground(script.start, resolveRules);
   begin(story);
   const past: Picture[] = [];
-  const whole = new Tape(script);
+  const whole = new ScriptPlayer(script);
   whole.end = { acts: script.acts.length, atMs: script.atMs };
   for (let i = 1; i < PICTURES; i += 1) {
     whole.advance(story, script.atMs / PICTURES);
@@ -137,7 +137,7 @@ function load(script: Script): void {
 
 function begin(next: Playground): void {
   playground = next;
-  tape = null;
+  player = null;
   told = 0;
   last = NONE;
   calls = '';
@@ -180,7 +180,7 @@ function answerTo(world: Playground, question: Question): unknown {
   switch (question.type) {
     case 'act': {
       // The user's own action ends the lesson.
-      tape = null;
+      player = null;
       const result = world.act(question.act);
       show();
       return result;
@@ -230,7 +230,7 @@ function bestNode(world: Playground): number {
 /** Restores the playground at this moment. The later history is discarded; the page already has the earlier one. */
 function fork(world: Playground, moment: Moment): void {
   playground = Playground.replay(scriptUntil(world.script, moment), resolveRules);
-  tape = null;
+  player = null;
   told = playground.feed().length;
   calls = '';
   post({ type: 'forked', atMs: moment.atMs });

@@ -9,7 +9,7 @@ const NEWEST = 1_500;
 const LINES_MAX = 5_000;
 
 /** A period with one term and one leader; leader 0: there was none. */
-export interface Reign {
+export interface LeadershipPeriod {
   readonly fromMs: number;
   readonly term: number;
   readonly leader: number;
@@ -25,7 +25,7 @@ export interface Mark {
 export class Timeline {
   frames: Frame[] = [];
   lines: FeedLine[] = [];
-  reigns: Reign[] = [];
+  reigns: LeadershipPeriod[] = [];
 
   clear(): void {
     this.frames = [];

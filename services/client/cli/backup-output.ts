@@ -20,7 +20,7 @@ import {
 import { backupWriter, type LineFileWriter } from '../../../core/storage/index.js';
 import { syncDirectory } from './directory.js';
 import { UsageError } from './exit-code.js';
-import type { Output } from './world.js';
+import type { Output } from './environment.js';
 
 export interface BackupOutput {
   write(part: Uint8Array): void;

@@ -11,11 +11,11 @@ import type { Connections } from './connections.js';
 import { Interrupted } from './exit-code.js';
 import { Printer } from './printer.js';
 import type { Settings } from './settings.js';
-import type { StatusReader, CliEnvironment } from './world.js';
+import type { StatusReader, CliEnvironment } from './environment.js';
 
 export class Call {
   readonly settings: Settings;
-  readonly world: CliEnvironment;
+  readonly cli: CliEnvironment;
   readonly print: Printer;
   /** Aborted at Ctrl+C. */
   readonly signal: AbortSignal;
@@ -23,13 +23,13 @@ export class Call {
 
   constructor(
     settings: Settings,
-    world: CliEnvironment,
+    cli: CliEnvironment,
     connections: Connections,
     signal: AbortSignal,
   ) {
     this.settings = settings;
-    this.world = world;
-    this.print = new Printer(settings.form, world);
+    this.cli = cli;
+    this.print = new Printer(settings.form, cli);
     this.signal = signal;
     this.#connections = connections;
   }
@@ -86,7 +86,7 @@ export class Call {
 
   /** `-` reads all of standard input, as bytes. */
   async value(argument: string): Promise<Uint8Array> {
-    if (argument === '-') return this.world.readInput();
+    if (argument === '-') return this.cli.readInput();
     return argumentBytes(argument, this.settings.valuesAreBase64);
   }
 

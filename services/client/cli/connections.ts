@@ -4,19 +4,19 @@
 import type { ConnectOptions, RelevoClient } from '../index.js';
 import { StatusUnavailable } from './status-client.js';
 import type { Settings } from './settings.js';
-import type { StatusReader, CliEnvironment } from './world.js';
+import type { StatusReader, CliEnvironment } from './environment.js';
 
 const CLIENT_NAME = 'relevo';
 const CLOSE_MS_MAX = 1_000;
 const WAIT_NOTE_MS = 1_000;
 
 export class Connections {
-  readonly #world: CliEnvironment;
+  readonly #cli: CliEnvironment;
   readonly #clients = new Map<string, Promise<RelevoClient>>();
   readonly #statuses = new Map<string, StatusReader>();
 
-  constructor(world: CliEnvironment) {
-    this.#world = world;
+  constructor(cli: CliEnvironment) {
+    this.#cli = cli;
   }
 
   client(settings: Settings, signal: AbortSignal): Promise<RelevoClient> {
@@ -31,7 +31,7 @@ export class Connections {
       ...(clusterId !== null && { clusterId }),
       ...(user !== null && { user }),
     };
-    const client = this.#world.connect(endpoints, options);
+    const client = this.#cli.connect(endpoints, options);
     this.#clients.set(name, client);
     this.#noteWaiting(endpoints.join(','), client);
     // The next command tries to connect again.
@@ -44,14 +44,14 @@ export class Connections {
     if (silence !== null) return silent(silence);
     const name = nameOf(settings);
     const status =
-      this.#statuses.get(name) ?? this.#world.openStatus(endpoints, tlsDirectory, clusterId);
+      this.#statuses.get(name) ?? this.#cli.openStatus(endpoints, tlsDirectory, clusterId);
     this.#statuses.set(name, status);
     return status;
   }
 
   /** Tells a person what the command is waiting for. A script needs no message; it waits for the timeout. */
   #noteWaiting(name: string, client: Promise<RelevoClient>): void {
-    const { stderr } = this.#world;
+    const { stderr } = this.#cli;
     if (!stderr.isTerminal) return;
     const timer = setTimeout(
       () => stderr.write(`waiting for ${name} (press Ctrl+C to stop) ...\n`),

@@ -6,7 +6,7 @@ export { Call } from './call.js';
 export { StatusClient, leaderOf } from './status-client.js';
 export { newestStateFile } from './data-files.js';
 export { ExitCode, exitCodeOf, PreconditionFailed } from './exit-code.js';
-export { terminalWorld } from './process-world.js';
+export { terminalEnvironment } from './terminal.js';
 export { Prompt } from './prompt.js';
 export { settingsFor } from './settings.js';
 export { optional, required, type Verb } from './verb.js';

@@ -5,7 +5,7 @@ import type { Pair } from '../index.js';
 import { shown } from './bytes.js';
 import { shownWords } from './escapes.js';
 import type { Form } from './settings.js';
-import type { Output, CliEnvironment } from './world.js';
+import type { Output, CliEnvironment } from './environment.js';
 import { textOf } from '../results.js';
 
 type Colors = ReturnType<typeof pc.createColors>;
@@ -16,13 +16,13 @@ export class Printer {
   readonly #stdout: Output;
   readonly #stderr: Output;
 
-  constructor(form: Form, world: CliEnvironment) {
+  constructor(form: Form, cli: CliEnvironment) {
     this.form = form;
-    this.#stdout = world.stdout;
-    this.#stderr = world.stderr;
-    const { NO_COLOR, TERM } = world.environment;
+    this.#stdout = cli.stdout;
+    this.#stderr = cli.stderr;
+    const { NO_COLOR, TERM } = cli.environment;
     const plain = (NO_COLOR !== undefined && NO_COLOR !== '') || TERM === 'dumb';
-    this.colors = pc.createColors(world.stdout.isTerminal && !plain);
+    this.colors = pc.createColors(cli.stdout.isTerminal && !plain);
   }
 
   /** Whether a person reads a table on a terminal. */

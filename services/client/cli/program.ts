@@ -1,7 +1,7 @@
 /** The program `relevo`, with the given commands. */
 import process from 'node:process';
 import { ExitCode, exitCodeOf } from './exit-code.js';
-import { homeHistoryFile, terminalWorld } from './process-world.js';
+import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
 import type { Verb } from './verb.js';
 import { invocationDirectory } from '../../../runtime/config/index.js';
@@ -12,7 +12,7 @@ export async function runProgram(verbs: readonly Verb[]): Promise<void> {
     if (interrupt.signal.aborted) process.exit(ExitCode.interrupted);
     interrupt.abort();
   });
-  const world = terminalWorld();
+  const cli = terminalEnvironment();
   // Relative paths begin in the user's folder, but npm runs this program in another one.
   process.chdir(invocationDirectory(process.env, process.cwd()));
   const terminal = {
@@ -22,11 +22,11 @@ export async function runProgram(verbs: readonly Verb[]): Promise<void> {
     historyFile: homeHistoryFile(process.env),
   };
   try {
-    finish(await runCli(process.argv.slice(2), verbs, world, terminal, interrupt.signal));
+    finish(await runCli(process.argv.slice(2), verbs, cli, terminal, interrupt.signal));
   } catch (error) {
     const exit = exitCodeOf(error);
     if (exit === null) throw error;
-    world.stderr.write(`relevo: ${error instanceof Error ? error.message : String(error)}\n`);
+    cli.stderr.write(`relevo: ${error instanceof Error ? error.message : String(error)}\n`);
     finish(exit);
   }
 }

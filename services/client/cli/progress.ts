@@ -11,12 +11,12 @@ export class Progress {
 
   constructor(call: Call) {
     this.#call = call;
-    this.#toldAt = call.world.now();
+    this.#toldAt = call.cli.now();
   }
 
   /** `what`: as in "checked 120 MiB". `total`: in bytes; null: unknown. */
   moved(what: string, bytes: number, total: number | null): void {
-    const now = this.#call.world.now();
+    const now = this.#call.cli.now();
     if (now - this.#toldAt < EVERY_MS) return;
     this.#toldAt = now;
     const of = total === null ? '' : ` of ${Math.ceil(total / MIB)}`;

@@ -52,7 +52,7 @@ class Desk {
       now: () => this.world.now(),
     };
     this.prompt = new Prompt({
-      world,
+      cli: world,
       settings: settingsFor(['127.0.0.1:1'], world),
       verbs: [...VERBS, ...more],
       historyFile: join(folder, 'history'),

@@ -9,13 +9,13 @@ import { Printer } from './printer.js';
 import { runLine } from './run-line.js';
 import type { Settings } from './settings.js';
 import type { Verb } from './verb.js';
-import type { CliEnvironment } from './world.js';
+import type { CliEnvironment } from './environment.js';
 
 const STATUS_MS_MAX = 300;
 const HISTORY_LINES = 1_000;
 
 export interface PromptOptions {
-  readonly world: CliEnvironment;
+  readonly cli: CliEnvironment;
   readonly settings: Settings;
   readonly verbs: readonly Verb[];
   readonly historyFile: string;
@@ -36,11 +36,11 @@ export class Prompt {
   #wake: (() => void) | null = null;
 
   constructor(options: PromptOptions) {
-    const { world, verbs, settings } = options;
+    const { cli, verbs, settings } = options;
     this.#options = options;
-    this.#connections = new Connections(world);
+    this.#connections = new Connections(cli);
     this.#completer = new Completer(verbs, this.#connections, settings);
-    this.#print = new Printer('table', world);
+    this.#print = new Printer('table', cli);
   }
 
   /** Resolves after `exit`, Ctrl+D, Ctrl+C on an empty line, or `close`. */
@@ -66,7 +66,7 @@ export class Prompt {
 
   /** Shows a message above the line that the user is typing. */
   note(text: string): void {
-    this.#options.world.stdout.write(`\r\x1b[K${text}\n`);
+    this.#options.cli.stdout.write(`\r\x1b[K${text}\n`);
     if (this.#running === null && !this.#ended) this.#readline?.prompt(true);
   }
 
@@ -153,9 +153,9 @@ export class Prompt {
       return;
     }
     this.#running = new AbortController();
-    const { world, settings, verbs } = this.#options;
+    const { cli, settings, verbs } = this.#options;
     const { signal } = this.#running;
-    await runLine(text, { world, settings, verbs, connections: this.#connections, signal });
+    await runLine(text, { cli, settings, verbs, connections: this.#connections, signal });
     this.#running = null;
   }
 }

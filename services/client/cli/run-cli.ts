@@ -7,7 +7,7 @@ import { runCommand } from './run-command.js';
 import { runLine } from './run-line.js';
 import { addGlobalOptions, settingsOf, type Settings } from './settings.js';
 import type { Verb } from './verb.js';
-import type { CliEnvironment } from './world.js';
+import type { CliEnvironment } from './environment.js';
 
 const SUMMARY = 'The client of a Relevo cluster. Without a command, it opens a prompt.';
 
@@ -22,23 +22,23 @@ export interface Terminal {
 export async function runCli(
   words: readonly string[],
   verbs: readonly Verb[],
-  world: CliEnvironment,
+  cli: CliEnvironment,
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<ExitCode> {
-  const settings = settingsWithoutCommand(words, world);
+  const settings = settingsWithoutCommand(words, cli);
   if (settings !== null) {
     return terminal.isInteractive
-      ? new Prompt({ ...terminal, world, settings, verbs }).run()
-      : runScript(settings, verbs, world, signal);
+      ? new Prompt({ ...terminal, cli, settings, verbs }).run()
+      : runScript(settings, verbs, cli, signal);
   }
-  const connections = new Connections(world);
-  const context = { world, connections, verbs, signal, summary: SUMMARY };
+  const connections = new Connections(cli);
+  const context = { cli, connections, verbs, signal, summary: SUMMARY };
   return endedBy(await runCommand(words, context), connections);
 }
 
 /** Null: the arguments contain a command, or a mistake that `runCommand` explains better. */
-function settingsWithoutCommand(words: readonly string[], world: CliEnvironment): Settings | null {
+function settingsWithoutCommand(words: readonly string[], cli: CliEnvironment): Settings | null {
   const program = addGlobalOptions(new Command())
     .helpOption(false)
     .helpCommand(false)
@@ -47,7 +47,7 @@ function settingsWithoutCommand(words: readonly string[], world: CliEnvironment)
     .allowExcessArguments(true);
   try {
     program.parse([...words], { from: 'user' });
-    return program.args.length === 0 ? settingsOf(program.opts(), world) : null;
+    return program.args.length === 0 ? settingsOf(program.opts(), cli) : null;
   } catch (error) {
     if (error instanceof CommanderError) return null;
     throw error;
@@ -58,15 +58,15 @@ function settingsWithoutCommand(words: readonly string[], world: CliEnvironment)
 async function runScript(
   settings: Settings,
   verbs: readonly Verb[],
-  world: CliEnvironment,
+  cli: CliEnvironment,
   signal: AbortSignal,
 ): Promise<ExitCode> {
-  const connections = new Connections(world);
-  const text = new TextDecoder().decode(await world.readInput());
+  const connections = new Connections(cli);
+  const text = new TextDecoder().decode(await cli.readInput());
   let exit: ExitCode = ExitCode.ok;
   for (const line of text.split('\n')) {
     if (signal.aborted) return endedBy(ExitCode.interrupted, connections);
-    const ended = await runLine(line, { world, settings, verbs, connections, signal });
+    const ended = await runLine(line, { cli, settings, verbs, connections, signal });
     if (ended !== ExitCode.ok) exit = ended;
   }
   return endedBy(exit, connections);

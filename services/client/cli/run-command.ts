@@ -8,10 +8,10 @@ import { ExitCode, exitCodeOf, Interrupted, PreconditionFailed, UsageError } fro
 import { addGlobalOptions, settingsOf, type Form } from './settings.js';
 import { quoted } from './shell-words.js';
 import { verbNamed, type Verb } from './verb.js';
-import type { CliEnvironment } from './world.js';
+import type { CliEnvironment } from './environment.js';
 
 export interface CommandContext {
-  readonly world: CliEnvironment;
+  readonly cli: CliEnvironment;
   readonly connections: Connections;
   readonly verbs: readonly Verb[];
   /** Aborted at Ctrl+C. */
@@ -63,16 +63,16 @@ function helpOf(words: readonly string[], verbs: readonly Verb[]): readonly stri
 }
 
 function buildProgram(context: CommandContext, ended: (exit: ExitCode) => void): Command {
-  const { world } = context;
+  const { cli } = context;
   const program = new Command('relevo')
     .description(context.summary)
-    .version(context.world.version, '-V, --version')
+    .version(context.cli.version, '-V, --version')
     .configureHelp({ minWidthToWrap: HELP_COLUMNS_MIN })
     .exitOverride()
     .configureOutput({
-      writeOut: (text) => world.stdout.write(text),
-      writeErr: (text) => world.stderr.write(shownWords(text)),
-      getOutHelpWidth: () => world.stdout.columns,
+      writeOut: (text) => cli.stdout.write(text),
+      writeErr: (text) => cli.stderr.write(shownWords(text)),
+      getOutHelpWidth: () => cli.stdout.columns,
     })
     .showHelpAfterError('(see: help COMMAND)')
     .addHelpText('after', EXIT_CODES);
@@ -95,8 +95,8 @@ function addVerb(
     // Commander passes the arguments, then the options, then the command.
     const args = received.slice(0, -2) as (string | string[] | undefined)[];
     const flags = command.optsWithGlobals<Record<string, unknown>>();
-    const settings = settingsOf(flags, context.world);
-    const call = new Call(settings, context.world, context.connections, context.signal);
+    const settings = settingsOf(flags, context.cli);
+    const call = new Call(settings, context.cli, context.connections, context.signal);
     ended(await verb.run(call, args, command.opts()));
   });
 }
@@ -104,7 +104,7 @@ function addVerb(
 function reportError(
   error: unknown,
   words: readonly string[],
-  { world, signal, verbs }: CommandContext,
+  { cli, signal, verbs }: CommandContext,
 ): ExitCode {
   // Commander has already printed the error. Help and version also end here, with exit code 0.
   if (error instanceof CommanderError) return error.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
@@ -113,10 +113,10 @@ function reportError(
   if (exit === null || !(error instanceof Error)) throw error;
   const cancelled = signal.aborted && error instanceof RelevoError;
   if (!cancelled || exit === ExitCode.unknown) {
-    world.stderr.write(`relevo: ${shownWords(error.message)}\n`);
-    if (error instanceof RelevoError) world.stderr.write(adviceFor(error, words, world.command));
+    cli.stderr.write(`relevo: ${shownWords(error.message)}\n`);
+    if (error instanceof RelevoError) cli.stderr.write(adviceFor(error, words, cli.command));
     else if (error instanceof UsageError && !(error instanceof PreconditionFailed))
-      world.stderr.write(`${hintFor(words, verbs)}\n`);
+      cli.stderr.write(`${hintFor(words, verbs)}\n`);
   }
   return cancelled ? ExitCode.interrupted : exit;
 }

@@ -16,7 +16,7 @@ test('a line uses the endpoints and the certificate of the prompt, unless it nam
   const settings = settingsFor(['127.0.0.1:7'], world, '/etc/relevo/tls');
   const connections = new Connections(world);
   const { signal } = new AbortController();
-  const context = { world, settings, verbs: VERBS, connections, signal };
+  const context = { cli: world, settings, verbs: VERBS, connections, signal };
   await runLine('get a', context);
   await runLine('get a', context);
   await runLine('get a --tls-dir /etc/other', context);

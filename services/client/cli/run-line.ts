@@ -4,11 +4,11 @@ import { runCommand, type CommandContext } from './run-command.js';
 import type { Settings } from './settings.js';
 import { splitWords } from './shell-words.js';
 import type { Verb } from './verb.js';
-import type { CliEnvironment } from './world.js';
+import type { CliEnvironment } from './environment.js';
 
 export interface LineContext extends Pick<
   CommandContext,
-  'world' | 'connections' | 'verbs' | 'signal'
+  'cli' | 'connections' | 'verbs' | 'signal'
 > {
   /** The defaults for the options of the line. */
   readonly settings: Settings;
@@ -20,7 +20,7 @@ const SUMMARY =
 
 export async function runLine(line: string, context: LineContext): Promise<ExitCode> {
   const { settings, verbs, connections, signal } = context;
-  const world = worldOfLine(context.world, settings);
+  const cli = worldOfLine(context.cli, settings);
   try {
     const words = splitWords(line);
     const [first] = words;
@@ -28,12 +28,12 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
     // A line pasted from a shell works too.
     const own = first === 'relevo' ? words.slice(1) : words;
     if (own.length === 1 && own[0] === 'help') {
-      world.stdout.write(firstSteps(verbs));
+      cli.stdout.write(firstSteps(verbs));
       return ExitCode.ok;
     }
     const isHelpAll = own.length === 2 && own[0] === 'help' && own[1] === 'all';
     return await runCommand(isHelpAll ? ['help'] : own, {
-      world,
+      cli,
       connections,
       verbs,
       signal,
@@ -42,11 +42,11 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
     });
   } catch (error) {
     if (error instanceof UsageError) {
-      world.stderr.write(`${error.message}\n`);
+      cli.stderr.write(`${error.message}\n`);
       return ExitCode.usage;
     }
     // A bug must not end the prompt, because this could also end the cluster that the program runs.
-    world.stderr.write(
+    cli.stderr.write(
       `relevo: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`,
     );
     return ExitCode.usage;
@@ -68,15 +68,15 @@ function firstSteps(verbs: readonly Verb[]): string {
  * The settings of the prompt become the environment of its lines. If the prompt uses the cluster of this folder, each
  * line looks for this cluster again, because it may have moved.
  */
-function worldOfLine(world: CliEnvironment, settings: Settings): CliEnvironment {
+function worldOfLine(cli: CliEnvironment, settings: Settings): CliEnvironment {
   const { endpoints, clusterId, silence, timeoutMs, consistency, tlsDirectory, plaintext, user } =
     settings;
   const isFolders = clusterId !== null || silence !== null;
   return {
-    ...world,
-    now: () => world.now(),
+    ...cli,
+    now: () => cli.now(),
     environment: {
-      ...world.environment,
+      ...cli.environment,
       ...(!isFolders && { RELEVO_ENDPOINTS: endpoints.join(',') }),
       RELEVO_TIMEOUT: `${timeoutMs}ms`,
       RELEVO_CONSISTENCY: consistency,

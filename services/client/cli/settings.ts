@@ -2,7 +2,7 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { loadClientConfig, type ClientConfig } from '../../../runtime/config/index.js';
 import { parseRequestId } from '../index.js';
-import type { CliEnvironment } from './world.js';
+import type { CliEnvironment } from './environment.js';
 
 export const FORMS = ['table', 'json', 'ndjson', 'raw'] as const;
 export type Form = (typeof FORMS)[number];
@@ -64,12 +64,12 @@ export function addGlobalOptions(command: Command, form: Form = 'table'): Comman
 }
 
 /** Throws a ConfigError that names all mistakes. */
-export function settingsOf(options: Options, world: CliEnvironment): Settings {
+export function settingsOf(options: Options, cli: CliEnvironment): Settings {
   const { node, output, requestId: id } = options;
   const endpoints = typeof node === 'string' ? nodeAddress(node) : options['endpoints'];
   const argv = argvOf({ ...options, endpoints }, CONFIG_FLAGS);
   return {
-    ...loadClientConfig(argv, world.environment, world.directory, world.folder),
+    ...loadClientConfig(argv, cli.environment, cli.directory, cli.folder),
     form: output as Form,
     requestId: typeof id === 'string' ? id : null,
     keysAreBase64: options['key64'] === true,
@@ -131,9 +131,9 @@ function requestId(text: string): string {
 /** For programs that open a prompt without a command line. */
 export function settingsFor(
   endpoints: readonly string[],
-  world: CliEnvironment,
+  cli: CliEnvironment,
   tlsDirectory?: string,
 ): Settings {
   const tls = tlsDirectory === undefined ? {} : { tlsDir: tlsDirectory };
-  return settingsOf({ endpoints: endpoints.join(','), ...tls, output: 'table' }, world);
+  return settingsOf({ endpoints: endpoints.join(','), ...tls, output: 'table' }, cli);
 }

@@ -100,9 +100,9 @@ function stateOfLog(
   newest: DataFile | undefined,
   { entries }: Inspection,
 ): State {
-  const restoration = new SnapshotRestorer();
-  if (newest !== undefined) readDirectory(directory, readState(newest.index, restoration));
-  const store = newest === undefined ? new Store() : Store.restored(restoration, newest.index);
+  const restorer = new SnapshotRestorer();
+  if (newest !== undefined) readDirectory(directory, readState(newest.index, restorer));
+  const store = newest === undefined ? new Store() : Store.restored(restorer, newest.index);
   for (const { index, kind, text } of entries) {
     if (index <= store.appliedIndex) continue;
     if (kind === 'command') store.apply(index, contentOf(text));

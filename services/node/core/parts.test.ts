@@ -1,7 +1,7 @@
 /** What a node is when it starts: by its log first, then by its vote, then by its settings. */
 import { logIndex, nodeId, term, type Vote } from '../../../core/raft/index.js';
 import { SnapshotRestorer } from '../../../core/kv/index.js';
-import { commands, StorageBench } from '../../../simulator/cluster/index.js';
+import { commands, StorageHarness } from '../../../simulator/cluster/index.js';
 import { Replica } from './replica.js';
 import type { Ports } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';
@@ -33,7 +33,7 @@ function configOf(clusterIsNew: boolean): ReplicaConfig {
 
 /** Restarted with this vote on its disk, and so many entries. */
 function mutedAfter(vote: Vote | null, entries: number, clusterIsNew: boolean): boolean {
-  const bench = new StorageBench(3);
+  const bench = new StorageHarness(3);
   bench.start();
   if (vote !== null) bench.storage.saveVote(vote);
   if (entries > 0) bench.storage.append(commands(1, entries));

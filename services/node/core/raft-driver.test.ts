@@ -3,7 +3,7 @@ import { SnapshotRestorer } from '../../../core/kv/index.js';
 import { NO_BYTES, RequestKind } from '../../../core/call/frames.js';
 import { logIndex, nodeId, term, type Message } from '../../../core/raft/index.js';
 import type { DiskRequest } from '../../../core/storage/index.js';
-import { StorageBench } from '../../../simulator/cluster/index.js';
+import { StorageHarness } from '../../../simulator/cluster/index.js';
 import { protobufPayloads } from '../wire/payload-codec.js';
 import type { ReplicaEvent } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';
@@ -30,7 +30,7 @@ class Leader {
   #sent: Message[] = [];
 
   constructor() {
-    const found = new StorageBench(3).start();
+    const found = new StorageHarness(3).start();
     const identity = { ...found.identity, voters: [1, 2].map(nodeId) };
     const from = { ...found, identity, state: new SnapshotRestorer() };
     this.replica = new Replica(config, from, {

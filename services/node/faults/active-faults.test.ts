@@ -3,13 +3,13 @@ import type { ReplicaEvent } from '../core/ports.js';
 import { ActiveFaults } from './active-faults.js';
 
 function attached() {
-  const book = new ActiveFaults();
+  const faults = new ActiveFaults();
   const events: ReplicaEvent[] = [];
   const changed = jest.fn();
   const mended = jest.fn();
-  book.attach((event) => events.push(event), changed);
-  book.onDiskMended(mended);
-  return { book, events, changed, mended };
+  faults.attach((event) => events.push(event), changed);
+  faults.onDiskMended(mended);
+  return { faults, events, changed, mended };
 }
 
 const cut = (to: number, isCut = true) =>
@@ -25,58 +25,58 @@ afterEach(() => {
 
 describe('what is inflicted', () => {
   test('ends by itself, after a minute or when it was said', () => {
-    const { book, changed, mended } = attached();
-    expect(book.inflict(cut(2), 0)).toBeNull();
-    expect(book.inflict(broken('stalls'), 5_000)).toBeNull();
-    expect(book.active()).toEqual(['sends nothing to #2', 'its disk stalls']);
+    const { faults, changed, mended } = attached();
+    expect(faults.inflict(cut(2), 0)).toBeNull();
+    expect(faults.inflict(broken('stalls'), 5_000)).toBeNull();
+    expect(faults.active()).toEqual(['sends nothing to #2', 'its disk stalls']);
 
     jest.advanceTimersByTime(5_000);
-    expect(book.disk).toBeNull();
+    expect(faults.disk).toBeNull();
     expect(mended).toHaveBeenCalledTimes(1);
-    expect(book.cuts()).toEqual([2]);
+    expect(faults.cuts()).toEqual([2]);
 
     jest.advanceTimersByTime(54_999);
-    expect(book.isCut(2)).toBe(true);
+    expect(faults.isCut(2)).toBe(true);
     jest.advanceTimersByTime(1);
-    expect(book.active()).toEqual([]);
+    expect(faults.active()).toEqual([]);
     expect(changed).toHaveBeenCalledTimes(4);
   });
 
   test('begins anew when it is inflicted again', () => {
-    const { book } = attached();
-    book.inflict(cut(2), 1_000);
+    const { faults } = attached();
+    faults.inflict(cut(2), 1_000);
     jest.advanceTimersByTime(900);
-    book.inflict(cut(2), 1_000);
+    faults.inflict(cut(2), 1_000);
     jest.advanceTimersByTime(900);
 
-    expect(book.isCut(2)).toBe(true);
+    expect(faults.isCut(2)).toBe(true);
     jest.advanceTimersByTime(100);
-    expect(book.isCut(2)).toBe(false);
+    expect(faults.isCut(2)).toBe(false);
   });
 
   test('is mended one by one, or all at once', () => {
-    const { book, mended } = attached();
-    book.inflict(cut(2), 0);
-    book.inflict(cut(3), 0);
-    book.inflict(broken('full'), 0);
-    book.inflict(cut(3, false), 0);
-    expect(book.cuts()).toEqual([2]);
-    book.inflict(broken('works'), 0);
-    expect(book.active()).toEqual(['sends nothing to #2']);
+    const { faults, mended } = attached();
+    faults.inflict(cut(2), 0);
+    faults.inflict(cut(3), 0);
+    faults.inflict(broken('full'), 0);
+    faults.inflict(cut(3, false), 0);
+    expect(faults.cuts()).toEqual([2]);
+    faults.inflict(broken('works'), 0);
+    expect(faults.active()).toEqual(['sends nothing to #2']);
     expect(mended).toHaveBeenCalledTimes(1);
 
-    book.inflict(broken('stalls'), 0);
-    book.inflict({ $case: 'heal', value: {} }, 0);
-    expect(book.active()).toEqual([]);
+    faults.inflict(broken('stalls'), 0);
+    faults.inflict({ $case: 'heal', value: {} }, 0);
+    expect(faults.active()).toEqual([]);
     expect(mended).toHaveBeenCalledTimes(2);
   });
 
   test('a timer that expires is the replica’s affair', () => {
-    const { book, events } = attached();
-    expect(book.inflict({ $case: 'expireTimer', value: {} }, 0)).toBeNull();
+    const { faults, events } = attached();
+    expect(faults.inflict({ $case: 'expireTimer', value: {} }, 0)).toBeNull();
 
     expect(events).toEqual([{ type: 'campaign' }]);
-    expect(book.active()).toEqual([]);
+    expect(faults.active()).toEqual([]);
   });
 });
 
@@ -90,9 +90,9 @@ test.each([
   ],
   ['a fault for ever', cut(2), 3_600_001, /3600000 ms at most/],
 ] as const)('%s is refused, and changes nothing', (_what, fault, lastsMs, words) => {
-  const { book, changed } = attached();
+  const { faults, changed } = attached();
 
-  expect(book.inflict(fault, lastsMs)).toMatch(words);
-  expect(book.active()).toEqual([]);
+  expect(faults.inflict(fault, lastsMs)).toMatch(words);
+  expect(faults.active()).toEqual([]);
   expect(changed).not.toHaveBeenCalled();
 });

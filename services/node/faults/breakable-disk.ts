@@ -19,18 +19,18 @@ const CHANGES: ReadonlySet<DiskRequest['op']> = new Set([
 export class BreakableDisk implements NodeDisk {
   readonly #inner: NodeDisk;
   readonly #deliver: (completions: DiskCompletion[]) => void;
-  readonly #book: ActiveFaults;
+  readonly #faults: ActiveFaults;
   #held: DiskRequest[] = [];
 
   constructor(
     inner: NodeDisk,
     deliver: (completions: DiskCompletion[]) => void,
-    book: ActiveFaults,
+    faults: ActiveFaults,
   ) {
     this.#inner = inner;
     this.#deliver = deliver;
-    this.#book = book;
-    book.onDiskMended(() => {
+    this.#faults = faults;
+    faults.onDiskMended(() => {
       const held = this.#held;
       this.#held = [];
       for (const request of held) this.submit(request);
@@ -38,7 +38,7 @@ export class BreakableDisk implements NodeDisk {
   }
 
   submit(request: DiskRequest): void {
-    const { disk } = this.#book;
+    const { disk } = this.#faults;
     if (disk === 'stalls') this.#held.push(request);
     else if (disk === 'full' && TAKES_ROOM.has(request.op)) this.#refuse(request, 'full');
     else if (disk === 'fails' && CHANGES.has(request.op)) this.#refuse(request, 'failed');

@@ -2,12 +2,12 @@
 import type { Network } from '../core/ports.js';
 import { CALLERS, type ActiveFaults } from './active-faults.js';
 
-export function breakableNetwork(inner: Network, book: ActiveFaults): Network {
+export function breakableNetwork(inner: Network, faults: ActiveFaults): Network {
   /**
    * Replies for proxies and clients, which are sent when the link works again: their streams stay open during the cut.
    */
   let held: Parameters<Network['reply']>[] = [];
-  book.onCallersReached(() => {
+  faults.onCallersReached(() => {
     const late = held;
     held = [];
     for (const reply of late) inner.reply(...reply);
@@ -15,13 +15,13 @@ export function breakableNetwork(inner: Network, book: ActiveFaults): Network {
   return {
     ...inner,
     // Messages over a cut link are lost. The result is true, because a real sender does not notice this either.
-    send: (to, message) => book.isCut(to) || inner.send(to, message),
+    send: (to, message) => faults.isCut(to) || inner.send(to, message),
     reply: (connection, replies) => {
-      if (book.isCut(CALLERS)) held.push([connection, replies]);
+      if (faults.isCut(CALLERS)) held.push([connection, replies]);
       else inner.reply(connection, replies);
     },
     publish: (state) => {
-      if (!book.isCut(CALLERS)) inner.publish(state);
+      if (!faults.isCut(CALLERS)) inner.publish(state);
     },
   };
 }

@@ -63,7 +63,7 @@ export class Observation {
   #said = 0;
   /** The open streams. */
   readonly watchers = new Set<Watcher>();
-  readonly #pace = new UpdateThrottle();
+  readonly #throttle = new UpdateThrottle();
   #timer: NodeJS.Timeout | null = null;
   /** The syncs of the log until the last report. */
   #syncs = 0;
@@ -117,7 +117,7 @@ export class Observation {
       watcher.isFull = false;
     });
     this.#timer ??= setInterval(() => {
-      if (!this.#pace.shouldSkip(this.#observed().replica.store.appliedIndex)) this.#look();
+      if (!this.#throttle.shouldSkip(this.#observed().replica.store.appliedIndex)) this.#look();
     }, REPORT_EVERY_MS);
     this.#tell(watcher);
   }

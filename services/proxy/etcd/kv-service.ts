@@ -108,10 +108,8 @@ function generalCalls(calls: UnaryCalls, facts: ClusterFacts): KVServer {
       checkTxn(request, OPERATIONS_MAX);
       const value = txnOf(request);
       const operation = { $case: 'txn', value } as const;
-      const question = isReadOnly(value)
-        ? read(operation, isSerializable(request))
-        : write(operation);
-      const result = await ask(question, 'txn');
+      const unary = isReadOnly(value) ? read(operation, isSerializable(request)) : write(operation);
+      const result = await ask(unary, 'txn');
       checkComplete(result);
       return txnResponse(request, result, headerOf(result));
     }, failureOf),

@@ -38,11 +38,11 @@ export function leaseService(calls: UnaryCalls, facts: ClusterFacts): LeaseServe
     }, failureOf),
     leaseKeepAlive: (call) => {
       answerEach(call, async ({ ID }, signal) => {
-        const question = query({ $case: 'leaseKeepAlive', value: { lease: ID } });
+        const unary = query({ $case: 'leaseKeepAlive', value: { lease: ID } });
         const settings = { ...PLAIN_CALL, ...callerOf(call), signal };
         // Without a lease, etcd answers with the time 0.
         const found =
-          ID < 0 ? null : await calls.ask(question, 'leaseKeepAlive', settings).catch(nullIfEnded);
+          ID < 0 ? null : await calls.ask(unary, 'leaseKeepAlive', settings).catch(nullIfEnded);
         return { header: facts.ownHeader(), ID, TTL: found?.ttl ?? 0 };
       });
     },
@@ -71,8 +71,8 @@ async function allLeases(ask: Ask): Promise<LeaseStatus[]> {
   const all: LeaseStatus[] = [];
   let after: LeaseInfo | undefined;
   for (;;) {
-    const question = query({ $case: 'leaseList', value: { after } });
-    const { leases, more } = await ask(question, 'leaseList');
+    const unary = query({ $case: 'leaseList', value: { after } });
+    const { leases, more } = await ask(unary, 'leaseList');
     for (const { lease: ID } of leases) all.push({ ID });
     after = leases.at(-1);
     if (!more) return all;

@@ -58,8 +58,8 @@ async function streamRange(
   if (isRearranged(request)) throw notSupported('RangeStream has no order and no filters');
   // The last part has the header, so each one waits for the next.
   const waiting: KeyValue[][] = [];
-  const question = questionOf(request, facts);
-  const result = await calls.readInParts(call, question, async (kvs, isFirst) => {
+  const unary = questionOf(request, facts);
+  const result = await calls.readInParts(call, unary, async (kvs, isFirst) => {
     // The range began again at a newer revision, because the old one was compacted.
     if (isFirst && waiting.length > 0) throw compacted();
     waiting.push(kvs);

@@ -78,9 +78,9 @@ const OUTCOMES = {
 } as const;
 
 /** Never rejects: an error becomes an answer. */
-export async function perform(act: LiveAct, means: ActDependencies): Promise<ActAnswer> {
+export async function perform(act: LiveAct, dependencies: ActDependencies): Promise<ActAnswer> {
   try {
-    return await attempt(act, means);
+    return await attempt(act, dependencies);
   } catch (error) {
     if (error instanceof RelevoError) {
       const id = error.requestId === undefined ? '' : ` (request ${error.requestId})`;
@@ -90,46 +90,46 @@ export async function perform(act: LiveAct, means: ActDependencies): Promise<Act
   }
 }
 
-function attempt(act: LiveAct, means: ActDependencies): Promise<ActAnswer> {
+function attempt(act: LiveAct, dependencies: ActDependencies): Promise<ActAnswer> {
   switch (act.type) {
     case 'set':
     case 'get':
     case 'delete':
     case 'cas':
-      return throughClient(act, means);
+      return throughClient(act, dependencies);
     case 'kill':
     case 'stop':
     case 'start':
     case 'pause':
     case 'resume':
     case 'remove-node':
-      return onProcess(act.type, act.node, means);
+      return onProcess(act.type, act.node, dependencies);
     case 'add-node':
-      return onProcess(act.type, 0, means);
+      return onProcess(act.type, 0, dependencies);
     case 'transfer':
-      return means.transfer(act.to);
+      return dependencies.transfer(act.to);
     case 'heal':
-      return heal(means);
+      return heal(dependencies);
     case 'isolate':
-      return isolate(act.node, means);
+      return isolate(act.node, dependencies);
     case 'expire':
-      return inflict(means, act.node, { $case: 'expireTimer', value: {} });
+      return inflict(dependencies, act.node, { $case: 'expireTimer', value: {} });
     case 'cut':
     case 'mend': {
       const cut = { to: act.to, cut: act.type === 'cut' };
-      return inflict(means, act.from, { $case: 'cutLink', value: cut });
+      return inflict(dependencies, act.from, { $case: 'cutLink', value: cut });
     }
     case 'disk':
-      return inflict(means, act.node, { $case: 'breakDisk', value: { how: act.how } });
+      return inflict(dependencies, act.node, { $case: 'breakDisk', value: { how: act.how } });
   }
 }
 
 type KeyAct = Extract<LiveAct, { readonly via: 'proxy' | number }>;
 
-async function throughClient(act: KeyAct, means: ActDependencies): Promise<ActAnswer> {
-  const relevo = await means.client(act.via);
+async function throughClient(act: KeyAct, dependencies: ActDependencies): Promise<ActAnswer> {
+  const relevo = await dependencies.client(act.via);
   try {
-    return await onKey(act, relevo, means.nameOf);
+    return await onKey(act, relevo, dependencies.nameOf);
   } finally {
     void relevo.close(0);
   }
@@ -185,23 +185,23 @@ async function onProcess(
 }
 
 /** Cuts the links between the node and all others, in both directions. */
-async function isolate(node: number, means: ActDependencies): Promise<ActAnswer> {
-  const others = means.nodes().filter(({ id }) => id !== node);
+async function isolate(node: number, dependencies: ActDependencies): Promise<ActAnswer> {
+  const others = dependencies.nodes().filter(({ id }) => id !== node);
   const cuts = others.flatMap(({ id }) => [
-    inflict(means, node, { $case: 'cutLink', value: { to: id, cut: true } }),
-    inflict(means, id, { $case: 'cutLink', value: { to: node, cut: true } }),
+    inflict(dependencies, node, { $case: 'cutLink', value: { to: id, cut: true } }),
+    inflict(dependencies, id, { $case: 'cutLink', value: { to: node, cut: true } }),
   ]);
   return firstRefusal(await Promise.all(cuts));
 }
 
 /** Ends all faults. Nodes that are down stay down. */
-async function heal(means: ActDependencies): Promise<ActAnswer> {
-  const { supervisor, nodes } = means;
-  const failed = means.failed();
+async function heal(dependencies: ActDependencies): Promise<ActAnswer> {
+  const { supervisor, nodes } = dependencies;
+  const failed = dependencies.failed();
   const frozen = nodes().filter(({ id }) => supervisor?.stateOf(id) === 'paused');
   for (const { id } of frozen) await supervisor?.act('resume', id);
   const running = nodes().filter(({ id }) => supervisor?.stateOf(id) !== 'down');
-  const healed = running.map(({ id }) => inflict(means, id, { $case: 'heal', value: {} }));
+  const healed = running.map(({ id }) => inflict(dependencies, id, { $case: 'heal', value: {} }));
   const answer = firstRefusal(await Promise.all(healed));
   for (const id of failed) {
     await supervisor?.act('kill', id);
@@ -215,15 +215,15 @@ function firstRefusal(answers: readonly ActAnswer[]): ActAnswer {
 }
 
 async function inflict(
-  means: ActDependencies,
+  dependencies: ActDependencies,
   id: number,
   fault: InflictRequest['fault'],
 ): Promise<ActAnswer> {
   try {
-    await askNode(means, id, (node) => node.inflict(fault));
+    await askNode(dependencies, id, (node) => node.inflict(fault));
     return { ok: true };
   } catch (error) {
-    return { ok: false, reason: `${means.nameOf(id)}: ${(error as Error).message}` };
+    return { ok: false, reason: `${dependencies.nameOf(id)}: ${(error as Error).message}` };
   }
 }
 

@@ -43,7 +43,7 @@ export class ClusterWatch {
   readonly #options: WatchOptions;
   readonly #beganAt = performance.now();
   #watches: readonly NodeReports[] = [];
-  readonly #examination = new SafetyChecker();
+  readonly #checker = new SafetyChecker();
   readonly #feed: FeedLine[] = [];
   /** How many lines the feed has had in total. */
   said = 0;
@@ -126,8 +126,8 @@ export class ClusterWatch {
           ...{ reads: sum(({ reads }) => reads), writes: sum(({ writes }) => writes) },
         },
       ],
-      broken: this.#examination.broken,
-      examined: this.#examination.examined,
+      broken: this.#checker.broken,
+      examined: this.#checker.examined,
       faults: this.#faults(),
       ...(isOverEtcd && { overEtcd: true }),
     };
@@ -136,7 +136,7 @@ export class ClusterWatch {
   #heard(node: number, report: NodeReport): void {
     const incarnation = report.status?.incarnation ?? '';
     if (report.status !== undefined && !this.#options.isOverEtcd) {
-      this.#examination.heard(report.status);
+      this.#checker.heard(report.status);
     }
     const known = this.#lives.get(node);
     const isNewLife = known?.incarnation !== incarnation;

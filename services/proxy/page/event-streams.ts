@@ -36,8 +36,8 @@ export class EventStreams {
   /** Identifies this process, because another process has other lines. */
   readonly #epoch = randomBytes(4).toString('hex');
   readonly #pages = new Set<Page>();
-  readonly #pace = new UpdateThrottle();
-  readonly #past = new StatusHistory();
+  readonly #throttle = new UpdateThrottle();
+  readonly #history = new StatusHistory();
   #timer: NodeJS.Timeout | undefined;
   #pings: NodeJS.Timeout | undefined;
   #linger: NodeJS.Timeout | undefined;
@@ -71,7 +71,7 @@ export class EventStreams {
 
   /** Earlier statuses, recorded while a page was open: a JSON array. */
   get past(): Buffer {
-    return this.#past.text;
+    return this.#history.text;
   }
 
   /** The data of one event, for clients that poll instead of keeping a stream. */
@@ -118,8 +118,8 @@ export class EventStreams {
   }
 
   #tellAll(): void {
-    if (this.#pages.size === 0 || this.#pace.shouldSkip(this.#watch.newestIndex)) return;
-    this.#past.see(() => this.#watch.status(), performance.now());
+    if (this.#pages.size === 0 || this.#throttle.shouldSkip(this.#watch.newestIndex)) return;
+    this.#history.see(() => this.#watch.status(), performance.now());
     // Nearly all pages need the same text, because they have the same lines.
     const texts = new Map<number, string>();
     const needsUser = this.#needsUser();

@@ -55,7 +55,7 @@ export function pageServer(options: PageOptions): PageServer {
     ...processes,
     ...{ view, cluster, proxyName: config.name, isOverEtcd: config.backend !== null },
   });
-  const means: ActDependencies = {
+  const dependencies: ActDependencies = {
     ...processes,
     failed: () => watch.failed().map(([id]) => id),
     client: async (via) => {
@@ -86,5 +86,5 @@ export function pageServer(options: PageOptions): PageServer {
     if (states.length > 0) isAuthEnabled = states.some(({ authEnabled }) => authEnabled);
     return isAuthEnabled;
   };
-  return new PageServer({ config, log, means, watch, login, needsUser });
+  return new PageServer({ config, log, dependencies, watch, login, needsUser });
 }

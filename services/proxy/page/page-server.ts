@@ -53,7 +53,7 @@ const SECURITY: Readonly<Record<string, string>> = {
 export interface PageParts {
   readonly config: ProxyConfig;
   readonly log: Log;
-  readonly means: ActDependencies;
+  readonly dependencies: ActDependencies;
   readonly watch: ClusterWatch;
   readonly login: PageLogin;
   /** Whether `login` must check each request. */
@@ -186,15 +186,15 @@ export class PageServer {
   }
 
   #about() {
-    const { config, means } = this.#parts;
+    const { config, dependencies } = this.#parts;
     const control = config.page.control && !this.#isOverEtcd;
     return {
       cluster: config.clusterName,
       proxy: config.name,
       control,
       ...(this.#isOverEtcd && { overEtcd: true }),
-      processes: control && means.supervisor !== null,
-      nodes: means.nodes().map(({ id }) => ({ id, name: means.nameOf(id) })),
+      processes: control && dependencies.supervisor !== null,
+      nodes: dependencies.nodes().map(({ id }) => ({ id, name: dependencies.nameOf(id) })),
     };
   }
 
@@ -243,9 +243,9 @@ export class PageServer {
   }
 
   async #perform(act: LiveAct) {
-    const { watch, means, log } = this.#parts;
+    const { watch, dependencies, log } = this.#parts;
     const began = performance.now();
-    const answer = await perform(act, means);
+    const answer = await perform(act, dependencies);
     // The log must not contain keys or values.
     const { type } = act;
     const target = 'node' in act ? act.node : 'from' in act ? act.from : undefined;
@@ -259,7 +259,7 @@ export class PageServer {
   }
 
   async #keys(query: URLSearchParams) {
-    const { client } = this.#parts.means;
+    const { client } = this.#parts.dependencies;
     const node = Number(query.get('node') ?? 0);
     const relevo = await client(node > 0 ? node : 'proxy');
     try {
@@ -272,13 +272,13 @@ export class PageServer {
   }
 
   async #files(node: number, path: string) {
-    const { means } = this.#parts;
-    const { supervisor } = means;
+    const { dependencies } = this.#parts;
+    const { supervisor } = dependencies;
     const state = supervisor?.stateOf(node) ?? null;
     if (supervisor !== null && (state === 'down' || state === 'paused')) {
       return supervisor.files(node, path);
     }
-    return askNode(means, node, async (observer) => {
+    return askNode(dependencies, node, async (observer) => {
       if (path === '') return observer.listFiles();
       return beginningOf((offset) => observer.readFile({ path, offset, bytesMax: 0 }));
     });

@@ -25,21 +25,21 @@ function statusOf(node: number, changes: Partial<NodeStatus> = {}): NodeStatus {
 }
 
 function examined(...statuses: readonly NodeStatus[]): SafetyChecker {
-  const examination = new SafetyChecker();
-  for (const status of statuses) examination.heard(status);
-  return examination;
+  const checker = new SafetyChecker();
+  for (const status of statuses) checker.heard(status);
+  return checker;
 }
 
 test('what Raft allows holds: other leaders in other terms, other entries that nobody committed', () => {
-  const examination = examined(
+  const checker = examined(
     statusOf(1, { role: 'leader' }),
     statusOf(2, { log: [cell(1, 1), cell(2, 2), cell(3, 1, 'put y = 0')] }),
     statusOf(2, { role: 'leader', term: 3 }),
     statusOf(1, { role: 'follower', term: 3, commitIndex: 3, appliedIndex: 3 }),
     statusOf(1, { incarnation: 'another life' }),
   );
-  expect(examination.broken).toBe('');
-  expect(examination.examined).toBe(5);
+  expect(checker.broken).toBe('');
+  expect(checker.examined).toBe(5);
 });
 
 test.each<[string, readonly NodeStatus[]]>([
@@ -60,6 +60,6 @@ test.each<[string, readonly NodeStatus[]]>([
     [statusOf(1), statusOf(2, { store: { revision: 4, compactedRevision: 0, keys: 1 } })],
   ],
 ])('%s', (words, statuses) => {
-  const examination = examined(...statuses, statusOf(3));
-  expect(examination.broken).toBe(words);
+  const checker = examined(...statuses, statusOf(3));
+  expect(checker.broken).toBe(words);
 });

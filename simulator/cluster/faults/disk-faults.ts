@@ -1,7 +1,7 @@
 /** Disk faults: slow, hanging, full and failing disks, and damaged or lost files. */
 import type { SimulatedNode } from '../node/node.js';
 import type { Random } from '../random.js';
-import type { Reach } from './reach.js';
+import type { FaultContext } from './fault-context.js';
 
 type Ailment = 'slow-disk' | 'stall-disk' | 'full-disk' | 'failing-disk';
 
@@ -17,19 +17,19 @@ const FAILING_OPERATIONS = [
   'sync-directory',
 ] as const;
 
-export function diskStrikes(reach: Reach) {
+export function diskStrikes(context: FaultContext) {
   return {
-    'slow-disk': (random: Random) => ail(reach, 'slow-disk', random),
-    'stall-disk': (random: Random) => ail(reach, 'stall-disk', random),
-    'full-disk': (random: Random) => ail(reach, 'full-disk', random),
-    'failing-disk': (random: Random) => ail(reach, 'failing-disk', random),
-    rot: (random: Random) => lose(reach, 'rot', random),
-    wipe: (random: Random) => lose(reach, 'wipe', random),
-    'new-disk': (random: Random) => replaceDisk(reach, random),
+    'slow-disk': (random: Random) => ail(context, 'slow-disk', random),
+    'stall-disk': (random: Random) => ail(context, 'stall-disk', random),
+    'full-disk': (random: Random) => ail(context, 'full-disk', random),
+    'failing-disk': (random: Random) => ail(context, 'failing-disk', random),
+    rot: (random: Random) => lose(context, 'rot', random),
+    wipe: (random: Random) => lose(context, 'wipe', random),
+    'new-disk': (random: Random) => replaceDisk(context, random),
   };
 }
 
-function ail({ targets, add, say }: Reach, kind: Ailment, random: Random): void {
+function ail({ targets, add, say }: FaultContext, kind: Ailment, random: Random): void {
   const { name, number, disk } = random.pick(targets.nodes);
   say(`${name}: ${kind}`);
   if (kind === 'slow-disk') disk.slow(random.pick([5, 50, 500]));
@@ -41,7 +41,7 @@ function ail({ targets, add, say }: Reach, kind: Ailment, random: Random): void 
 }
 
 /** Damages or erases a node's directory. If the node is lost by this, a new one replaces it. */
-function lose({ world, targets, add }: Reach, kind: 'rot' | 'wipe', random: Random): void {
+function lose({ world, targets, add }: FaultContext, kind: 'rot' | 'wipe', random: Random): void {
   const { nodes, losses, operator } = targets;
   const node = random.pick(nodes);
   if (!losses.mayLose(node) || !operator.canReplace()) return;
@@ -62,7 +62,7 @@ function lose({ world, targets, add }: Reach, kind: 'rot' | 'wipe', random: Rand
 }
 
 /** Erases a node's directory. The operator brings the node back under its own id (`relevo member replace`). */
-function replaceDisk({ targets, add }: Reach, random: Random): void {
+function replaceDisk({ targets, add }: FaultContext, random: Random): void {
   const node = random.pick(targets.nodes);
   if (!targets.losses.mayLose(node) || isStarting(node) || !targets.isKnown(node)) return;
   if (!targets.operator.renew(node)) return;

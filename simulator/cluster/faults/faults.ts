@@ -4,11 +4,11 @@ import type { Process, Environment } from '../process.js';
 import { Random } from '../random.js';
 import { diskStrikes } from './disk-faults.js';
 import { copyDisk, giveOlderDisk, lookWhetherRegained } from './older-disk.js';
-import type { FaultKind, Strike } from './kinds.js';
+import type { FaultKind, PlannedFault } from './kinds.js';
 import { LeaderFaults } from './leader-faults.js';
 import { NetworkFaults } from './network-faults.js';
 import { processStrikes } from './process-faults.js';
-import { Reach, type FaultEvent, type Targets } from './reach.js';
+import { FaultContext, type FaultEvent, type Targets } from './fault-context.js';
 
 export class Faults {
   /** How many cut links were restored. */
@@ -17,7 +17,7 @@ export class Faults {
   isOver = false;
   /** These processes stay down. */
   private held: ReadonlySet<Process> = new Set();
-  private readonly reach: Reach;
+  private readonly context: FaultContext;
   private readonly leaders: LeaderFaults;
   private readonly strikes: Readonly<Record<FaultKind, (random: Random) => void>>;
 
@@ -26,14 +26,14 @@ export class Faults {
     private readonly targets: Targets,
     private readonly add: (delayMs: number, event: FaultEvent) => void,
   ) {
-    this.reach = new Reach(world, targets, add);
-    this.leaders = new LeaderFaults(this.reach);
+    this.context = new FaultContext(world, targets, add);
+    this.leaders = new LeaderFaults(this.context);
     this.strikes = {
-      ...processStrikes(this.reach),
+      ...processStrikes(this.context),
       ...this.leaders.strikes,
-      ...new NetworkFaults(this.reach).strikes,
-      ...diskStrikes(this.reach),
-      'older-disk': (random) => copyDisk(this.reach, random),
+      ...new NetworkFaults(this.context).strikes,
+      ...diskStrikes(this.context),
+      'older-disk': (random) => copyDisk(this.context, random),
       'add-member': () => targets.operator.add(),
       'remove-member': (random) => this.removeMember(random),
     };
@@ -47,7 +47,7 @@ export class Faults {
   healAround(core: ReadonlySet<Process>): void {
     this.isOver = true;
     const { network, now } = this.world;
-    const all = this.reach.everybody();
+    const all = this.context.everybody();
     for (const from of all) {
       for (const to of all) {
         network.heal(from.number, to.number, now);
@@ -73,12 +73,12 @@ export class Faults {
         if (!this.isOver) this.strike(event.strike);
         return;
       case 'restart': {
-        const process = this.reach.process(event.process);
+        const process = this.context.process(event.process);
         if (process !== null && !this.held.has(process)) process.start();
         return;
       }
       case 'resume':
-        this.reach.process(event.process)?.resume();
+        this.context.process(event.process)?.resume();
         return;
       case 'hunted':
         if (!this.isOver) this.leaders.hunted(event);
@@ -88,7 +88,7 @@ export class Faults {
         for (const [from, to] of event.links) network.cut(from, to);
         return;
       case 'heal':
-        this.reach.say('links are healed');
+        this.context.say('links are healed');
         this.healed += 1;
         for (const [from, to] of event.links) network.heal(from, to, now);
         return;
@@ -99,10 +99,10 @@ export class Faults {
         for (const [from, to] of event.links) network.clog(from, to, 1);
         return;
       case 'older-disk':
-        if (!this.isOver) giveOlderDisk(this.reach, event.process, event.files);
+        if (!this.isOver) giveOlderDisk(this.context, event.process, event.files);
         return;
       case 'regained':
-        lookWhetherRegained(this.reach, event.process);
+        lookWhetherRegained(this.context, event.process);
         return;
       case 'disk-well':
         this.targets.nodes.find(({ number }) => number === event.process)?.disk.mend();
@@ -119,14 +119,14 @@ export class Faults {
     if (!this.isOver) this.leaders.rose(node);
   }
 
-  private strike({ kind, seed }: Strike): void {
+  private strike({ kind, seed }: PlannedFault): void {
     this.world.count(`fault: ${kind}`);
     this.strikes[kind](new Random(seed));
   }
 
   private removeMember(random: Random): void {
     const { nodes, losses, operator } = this.targets;
-    const node = random.chance(0.3) ? this.reach.leader(random) : random.pick(nodes);
+    const node = random.chance(0.3) ? this.context.leader(random) : random.pick(nodes);
     // Treat the node as lost: the remaining nodes must be able to continue without it.
     if (nodes.length > 3 && losses.mayLose(node)) operator.remove(node);
   }

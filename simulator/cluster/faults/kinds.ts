@@ -60,7 +60,7 @@ export const MEMBERSHIP_KINDS: ReadonlySet<FaultKind> = new Set([
 ]);
 
 /** One planned fault. Its own seed determines the details. */
-export interface Strike {
+export interface PlannedFault {
   /** Milliseconds since the start of the world. */
   readonly at: number;
   readonly kind: FaultKind;

@@ -2,7 +2,7 @@
 import type { SimulatedNode } from '../node/node.js';
 import { Random } from '../random.js';
 import { across, around, between } from './cuts.js';
-import type { FaultEvent, Reach } from './reach.js';
+import type { FaultEvent, FaultContext } from './fault-context.js';
 
 /** The mean downtime of a leader that was killed by the hunt, ms. */
 const HUNTED_MS = 300;
@@ -10,11 +10,11 @@ const HUNTED_MS = 300;
 export class LeaderFaults {
   readonly strikes = {
     'hunt-leaders': (random: Random) => this.hunt(random),
-    'limp-leader': (random: Random) => this.limp(this.reach.leader(random), random),
-    'mislead-leader': (random: Random) => this.mislead(this.reach.leader(random), random),
-    'hang-leader-disk': (random: Random) => this.hangDisk(this.reach.leader(random), random),
+    'limp-leader': (random: Random) => this.limp(this.context.leader(random), random),
+    'mislead-leader': (random: Random) => this.mislead(this.context.leader(random), random),
+    'hang-leader-disk': (random: Random) => this.hangDisk(this.context.leader(random), random),
     'cut-leader-from-proxy': (random: Random) =>
-      this.cutFromProxy(this.reach.leader(random), random),
+      this.cutFromProxy(this.context.leader(random), random),
   };
   /** Until this time, new leaders are killed soon. */
   private huntUntil = 0;
@@ -24,41 +24,41 @@ export class LeaderFaults {
   /** Until this time, a limping leader exists. */
   private limpUntil = 0;
 
-  constructor(private readonly reach: Reach) {}
+  constructor(private readonly context: FaultContext) {}
 
   /** A node has become leader. */
   rose({ number, incarnation }: SimulatedNode): void {
-    if (this.reach.world.now > this.huntUntil || !this.hunter.chance(0.7)) return;
-    this.reach.add(this.hunter.exponential(20), { type: 'hunted', process: number, incarnation });
+    if (this.context.world.now > this.huntUntil || !this.hunter.chance(0.7)) return;
+    this.context.add(this.hunter.exponential(20), { type: 'hunted', process: number, incarnation });
   }
 
   /** Kills the leader, unless it has restarted since. */
   hunted({ process: number, incarnation }: FaultEvent & { readonly type: 'hunted' }): void {
-    const process = this.reach.process(number);
-    if (process?.incarnation === incarnation) this.reach.crash(process, this.hunter, HUNTED_MS);
+    const process = this.context.process(number);
+    if (process?.incarnation === incarnation) this.context.crash(process, this.hunter, HUNTED_MS);
   }
 
   /** The disk neither answers nor fails. The other nodes continue, and may elect a new leader. */
   private hangDisk({ name, number, disk }: SimulatedNode, random: Random): void {
-    this.reach.say(`${name}: its disk hangs`);
+    this.context.say(`${name}: its disk hangs`);
     disk.hang();
-    this.reach.add(random.exponential(3_000), { type: 'disk-well', process: number });
+    this.context.add(random.exponential(3_000), { type: 'disk-well', process: number });
   }
 
   /** Cuts the link to one proxy, in one or both directions. All other links still work. */
   private cutFromProxy(leader: SimulatedNode, random: Random): void {
-    const proxy = random.pick(this.reach.targets.proxies);
+    const proxy = random.pick(this.context.targets.proxies);
     const both = between([leader], [proxy]);
     const links = random.pick([both, both.slice(0, 1), both.slice(1)]);
-    this.reach.say(`${leader.name} and ${proxy.name} are cut off from each other`);
-    for (const [from, to] of links) this.reach.world.network.cut(from, to);
-    this.reach.add(random.exponential(3_000), { type: 'heal', links });
+    this.context.say(`${leader.name} and ${proxy.name} are cut off from each other`);
+    for (const [from, to] of links) this.context.world.network.cut(from, to);
+    this.context.add(random.exponential(3_000), { type: 'heal', links });
   }
 
   private hunt(random: Random): void {
-    this.huntUntil = this.reach.world.now + random.between(1_000, 6_000);
+    this.huntUntil = this.context.world.now + random.between(1_000, 6_000);
     this.hunter = random;
-    this.reach.crash(this.reach.leader(random), random, HUNTED_MS);
+    this.context.crash(this.context.leader(random), random, HUNTED_MS);
   }
 
   /**
@@ -66,19 +66,19 @@ export class LeaderFaults {
    * dies. So its old pending writes mix with the new ones that the new leader requests.
    */
   private limp(leader: SimulatedNode, random: Random): void {
-    const { network, now, plan } = this.reach.world;
-    const links = around(leader, this.reach.targets.nodes);
+    const { network, now, plan } = this.context.world;
+    const links = around(leader, this.context.targets.nodes);
     // With a second one at the same time, no majority would be left.
     if (now < this.limpUntil) return;
     const ms = plan.electionTimeoutMsMax * random.between(1, 2);
     this.limpUntil = now + ms + 1_000;
-    this.reach.say(`${leader.name} is isolated, and its disk hangs`);
+    this.context.say(`${leader.name} is isolated, and its disk hangs`);
     for (const [from, to] of links) network.cut(from, to);
     leader.disk.stall(ms + random.between(100, 1_500));
-    this.reach.add(ms, { type: 'heal', links });
+    this.context.add(ms, { type: 'heal', links });
     const { number, incarnation } = leader;
     const after = ms + random.exponential(1_500);
-    this.reach.add(after, { type: 'hunted', process: number, incarnation });
+    this.context.add(after, { type: 'hunted', process: number, incarnation });
   }
 
   /**
@@ -87,15 +87,15 @@ export class LeaderFaults {
    * Some peers are silenced completely, so that the old leader does not learn of the new one from them.
    */
   private mislead(leader: SimulatedNode, random: Random): void {
-    const { network, now, plan } = this.reach.world;
+    const { network, now, plan } = this.context.world;
     const leads = leader.replica?.raft.role === 'leader';
     // Only one at a time, otherwise no new leader could be elected.
     if (!leads || now < this.misledUntil) return;
     const ms = plan.electionTimeoutMsMax * random.between(0.85, 1);
     this.misledUntil = now + 2 * ms;
-    this.reach.say(`${leader.name} hears its peers late, and is not heard by them`);
+    this.context.say(`${leader.name} hears its peers late, and is not heard by them`);
     // Some nodes stay connected to the old leader, but too few for a majority.
-    const others = random.shuffle(this.reach.targets.nodes.filter((node) => node !== leader));
+    const others = random.shuffle(this.context.targets.nodes.filter((node) => node !== leader));
     const few = Math.max(0, Math.floor((others.length - 1) / 2));
     const loyal = others.splice(0, random.integer(0, few));
     for (const { id, kind, ends } of [...network.streams.values()]) {
@@ -104,13 +104,13 @@ export class LeaderFaults {
     }
     const links = [...across([leader], others), ...between(loyal, others)];
     // Cut the links one heartbeat later, so that there are answers to delay.
-    this.reach.add(1.1 * plan.heartbeatMs, { type: 'cut', links });
+    this.context.add(1.1 * plan.heartbeatMs, { type: 'cut', links });
     const healedAfter = ms + random.between(200, 1_500);
     const silent = across(
       others.filter(() => random.chance(0.5)),
       [leader],
     );
     for (const [from, to] of silent) network.cut(from, to);
-    this.reach.add(healedAfter, { type: 'heal', links: [...links, ...silent] });
+    this.context.add(healedAfter, { type: 'heal', links: [...links, ...silent] });
   }
 }

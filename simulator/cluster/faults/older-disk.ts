@@ -7,11 +7,11 @@
 import { logIndex } from '../../../core/raft/index.js';
 import type { SimulatedNode } from '../node/node.js';
 import type { Random } from '../random.js';
-import type { Reach } from './reach.js';
+import type { FaultContext } from './fault-context.js';
 
 const LOOK_MS = 100;
 
-export function copyDisk({ targets, add }: Reach, random: Random): void {
+export function copyDisk({ targets, add }: FaultContext, random: Random): void {
   const node = random.pick(targets.nodes);
   const files = node.disk.files();
   if (node.wiped || node.spoiled || !files.some(([path]) => path === 'vote.json')) return;
@@ -19,14 +19,14 @@ export function copyDisk({ targets, add }: Reach, random: Random): void {
 }
 
 export function giveOlderDisk(
-  reach: Reach,
+  context: FaultContext,
   process: number,
   files: readonly (readonly [string, Uint8Array])[],
 ): void {
-  const { targets, world, add } = reach;
+  const { targets, world, add } = context;
   const node = targets.nodes.find(({ number }) => number === process);
   if (node === undefined || node.wiped || node.spoiled || node.lost > 0) return;
-  if (!targets.losses.mayLose(node) || !isHeldByOthers(reach, node)) return;
+  if (!targets.losses.mayLose(node) || !isHeldByOthers(context, node)) return;
   const held = node.replica?.raft.lastIndex ?? 0;
   node.losePower();
   node.restoreOlder(files, held);
@@ -37,7 +37,7 @@ export function giveOlderDisk(
 }
 
 /** Checks whether the node has all entries again. If so, it no longer counts as lost. */
-export function lookWhetherRegained({ targets, add }: Reach, process: number): void {
+export function lookWhetherRegained({ targets, add }: FaultContext, process: number): void {
   const node = targets.nodes.find(({ number }) => number === process);
   if (node === undefined) return;
   const raft = node.isUp ? node.replica?.raft : undefined;
@@ -49,7 +49,7 @@ export function lookWhetherRegained({ targets, add }: Reach, process: number): v
   targets.losses.forgive(node);
 }
 
-function isHeldByOthers({ targets }: Reach, node: SimulatedNode): boolean {
+function isHeldByOthers({ targets }: FaultContext, node: SimulatedNode): boolean {
   const raft = node.isUp ? node.replica?.raft : undefined;
   if (raft === undefined) return false;
   const { lastIndex, lastTerm } = raft;

@@ -1,23 +1,23 @@
 /** Process faults: crashes, pauses, and jumps of the clock. */
 import type { Process } from '../process.js';
 import type { Random } from '../random.js';
-import type { Reach } from './reach.js';
+import type { FaultContext } from './fault-context.js';
 
-export function processStrikes(reach: Reach) {
-  const { targets } = reach;
-  const crash = (process: Process, random: Random): void => reach.crash(process, random);
+export function processStrikes(context: FaultContext) {
+  const { targets } = context;
+  const crash = (process: Process, random: Random): void => context.crash(process, random);
   const freeze = (process: Process, random: Random): void => {
     process.freeze();
-    reach.add(random.exponential(1_500), { type: 'resume', process: process.number });
+    context.add(random.exponential(1_500), { type: 'resume', process: process.number });
   };
   /** In some worlds, longer than the session timeout. */
   const sleep = (client: Process, random: Random): void => {
     client.sleep();
-    reach.add(random.exponential(3_000), { type: 'resume', process: client.number });
+    context.add(random.exponential(3_000), { type: 'resume', process: client.number });
   };
   return {
     'crash-node': (random: Random) => crash(random.pick(targets.nodes), random),
-    'crash-leader': (random: Random) => crash(reach.leader(random), random),
+    'crash-leader': (random: Random) => crash(context.leader(random), random),
     'crash-all': (random: Random) => {
       for (const node of targets.nodes) crash(node, random);
     },
@@ -25,15 +25,15 @@ export function processStrikes(reach: Reach) {
     'crash-proxy': (random: Random) => crash(random.pick(targets.proxies), random),
     'crash-client': (random: Random) => crash(random.pick(targets.clients), random),
     'freeze-node': (random: Random) => freeze(random.pick(targets.nodes), random),
-    'freeze-leader': (random: Random) => freeze(reach.leader(random), random),
+    'freeze-leader': (random: Random) => freeze(context.leader(random), random),
     'freeze-proxy': (random: Random) => freeze(random.pick(targets.proxies), random),
     'sleep-client': (random: Random) => sleep(random.pick(targets.clients), random),
     'leap-clock': (random: Random) =>
-      random.pick(reach.everybody()).leap(random.exponential(random.pick([50, 2_000]))),
+      random.pick(context.everybody()).leap(random.exponential(random.pick([50, 2_000]))),
     'stop-node': (random: Random) =>
-      (random.chance(0.5) ? reach.leader(random) : random.pick(targets.nodes)).requestStop(),
+      (random.chance(0.5) ? context.leader(random) : random.pick(targets.nodes)).requestStop(),
     flood: (random: Random) =>
       targets.flooder?.flood(random.pick([...targets.nodes, ...targets.proxies])),
-    transfer: (random: Random) => reach.leader(random).requestTransfer(),
+    transfer: (random: Random) => context.leader(random).requestTransfer(),
   };
 }

@@ -1,10 +1,10 @@
-import { StorageBench, commands } from '../index.js';
+import { StorageHarness, commands } from '../index.js';
 import { Random } from '../random.js';
 import { drawDamage } from './rot.js';
 
 /** A directory with notes behind most of its entries. */
-function bench(seed: number): StorageBench {
-  const made = new StorageBench(seed);
+function bench(seed: number): StorageHarness {
+  const made = new StorageHarness(seed);
   made.start();
   made.storage.saveVote({ term: commands(1, 1)[0]?.term ?? 0, votedFor: null } as never);
   for (let first = 1; first < 40; first += 5) {

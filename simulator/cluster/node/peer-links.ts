@@ -3,7 +3,7 @@ import type { NodeId } from '../../../core/raft/index.js';
 import type { PeerMessage } from '../state-machines.js';
 import type { Random } from '../random.js';
 import type { Stream } from '../network.js';
-import type { Addressee, WireMessage, Signal, Environment, Travelling } from '../process.js';
+import type { Addressee, WireMessage, Signal, Environment, PeerPayload } from '../process.js';
 
 interface PeerLink {
   readonly peer: PeerProcess;
@@ -127,7 +127,7 @@ export class PeerLinks {
   }
 
   /** `to`: the process number of the peer. Messages are dropped if there is no connection. */
-  send(to: number, message: PeerMessage, travelling: Travelling): void {
+  send(to: number, message: PeerMessage, travelling: PeerPayload): void {
     const link = this.links.get(to);
     if (link === undefined || link.stream === null || !link.open) return;
     if (message.type === 'raft' && this.goesAstray(link, link.stream, travelling)) return;
@@ -145,7 +145,7 @@ export class PeerLinks {
   }
 
   /** Loses, duplicates or delays a message in some worlds. Returns true if the stream must not deliver it. */
-  private goesAstray(link: PeerLink, stream: number, message: Travelling): boolean {
+  private goesAstray(link: PeerLink, stream: number, message: PeerPayload): boolean {
     const { plan, isCalm, lossChance } = this.world;
     const { random } = this;
     const otherChances = isCalm ? 0 : plan.duplicateChance + plan.strayChance;

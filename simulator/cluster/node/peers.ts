@@ -3,7 +3,7 @@ import { nodeId, type NodeId } from '../../../core/raft/index.js';
 import { nodesProblem } from '../../../core/call/versions.js';
 import type { PeerMessage, Replica } from '../state-machines.js';
 import type { Side, Stream } from '../network.js';
-import type { WireMessage, Environment, Travelling } from '../process.js';
+import type { WireMessage, Environment, PeerPayload } from '../process.js';
 import type { Random } from '../random.js';
 import { capacityOf } from './config.js';
 import { PeerLinks, type Greeting, type LinkOwner, type PeerProcess } from './peer-links.js';
@@ -149,7 +149,7 @@ export class NodePeers {
   }
 
   /** Handles messages from a stream, and those that were delayed separately. */
-  hear(from: number, travelling: readonly Travelling[]): void {
+  hear(from: number, travelling: readonly PeerPayload[]): void {
     if (this.isStranger(from)) return;
     const { wire } = this.world;
     const messages = travelling.flatMap((one) => {

@@ -7,7 +7,7 @@ import type { Call, Status } from './history.js';
 import { describe } from './history.js';
 
 /** `final`: the state at the end of the run. Subjects that do not exist are missing. */
-export function exactlyOnceObjection(
+export function exactlyOnceViolation(
   subjects: ReadonlyMap<string, readonly Call[]>,
   final: ReadonlyMap<string, Status>,
 ): string | null {

@@ -1,12 +1,12 @@
 /** Checks the history of the clients. */
-import { exactlyOnceObjection } from './exactly-once.js';
+import { exactlyOnceViolation } from './exactly-once.js';
 import type { Call, History, Status } from './history.js';
 import { describe } from './history.js';
 import type { Operation } from './linearizability.js';
 import { checkLinearizable } from './linearizability.js';
 import type { RegisterInput, RegisterOutput } from './register.js';
 import { registerModel } from './register.js';
-import { sessionOrderObjection } from './session-order.js';
+import { sessionOrderViolation } from './session-order.js';
 import type { ReferenceStore } from './reference-store.js';
 
 export { History } from './history.js';
@@ -32,8 +32,8 @@ export function judge(
   let undecided = 0;
   const objection =
     referenceObjection(history, reference) ??
-    sessionOrderObjection(history.calls) ??
-    exactlyOnceObjection(subjects, final);
+    sessionOrderViolation(history.calls) ??
+    exactlyOnceViolation(subjects, final);
   if (objection !== null) return { objection, checked, undecided };
   for (const [subject, calls] of subjects) {
     const relevant = calls.filter(isRelevant);

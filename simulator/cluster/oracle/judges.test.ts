@@ -2,10 +2,10 @@
 import { encodeCommand, type Operation } from '../../../core/kv/index.js';
 import { logIndex, term } from '../../../core/raft/index.js';
 import { operationOf } from '../actions.js';
-import { exactlyOnceObjection } from './exactly-once.js';
+import { exactlyOnceViolation } from './exactly-once.js';
 import type { Action, Answer, Call, Status } from './history.js';
 import { History, judge, ReferenceStore } from './index.js';
-import { sessionOrderObjection } from './session-order.js';
+import { sessionOrderViolation } from './session-order.js';
 
 const NO_ANSWER: Answer = {
   revision: 0,
@@ -117,7 +117,7 @@ describe('the reference', () => {
 
 describe('counting', () => {
   const objection = (history: History, final: [string, Status][]): string | null =>
-    exactlyOnceObjection(history.bySubject(), new Map(final));
+    exactlyOnceViolation(history.bySubject(), new Map(final));
 
   test.each<[string, Told, Status | null, boolean]>([
     [
@@ -191,7 +191,7 @@ describe('counting', () => {
 });
 
 describe('the order of revisions', () => {
-  const objection = ({ history }: Told): string | null => sessionOrderObjection(history.calls);
+  const objection = ({ history }: Told): string | null => sessionOrderViolation(history.calls);
 
   test.each<[string, Told]>([
     [

@@ -1,7 +1,7 @@
-import { exactlyOnceObjection } from './exactly-once.js';
+import { exactlyOnceViolation } from './exactly-once.js';
 import type { Action, Answer, Call, Status } from './history.js';
 import { History } from './history.js';
-import { sessionOrderObjection } from './session-order.js';
+import { sessionOrderViolation } from './session-order.js';
 
 const NO_ANSWER: Answer = {
   revision: 0,
@@ -54,7 +54,7 @@ describe('exactly once', () => {
     const history = new History();
     settled(history, put('once-1'), outcome);
     const final = new Map(version === 0 ? [] : [['once-1', at('v', version)]]);
-    expect(exactlyOnceObjection(history.bySubject(), final) === null).toBe(holds);
+    expect(exactlyOnceViolation(history.bySubject(), final) === null).toBe(holds);
   });
 
   test.each<[string, number, boolean]>([
@@ -69,7 +69,7 @@ describe('exactly once', () => {
     settled(history, raise('1', '2'), 'ok', { succeeded: false });
     settled(history, raise('2', '3'), 'unknown');
     const final = new Map([['counter-1', at(String(value), value)]]);
-    expect(exactlyOnceObjection(history.bySubject(), final) === null).toBe(holds);
+    expect(exactlyOnceViolation(history.bySubject(), final) === null).toBe(holds);
   });
 });
 
@@ -78,16 +78,16 @@ describe('session order', () => {
     const history = new History();
     settled(history, put('a'), 'ok', { revision: 7 });
     settled(history, get('b'), 'ok', { revision: 7 });
-    expect(sessionOrderObjection(history.calls)).toBeNull();
+    expect(sessionOrderViolation(history.calls)).toBeNull();
     settled(history, get('b'), 'ok', { revision: 6 });
-    expect(sessionOrderObjection(history.calls)).toContain('r6');
+    expect(sessionOrderViolation(history.calls)).toContain('r6');
   });
 
   test('a change after an answer has a newer revision', () => {
     const history = new History();
     settled(history, put('a'), 'ok', { revision: 7 });
     settled(history, put('b'), 'ok', { revision: 7 });
-    expect(sessionOrderObjection(history.calls)).not.toBeNull();
+    expect(sessionOrderViolation(history.calls)).not.toBeNull();
   });
 
   test('concurrent calls have no order', () => {
@@ -97,21 +97,21 @@ describe('session order', () => {
     early.answer = { ...NO_ANSWER, revision: 6 };
     early.newestRevision = 7;
     history.settle(early, 'ok', '', 2);
-    expect(sessionOrderObjection(history.calls)).toBeNull();
+    expect(sessionOrderViolation(history.calls)).toBeNull();
   });
 
   test('a stale read may go backwards, but not beyond what it was told', () => {
     const history = new History();
     settled(history, put('a'), 'ok', { revision: 7 });
     settled(history, get('a', 0, true), 'ok', { revision: 3 });
-    expect(sessionOrderObjection(history.calls)).toBeNull();
+    expect(sessionOrderViolation(history.calls)).toBeNull();
     settled(history, get('a', 5, true), 'ok', { revision: 4 });
-    expect(sessionOrderObjection(history.calls)).toContain('older than revision 5');
+    expect(sessionOrderViolation(history.calls)).toContain('older than revision 5');
   });
 
   test('a stale read is never from the future', () => {
     const history = new History();
     settled(history, get('a', 0, true), 'ok', { revision: 101 });
-    expect(sessionOrderObjection(history.calls)).toContain('from the future');
+    expect(sessionOrderViolation(history.calls)).toContain('from the future');
   });
 });

@@ -7,7 +7,7 @@
 import type { Call } from './history.js';
 import { describe } from './history.js';
 
-export function sessionOrderObjection(calls: readonly Call[]): string | null {
+export function sessionOrderViolation(calls: readonly Call[]): string | null {
   for (const call of calls) {
     const objection = staleObjection(call);
     if (objection !== null) return objection;

@@ -2,7 +2,7 @@
 import type {
   Answer,
   AnswerTo,
-  Ask,
+  StageRequest,
   CallView,
   LogView,
   Remark,
@@ -14,10 +14,10 @@ import type {
 } from './stage.js';
 
 /** A generator that sends requests to a stage, and returns a result. */
-export type Asking<Result> = Generator<Ask, Result, Answer>;
+export type Asking<Result> = Generator<StageRequest, Result, Answer>;
 
-function* asked<Type extends Ask['type']>(
-  ask: Extract<Ask, { readonly type: Type }>,
+function* asked<Type extends StageRequest['type']>(
+  ask: Extract<StageRequest, { readonly type: Type }>,
 ): Asking<AnswerTo<Type>> {
   const answer = yield ask;
   if (answer.type !== ask.type) {

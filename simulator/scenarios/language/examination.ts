@@ -1,17 +1,25 @@
 /** Checks whether a condition is true now. Some conditions need further requests to the stage. */
 import { logOf, lookAtCall, remarks, stateFiles, versionAt, type Asking } from './asking.js';
-import { named, nameOf, type Cast } from './cast.js';
+import { named, nameOf, type NameResolver } from './name-resolver.js';
 import { outcomeVerdict } from './outcome-verdict.js';
 import type { LogView, View } from './stage.js';
 import type { Condition, NodeName } from './syntax.js';
 import { verdict, verdictOn, type Verdict } from './verdicts.js';
 
-export function* examine(condition: Condition, view: View, cast: Cast): Asking<Verdict> {
+export function* examine(
+  condition: Condition,
+  view: View,
+  resolver: NameResolver,
+): Asking<Verdict> {
   switch (condition.type) {
     case 'call':
-      return outcomeVerdict(condition.outcome, yield* lookAtCall(cast.call(condition.call)), view);
+      return outcomeVerdict(
+        condition.outcome,
+        yield* lookAtCall(resolver.call(condition.call)),
+        view,
+      );
     case 'version': {
-      const node = cast.find(condition.node, view);
+      const node = resolver.find(condition.node, view);
       const version = node === null ? null : yield* versionAt(node.id, condition.key);
       const words = `${condition.key} was changed ${version ?? '?'} times at ${condition.node}`;
       return verdict(version === condition.version, words);
@@ -19,35 +27,35 @@ export function* examine(condition: Condition, view: View, cast: Cast): Asking<V
     case 'files-equal':
       return yield* filesVerdict(view);
     case 'told':
-      return yield* toldVerdict(condition, view, cast);
+      return yield* toldVerdict(condition, view, resolver);
     case 'logs':
-      return yield* logsVerdict(condition, view, cast);
+      return yield* logsVerdict(condition, view, resolver);
     case 'log': {
-      const log = yield* logOfNamed(condition.node, view, cast);
+      const log = yield* logOfNamed(condition.node, view, resolver);
       const wanted = condition.terms.join(' ');
       return verdict(log?.terms.join(' ') === wanted, logWords(condition.node, log));
     }
     case 'begins-behind': {
-      const log = yield* logOfNamed(condition.node, view, cast);
+      const log = yield* logOfNamed(condition.node, view, resolver);
       return verdict((log?.firstIndex ?? 0) > condition.index, logWords(condition.node, log));
     }
     default:
-      return verdictOn(condition, view, cast);
+      return verdictOn(condition, view, resolver);
   }
 }
 
-function* logOfNamed(name: NodeName, view: View, cast: Cast): Asking<LogView | null> {
-  const node = cast.find(name, view);
+function* logOfNamed(name: NodeName, view: View, resolver: NameResolver): Asking<LogView | null> {
+  const node = resolver.find(name, view);
   return node === null ? null : yield* logOf(node.id);
 }
 
 function* logsVerdict(
   { nodes, equal }: Extract<Condition, { readonly type: 'logs' }>,
   view: View,
-  cast: Cast,
+  resolver: NameResolver,
 ): Asking<Verdict> {
-  const one = yield* logOfNamed(nodes[0], view, cast);
-  const other = yield* logOfNamed(nodes[1], view, cast);
+  const one = yield* logOfNamed(nodes[0], view, resolver);
+  const other = yield* logOfNamed(nodes[1], view, resolver);
   const words = `${logWords(nodes[0], one)}; ${logWords(nodes[1], other)}`;
   if (one === null || other === null) return verdict(false, words);
   return verdict(agree(one, other) === equal, words);
@@ -82,9 +90,9 @@ function* filesVerdict(view: View): Asking<Verdict> {
 function* toldVerdict(
   { node: name, words }: Extract<Condition, { readonly type: 'told' }>,
   view: View,
-  cast: Cast,
+  resolver: NameResolver,
 ): Asking<Verdict> {
-  const node = cast.find(name, view);
+  const node = resolver.find(name, view);
   if (node === null) return verdict(false, `${name} is not known`);
   const own = (yield* remarks(0)).filter((remark) => remark.node === node.id);
   const said = own.map(({ text }) => named(text, view));

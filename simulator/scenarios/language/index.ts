@@ -4,12 +4,12 @@ export { needsOf, type Needs, type Stages } from './needs.js';
 export { lessonParts, type LessonParts } from './lesson-file.js';
 export { parseScenario } from './parser.js';
 export { perform, runsOf, worldOf } from './performance.js';
-export type { Audience, PerformanceOptions } from './performance-options.js';
+export type { RunObserver, ScenarioRunOptions } from './run-options.js';
 export { ScenarioProblem } from './problem.js';
 export type {
   Moment,
   MomentKind,
-  PerformanceRecord,
+  ScenarioRunRecord,
   RemarkRecord,
   Span,
   StatementRecord,
@@ -18,7 +18,7 @@ export type {
 } from './record.js';
 export type {
   Answer,
-  Ask,
+  StageRequest,
   CallView,
   LogView,
   NodeStanding,

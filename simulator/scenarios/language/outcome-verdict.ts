@@ -1,5 +1,5 @@
 /** Checks whether a call had the expected outcome. */
-import { nameOf } from './cast.js';
+import { nameOf } from './name-resolver.js';
 import type { CallView, View } from './stage.js';
 import type { Outcome } from './syntax.js';
 import { verdict, type Verdict } from './verdicts.js';

@@ -3,11 +3,11 @@
  * It uses no clock and no promises: the caller lets time pass.
  */
 import { announceStep, begin, look, remarks, stateFiles, type Asking } from './asking.js';
-import { named, nameOf } from './cast.js';
-import { Direction } from './direction.js';
-import type { PerformanceOptions } from './performance-options.js';
+import { named, nameOf } from './name-resolver.js';
+import { Interpreter } from './interpreter.js';
+import type { ScenarioRunOptions } from './run-options.js';
 import type {
-  PerformanceRecord,
+  ScenarioRunRecord,
   RemarkRecord,
   StatementRecord,
   StatementVerdict,
@@ -24,7 +24,7 @@ export function runsOf({ rule }: Scenario): readonly { readonly ruleOff: boolean
   return rule.thenOn ? [{ ruleOff: true }, { ruleOff: false }] : [{ ruleOff: true }];
 }
 
-export function worldOf(scenario: Scenario, { ruleOff, fast }: PerformanceOptions): WorldSpec {
+export function worldOf(scenario: Scenario, { ruleOff, fast }: ScenarioRunOptions): WorldSpec {
   const { cluster, settings, rule } = scenario;
   const pace = fast ? settings.fast : 1;
   return {
@@ -38,26 +38,26 @@ export function worldOf(scenario: Scenario, { ruleOff, fast }: PerformanceOption
 
 export function* perform(
   scenario: Scenario,
-  options: PerformanceOptions,
-): Asking<PerformanceRecord> {
+  options: ScenarioRunOptions,
+): Asking<ScenarioRunRecord> {
   yield* begin(worldOf(scenario, options));
-  const direction = new Direction(scenario, options);
+  const interpreter = new Interpreter(scenario, options);
   const steps: StepRecord[] = [];
   let said = 0;
   for (const step of scenario.steps) {
-    const record = yield* performStep(step, direction, options, steps.every(isPassed));
+    const record = yield* performStep(step, interpreter, options, steps.every(isPassed));
     const news = yield* remarks(said);
     said += news.length;
-    const view = yield* direction.look();
+    const view = yield* interpreter.look();
     const kept = news.slice(-REMARKS_MAX).map(({ atMs, node, text }): RemarkRecord => {
       return { atMs, name: node === 0 ? '' : nameOf(view, node), text: named(text, view) };
     });
     const whole = { ...record, remarks: kept };
-    options.audience?.stepDone?.(whole);
+    options.observer?.stepDone?.(whole);
     steps.push(whole);
   }
   const view = yield* look();
-  direction.chronicle.saw(view);
+  interpreter.recorder.saw(view);
   const files = yield* stateFiles();
   return {
     scenario: scenario.name,
@@ -67,8 +67,8 @@ export function* perform(
     tookMs: view.atMs,
     names: view.nodes.map(({ name }) => name),
     steps,
-    spans: direction.chronicle.spans,
-    moments: direction.chronicle.moments,
+    spans: interpreter.recorder.spans,
+    moments: interpreter.recorder.moments,
     files: files.map((file) => ({ ...file, name: nameOf(view, file.node) })),
   };
 }
@@ -79,13 +79,13 @@ function isPassed({ passed }: StepRecord): boolean {
 
 function* performStep(
   step: Step,
-  direction: Direction,
-  { ruleOff, audience }: PerformanceOptions,
+  interpreter: Interpreter,
+  { ruleOff, observer }: ScenarioRunOptions,
   reached: boolean,
 ): Asking<StepRecord> {
-  audience?.stepBegins?.(step);
+  observer?.stepBegins?.(step);
   if (reached) yield* announceStep(step.id);
-  const began = yield* direction.look();
+  const began = yield* interpreter.look();
   const statements: StatementRecord[] = [];
   let passed = reached;
   for (const statement of step.statements) {
@@ -93,21 +93,24 @@ function* performStep(
     const record = other
       ? left(statement, 'skipped', began)
       : passed
-        ? yield* performStatement(statement, direction)
+        ? yield* performStatement(statement, interpreter)
         : left(statement, 'unreached', began);
     passed &&= record.verdict !== 'failed';
-    audience?.statementDone?.(record);
+    observer?.statementDone?.(record);
     statements.push(record);
   }
-  const { atMs } = yield* direction.look();
+  const { atMs } = yield* interpreter.look();
   return { id: step.id, passed, beganMs: began.atMs, endedMs: atMs, statements, remarks: [] };
 }
 
-function* performStatement(statement: Statement, direction: Direction): Asking<StatementRecord> {
+function* performStatement(
+  statement: Statement,
+  interpreter: Interpreter,
+): Asking<StatementRecord> {
   const { line, text } = statement;
-  const { atMs } = yield* direction.look();
-  const { holds, words } = yield* direction.do(statement);
-  const after = yield* direction.look();
+  const { atMs } = yield* interpreter.look();
+  const { holds, words } = yield* interpreter.do(statement);
+  const after = yield* interpreter.look();
   const verdict = holds ? 'held' : 'failed';
   return { line, text, verdict, words, atMs, tookMs: after.atMs - atMs };
 }

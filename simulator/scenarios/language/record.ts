@@ -53,7 +53,7 @@ export interface Moment {
   readonly ok: boolean;
 }
 
-export interface PerformanceRecord {
+export interface ScenarioRunRecord {
   readonly scenario: string;
   /** The name of the wrong rule; null: none. */
   readonly ruleOff: string | null;

@@ -111,7 +111,7 @@ export interface Remark {
   readonly text: string;
 }
 
-export type Ask =
+export type StageRequest =
   | { readonly type: 'begin'; readonly world: WorldSpec }
   | { readonly type: 'step'; readonly id: string }
   | { readonly type: 'act'; readonly act: StageAct; readonly timeoutMs: number }
@@ -138,4 +138,4 @@ export type Answer =
   /** The remarks from position `from` on. */
   | { readonly type: 'remarks'; readonly remarks: readonly Remark[] };
 
-export type AnswerTo<Type extends Ask['type']> = Extract<Answer, { readonly type: Type }>;
+export type AnswerTo<Type extends StageRequest['type']> = Extract<Answer, { readonly type: Type }>;

@@ -2,10 +2,16 @@
 import { conditionOn } from './conditions.js';
 import type { Line, Names } from './line.js';
 import { outcomeOn } from './outcomes.js';
-import { DISK_STATES, type Action, type CallSpec, type NodeDeed, type Outcome } from './syntax.js';
+import {
+  DISK_STATES,
+  type Action,
+  type CallSpec,
+  type NodeAction,
+  type Outcome,
+} from './syntax.js';
 
 const CALLS = ['set', 'get', 'delete'] as const;
-const DEEDS: readonly NodeDeed[] = [
+const DEEDS: readonly NodeAction[] = [
   ...(['kill', 'stop', 'start', 'pause', 'resume', 'lose-power', 'wipe'] as const),
   ...(['isolate', 'transfer'] as const),
 ];

@@ -62,7 +62,7 @@ export interface CallSpec {
   readonly outcome: Outcome | null;
 }
 
-export type NodeDeed =
+export type NodeAction =
   | 'kill'
   | 'stop'
   | 'start'
@@ -124,7 +124,7 @@ export type Condition =
 
 export type Action =
   | { readonly type: 'call'; readonly call: CallSpec }
-  | { readonly type: 'node'; readonly deed: NodeDeed; readonly node: NodeName }
+  | { readonly type: 'node'; readonly deed: NodeAction; readonly node: NodeName }
   | {
       readonly type: 'link';
       readonly cut: boolean;

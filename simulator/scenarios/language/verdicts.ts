@@ -1,5 +1,5 @@
 /** Checks conditions against a single view, and describes what was observed. */
-import { leaderIn, nameOf, type Cast } from './cast.js';
+import { leaderIn, nameOf, type NameResolver } from './name-resolver.js';
 import type { NodeView, View } from './stage.js';
 import type { Condition, NodeName } from './syntax.js';
 
@@ -15,13 +15,13 @@ export type SeenCondition = Exclude<
   { readonly type: 'log' | 'logs' | 'begins-behind' | 'files-equal' | 'told' | 'call' | 'version' }
 >;
 
-export function verdictOn(condition: SeenCondition, view: View, cast: Cast): Verdict {
+export function verdictOn(condition: SeenCondition, view: View, resolver: NameResolver): Verdict {
   switch (condition.type) {
     case 'leader':
-      return leaderVerdict(condition, view, cast);
+      return leaderVerdict(condition, view, resolver);
     case 'new-leader': {
       const leader = leaderIn(view);
-      return verdict((leader?.term ?? 0) > cast.highestTerm, leaderWords(leader));
+      return verdict((leader?.term ?? 0) > resolver.highestTerm, leaderWords(leader));
     }
     case 'no-leader':
       return verdict(leaderIn(view) === null, leaderWords(leaderIn(view)));
@@ -44,9 +44,9 @@ export function verdictOn(condition: SeenCondition, view: View, cast: Cast): Ver
       return verdict(view.broken === '', soundness(view.broken));
     case 'same-term':
     case 'longer':
-      return pairVerdict(condition, view, cast);
+      return pairVerdict(condition, view, resolver);
     default:
-      return nodeVerdict(condition, view, cast);
+      return nodeVerdict(condition, view, resolver);
   }
 }
 
@@ -55,8 +55,8 @@ type NodeCondition = Extract<
   { readonly type: 'role' | 'term' | 'state' | 'snapshot' | 'uncommitted' }
 >;
 
-function nodeVerdict(condition: NodeCondition, view: View, cast: Cast): Verdict {
-  const node = cast.find(condition.node, view);
+function nodeVerdict(condition: NodeCondition, view: View, resolver: NameResolver): Verdict {
+  const node = resolver.find(condition.node, view);
   if (node === null) return missing(condition.node);
   const { name, role, term, state, lastIndex, commitIndex, snapshotIndex } = node;
   const up = state === 'up';
@@ -88,9 +88,9 @@ function nodeVerdict(condition: NodeCondition, view: View, cast: Cast): Verdict 
 function pairVerdict(
   { type, nodes }: Extract<SeenCondition, { readonly type: 'same-term' | 'longer' }>,
   view: View,
-  cast: Cast,
+  resolver: NameResolver,
 ): Verdict {
-  const [one, other] = nodes.map((name) => cast.find(name, view));
+  const [one, other] = nodes.map((name) => resolver.find(name, view));
   if (!one || !other) return missing(one ? nodes[1] : nodes[0]);
   if (type === 'same-term') {
     const words = `${one.name} is in term ${one.term}, ${other.name} in term ${other.term}`;
@@ -103,11 +103,11 @@ function pairVerdict(
 function leaderVerdict(
   { is, not }: Extract<SeenCondition, { readonly type: 'leader' }>,
   view: View,
-  cast: Cast,
+  resolver: NameResolver,
 ): Verdict {
   const leader = leaderIn(view);
   if (leader === null || is === null) return verdict(leader !== null, leaderWords(leader));
-  const meant = cast.find(is, view);
+  const meant = resolver.find(is, view);
   return verdict((leader.id === meant?.id) !== not, leaderWords(leader));
 }
 

@@ -9,7 +9,7 @@ import {
 import type { FeedLine, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
 import type {
   Answer,
-  Ask,
+  StageRequest,
   CallView,
   LogView,
   NodeStanding,
@@ -49,7 +49,7 @@ export class PlaygroundStage {
     return this.#playground;
   }
 
-  answer(ask: Ask): Answer {
+  answer(ask: StageRequest): Answer {
     switch (ask.type) {
       case 'begin':
         this.#seen = null;

@@ -1,17 +1,17 @@
 /** Runs a whole scenario in the playground. */
 import {
   perform,
-  type PerformanceOptions,
-  type PerformanceRecord,
+  type ScenarioRunOptions,
+  type ScenarioRunRecord,
   type Scenario,
 } from '../language/index.js';
 import { PlaygroundStage, type PlaygroundStageOptions } from './playground-stage.js';
 
 export function runInPlayground(
   scenario: Scenario,
-  options: PerformanceOptions,
+  options: ScenarioRunOptions,
   stage: PlaygroundStageOptions,
-): PerformanceRecord {
+): ScenarioRunRecord {
   const playing = new PlaygroundStage(stage);
   const performance = perform(scenario, options);
   let turn = performance.next();

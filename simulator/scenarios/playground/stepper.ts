@@ -3,9 +3,9 @@ import type { Playground } from '../../playground/index.js';
 import {
   perform,
   type Answer,
-  type Ask,
-  type PerformanceOptions,
-  type PerformanceRecord,
+  type StageRequest,
+  type ScenarioRunOptions,
+  type ScenarioRunRecord,
   type Scenario,
   type StatementRecord,
   type StepRecord,
@@ -19,24 +19,24 @@ export class Stepper {
   /** The current step; null: none has begun. */
   current: string | null = null;
   readonly #stage: PlaygroundStage;
-  readonly #performance: Generator<Ask, PerformanceRecord, Answer>;
-  #ask: Ask | null = null;
-  #record: PerformanceRecord | null = null;
+  readonly #performance: Generator<StageRequest, ScenarioRunRecord, Answer>;
+  #ask: StageRequest | null = null;
+  #record: ScenarioRunRecord | null = null;
 
   constructor(
     scenario: Scenario,
-    options: Omit<PerformanceOptions, 'audience'>,
+    options: Omit<ScenarioRunOptions, 'observer'>,
     stage: PlaygroundStageOptions,
   ) {
     this.#stage = new PlaygroundStage(stage);
-    const audience = {
+    const observer = {
       stepBegins: ({ id }: { readonly id: string }) => {
         this.current = id;
       },
       statementDone: (record: StatementRecord) => this.statements.push(record),
       stepDone: (record: StepRecord) => this.steps.push(record),
     };
-    this.#performance = perform(scenario, { ...options, audience });
+    this.#performance = perform(scenario, { ...options, observer });
     this.#turn(this.#performance.next());
     // Handle the first request, so that there is a cluster to show.
     this.#once();
@@ -47,7 +47,7 @@ export class Stepper {
   }
 
   /** Null until the scenario is complete. */
-  get record(): PerformanceRecord | null {
+  get record(): ScenarioRunRecord | null {
     return this.#record;
   }
 
@@ -77,7 +77,7 @@ export class Stepper {
     if (this.#ask !== null) this.#turn(this.#performance.next(this.#stage.answer(this.#ask)));
   }
 
-  #turn(turn: IteratorResult<Ask, PerformanceRecord>): void {
+  #turn(turn: IteratorResult<StageRequest, ScenarioRunRecord>): void {
     if (turn.done === true) {
       this.#record = turn.value;
       this.#ask = null;

@@ -1,5 +1,5 @@
 /** The content of a report. */
-import type { Language, PerformanceRecord, ScenarioTexts } from '../language/index.js';
+import type { Language, ScenarioRunRecord, ScenarioTexts } from '../language/index.js';
 
 export interface Evidence {
   readonly scenario: string;
@@ -9,7 +9,7 @@ export interface Evidence {
   /** The host, the versions and the date; one line for each. */
   readonly surroundings: readonly string[];
   /** In order. If there is a wrong rule, its run comes first. */
-  readonly runs: readonly PerformanceRecord[];
+  readonly runs: readonly ScenarioRunRecord[];
 }
 
 export function hasPassed({ runs }: Evidence): boolean {

@@ -1,5 +1,5 @@
 /** Creates the report as a single HTML file without scripts and external resources. */
-import type { PerformanceRecord, StepRecord } from '../language/index.js';
+import type { ScenarioRunRecord, StepRecord } from '../language/index.js';
 import { hasPassed, shownMs, type Evidence } from './evidence.js';
 import { escaped } from './markup.js';
 import { PHRASES, type Phrases } from './phrases.js';
@@ -36,7 +36,7 @@ export function htmlReport(evidence: Evidence): string {
   ].join('\n');
 }
 
-function runSection(run: PerformanceRecord, { texts, runs }: Evidence, phrases: Phrases): string {
+function runSection(run: ScenarioRunRecord, { texts, runs }: Evidence, phrases: Phrases): string {
   return [
     '<section>',
     `<h2>${escaped(runTitle(run, phrases, runs.length === 1).replaceAll('`', ''))}</h2>`,
@@ -86,7 +86,7 @@ function saidIn({ remarks }: StepRecord, { said }: Phrases): string {
 }
 
 function fileItem(
-  { name, path, sha256 }: PerformanceRecord['files'][number],
+  { name, path, sha256 }: ScenarioRunRecord['files'][number],
   { noFile }: Phrases,
 ): string {
   const what =

@@ -1,5 +1,5 @@
 /** Creates the report as Markdown. */
-import type { PerformanceRecord, StatementRecord, StepRecord } from '../language/index.js';
+import type { ScenarioRunRecord, StatementRecord, StepRecord } from '../language/index.js';
 import { hasPassed, shownMs, type Evidence } from './evidence.js';
 import { cell } from './markup.js';
 import { PHRASES, type Phrases } from './phrases.js';
@@ -25,7 +25,7 @@ export function markdownReport(evidence: Evidence): string {
 }
 
 function runLines(
-  run: PerformanceRecord,
+  run: ScenarioRunRecord,
   { texts, runs }: Evidence,
   phrases: Phrases,
 ): readonly string[] {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { rulesOf } from '../../mutants/rules.js';
 import { lessonOf, scenarioSource } from '../../../tools/scenarios/files.js';
-import { runInPlayground, runsOf, type PerformanceRecord } from '../index.js';
+import { runInPlayground, runsOf, type ScenarioRunRecord } from '../index.js';
 import { hasPassed, type Evidence } from './evidence.js';
 import { htmlReport } from './html.js';
 import { markdownReport } from './markdown.js';
@@ -80,7 +80,7 @@ describe('R67 the report of a run', () => {
   });
 });
 
-function withFailure(run: PerformanceRecord | undefined): PerformanceRecord {
+function withFailure(run: ScenarioRunRecord | undefined): ScenarioRunRecord {
   if (run === undefined) throw new Error('there is no run');
   const [first, ...others] = run.steps;
   const [statement, ...rest] = first?.statements ?? [];

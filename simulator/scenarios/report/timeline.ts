@@ -1,5 +1,5 @@
 /** Draws a run as an SVG without external resources: the state of each node over time, and all actions. */
-import type { Moment, MomentKind, PerformanceRecord, Span } from '../language/index.js';
+import type { Moment, MomentKind, ScenarioRunRecord, Span } from '../language/index.js';
 import { shownMs } from './evidence.js';
 import { escaped } from './markup.js';
 import type { Phrases } from './phrases.js';
@@ -23,7 +23,7 @@ const MARKS: Readonly<Record<MomentKind, string>> = {
 
 type Scale = (atMs: number) => number;
 
-export function timelineSvg(run: PerformanceRecord, phrases: Phrases): string {
+export function timelineSvg(run: ScenarioRunRecord, phrases: Phrases): string {
   const { names, spans, moments, steps, tookMs } = run;
   const scale: Scale = (atMs) => LEFT + (atMs / Math.max(1, tookMs)) * (WIDTH - LEFT - RIGHT);
   const lanes = [phrases.clients, ...names];

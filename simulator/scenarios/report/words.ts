@@ -1,11 +1,11 @@
 /** Texts that reports and `npm run scenario` have in common. */
-import type { PerformanceRecord, StatementRecord } from '../language/index.js';
+import type { ScenarioRunRecord, StatementRecord } from '../language/index.js';
 import { shownMs } from './evidence.js';
 import type { Phrases } from './phrases.js';
 
 /** `alone`: the scenario has only this run. */
 export function runTitle(
-  { ruleOff, passed, tookMs }: PerformanceRecord,
+  { ruleOff, passed, tookMs }: ScenarioRunRecord,
   phrases: Phrases,
   alone: boolean,
 ): string {

@@ -2,9 +2,9 @@
 import type { Target } from '../wire/raw-connection.js';
 
 /** The ports of one process each: the proxy's and a node's for clients, a node's for peers, and for HTTP. */
-export const FACES = ['proxy', 'node', 'peer', 'http'] as const;
-export type Face = (typeof FACES)[number];
-export type Targets = Readonly<Record<Face, Target>>;
+export const LISTENERS = ['proxy', 'node', 'peer', 'http'] as const;
+export type Listener = (typeof LISTENERS)[number];
+export type Targets = Readonly<Record<Listener, Target>>;
 
 export interface Finding {
   /** What was done, and what came of it, with numbers. */
@@ -17,16 +17,16 @@ export interface Finding {
 
 export interface Attack {
   readonly name: string;
-  readonly against: readonly Face[];
+  readonly against: readonly Listener[];
   /** What the healthy client's p99 may be at least, ms; left out: what it may be under any attack. */
   readonly p99MsFloor?: number;
-  play(target: Target, face: Face): Promise<Finding>;
+  play(target: Target, face: Listener): Promise<Finding>;
 }
 
-export const GRPC_FACES: readonly Face[] = ['proxy', 'node', 'peer'];
+export const GRPC_FACES: readonly Listener[] = ['proxy', 'node', 'peer'];
 
 /** The one stream of each gRPC face. */
-export function streamPath(face: Face): string {
+export function streamPath(face: Listener): string {
   return face === 'peer' ? '/relevo.v1.Peer/Connect' : '/relevo.v1.Session/Connect';
 }
 

@@ -1,12 +1,19 @@
 /** Connections without number. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { data, headers, message } from '../wire/frames.js';
-import { Crowd } from '../wire/crowd.js';
+import { ConnectionGroup } from '../wire/connection-group.js';
 import { GREETING } from '../wire/grpc-connection.js';
-import { finding, FACES, GRPC_FACES, streamPath, type Attack, type Face } from './attack.js';
+import {
+  finding,
+  LISTENERS,
+  GRPC_FACES,
+  streamPath,
+  type Attack,
+  type Listener,
+} from './attack.js';
 
 /** How many come, and how many of one address may stay; the rest of them is told so or reset. */
-const CROWD: Readonly<Record<Face, readonly [number, number]>> = {
+const CROWD: Readonly<Record<Listener, readonly [number, number]>> = {
   proxy: [5_000, 1_024],
   node: [2_000, 1_024],
   peer: [300, 32],
@@ -20,10 +27,10 @@ const RESET_MS_MAX = 5_000;
 
 const idleCrowd: Attack = {
   name: 'idle-crowd',
-  against: FACES,
+  against: LISTENERS,
   async play(target, face) {
     const [count, allowed] = CROWD[face];
-    const crowd = await Crowd.of(
+    const group = await ConnectionGroup.of(
       target,
       count,
       (one) => {
@@ -32,9 +39,9 @@ const idleCrowd: Attack = {
       { everyMs: 0.5 },
     );
     await pause(SETTLE_MS);
-    const open = crowd.size - crowd.closed;
-    const refusals = crowd.told.filter((text) => text.includes('limit for one address'));
-    crowd.resetAll();
+    const open = group.size - group.closed;
+    const refusals = group.told.filter((text) => text.includes('limit for one address'));
+    group.resetAll();
     return finding(`${count} connections, ${open} let in, ${refusals.length} told`, refusals[0], {
       [`${open} connections of one address stay, over ${allowed}`]: open > allowed,
       'no connection was told why': refusals.length === 0,
@@ -48,7 +55,7 @@ const resets: Attack = {
   // Alone 50 to 180 ms, beside other stages up to 353 ms.
   p99MsFloor: 500,
   async play(target, face) {
-    const crowd = await Crowd.of(
+    const group = await ConnectionGroup.of(
       target,
       RESETS,
       (one, number) => {
@@ -63,7 +70,7 @@ const resets: Attack = {
       },
       { everyMs: 2 },
     );
-    const areOver = await crowd.allClosed(RESET_MS_MAX);
+    const areOver = await group.allClosed(RESET_MS_MAX);
     return finding(`${RESETS} connections reset in mid-stream`, '', {
       'a reset connection is not over': !areOver,
     });

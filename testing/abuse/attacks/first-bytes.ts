@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { PREFACE } from '../wire/frames.js';
-import { Crowd } from '../wire/crowd.js';
+import { ConnectionGroup } from '../wire/connection-group.js';
 import { finding, GRPC_FACES, type Attack } from './attack.js';
 
 /** What the server gives a beginner is 5 s; the rest is the machine's. */
@@ -24,15 +24,15 @@ const halfOpen: Attack = {
   name: 'half-open',
   against: GRPC_FACES,
   async play(target) {
-    const silent = await Crowd.of(target, EACH, () => undefined, { acknowledges: false });
-    const prefaceOnly = await Crowd.of(target, EACH, (one) => one.send(PREFACE), {
+    const silent = await ConnectionGroup.of(target, EACH, () => undefined, { acknowledges: false });
+    const prefaceOnly = await ConnectionGroup.of(target, EACH, (one) => one.send(PREFACE), {
       acknowledges: false,
     });
-    const callless = await Crowd.of(target, EACH, (one) => one.greet());
+    const callless = await ConnectionGroup.of(target, EACH, (one) => one.greet());
     const silentCut = await silent.allClosed(CUT_MS_MAX);
     const prefaceCut = await prefaceOnly.allClosed(CUT_MS_MAX);
     const calllessCut = await callless.allClosed(CALL_MS_MAX);
-    for (const crowd of [silent, prefaceOnly, callless]) crowd.resetAll();
+    for (const group of [silent, prefaceOnly, callless]) group.resetAll();
     const told = [silent.told[0], prefaceOnly.told[0], callless.told[0]];
     return finding(`3 x ${EACH} connections`, told.join(' | '), {
       'a connection that says nothing stays': !silentCut,
@@ -47,7 +47,7 @@ const slowBytes: Attack = {
   name: 'a-byte-at-a-time',
   against: GRPC_FACES,
   async play(target) {
-    const crowd = await Crowd.of(target, EACH, (one) => {
+    const group = await ConnectionGroup.of(target, EACH, (one) => {
       void (async () => {
         for (let at = 0; at < PREFACE.length && !one.isClosed; at += 1) {
           one.send(PREFACE.subarray(at, at + 1));
@@ -55,11 +55,11 @@ const slowBytes: Attack = {
         }
       })();
     });
-    const cut = await crowd.allClosed(CUT_MS_MAX);
-    crowd.resetAll();
-    return finding(`${EACH} prefaces, a byte each ${SLOW_BYTE_MS} ms`, crowd.told[0], {
+    const cut = await group.allClosed(CUT_MS_MAX);
+    group.resetAll();
+    return finding(`${EACH} prefaces, a byte each ${SLOW_BYTE_MS} ms`, group.told[0], {
       'a preface may come as slowly as it likes': !cut,
-      'a cut connection was not told why': crowd.told.length < EACH,
+      'a cut connection was not told why': group.told.length < EACH,
     });
   },
 };
@@ -68,19 +68,19 @@ const slowBytes: Attack = {
 function foreign(
   name: string,
   bytes: () => Buffer,
-  answered: (crowd: Crowd) => string | undefined,
+  answered: (group: ConnectionGroup) => string | undefined,
 ): Attack {
   return {
     name,
     against: GRPC_FACES,
     async play(target) {
-      const crowd = await Crowd.of(target, MANY, (one) => one.send(bytes()), {
+      const group = await ConnectionGroup.of(target, MANY, (one) => one.send(bytes()), {
         acknowledges: false,
         everyMs: 2,
       });
-      const cut = await crowd.allClosed(CUT_MS_MAX);
-      const told = answered(crowd);
-      crowd.resetAll();
+      const cut = await group.allClosed(CUT_MS_MAX);
+      const told = answered(group);
+      group.resetAll();
       return finding(`${MANY} connections`, told, {
         'a connection stays': !cut,
         'nobody was told why': told === undefined,
@@ -99,16 +99,16 @@ function garbageBytes(): Buffer {
 export const FIRST_BYTES: readonly Attack[] = [
   halfOpen,
   slowBytes,
-  foreign('garbage', garbageBytes, (crowd) => crowd.told[0]),
+  foreign('garbage', garbageBytes, (group) => group.told[0]),
   foreign(
     'tls-hello',
     () => TLS_HELLO,
-    (crowd) =>
-      crowd.text.charCodeAt(0) === TLS_ALERT_RECORD ? 'a TLS alert, protocol_version' : undefined,
+    (group) =>
+      group.text.charCodeAt(0) === TLS_ALERT_RECORD ? 'a TLS alert, protocol_version' : undefined,
   ),
   foreign(
     'http-1',
     () => Buffer.from('GET / HTTP/1.1\r\nhost: here\r\n\r\n'),
-    (crowd) => crowd.told[0],
+    (group) => group.told[0],
   ),
 ];

@@ -13,7 +13,7 @@ import {
   TYPE,
 } from '../wire/frames.js';
 import { RawConnection } from '../wire/raw-connection.js';
-import { finding, GRPC_FACES, streamPath, type Attack, type Face } from './attack.js';
+import { finding, GRPC_FACES, streamPath, type Attack, type Listener } from './attack.js';
 
 /** Between two bursts: paced, for it is the server's defence that is tried, not two cores. */
 const BURST_EVERY_MS = 5;
@@ -126,7 +126,7 @@ const floods = FLOODS.map((flood): Attack => ({
 }));
 
 /** Frames until the other side ends it. */
-async function pour(one: RawConnection, flood: Flood, face: Face): Promise<number> {
+async function pour(one: RawConnection, flood: Flood, face: Listener): Promise<number> {
   const path = streamPath(face);
   if (flood.opensStream) one.send(headers(1, path));
   let sent = 0;

@@ -1,6 +1,6 @@
 /** Against the port of health and metrics. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { Crowd } from '../wire/crowd.js';
+import { ConnectionGroup } from '../wire/connection-group.js';
 import { finding, type Attack } from './attack.js';
 
 const EACH = 20;
@@ -16,8 +16,8 @@ const halfRequests: Attack = {
   name: 'http-half-requests',
   against: ['http'],
   async play(target) {
-    const silent = await Crowd.of(target, EACH, () => undefined);
-    const slow = await Crowd.of(target, EACH, (one) => {
+    const silent = await ConnectionGroup.of(target, EACH, () => undefined);
+    const slow = await ConnectionGroup.of(target, EACH, (one) => {
       void (async () => {
         for (const letter of 'GET /metrics HTTP/1.1\r\nhost: here\r\nx: yyyyyyyyyyyyyyyyyyyyyyyy') {
           if (one.isClosed) return;
@@ -26,7 +26,7 @@ const halfRequests: Attack = {
         }
       })();
     });
-    const body = await Crowd.of(target, EACH, (one) =>
+    const body = await ConnectionGroup.of(target, EACH, (one) =>
       one.send(
         Buffer.from('POST /livez HTTP/1.1\r\nhost: here\r\ncontent-length: 1000\r\n\r\nhalf'),
       ),
@@ -34,7 +34,7 @@ const halfRequests: Attack = {
     const silentCut = await silent.allClosed(HEADERS_MS_MAX);
     const slowCut = await slow.allClosed(HEADERS_MS_MAX);
     const bodyCut = await body.allClosed(REQUEST_MS_MAX);
-    for (const crowd of [silent, slow, body]) crowd.resetAll();
+    for (const group of [silent, slow, body]) group.resetAll();
     return finding(`3 x ${EACH} connections`, [slow.told[0], body.told[0]].join(' | '), {
       'a connection that says nothing stays': !silentCut,
       'headers may come as slowly as they like': !slowCut,
@@ -49,11 +49,13 @@ const longRequests: Attack = {
   against: ['http'],
   async play(target) {
     const headers = `GET /livez HTTP/1.1\r\nhost: here\r\nx: ${'y'.repeat(20_000)}\r\n\r\n`;
-    const long = await Crowd.of(target, EACH, (one) => one.send(Buffer.from(headers)));
-    const garbage = await Crowd.of(target, EACH, (one) => one.send(Buffer.alloc(1_000, 0xff)));
+    const long = await ConnectionGroup.of(target, EACH, (one) => one.send(Buffer.from(headers)));
+    const garbage = await ConnectionGroup.of(target, EACH, (one) =>
+      one.send(Buffer.alloc(1_000, 0xff)),
+    );
     const longCut = await long.allClosed(HEADERS_MS_MAX);
     const garbageCut = await garbage.allClosed(HEADERS_MS_MAX);
-    for (const crowd of [long, garbage]) crowd.resetAll();
+    for (const group of [long, garbage]) group.resetAll();
     const told = [long.told[0], garbage.told[0]];
     return finding(`2 x ${EACH} connections`, told.join(' | '), {
       'long headers stay': !longCut,
@@ -69,16 +71,16 @@ const neverReads: Attack = {
   against: ['http'],
   async play(target) {
     const asked = Buffer.from('GET /metrics HTTP/1.1\r\nhost: here\r\n\r\n'.repeat(500));
-    const crowd = await Crowd.of(target, EACH, (one) => {
+    const group = await ConnectionGroup.of(target, EACH, (one) => {
       one.stopReading();
       one.send(asked);
     });
     await pause(UNREAD_MS_MAX);
     // A socket that is not read does not notice its end.
-    crowd.readOn();
-    await crowd.allClosed(READ_ON_MS);
-    const { closed } = crowd;
-    crowd.resetAll();
+    group.readOn();
+    await group.allClosed(READ_ON_MS);
+    const { closed } = group;
+    group.resetAll();
     return finding(`${EACH} times 500 questions, no answer read, ${closed} cut`, '', {
       [`${EACH - closed} connections that read nothing stay`]: closed < EACH,
     });

@@ -5,7 +5,14 @@ import { RequestKind } from '../../../core/call/frames.js';
 import { message } from '../wire/frames.js';
 import { endsOf, GREETING, GrpcConnection, type CallEnd } from '../wire/grpc-connection.js';
 import type { Target } from '../wire/raw-connection.js';
-import { finding, GRPC_FACES, streamPath, type Attack, type Face, type Finding } from './attack.js';
+import {
+  finding,
+  GRPC_FACES,
+  streamPath,
+  type Attack,
+  type Listener,
+  type Finding,
+} from './attack.js';
 import { ReplyCount } from './reply-count.js';
 
 // As a plain number, which is what arrives.
@@ -23,7 +30,7 @@ const UNKNOWN_KIND = 99;
 const UNKNOWN_KINDS = 1_000;
 
 /** Sends `bytes` as the first of a stream, `TIMES` times, and wants this status. */
-function refusedWith(name: string, code: number, bytesFor: (face: Face) => Buffer): Attack {
+function refusedWith(name: string, code: number, bytesFor: (face: Listener) => Buffer): Attack {
   return {
     name,
     against: GRPC_FACES,
@@ -39,7 +46,7 @@ function refusedWith(name: string, code: number, bytesFor: (face: Face) => Buffe
   };
 }
 
-async function endOf(target: Target, face: Face, bytes: Buffer): Promise<CallEnd> {
+async function endOf(target: Target, face: Listener, bytes: Buffer): Promise<CallEnd> {
   const connection = new GrpcConnection(target);
   const call = connection.call(streamPath(face));
   call.stream.write(bytes);
@@ -48,7 +55,7 @@ async function endOf(target: Target, face: Face, bytes: Buffer): Promise<CallEnd
   return end ?? { code: -2, details: 'nothing' };
 }
 
-const CREDIT_FACES: readonly Face[] = ['proxy', 'node'];
+const CREDIT_FACES: readonly Listener[] = ['proxy', 'node'];
 
 const credit: Attack = {
   name: 'beyond-credit',

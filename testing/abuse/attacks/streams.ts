@@ -8,7 +8,7 @@ import { encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import { headers, message } from '../wire/frames.js';
 import { endsOf, GREETING, GrpcConnection, type GrpcCall } from '../wire/grpc-connection.js';
 import { RawConnection } from '../wire/raw-connection.js';
-import { finding, GRPC_FACES, streamPath, type Attack, type Face } from './attack.js';
+import { finding, GRPC_FACES, streamPath, type Attack, type Listener } from './attack.js';
 import { ReplyCount } from './reply-count.js';
 
 // As plain numbers, which is what arrives.
@@ -30,7 +30,7 @@ const UNREAD_MS_MAX = 28_000;
 const FILLED_BYTES = 60_000;
 const STREAMS = 1_000;
 /** What one connection may have open. */
-const STREAMS_MAX: Readonly<Record<Face, number>> = { proxy: 128, node: 128, peer: 4, http: 0 };
+const STREAMS_MAX: Readonly<Record<Listener, number>> = { proxy: 128, node: 128, peer: 4, http: 0 };
 const REFUSED_STREAM = 7;
 const BODIES = 20;
 const READERS = 4;

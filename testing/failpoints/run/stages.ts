@@ -2,10 +2,14 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Point, Stage } from '../catalogue.js';
 import type { Order } from '../order.js';
-import { until, type Arena } from './arena.js';
+import { until, type FailpointCluster } from './failpoint-cluster.js';
 
 /** Resolves when the failpoint was reached. */
-export type Reach = (arena: Arena, victim: string, order: Order) => Promise<void>;
+export type Reach = (
+  failpointCluster: FailpointCluster,
+  victim: string,
+  order: Order,
+) => Promise<void>;
 
 const REACH_MS_MAX = 15_000;
 /** A stage that may miss its step (who is elected is chance) is set again so often. */
@@ -18,121 +22,132 @@ const BEHIND_ENTRIES = 150;
 const HALF_A_LINE: Point = { step: 'log-write', side: 'half' };
 const UNFINISHED_FILE: Point = { step: 'snapshot-sync', side: 'before' };
 
-const underLoad: Reach = async (arena, victim, order) => {
-  await arena.arm(victim, order);
-  await reachInRole(arena, victim, order);
+const underLoad: Reach = async (failpointCluster, victim, order) => {
+  await failpointCluster.arm(victim, order);
+  await reachInRole(failpointCluster, victim, order);
 };
 
 /**
  * An order counts only in its role, and roles change: the first node asks for the leadership if it started late, and a
  * busy machine causes elections. Then the victim gets its role back.
  */
-async function reachInRole(arena: Arena, victim: string, { id, as }: Order): Promise<void> {
+async function reachInRole(
+  failpointCluster: FailpointCluster,
+  victim: string,
+  { id, as }: Order,
+): Promise<void> {
   const end = performance.now() + REACH_MS_MAX;
-  while (!(await arena.comesToIt(victim, id, TRY_MS))) {
+  while (!(await failpointCluster.comesToIt(victim, id, TRY_MS))) {
     if (performance.now() > end) throw notReached(victim);
-    const leader = await arena.leader();
-    if (arena.hasHit(victim, id)) return;
-    if (as === 'leader' && leader !== victim) await arena.handOver(victim);
+    const leader = await failpointCluster.leader();
+    if (failpointCluster.hasHit(victim, id)) return;
+    if (as === 'leader' && leader !== victim) await failpointCluster.handOver(victim);
     if (as === 'follower' && leader === victim)
-      await arena.handOver(await otherThan(arena, victim));
+      await failpointCluster.handOver(await otherThan(failpointCluster, victim));
   }
 }
 
 /** Does it again and again until the failpoint is reached. */
 const again =
-  (act: (arena: Arena, victim: string, order: Order) => Promise<void>): Reach =>
-  async (arena, victim, order) => {
+  (
+    act: (failpointCluster: FailpointCluster, victim: string, order: Order) => Promise<void>,
+  ): Reach =>
+  async (failpointCluster, victim, order) => {
     for (let tries = 0; tries < TRIES; tries += 1) {
-      const acting = act(arena, victim, order);
-      const isReached = await arena.comesToIt(victim, order.id, TRY_MS);
+      const acting = act(failpointCluster, victim, order);
+      const isReached = await failpointCluster.comesToIt(victim, order.id, TRY_MS);
       await acting;
-      if (isReached || arena.hasHit(victim, order.id)) return;
+      if (isReached || failpointCluster.hasHit(victim, order.id)) return;
     }
     throw notReached(victim);
   };
 
-const handAway = again(async (arena, victim, order) => {
-  if ((await arena.leader()) !== victim) await arena.handOver(victim);
-  await arena.arm(victim, order);
-  await arena.handOver(await otherThan(arena, victim));
+const handAway = again(async (failpointCluster, victim, order) => {
+  if ((await failpointCluster.leader()) !== victim) await failpointCluster.handOver(victim);
+  await failpointCluster.arm(victim, order);
+  await failpointCluster.handOver(await otherThan(failpointCluster, victim));
 });
 
-const handTo = again(async (arena, victim, order) => {
-  if ((await arena.leader()) === victim) await arena.handOver(await otherThan(arena, victim));
-  await arena.arm(victim, order);
-  await arena.handOver(victim);
+const handTo = again(async (failpointCluster, victim, order) => {
+  if ((await failpointCluster.leader()) === victim)
+    await failpointCluster.handOver(await otherThan(failpointCluster, victim));
+  await failpointCluster.arm(victim, order);
+  await failpointCluster.handOver(victim);
 });
 
-const handElsewhere = again(async (arena, victim, order) => {
-  const leader = await arena.leader();
-  await arena.arm(victim, order);
-  await arena.handOver(await otherThan(arena, victim, leader));
+const handElsewhere = again(async (failpointCluster, victim, order) => {
+  const leader = await failpointCluster.leader();
+  await failpointCluster.arm(victim, order);
+  await failpointCluster.handOver(await otherThan(failpointCluster, victim, leader));
 });
 
-const leaderDies = again(async (arena, victim, order) => {
-  if ((await arena.leader()) === victim) {
-    await arena.handOver(await otherThan(arena, victim));
+const leaderDies = again(async (failpointCluster, victim, order) => {
+  if ((await failpointCluster.leader()) === victim) {
+    await failpointCluster.handOver(await otherThan(failpointCluster, victim));
   }
-  const leader = await arena.leader();
+  const leader = await failpointCluster.leader();
   if (leader === victim) return;
-  await arena.arm(victim, order);
-  await arena.cluster.kill(leader);
-  await arena.comesToIt(victim, order.id, TRY_MS);
-  await arena.start(leader);
-  if (!arena.hasHit(victim, order.id)) await arena.cluster.waitUntilReady();
+  await failpointCluster.arm(victim, order);
+  await failpointCluster.cluster.kill(leader);
+  await failpointCluster.comesToIt(victim, order.id, TRY_MS);
+  await failpointCluster.start(leader);
+  if (!failpointCluster.hasHit(victim, order.id)) await failpointCluster.cluster.waitUntilReady();
 });
 
-const cut = again(async (arena, victim, order) => {
-  if ((await arena.leader()) !== victim) await arena.handOver(victim);
-  await arena.arm(victim, { ...order, isMuted: true });
+const cut = again(async (failpointCluster, victim, order) => {
+  if ((await failpointCluster.leader()) !== victim) await failpointCluster.handOver(victim);
+  await failpointCluster.arm(victim, { ...order, isMuted: true });
 });
 
 /** The node itself was away, or another one that the node, which leads, has to bring up. */
-const behind: Reach = async (arena, victim, order) => {
-  const away = order.as === 'leader' ? await otherThan(arena, victim) : victim;
-  const { last } = await arena.progress(away);
-  await arena.cluster.kill(away);
+const behind: Reach = async (failpointCluster, victim, order) => {
+  const away = order.as === 'leader' ? await otherThan(failpointCluster, victim) : victim;
+  const { last } = await failpointCluster.progress(away);
+  await failpointCluster.cluster.kill(away);
   await until(`the others leave ${away} behind`, async () => {
-    const leader = await arena.leader();
-    return (await arena.progress(leader)).snapshot > last + BEHIND_ENTRIES;
+    const leader = await failpointCluster.leader();
+    return (await failpointCluster.progress(leader)).snapshot > last + BEHIND_ENTRIES;
   });
-  if (order.as === 'leader') await arena.arm(victim, order);
-  else arena.write(victim, order);
-  await arena.start(away);
-  await reachInRole(arena, victim, order);
+  if (order.as === 'leader') await failpointCluster.arm(victim, order);
+  else failpointCluster.write(victim, order);
+  await failpointCluster.start(away);
+  await reachInRole(failpointCluster, victim, order);
 };
 
-const restart: Reach = async (arena, victim, order) => {
+const restart: Reach = async (failpointCluster, victim, order) => {
   await until(
     `${victim} has a snapshot to recover`,
-    async () => (await arena.progress(victim)).snapshot > 0,
+    async () => (await failpointCluster.progress(victim)).snapshot > 0,
   );
-  await arena.cluster.kill(victim);
-  await startInto(arena, victim, order);
+  await failpointCluster.cluster.kill(victim);
+  await startInto(failpointCluster, victim, order);
 };
 
 /** It dies at one point, and comes to the next at its start. */
 const restartAfter =
   (leaving: Point): Reach =>
-  async (arena, victim, order) => {
+  async (failpointCluster, victim, order) => {
     const first = { ...order, ...leaving, how: 'kill', as: 'follower', id: -order.id } as const;
-    await underLoad(arena, victim, first);
-    await arena.dies(victim);
-    await startInto(arena, victim, order);
+    await underLoad(failpointCluster, victim, first);
+    await failpointCluster.dies(victim);
+    await startInto(failpointCluster, victim, order);
   };
 
-async function startInto(arena: Arena, victim: string, order: Order): Promise<void> {
-  arena.write(victim, order);
-  await arena.start(victim);
-  if (!(await arena.comesToIt(victim, order.id, REACH_MS_MAX))) throw notReached(victim);
+async function startInto(
+  failpointCluster: FailpointCluster,
+  victim: string,
+  order: Order,
+): Promise<void> {
+  failpointCluster.write(victim, order);
+  await failpointCluster.start(victim);
+  if (!(await failpointCluster.comesToIt(victim, order.id, REACH_MS_MAX))) throw notReached(victim);
 }
 
 /** No process ran before. */
-const fresh: Reach = async (arena, victim, order) => {
-  arena.write(victim, order);
-  await arena.startAll();
-  if (!(await arena.comesToIt(victim, order.id, REACH_MS_MAX))) throw notReached(victim);
+const fresh: Reach = async (failpointCluster, victim, order) => {
+  failpointCluster.write(victim, order);
+  await failpointCluster.startAll();
+  if (!(await failpointCluster.comesToIt(victim, order.id, REACH_MS_MAX))) throw notReached(victim);
 };
 
 export const REACH: Readonly<Record<Stage, Reach>> = {
@@ -150,8 +165,11 @@ export const REACH: Readonly<Record<Stage, Reach>> = {
   fresh,
 };
 
-async function otherThan(arena: Arena, ...names: readonly string[]): Promise<string> {
-  const found = arena.cluster.nodes.find(({ name }) => !names.includes(name));
+async function otherThan(
+  failpointCluster: FailpointCluster,
+  ...names: readonly string[]
+): Promise<string> {
+  const found = failpointCluster.cluster.nodes.find(({ name }) => !names.includes(name));
   if (found !== undefined) return found.name;
   // The leader changed meanwhile: whoever asks tries again.
   await pause(TRY_MS / 10);

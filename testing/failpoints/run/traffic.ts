@@ -7,7 +7,7 @@ import {
   type LoadRecord,
 } from '../../../tools/cluster/index.js';
 import { judge, readReplica, type Verdict } from '../../../tools/cluster/verdict.js';
-import { Visitors } from './visitors.js';
+import { TransientClients } from './transient-clients.js';
 
 const CALLERS = 12;
 const WRITES_PER_SECOND = 300;
@@ -34,7 +34,7 @@ export class Traffic {
   readonly #prefix: string;
   readonly #load: Load;
   readonly #direct: Load | null;
-  readonly #visitors: Visitors | null;
+  readonly #transientClients: TransientClients | null;
 
   /** `direct`: a client of a node, which forwards what it writes to the leader; null in a lull. */
   constructor(
@@ -52,7 +52,9 @@ export class Traffic {
       writesPerSecond: isLull ? LULL_WRITES_PER_SECOND : WRITES_PER_SECOND,
       prefix: `${prefix}load/`,
     });
-    this.#visitors = isLull ? null : new Visitors(cluster, clients[1], `${prefix}visit/`);
+    this.#transientClients = isLull
+      ? null
+      : new TransientClients(cluster, clients[1], `${prefix}visit/`);
     this.#direct = isLull
       ? null
       : new Load({
@@ -64,12 +66,12 @@ export class Traffic {
   start(): void {
     this.#load.start();
     this.#direct?.start();
-    this.#visitors?.start();
+    this.#transientClients?.start();
   }
 
   /** The case failed: what is under way is of no interest any more. */
   abandon(): void {
-    for (const one of [this.#load, this.#direct, this.#visitors]) void one?.stop();
+    for (const one of [this.#load, this.#direct, this.#transientClients]) void one?.stop();
   }
 
   /** Every node is up again: ends the traffic, and holds each node against what clients were told. */
@@ -77,7 +79,7 @@ export class Traffic {
     const [load, direct, visits] = await Promise.all([
       this.#load.stop(),
       this.#direct?.stop(),
-      this.#visitors?.stop(),
+      this.#transientClients?.stop(),
     ]);
     const throughProxies = visits === undefined ? [load] : [load, visits];
     const records = direct === undefined ? throughProxies : [...throughProxies, direct];

@@ -4,7 +4,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { EtcdCluster } from '../../../tools/bench/etcd-cluster.js';
 import { run } from '../../nemesis/arena/command.js';
 import { REPOSITORY } from '../../nemesis/arena/repository.js';
-import { endWithParent, isInside, missingForNetworks, runInside } from '../../nemesis/enclosure.js';
+import {
+  endWithParent,
+  isInside,
+  missingForNetworks,
+  runInside,
+} from '../../nemesis/namespaces.js';
 import { readAll } from '../../nemesis/etcd/etcd-store.js';
 import { Arena } from './arena.js';
 import { EtcdLoad } from './load.js';

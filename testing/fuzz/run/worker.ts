@@ -1,7 +1,7 @@
 /** One of the workers: takes a run of seeds of one target at a time, and hands back what came of it. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { TARGETS } from '../targets/index.js';
-import { Beat } from './beat.js';
+import { WorkerHeartbeat } from './worker-heartbeat.js';
 import { allocated, examine, inputOf } from './examine.js';
 
 export interface Task {
@@ -31,7 +31,10 @@ export interface Done {
 const FAILURES_MAX = 3;
 const LOOK_EVERY = 64;
 
-async function perform({ target: place, first, count }: Task, beat: Beat): Promise<Done> {
+async function perform(
+  { target: place, first, count }: Task,
+  heartbeat: WorkerHeartbeat,
+): Promise<Done> {
   const target = TARGETS[place];
   if (target === undefined) throw new Error(`there is no target ${place}`);
   const counts = { accepted: 0, refused: 0 };
@@ -40,7 +43,7 @@ async function perform({ target: place, first, count }: Task, beat: Beat): Promi
   const began = performance.now();
   let last = began;
   for (let seed = first; seed < first + count; seed += 1) {
-    beat.begins(place, seed);
+    heartbeat.begins(place, seed);
     const pending = examine(target, inputOf(target, seed));
     const outcome = pending instanceof Promise ? await pending : pending;
     if (outcome.kind !== 'failed') counts[outcome.kind] += 1;
@@ -49,14 +52,14 @@ async function perform({ target: place, first, count }: Task, beat: Beat): Promi
     const now = performance.now();
     if (now - last > slowestMs) [slowestMs, slowestSeed] = [now - last, seed];
     last = now;
-    if (seed % LOOK_EVERY === 0) beat.holdsBytes(allocated());
+    if (seed % LOOK_EVERY === 0) heartbeat.holdsBytes(allocated());
   }
   return { target: place, ...counts, failures, tookMs: last - began, slowestMs, slowestSeed };
 }
 
 // Stacks are most of what a refusal costs; `--trace` has them.
 Error.stackTraceLimit = 0;
-const beat = new Beat(workerData as SharedArrayBuffer);
+const heartbeat = new WorkerHeartbeat(workerData as SharedArrayBuffer);
 parentPort?.on('message', (task: Task) => {
-  void perform(task, beat).then((done) => parentPort?.postMessage(done));
+  void perform(task, heartbeat).then((done) => parentPort?.postMessage(done));
 });

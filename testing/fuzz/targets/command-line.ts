@@ -77,7 +77,13 @@ export const commandWords: Target = {
     const world = new TestWorld();
     const connections = new Connections(world);
     const ended = new AbortController();
-    const context = { world, connections, verbs: HERE, signal: ended.signal, summary: 'a test' };
+    const context = {
+      cli: world,
+      connections,
+      verbs: HERE,
+      signal: ended.signal,
+      summary: 'a test',
+    };
     const told = await world.catching(() => runCommand(input.map(textOf), context));
     await connections.close();
     await world.close();

@@ -51,7 +51,7 @@ function configOf(): ReplicaConfig {
   };
 }
 
-class Living {
+class ReplicaHarness {
   readonly replica: Replica;
   /** Requests that are owed an answer: how often each id. */
   readonly owed = new Map<number, number>();
@@ -162,7 +162,7 @@ export const replica: Target = {
     return [new Uint8Array([voters]), ...pieces];
   },
   take([voters, ...pieces]) {
-    const living = new Living(voters?.[0] === ALONE ? ALONE : 3);
+    const living = new ReplicaHarness(voters?.[0] === ALONE ? ALONE : 3);
     let refused = 0;
     try {
       for (const piece of pieces) if (!hear(living, piece)) refused += 1;
@@ -179,7 +179,7 @@ export const replica: Target = {
 };
 
 /** False: nothing of it reached the replica. */
-function hear(living: Living, piece: Uint8Array): boolean {
+function hear(living: ReplicaHarness, piece: Uint8Array): boolean {
   const [from = 0] = piece;
   const bytes = piece.slice(1);
   if (from !== 0) {

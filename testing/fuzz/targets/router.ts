@@ -74,7 +74,7 @@ function some(random: Random): Said {
 
 const somePiece = pooled((random) => pieceOfData(some(random)), PIECES);
 
-class Surroundings {
+class RouterHarness {
   readonly router: Router;
   now = 1_000;
   /** Requests admitted and not answered, for each client: how often each id. */
@@ -200,7 +200,7 @@ export const router: Target = {
   shows: 'text',
   make: (random) => Array.from({ length: random.integer(3, 25) }, () => somePiece(random)),
   take(input) {
-    const around = new Surroundings();
+    const around = new RouterHarness();
     let requests = 0;
     for (const piece of input) {
       const said = dataOfPiece(piece);

@@ -15,7 +15,7 @@ import {
 import { Random } from '../../../simulator/cluster/random.js';
 import { Arena } from '../arena/arena.js';
 import { campaign, type FaultEvent } from '../faults/campaign.js';
-import type { CourseOptions } from '../course.js';
+import type { NemesisRunOptions } from '../run.js';
 import type { FaultName } from '../faults/index.js';
 import { mergeCalls } from '../judgement/merged-history.js';
 import { Clients } from '../load/clients.js';
@@ -24,7 +24,7 @@ import { etcd, memberOf } from './etcd-system.js';
 import { readAll } from './etcd-store.js';
 
 /** Its faults are chosen here. */
-export type CalibrationOptions = Omit<CourseOptions, 'kinds'>;
+export type CalibrationOptions = Omit<NemesisRunOptions, 'kinds'>;
 
 const SLOTS = { registers: 24, counters: 8, pairs: 8 };
 const LANES = 2;

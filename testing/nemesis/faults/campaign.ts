@@ -9,7 +9,7 @@ import { monotonicMs } from '../load/record.js';
 import { shapesFor } from '../arena/partitions.js';
 import { Deck } from './deck.js';
 import type { World } from './fault.js';
-import { Casualties, FAULTS, type FaultName } from './index.js';
+import { FaultBudget, FAULTS, type FaultName } from './index.js';
 
 export interface FaultEvent {
   readonly kind: FaultName;
@@ -34,13 +34,13 @@ const STORM_CHANCE = 0.12;
 /** Resolves when the time is over and everything is healed. */
 export async function campaign(options: CampaignOptions): Promise<void> {
   const { arena, random } = options;
-  const casualties = new Casualties(arena.nodes.length, arena.proxies.length);
+  const budget = new FaultBudget(arena.nodes.length, arena.proxies.length);
   const deck = new Deck(options.kinds, random.fork());
   const shapes = new Deck(shapesFor(arena.hosts), random.fork());
   const lanes = Array.from({ length: options.lanes }, () => ({
     arena,
     random: random.fork(),
-    casualties,
+    budget,
     shapes,
   }));
   await Promise.all(lanes.map((world) => lane(world, deck, options)));
@@ -51,13 +51,13 @@ async function lane(
   deck: Deck<FaultName>,
   { endMs, onEvent }: CampaignOptions,
 ): Promise<void> {
-  const { random, casualties } = world;
+  const { random, budget } = world;
   while (performance.now() < endMs) {
     await pauseUntil(random.between(0, REST_MS_MAX), endMs);
     if (performance.now() >= endMs) return;
     const kind = deck.deal();
     const fault = FAULTS[kind];
-    casualties.storm = random.chance(STORM_CHANCE);
+    budget.storm = random.chance(STORM_CHANCE);
     const fromMs = monotonicMs();
     const strike = await fault.strike(world);
     if (strike === null) {

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { injectDiskFault, type DiskFault } from '../arena/disk-tracer.js';
 import type { Machine } from '../arena/machine.js';
-import { takeNode, type Fault, type Strike, type World } from './fault.js';
+import { takeNode, type Fault, type ActiveFault, type World } from './fault.js';
 
 /** A node that meets a failing disk ends within less; one that writes nothing meets none. */
 const END_MS_MAX = 1_500;
@@ -48,7 +48,7 @@ export const fullDisk: Fault = {
   },
 };
 
-async function inject(world: World, fault: DiskFault): Promise<Strike | null> {
+async function inject(world: World, fault: DiskFault): Promise<ActiveFault | null> {
   const machine = await takeNode(world);
   const pid = machine?.process.pid ?? null;
   if (machine === null || pid === null) return null;
@@ -78,5 +78,5 @@ async function endOf(machine: Machine): Promise<void> {
 async function revive(world: World, machine: Machine): Promise<void> {
   await machine.start();
   machine.excuse = null;
-  world.casualties.release(machine);
+  world.budget.release(machine);
 }

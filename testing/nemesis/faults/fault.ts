@@ -3,19 +3,19 @@ import type { Random } from '../../../simulator/cluster/random.js';
 import type { Arena } from '../arena/arena.js';
 import type { Machine } from '../arena/machine.js';
 import type { Shape } from '../arena/partitions.js';
-import type { Casualties } from './casualties.js';
+import type { FaultBudget } from './fault-budget.js';
 import type { Deck } from './deck.js';
 
 export interface World {
   readonly arena: Arena;
   readonly random: Random;
-  readonly casualties: Casualties;
+  readonly budget: FaultBudget;
   /** Of partitions; one for all, so that each comes. */
   readonly shapes: Deck<Shape>;
 }
 
 /** A fault that holds now. */
-export interface Strike {
+export interface ActiveFault {
   /** For people: what, and whom. */
   readonly text: string;
   /** Takes it back; what it broke runs again afterwards. */
@@ -26,19 +26,19 @@ export interface Fault {
   /** How long it holds, in milliseconds. */
   readonly holdsMs: readonly [min: number, max: number];
   /** Null: there is nobody now whom it may hit. */
-  strike(world: World): Promise<Strike | null>;
+  strike(world: World): Promise<ActiveFault | null>;
 }
 
 /** The leader every second time, because that is where it hurts. Null: too many are down already. */
-export async function takeNode({ arena, random, casualties }: World): Promise<Machine | null> {
+export async function takeNode({ arena, random, budget }: World): Promise<Machine | null> {
   const leader = random.chance(0.5) ? await arena.leader() : null;
   const order = random.shuffle([...arena.nodes]);
   if (leader !== null) order.unshift(leader);
-  return order.find((node) => casualties.take(node)) ?? null;
+  return order.find((node) => budget.take(node)) ?? null;
 }
 
-export function takeProxy({ arena, random, casualties }: World): Machine | null {
-  return random.shuffle([...arena.proxies]).find((proxy) => casualties.take(proxy)) ?? null;
+export function takeProxy({ arena, random, budget }: World): Machine | null {
+  return random.shuffle([...arena.proxies]).find((proxy) => budget.take(proxy)) ?? null;
 }
 
 /** A node three times of four, else a proxy. */

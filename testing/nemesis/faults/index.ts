@@ -26,4 +26,4 @@ export const FAULTS = {
 
 export type FaultName = keyof typeof FAULTS;
 export const FAULT_NAMES = Object.keys(FAULTS) as readonly FaultName[];
-export { Casualties } from './casualties.js';
+export { FaultBudget } from './fault-budget.js';

@@ -2,7 +2,7 @@
 import type { Cut, Treatment } from '../arena/firewall.js';
 import { partition } from '../arena/partitions.js';
 import type { Host } from '../arena/hosts.js';
-import type { Fault, Strike, World } from './fault.js';
+import type { Fault, ActiveFault, World } from './fault.js';
 
 /** Any shape, both directions or one; packets vanish, or are answered by a reset. */
 export const cutNetwork: Fault = {
@@ -122,7 +122,7 @@ function cutsAround(hosts: readonly Host[], host: Host): Cut[] {
     ]);
 }
 
-async function cut({ arena }: World, cuts: readonly Cut[], text: string): Promise<Strike> {
+async function cut({ arena }: World, cuts: readonly Cut[], text: string): Promise<ActiveFault> {
   const heal = await arena.network.firewall.cut(cuts);
   return { text, heal };
 }

@@ -1,6 +1,6 @@
 /** Processes that die, stop or stand still. */
 import type { Machine } from '../arena/machine.js';
-import { takeMachine, takeNode, type Fault, type Strike, type World } from './fault.js';
+import { takeMachine, takeNode, type Fault, type ActiveFault, type World } from './fault.js';
 
 /** SIGKILL; started again when it is over. */
 export const kill: Fault = {
@@ -38,7 +38,7 @@ export const freeze: Fault = {
       heal: async () => {
         if (machine.process.state === 'paused') machine.process.resume();
         await machine.start();
-        world.casualties.release(machine);
+        world.budget.release(machine);
       },
     };
   },
@@ -73,19 +73,19 @@ async function takeOne(world: World): Promise<Machine[]> {
 }
 
 /** All nodes that have no fault of their own already, the majority included. */
-function takeAll({ arena, casualties }: World): Machine[] {
-  const before = casualties.storm;
-  casualties.storm = true;
-  const taken = arena.nodes.filter((node) => casualties.take(node));
-  casualties.storm = before;
+function takeAll({ arena, budget }: World): Machine[] {
+  const before = budget.storm;
+  budget.storm = true;
+  const taken = arena.nodes.filter((node) => budget.take(node));
+  budget.storm = before;
   return taken;
 }
 
-function revive(world: World, machine: Machine, text: string): Strike {
+function revive(world: World, machine: Machine, text: string): ActiveFault {
   return reviveAll(world, [machine], text);
 }
 
-function reviveAll(world: World, machines: readonly Machine[], text: string): Strike {
+function reviveAll(world: World, machines: readonly Machine[], text: string): ActiveFault {
   return {
     text,
     heal: async () => {
@@ -93,7 +93,7 @@ function reviveAll(world: World, machines: readonly Machine[], text: string): St
         machines.map(async (machine) => {
           await machine.powerOn();
           await machine.start();
-          world.casualties.release(machine);
+          world.budget.release(machine);
         }),
       );
     },

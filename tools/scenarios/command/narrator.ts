@@ -1,6 +1,6 @@
 /** Prints the progress of a scenario: for each step what happens, what was observed, and what it proves. */
 import type {
-  Audience,
+  RunObserver,
   ScenarioTexts,
   StatementRecord,
   StepRecord,
@@ -11,7 +11,7 @@ import { verdictWords } from '../../../simulator/scenarios/report/words.js';
 
 export type Say = (line: string) => void;
 
-export class Narrator implements Audience {
+export class Narrator implements RunObserver {
   #number = 0;
 
   constructor(

@@ -8,8 +8,8 @@ import type { Lesson } from '../files.js';
 import {
   needsOf,
   runsOf,
-  type Audience,
-  type PerformanceRecord,
+  type RunObserver,
+  type ScenarioRunRecord,
 } from '../../../simulator/scenarios/language/index.js';
 import { runInPlayground } from '../../../simulator/scenarios/playground/run-in-playground.js';
 import { runOnProcesses } from '../processes/run-on-processes.js';
@@ -34,8 +34,8 @@ export async function show(lesson: Lesson, options: ScenarioOptions, say: Say): 
   tell(`${texts.title}: ${where === 'simulator' ? phrases.inSimulator : phrases.onProcesses}`);
   if (where === 'simulator' && because !== '') tell(`(${because})`);
   tell(texts.about);
-  const audience = (): Audience => new Narrator(texts, phrases, scenario.steps.length, tell);
-  const runs = await perform(lesson, where, options, audience, tell);
+  const newObserver = (): RunObserver => new Narrator(texts, phrases, scenario.steps.length, tell);
+  const runs = await perform(lesson, where, options, newObserver, tell);
   const evidence: Evidence = {
     ...{ scenario: scenario.name, texts, language, stage: where, runs },
     surroundings: surroundings(where, options.fast),
@@ -52,27 +52,27 @@ async function perform(
   { scenario }: Lesson,
   where: Where,
   options: ScenarioOptions,
-  audience: () => Audience,
+  newObserver: () => RunObserver,
   tell: Say,
-): Promise<readonly PerformanceRecord[]> {
+): Promise<readonly ScenarioRunRecord[]> {
   const { fast, language } = options;
   if (where === 'processes') {
     const dataDirectory = mkdtempSync(join(tmpdir(), 'relevo-scenario-'));
     const saveDirectory =
       options.saveDirectory === null ? null : join(options.saveDirectory, scenario.name);
     const record = await runOnProcesses(scenario, {
-      ...{ dataDirectory, saveDirectory, fast, audience: audience() },
+      ...{ dataDirectory, saveDirectory, fast, observer: newObserver() },
     });
     if (record.passed) rmSync(dataDirectory, { recursive: true, force: true });
     else tell(`data and logs: ${dataDirectory}`);
     if (saveDirectory !== null) tell(`files and logs: ${saveDirectory}`);
     return [record];
   }
-  const runs: PerformanceRecord[] = [];
+  const runs: ScenarioRunRecord[] = [];
   for (const { ruleOff } of runsOf(scenario)) {
     const stage = { resolve: rulesOf, sha256 };
     tell('');
-    const record = runInPlayground(scenario, { ruleOff, fast, audience: audience() }, stage);
+    const record = runInPlayground(scenario, { ruleOff, fast, observer: newObserver() }, stage);
     if (scenario.rule !== null) tell(`--- ${runTitle(record, PHRASES[language], false)}`);
     runs.push(record);
   }

@@ -7,7 +7,7 @@ import { StatusClient, newestStateFile } from '../../../services/client/cli/inde
 import { Cluster, ClusterError } from '../../cluster/index.js';
 import type {
   Answer,
-  Ask,
+  StageRequest,
   StageAct,
   StageResult,
   StateFile,
@@ -16,7 +16,7 @@ import type {
 } from '../../../simulator/scenarios/language/index.js';
 import { ProcessCalls, type CallAct } from './calls.js';
 import { FaultControl, type FaultAct } from './fault-control.js';
-import { Keeping } from './keeping.js';
+import { FileArchiver } from './file-archiver.js';
 import { readLog } from './log-files.js';
 import { NodeRemarks } from './node-remarks.js';
 import { NodeViews } from './node-views.js';
@@ -43,7 +43,7 @@ interface World {
   readonly views: NodeViews;
   readonly remarks: NodeRemarks;
   readonly calls: ProcessCalls;
-  readonly keeping: Keeping;
+  readonly archiver: FileArchiver;
   readonly faults: FaultControl;
 }
 
@@ -54,13 +54,13 @@ export class ProcessStage {
 
   constructor(private readonly options: ProcessStageOptions) {}
 
-  async answer(ask: Ask): Promise<Answer> {
+  async answer(ask: StageRequest): Promise<Answer> {
     switch (ask.type) {
       case 'begin':
         this.#world = await this.#begin(ask.world);
         return { type: 'begin' };
       case 'step':
-        await this.#current.keeping.afterRestarts();
+        await this.#current.archiver.afterRestarts();
         return { type: 'step' };
       case 'act':
         return { type: 'act', result: await this.#act(ask.act, ask.timeoutMs) };
@@ -87,8 +87,8 @@ export class ProcessStage {
     const world = this.#world;
     if (world === null) return;
     this.#world = null;
-    await world.keeping.afterRestarts();
-    await world.keeping.save('at-the-end');
+    await world.archiver.afterRestarts();
+    await world.archiver.save('at-the-end');
     await world.calls.close();
     world.views.close();
     world.faults.close();
@@ -121,7 +121,7 @@ export class ProcessStage {
       views: new NodeViews(cluster),
       remarks: new NodeRemarks(cluster.nodes, Date.now()),
       calls,
-      keeping: new Keeping(this.options.saveDirectory, cluster.nodes, cluster.logDirectory),
+      archiver: new FileArchiver(this.options.saveDirectory, cluster.nodes, cluster.logDirectory),
       faults: new FaultControl(cluster),
     };
   }
@@ -166,19 +166,19 @@ export class ProcessStage {
   }
 
   async #nodeAct(act: NodeAct): Promise<StageResult> {
-    const { cluster, keeping } = this.#current;
+    const { cluster, archiver } = this.#current;
     const node = this.#node(act.type === 'transfer' ? act.to : act.node);
     const { name } = node;
     switch (act.type) {
       case 'kill':
       case 'stop':
-        await keeping.save(`before-${act.type}-${name}`);
+        await archiver.save(`before-${act.type}-${name}`);
         await (act.type === 'kill' ? cluster.kill(name) : cluster.stop(name));
         return { ok: true };
       case 'start':
-        await keeping.save(`before-start-${name}`);
+        await archiver.save(`before-start-${name}`);
         await cluster.start(name);
-        keeping.restarted(name);
+        archiver.restarted(name);
         return { ok: true };
       case 'pause':
         cluster.pause(name);

@@ -1,8 +1,8 @@
 /** Runs one scenario on real processes. */
 import {
   perform,
-  type Audience,
-  type PerformanceRecord,
+  type RunObserver,
+  type ScenarioRunRecord,
   type Scenario,
 } from '../../../simulator/scenarios/language/index.js';
 import { ProcessStage, type ProcessStageOptions } from './process-stage.js';
@@ -12,13 +12,13 @@ const PATIENCE = 3;
 
 export async function runOnProcesses(
   scenario: Scenario,
-  options: ProcessStageOptions & { readonly audience?: Audience },
-): Promise<PerformanceRecord> {
+  options: ProcessStageOptions & { readonly observer?: RunObserver },
+): Promise<ScenarioRunRecord> {
   const stage = new ProcessStage(options);
-  const { fast, audience } = options;
+  const { fast, observer } = options;
   const performance = perform(scenario, {
     ...{ ruleOff: false, fast, patience: PATIENCE },
-    ...(audience !== undefined && { audience }),
+    ...(observer !== undefined && { observer }),
   });
   try {
     let turn = performance.next();

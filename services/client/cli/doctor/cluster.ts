@@ -12,7 +12,7 @@ import { releaseOf, normalizeVersions } from '../../../../core/call/versions.js'
 import { quotaUsageOf } from '../quota-usage.js';
 import { ExitCode, exitCodeOfHealth } from '../exit-code.js';
 import { problemAmong } from '../compatibility.js';
-import type { StatusReader } from '../world.js';
+import type { StatusReader } from '../environment.js';
 import { bad, poor, well, type Finding } from './finding.js';
 
 const CLOCK_MS_MAX = 2_000;

@@ -11,7 +11,7 @@ import type {
 import { PROGRAM } from '../../../../core/call/versions.js';
 import type { ExitCode } from '../exit-code.js';
 import type { Verb } from '../verb.js';
-import type { Output, CliEnvironment } from '../world.js';
+import type { Output, CliEnvironment } from '../environment.js';
 import { MemoryNode } from './memory-node.js';
 
 export interface Ran {

@@ -30,7 +30,7 @@ export const backup: Verb = {
     if (file !== '-') refuseExisting(file, options);
     await call.client();
     const { nodes, clusterId } = await call.status();
-    const output = file === '-' ? new BackupStream(call.world.stdout) : new BackupFile(file);
+    const output = file === '-' ? new BackupStream(call.cli.stdout) : new BackupFile(file);
     const writer = new BackupWriter(output, clusterId);
     let result: RangeResult;
     let sha256: string;

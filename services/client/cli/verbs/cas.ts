@@ -32,7 +32,7 @@ export const cas: Verb = {
     const key = call.key(name);
     const { compare, value } = await comparison(call, key, list(args, 1), options);
     const client = await call.client();
-    const startedMs = call.world.now();
+    const startedMs = call.cli.now();
     const result = await client.txn(
       {
         compares: [compare],

@@ -66,7 +66,7 @@ export function clusterVerb(withProcess: (node: NodeView) => NodeView = (node) =
       if (options['watch'] !== true) return show(call, await statusOf(call));
       while (!call.signal.aborted) {
         const response = await statusOf(call);
-        if (call.print.decorated) call.world.stdout.write(CLEAR);
+        if (call.print.decorated) call.cli.stdout.write(CLEAR);
         show(call, response);
         await pause(REDRAW_MS, undefined, { signal: call.signal }).catch(() => undefined);
       }
@@ -185,13 +185,13 @@ function dataLines(view: ClusterView): readonly string[] {
   return [`data: ${room.text}${room.remedy === '' ? '' : `; ${room.remedy}`}`];
 }
 
-function show({ print, world }: Call, response: ClusterView): ExitCode {
+function show({ print, cli }: Call, response: ClusterView): ExitCode {
   if (print.form === 'json') {
     print.json({ ...response, nodes: response.nodes.map(viewJson) });
   } else if (print.form === 'ndjson') {
     for (const view of response.nodes) print.json(viewJson(view));
   } else if (print.decorated) {
-    showTable(print, clusterRows(response), world.stdout.columns);
+    showTable(print, clusterRows(response), cli.stdout.columns);
     for (const line of healthLines(response)) print.line(line);
     if (response.queued > 0) print.line(`requests that wait for a leader: ${response.queued}`);
   } else {

@@ -19,7 +19,7 @@ export const del: Verb = {
     const argument = optional(args, 0);
     const { selector, name } = selection(call, argument, options);
     const client = await call.client();
-    const startedMs = call.world.now();
+    const startedMs = call.cli.now();
     const result = await client.delete(selector, call.writeOptions());
     if (result.deleted === 0) return reportMissing(call, name);
     reportWritten(call, `deleted ${result.deleted}`, result, startedMs, {

@@ -60,12 +60,12 @@ export const doctor: Verb = {
   },
 };
 
-function roleOf({ world, settings }: Call, options: Options): HostRole {
+function roleOf({ cli, settings }: Call, options: Options): HostRole {
   const given = options['as'] as string | undefined;
   if (given === undefined) {
     const { endpoints, node } = options;
     const isNamed = (endpoints ?? node ?? settings.clusterId ?? null) !== null;
-    return isNamed ? 'client' : hostRole(world.environment, world.directory);
+    return isNamed ? 'client' : hostRole(cli.environment, cli.directory);
   }
   const role = ROLES.find((each) => each === given);
   if (role === undefined) throw new UsageError(`--as ${given}: expected ${ROLES.join(', ')}`);
@@ -123,7 +123,7 @@ const UNASKED = skipped(
 async function answersOf(call: Call, host: Host): Promise<readonly Answer[] | null> {
   try {
     const readers = host.addresses.map((address) => {
-      return call.world.openStatus([address], host.tlsDirectory, host.clusterId);
+      return call.cli.openStatus([address], host.tlsDirectory, host.clusterId);
     });
     return await Promise.all(readers.map((reader) => ask(reader, STATUS_MS_MAX)));
   } catch (error) {
@@ -154,8 +154,8 @@ function answerFindings({ targets, expected }: Host, answers: readonly Answer[])
 }
 
 /** Throws a ConfigError that names all mistakes, as the service itself would. */
-function hostOf({ world, settings }: Call, role: HostRole): Host {
-  const { environment, directory } = world;
+function hostOf({ cli, settings }: Call, role: HostRole): Host {
+  const { environment, directory } = cli;
   if (role === 'client') {
     const { endpoints, clusterId, silence, tlsDirectory } = settings;
     if (silence !== null) throw new StatusUnavailable(silence);

@@ -24,14 +24,14 @@ export const files: Verb = {
   },
 };
 
-function reportTable({ print, world }: Call, directory: string, found: readonly DataFile[]): void {
+function reportTable({ print, cli }: Call, directory: string, found: readonly DataFile[]): void {
   if (print.decorated) print.line(directory);
   const rows = found.map(({ path, size, sha256 }) => [path, String(size), sha256.slice(0, 16)]);
   print.table(['FILE', 'BYTES', 'SHA256'], rows);
   if (!print.decorated) return;
   for (const { path, firstLine } of found) {
     if (!path.endsWith('.jsonl')) continue;
-    const room = Math.max(20, world.stdout.columns - path.length - 4);
+    const room = Math.max(20, cli.stdout.columns - path.length - 4);
     // The file is text, but it may be damaged. So no control characters may reach the terminal.
     const text = firstLine.replace(/[\p{Cc}\p{Cf}]/gu, '?').slice(0, room);
     print.line(print.colors.dim(`${path}: ${text}`));

@@ -62,7 +62,7 @@ async function grant(call: Call, word: string, options: Options): Promise<ExitCo
 async function revoke(call: Call, word: string): Promise<ExitCode> {
   const id = idOf(word);
   const client = await call.client();
-  const startedMs = call.world.now();
+  const startedMs = call.cli.now();
   return orMissing(call, id, async () => {
     reportWritten(call, 'OK', await client.lease.revoke(id, call.writeOptions()), startedMs);
   });

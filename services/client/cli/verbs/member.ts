@@ -80,7 +80,7 @@ async function add(call: Call, { node }: Change): Promise<MemberList> {
   const after = await changed(call, { type: ADD, id: Number(id), address });
   const nodes = after.members.map((each) => `${each.id}=${each.address || 'HOST:PORT'}`).join(',');
   call.print.note(
-    `node ${id} is a learner now. Start it with these settings, and then run: ${call.world.command} member promote ${id}\n` +
+    `node ${id} is a learner now. Start it with these settings, and then run: ${call.cli.command} member promote ${id}\n` +
       `  NODE_ID=${id} CLUSTER_STATE=existing CLUSTER_NAME=${clusterNameOf(after.clusterId)}\n` +
       `  NODES=${nodes}`,
   );
@@ -113,12 +113,12 @@ async function removed(call: Call, id: number): Promise<MemberList> {
 
 /** Makes the change, also if there is no leader at this moment, or the change before is not committed yet. */
 async function changed(call: Call, change: MemberChange): Promise<MemberList> {
-  const end = call.world.now() + ELECTION_MS_MAX;
+  const end = call.cli.now() + ELECTION_MS_MAX;
   for (;;) {
     try {
       return await call.changeMember(change);
     } catch (error) {
-      if (!(error instanceof StatusUnavailable) || call.world.now() >= end) throw error;
+      if (!(error instanceof StatusUnavailable) || call.cli.now() >= end) throw error;
       await pause(LOOK_MS);
     }
   }
@@ -126,8 +126,8 @@ async function changed(call: Call, change: MemberChange): Promise<MemberList> {
 
 /** Asks the leader until the learner has almost the whole log and is a voter. */
 async function promoted(call: Call, id: number, waitMs: number): Promise<MemberList> {
-  const end = call.world.now() + waitMs;
-  let tellAt = call.world.now();
+  const end = call.cli.now() + waitMs;
+  let tellAt = call.cli.now();
   for (;;) {
     const now = await call.members();
     const found = now.members.find((each) => each.id === id);
@@ -136,12 +136,12 @@ async function promoted(call: Call, id: number, waitMs: number): Promise<MemberL
     const reason = await call.changeMember({ type: PROMOTE, id, address: '' }).catch(whyNotYet);
     if (typeof reason !== 'string') return reason;
     if (call.signal.aborted) throw new Interrupted();
-    if (call.world.now() >= end) {
+    if (call.cli.now() >= end) {
       throw new PreconditionFailed(
         `${reason}. Node ${id} is still a learner; check that it runs, and try again`,
       );
     }
-    if (call.world.now() >= tellAt) {
+    if (call.cli.now() >= tellAt) {
       tellAt += TELL_EVERY_MS;
       call.print.note(`waiting: ${reason}`);
     }

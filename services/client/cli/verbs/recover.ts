@@ -77,7 +77,7 @@ async function renew(call: Call, directory: string, survivor: Survivor): Promise
   renameSync(directory, kept);
   renameSync(made, directory);
   syncDirectory(dirname(directory));
-  const { print, world } = call;
+  const { print, cli } = call;
   if (print.isJson) return;
   print.line(
     `${directory}: now the only member of the new cluster ${clusterId}, at revision ${revision + RAISE}. The ` +
@@ -85,7 +85,7 @@ async function renew(call: Call, directory: string, survivor: Survivor): Promise
   );
   print.line(
     `start this node, and restart the proxies. Writes work at once. Then add the other nodes, with empty disks: ` +
-      `${world.command} member add ID=HOST:PORT`,
+      `${cli.command} member add ID=HOST:PORT`,
   );
 }
 
@@ -139,11 +139,11 @@ function tell({ print }: Call, directory: string, survivor: Survivor): void {
   );
 }
 
-function advise({ print, world }: Call, directory: string, file: string | undefined): void {
+function advise({ print, cli }: Call, directory: string, file: string | undefined): void {
   if (print.isJson) return;
   print.line(
     file === undefined
-      ? `nothing was changed. To make a new cluster from it: ${world.command} recover ${directory} --new-cluster`
-      : `${file}: written. To create the nodes of a new cluster from it: ${world.command} restore ${file}`,
+      ? `nothing was changed. To make a new cluster from it: ${cli.command} recover ${directory} --new-cluster`
+      : `${file}: written. To create the nodes of a new cluster from it: ${cli.command} restore ${file}`,
   );
 }

@@ -53,7 +53,7 @@ export const restore: Verb = {
       ...argvOf(options, NODE_FLAGS),
       ...(directory === undefined ? [] : [`--data-dir=${directory}`]),
     ];
-    const config = loadNodeConfig(argv, call.world.environment, call.world.directory);
+    const config = loadNodeConfig(argv, call.cli.environment, call.cli.directory);
     refuseFilled(config.dataDirectory);
     const source = new BackupSource(file, new Progress(call));
     const { header, head } = source.check(numberOption(options, 'raise') ?? RAISE);

@@ -72,7 +72,7 @@ interface RollingOptions {
  * compares its own versions with theirs.
  */
 async function refuseIncompatible(call: Call): Promise<void> {
-  const problem = problemOfNewcomer(call.world.program, 'the new release', await statesOf(call));
+  const problem = problemOfNewcomer(call.cli.program, 'the new release', await statesOf(call));
   if (problem === null) return;
   throw new PreconditionFailed(
     `the releases are not compatible, so no node was changed: ${problem}. This command assumes that the nodes will ` +

@@ -21,7 +21,7 @@ export const set: Verb = {
     const key = call.key(required(args, 0));
     const value = await call.value(required(args, 1));
     const client = await call.client();
-    const startedMs = call.world.now();
+    const startedMs = call.cli.now();
     const [ttl, lease] = [numberOption(options, 'ttl'), numberOption(options, 'lease')];
     if (ttl !== undefined && (lease !== undefined || call.settings.requestId !== null)) {
       throw new UsageError('--ttl grants a new lease, so it does not fit --lease or --request-id');

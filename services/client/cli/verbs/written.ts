@@ -20,7 +20,7 @@ export function reportWritten(
       print.json({ ok: true, revision, requestId, ...more, ...(readGone && { readGone }) });
       return;
     case 'table': {
-      const took = `(${(call.world.now() - startedMs).toFixed(1)} ms)`;
+      const took = `(${(call.cli.now() - startedMs).toFixed(1)} ms)`;
       const time = print.decorated ? ` ${print.colors.dim(took)}` : '';
       print.line(`${print.colors.green(what)} rev ${revision}${time}`);
     }

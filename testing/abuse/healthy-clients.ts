@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Relevo } from '../../services/client/index.js';
 
-export interface HealthyOptions {
+export interface HealthyClientsOptions {
   readonly endpoint: string;
   /** `host:port` of every HTTP face. */
   readonly monitored: readonly string[];
@@ -37,8 +37,8 @@ interface Taken {
   readonly tookMs: number;
 }
 
-export class Healthy {
-  readonly #options: HealthyOptions;
+export class HealthyClients {
+  readonly #options: HealthyClientsOptions;
   readonly #client: Relevo;
   readonly #calls: Taken[] = [];
   readonly #newcomers: number[] = [];
@@ -47,14 +47,14 @@ export class Healthy {
   readonly #running: Promise<void>[] = [];
   #stopped = false;
 
-  private constructor(options: HealthyOptions, client: Relevo) {
+  private constructor(options: HealthyClientsOptions, client: Relevo) {
     this.#options = options;
     this.#client = client;
   }
 
-  static async start(options: HealthyOptions): Promise<Healthy> {
+  static async start(options: HealthyClientsOptions): Promise<HealthyClients> {
     const client = await Relevo.connect(options.endpoint, { timeoutMs: TIMEOUT_MS });
-    const healthy = new Healthy(options, client);
+    const healthy = new HealthyClients(options, client);
     for (let caller = 0; caller < CALLERS; caller += 1) {
       const startMs = (TURN_MS * caller) / CALLERS;
       healthy.#repeat(TURN_MS, startMs, (turn) => healthy.#call(caller, turn));

@@ -2,7 +2,7 @@
 import type { Playground } from './playground.js';
 import type { Moment, Script } from './types.js';
 
-export class Tape {
+export class ScriptPlayer {
   readonly script: Script;
   /** Where to stop; null: do not play. */
   end: Pick<Moment, 'acts' | 'atMs'> | null = null;

@@ -3,10 +3,10 @@
  * has been given an input that is too much: both are failures of that input, and the worker is replaced.
  */
 import { Worker } from 'node:worker_threads';
-import { Beat } from './beat.js';
+import { WorkerHeartbeat } from './worker-heartbeat.js';
 import type { Done, Failure, Task } from './worker.js';
 
-export interface CrewOptions {
+export interface WorkerPoolOptions {
   readonly workers: number;
   /** The longest that one input may take. */
   readonly hangMs: number;
@@ -19,11 +19,11 @@ export interface CrewOptions {
 const HEAP_MIB_MAX = 400;
 const LOOK_EVERY_MS = 250;
 
-export class Crew {
-  readonly #options: CrewOptions;
+export class WorkerPool {
+  readonly #options: WorkerPoolOptions;
   #peakBytes = 0;
 
-  constructor(options: CrewOptions) {
+  constructor(options: WorkerPoolOptions) {
     this.#options = options;
   }
 
@@ -45,21 +45,21 @@ export class Crew {
   /** Of one worker: to the end of the tasks, or of itself. */
   #life(): Promise<'no tasks' | 'ended early'> {
     const { tasks, done, failed, hangMs } = this.#options;
-    const beat = new Beat();
+    const heartbeat = new WorkerHeartbeat();
     const worker = new Worker(new URL('./worker.js', import.meta.url), {
-      workerData: beat.memory,
+      workerData: heartbeat.memory,
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB_MAX },
     });
     return new Promise((resolve) => {
-      const watchdog = new Watchdog(beat, hangMs, () => {
+      const watchdog = new Watchdog(heartbeat, hangMs, () => {
         end('ended early', `it did not end within ${hangMs} ms`);
       });
       const end = (how: 'no tasks' | 'ended early', reason: string | null): void => {
         watchdog.stop();
         worker.removeAllListeners();
         worker.on('error', () => undefined);
-        if (reason !== null) failed({ target: beat.target, seed: beat.seed, reason });
-        this.#peakBytes = Math.max(this.#peakBytes, beat.peakBytes);
+        if (reason !== null) failed({ target: heartbeat.target, seed: heartbeat.seed, reason });
+        this.#peakBytes = Math.max(this.#peakBytes, heartbeat.peakBytes);
         void worker.terminate().then(() => {
           resolve(how);
         });
@@ -88,14 +88,14 @@ export class Crew {
 class Watchdog {
   readonly #timer: NodeJS.Timeout;
 
-  constructor(beat: Beat, hangMs: number, hangs: () => void) {
+  constructor(heartbeat: WorkerHeartbeat, hangMs: number, hangs: () => void) {
     let [beats, stillMs, looked] = [-1, 0, performance.now()];
     this.#timer = setInterval(() => {
       const now = performance.now();
       const passed = Math.min(now - looked, 2 * LOOK_EVERY_MS);
       looked = now;
-      stillMs = beat.beats === beats && beats > 0 ? stillMs + passed : 0;
-      beats = beat.beats;
+      stillMs = heartbeat.beats === beats && beats > 0 ? stillMs + passed : 0;
+      beats = heartbeat.beats;
       if (stillMs < hangMs) return;
       this.stop();
       hangs();

@@ -2,18 +2,18 @@
 import type { StatementRecord, StepRecord } from './record.js';
 import type { Step } from './syntax.js';
 
-export interface Audience {
+export interface RunObserver {
   stepBegins?(step: Step): void;
   statementDone?(record: StatementRecord): void;
   stepDone?(record: StepRecord): void;
 }
 
-export interface PerformanceOptions {
+export interface ScenarioRunOptions {
   /** Whether to use the wrong rule that the scenario names. */
   readonly ruleOff: boolean;
   /** Divide durations and fixed timeouts by the scenario's factor. */
   readonly fast: boolean;
   /** Multiplies the time limits, for stages on busy hosts. Default 1. */
   readonly patience?: number;
-  readonly audience?: Audience;
+  readonly observer?: RunObserver;
 }

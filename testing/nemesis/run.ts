@@ -18,7 +18,7 @@ import { figuresPage, summaryLine, type RunRecord } from './report/figures.js';
 import { slicesOf } from './report/series.js';
 import { timelineSvg } from './report/timeline.js';
 
-export interface CourseOptions {
+export interface NemesisRunOptions {
   readonly seed: number;
   readonly minutes: number;
   readonly kinds: readonly FaultName[];
@@ -37,14 +37,14 @@ const READY_MS_MAX = 45_000;
 const SLICE_MS = 250;
 
 /** True: nothing was wrong. The figures are in the directory. */
-export async function runCourse(options: CourseOptions): Promise<boolean> {
+export async function runNemesis(options: NemesisRunOptions): Promise<boolean> {
   rmSync(options.directory, { recursive: true, force: true });
   mkdirSync(options.directory, { recursive: true });
   const { nodes, clients, directory } = options;
   const arena = await Arena.build({ system: relevo, nodes, clients, directory });
   let passed = false;
   try {
-    passed = await new Course(arena, options).go();
+    passed = await new NemesisRun(arena, options).go();
     return passed;
   } finally {
     await arena.stopAll();
@@ -60,14 +60,14 @@ interface Judged {
   readonly logEntries: number;
 }
 
-class Course {
+class NemesisRun {
   readonly #random: Random;
   readonly #events: FaultEvent[] = [];
   readonly #violations: string[] = [];
 
   constructor(
     private readonly arena: Arena,
-    private readonly options: CourseOptions,
+    private readonly options: NemesisRunOptions,
   ) {
     this.#random = new Random(options.seed);
   }

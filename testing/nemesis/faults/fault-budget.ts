@@ -5,7 +5,7 @@
  */
 import type { Machine } from '../arena/machine.js';
 
-export class Casualties {
+export class FaultBudget {
   /** Everybody may be struck. */
   storm = false;
   readonly #struck = new Set<Machine>();

@@ -4,7 +4,7 @@ import type { RunResult } from '../run.js';
 import type { Task } from './worker.js';
 
 /** Runs all tasks, or stops early when `take` returns false. Results arrive in any order. */
-export async function runCrew(
+export async function runWorkerPool(
   workers: number,
   tasks: Iterator<Task, undefined>,
   take: (result: RunResult) => boolean,
@@ -24,13 +24,13 @@ export async function runCrew(
       worker.on('error', reject);
       next();
     });
-  const crew = Array.from(
+  const pool = Array.from(
     { length: workers },
     () => new Worker(new URL('./worker.js', import.meta.url)),
   );
   try {
-    await Promise.all(crew.map(work));
+    await Promise.all(pool.map(work));
   } finally {
-    await Promise.all(crew.map((worker) => worker.terminate()));
+    await Promise.all(pool.map((worker) => worker.terminate()));
   }
 }

@@ -1,12 +1,12 @@
 /** Converts a statement about nodes, links or disks to actions of a stage. */
-import type { Cast } from './cast.js';
+import type { NameResolver } from './name-resolver.js';
 import type { MomentKind } from './record.js';
 import type { StageAct, View } from './stage.js';
-import type { Action, NodeDeed } from './syntax.js';
+import type { Action, NodeAction } from './syntax.js';
 
 type Deed = Exclude<Action, { readonly type: 'call' | 'fill' | 'wait' | 'until' | 'expect' }>;
 
-export interface Deeds {
+export interface StageActions {
   readonly acts: readonly StageAct[];
   /** The name of the node, or empty. */
   readonly name: string;
@@ -14,7 +14,7 @@ export interface Deeds {
   readonly words: string;
 }
 
-const KINDS: Readonly<Record<NodeDeed, MomentKind>> = {
+const KINDS: Readonly<Record<NodeAction, MomentKind>> = {
   kill: 'kill',
   stop: 'kill',
   'lose-power': 'kill',
@@ -28,13 +28,17 @@ const KINDS: Readonly<Record<NodeDeed, MomentKind>> = {
 };
 
 /** Returns a text if the action is not possible: the reason. */
-export function deedsOf(action: Deed, view: View, cast: Cast): Deeds | string {
+export function stageActionsOf(
+  action: Deed,
+  view: View,
+  resolver: NameResolver,
+): StageActions | string {
   switch (action.type) {
     case 'heal':
       return { acts: [{ type: 'heal' }], name: '', kind: 'fault', words: 'all faults are removed' };
     case 'link': {
       const { cut, both } = action;
-      const [from, to] = [cast.find(action.from, view), cast.find(action.to, view)];
+      const [from, to] = [resolver.find(action.from, view), resolver.find(action.to, view)];
       if (from === null || to === null) return 'one of the two nodes is not known';
       const type = cut ? 'cut' : 'mend';
       const there: StageAct = { type, from: from.id, to: to.id };
@@ -43,7 +47,7 @@ export function deedsOf(action: Deed, view: View, cast: Cast): Deeds | string {
       return { acts: both ? [there, back] : [there], name: from.name, kind: 'fault', words };
     }
     case 'disk': {
-      const node = cast.find(action.node, view);
+      const node = resolver.find(action.node, view);
       if (node === null) return `${action.node} is not known`;
       const { how } = action;
       const words = `${node.name}'s disk ${how}`;
@@ -56,7 +60,7 @@ export function deedsOf(action: Deed, view: View, cast: Cast): Deeds | string {
     }
     case 'node': {
       const { deed } = action;
-      const node = cast.find(action.node, view);
+      const node = resolver.find(action.node, view);
       if (node === null)
         return action.node === 'leader' ? 'nobody leads' : `${action.node} is not known`;
       return { acts: [actOf(deed, node.id)], name: node.name, kind: KINDS[deed], words: node.name };
@@ -64,7 +68,7 @@ export function deedsOf(action: Deed, view: View, cast: Cast): Deeds | string {
   }
 }
 
-function actOf(deed: NodeDeed, node: number): StageAct {
+function actOf(deed: NodeAction, node: number): StageAct {
   switch (deed) {
     case 'expire':
       return { type: 'expire', node, timer: 'election' };

@@ -10,7 +10,7 @@ interface Stall {
   readonly lateMs: number;
 }
 
-export class Metronome {
+export class StallDetector {
   readonly #stalls: Stall[] = [];
   readonly #timer: NodeJS.Timeout;
 

@@ -16,7 +16,7 @@ const DISK_TEXTS = {
   works: 'has a working disk again',
 } as const;
 
-export class Acting {
+export class ActExecutor {
   constructor(
     private readonly world: PlayWorld,
     private readonly faults: Faults,
@@ -60,14 +60,14 @@ export class Acting {
   }
 
   private call(act: CallAct): ActResult {
-    const asker = this.world.asker(act.via === 'proxy' ? 0 : act.via);
-    if (asker === null) return refused(`there is no node ${String(act.via)}`);
+    const manualClient = this.world.asker(act.via === 'proxy' ? 0 : act.via);
+    if (manualClient === null) return refused(`there is no node ${String(act.via)}`);
     const call = this.calls.asked(act, this.world.now);
     const by = act.via === 'proxy' ? 'the proxy' : `#${String(act.via)}`;
     const text = `call ${String(call)}: ${whatOf(act)}, sent to ${by}`;
     this.world.feed.say(this.world.now, 0, 'call', text);
-    this.world.guard(asker, () => {
-      asker.call(actionOf(act), act, (settlement, answer) => {
+    this.world.guard(manualClient, () => {
+      manualClient.call(actionOf(act), act, (settlement, answer) => {
         const { now, feed } = this.world;
         feed.say(now, 0, 'answer', this.calls.done(call, settlement, answer, now));
       });

@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../core/raft/index.js';
 import { PROGRAM } from '../../core/call/versions.js';
-import { Agenda } from './agenda.js';
+import { EventQueue } from './event-queue.js';
 import type { Wire } from './codecs.js';
 import { Replica, type WorldRules } from './state-machines.js';
 import { Network } from './network.js';
@@ -22,7 +22,7 @@ import type {
   ProgramMaker,
   ReplicaMaker,
   Signal,
-  Travelling,
+  PeerPayload,
   Environment,
 } from './process.js';
 import type { Random } from './random.js';
@@ -35,7 +35,7 @@ interface SignalEvent {
   readonly signal: Signal;
 }
 
-export interface SceneOptions {
+export interface SimulationOptions {
   /** Default: the rules of production. Tests replace some. */
   readonly rules?: WorldRules;
   /** Default: `new Replica`. Tests can observe the replicas. */
@@ -46,7 +46,7 @@ export interface SceneOptions {
 }
 
 /** `Own`: the additional events of the subclass. */
-export abstract class Scene<Own extends { readonly type: string }> implements Environment {
+export abstract class Simulation<Own extends { readonly type: string }> implements Environment {
   readonly rules: WorldRules;
   readonly makeReplica: ReplicaMaker;
   readonly clusterId: string;
@@ -55,7 +55,7 @@ export abstract class Scene<Own extends { readonly type: string }> implements En
   readonly counts = new Map<string, number>();
   readonly views = new NodeViews();
   events = 0;
-  private readonly agenda = new Agenda<SignalEvent | NetworkEvent | Own>();
+  private readonly eventQueue = new EventQueue<SignalEvent | NetworkEvent | Own>();
   private readonly processes = new Map<number, Process>();
   private time = 0;
 
@@ -64,14 +64,14 @@ export abstract class Scene<Own extends { readonly type: string }> implements En
     readonly trace: Trace,
     readonly wire: Wire | null,
     readonly random: Random,
-    options: SceneOptions,
+    options: SimulationOptions,
   ) {
     this.rules = options.rules ?? {};
     this.makeReplica =
       options.makeReplica ?? ((config, from, ports) => new Replica(config, from, ports));
     this.clusterId = options.clusterId ?? CLUSTER_ID;
     this.programOf = options.programOf ?? (() => PROGRAM);
-    this.network = new Network<WireMessage>(this.agenda, random.fork(), plan.conditions, {
+    this.network = new Network<WireMessage>(this.eventQueue, random.fork(), plan.conditions, {
       accept: (process, stream) => this.accept(process, stream),
       opened: (process, stream) => {
         const side: Side = stream.ends[0] === process ? 0 : 1;
@@ -92,7 +92,7 @@ export abstract class Scene<Own extends { readonly type: string }> implements En
     return this.isCalm ? 0 : this.plan.lossChance;
   }
 
-  lose(_stream: number, _message: Travelling): void {
+  lose(_stream: number, _message: PeerPayload): void {
     this.count('message lost');
   }
   protected abstract handleOwn(event: Own): void;
@@ -103,7 +103,7 @@ export abstract class Scene<Own extends { readonly type: string }> implements En
 
   /** Runs until this time, or until `enough` returns true. Returns false if the time was reached first. */
   run(until: number, enough: () => boolean = () => false): boolean {
-    while (this.agenda.nextTime <= until) {
+    while (this.eventQueue.nextTime <= until) {
       this.step();
       if (enough()) return true;
     }
@@ -113,7 +113,7 @@ export abstract class Scene<Own extends { readonly type: string }> implements En
 
   /** Handles the next event, whatever its time is. */
   step(): void {
-    const next = this.agenda.take();
+    const next = this.eventQueue.take();
     if (next === undefined) return;
     this.time = next.time;
     this.events += 1;
@@ -122,7 +122,12 @@ export abstract class Scene<Own extends { readonly type: string }> implements En
 
   schedule(process: Addressee, delayMs: number, signal: Signal): void {
     const { number, incarnation } = process;
-    this.agenda.add(this.time + delayMs, { type: 'signal', process: number, incarnation, signal });
+    this.eventQueue.add(this.time + delayMs, {
+      type: 'signal',
+      process: number,
+      incarnation,
+      signal,
+    });
   }
 
   count(what: string): void {
@@ -130,11 +135,11 @@ export abstract class Scene<Own extends { readonly type: string }> implements En
   }
 
   protected later(delayMs: number, event: Own): void {
-    this.agenda.add(this.time + delayMs, event);
+    this.eventQueue.add(this.time + delayMs, event);
   }
 
   protected get nextTime(): number {
-    return this.agenda.nextTime;
+    return this.eventQueue.nextTime;
   }
 
   protected put(process: Process): void {

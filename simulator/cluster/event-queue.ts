@@ -1,7 +1,7 @@
 import { Heap } from '../../core/call/heap.js';
 
 /** Events by time. Events with equal times keep their order. */
-export class Agenda<T> {
+export class EventQueue<T> {
   private readonly heap = new Heap<T>();
 
   get size(): number {

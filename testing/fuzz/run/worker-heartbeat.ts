@@ -6,7 +6,7 @@ const SEED = 2;
 const PEAK = 3;
 const FIELDS = 4;
 
-export class Beat {
+export class WorkerHeartbeat {
   readonly memory: SharedArrayBuffer;
   readonly #fields: Float64Array;
 

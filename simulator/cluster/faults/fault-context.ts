@@ -6,12 +6,12 @@ import type { Process, Environment } from '../process.js';
 import type { SimulatedProxy } from '../proxy.js';
 import type { Random } from '../random.js';
 import type { Link } from './cuts.js';
-import type { Strike } from './kinds.js';
+import type { PlannedFault } from './kinds.js';
 import type { Losses } from './losses.js';
 import type { Operator } from './operator.js';
 
 export type FaultEvent =
-  | { readonly type: 'strike'; readonly strike: Strike }
+  | { readonly type: 'strike'; readonly strike: PlannedFault }
   | { readonly type: 'restart'; readonly process: number }
   | { readonly type: 'resume'; readonly process: number }
   | { readonly type: 'hunted'; readonly process: number; readonly incarnation: number }
@@ -45,7 +45,7 @@ export interface Targets {
   isKnown(node: SimulatedNode): boolean;
 }
 
-export class Reach {
+export class FaultContext {
   constructor(
     readonly world: Environment,
     readonly targets: Targets,

@@ -1,12 +1,12 @@
 /** Carries out the statements in order, and remembers the names that they define. */
 import { act, look, lookAtCall, pass, type Asking } from './asking.js';
-import { Cast, leaderIn } from './cast.js';
-import { Chronicle } from './chronicle.js';
-import { deedsOf } from './deeds.js';
+import { NameResolver, leaderIn } from './name-resolver.js';
+import { TimelineRecorder } from './timeline-recorder.js';
+import { stageActionsOf } from './stage-actions.js';
 import { examine } from './examination.js';
 import { outcomeVerdict } from './outcome-verdict.js';
 import { outcomeText } from './outcomes.js';
-import type { PerformanceOptions } from './performance-options.js';
+import type { ScenarioRunOptions } from './run-options.js';
 import type { StageAct, View } from './stage.js';
 import type { Action, CallSpec, Condition, Scenario, Statement } from './syntax.js';
 import { verdict, type Verdict } from './verdicts.js';
@@ -26,13 +26,13 @@ const ELECTION_MS_MAX = 2_000;
 type Until = Extract<Action, { readonly type: 'until' }>;
 type Expect = Extract<Action, { readonly type: 'expect' }>;
 
-export class Direction {
-  readonly chronicle = new Chronicle();
-  readonly #cast = new Cast();
+export class Interpreter {
+  readonly recorder = new TimelineRecorder();
+  readonly #resolver = new NameResolver();
   readonly #pace: number;
   readonly #patienceMs: number;
 
-  constructor({ settings, cluster }: Scenario, { fast, patience = 1 }: PerformanceOptions) {
+  constructor({ settings, cluster }: Scenario, { fast, patience = 1 }: ScenarioRunOptions) {
     this.#pace = fast ? settings.fast : 1;
     const longest = Math.max(...cluster.electionMs.map((ms) => ms ?? ELECTION_MS_MAX));
     this.#patienceMs = (PATIENCE_MS + (3 * longest) / this.#pace) * patience;
@@ -40,7 +40,7 @@ export class Direction {
 
   *look(): Asking<View> {
     const view = yield* look();
-    this.chronicle.saw(view);
+    this.recorder.saw(view);
     return view;
   }
 
@@ -80,23 +80,23 @@ export class Direction {
     text: string,
   ) {
     const view = yield* this.look();
-    const deeds = deedsOf(action, view, this.#cast);
-    if (typeof deeds === 'string') return verdict(false, deeds);
-    const { acts, name, kind, words } = deeds;
-    if ('node' in action && action.node === 'leader') this.#cast.knowsLeader(view);
+    const actions = stageActionsOf(action, view, this.#resolver);
+    if (typeof actions === 'string') return verdict(false, actions);
+    const { acts, name, kind, words } = actions;
+    if ('node' in action && action.node === 'leader') this.#resolver.knowsLeader(view);
     for (const one of acts) {
       const result = yield* act(one, 0);
       if (result.ok) continue;
-      this.chronicle.did({ atMs: view.atMs, name, kind, text, ok: false });
+      this.recorder.did({ atMs: view.atMs, name, kind, text, ok: false });
       return verdict(false, result.reason);
     }
-    this.chronicle.did({ atMs: view.atMs, name, kind, text, ok: true });
+    this.recorder.did({ atMs: view.atMs, name, kind, text, ok: true });
     return verdict(true, words);
   }
 
   *#call(spec: CallSpec, text: string): Asking<Verdict> {
     const view = yield* this.look();
-    const node = spec.via === 'proxy' ? null : this.#cast.find(spec.via, view);
+    const node = spec.via === 'proxy' ? null : this.#resolver.find(spec.via, view);
     if (spec.via !== 'proxy' && node === null) return verdict(false, `${spec.via} is not known`);
     const pending = spec.outcome?.type === 'pending';
     const waitMs = this.#waitFor(spec, pending);
@@ -104,12 +104,12 @@ export class Direction {
     const kind = spec.kind === 'get' ? 'read' : 'write';
     const moment = { atMs: view.atMs, name: node?.name ?? '', kind, text } as const;
     if (!result.ok || result.call === undefined) {
-      this.chronicle.did({ ...moment, ok: false });
+      this.recorder.did({ ...moment, ok: false });
       return verdict(false, result.ok ? 'the stage gave it no number' : result.reason);
     }
-    if (spec.as !== null) this.#cast.nameCall(spec.as, result.call);
+    if (spec.as !== null) this.#resolver.nameCall(spec.as, result.call);
     const found = yield* this.#outcomeOf(result.call, spec, pending, waitMs);
-    this.chronicle.did({ ...moment, ok: found.holds });
+    this.recorder.did({ ...moment, ok: found.holds });
     return found;
   }
 
@@ -155,7 +155,7 @@ export class Direction {
     const end = begin.atMs + (withinMs === null ? this.#patienceMs : this.#ms(withinMs));
     for (;;) {
       const view = yield* this.look();
-      const found = yield* examine(condition, view, this.#cast);
+      const found = yield* examine(condition, view, this.#resolver);
       if (found.holds) {
         this.#found(condition, view, as);
         return found;
@@ -170,16 +170,16 @@ export class Direction {
 
   #found(condition: Condition, view: View, as: string | null): void {
     if (condition.type !== 'leader' && condition.type !== 'new-leader') return;
-    this.#cast.knowsLeader(view);
+    this.#resolver.knowsLeader(view);
     const leader = leaderIn(view);
-    if (as !== null && leader !== null) this.#cast.nameLeader(as, leader.id);
+    if (as !== null && leader !== null) this.#resolver.nameLeader(as, leader.id);
   }
 
   *#expect({ condition, forMs }: Expect): Asking<Verdict> {
     const end = (yield* this.look()).atMs + (forMs === null ? 0 : this.#ms(forMs));
     for (;;) {
       const view = yield* this.look();
-      const found = yield* examine(condition, view, this.#cast);
+      const found = yield* examine(condition, view, this.#resolver);
       if (!found.holds || view.atMs >= end) return found;
       yield* pass(Math.min(LOOK_EVERY_MS, end - view.atMs));
     }

@@ -4,7 +4,7 @@ import type { NodeView, View } from './stage.js';
 
 type OpenSpan = { -readonly [Field in keyof Span]: Span[Field] };
 
-export class Chronicle {
+export class TimelineRecorder {
   readonly spans: Span[] = [];
   readonly moments: Moment[] = [];
   readonly #open = new Map<number, OpenSpan>();

@@ -5,8 +5,8 @@ import type { Cluster } from '../../tools/cluster/index.js';
 import type { Attack, Targets } from './attacks/attack.js';
 import { HUGE_MIB, HUGE_PREFIX, LARGE_PREFIX } from './attacks/streams.js';
 import type { AttackerProcess } from './attacker-process.js';
-import { Healthy } from './healthy.js';
-import { Metronome } from './metronome.js';
+import { HealthyClients } from './healthy-clients.js';
+import { StallDetector } from './stall-detector.js';
 import {
   holdingOf,
   PeakWatch,
@@ -34,18 +34,18 @@ const LARGE_VALUE = Buffer.alloc(64 * 1024, 0x61);
 /** With one value for each, `HUGE_MIB` keys. */
 const HUGE_VALUE = Buffer.alloc(1024 * 1024, 0x61);
 
-export class Course {
+export class AttackRunner {
   readonly #cluster: Cluster;
   readonly #attacker: AttackerProcess;
-  readonly #healthy: Healthy;
-  readonly #metronome = new Metronome();
+  readonly #healthy: HealthyClients;
+  readonly #stallDetector = new StallDetector();
   readonly #watched: readonly Watched[];
   readonly #targets: Targets;
 
   private constructor(
     cluster: Cluster,
     attacker: AttackerProcess,
-    healthy: Healthy,
+    healthy: HealthyClients,
     leader: string,
   ) {
     this.#cluster = cluster;
@@ -55,14 +55,14 @@ export class Course {
     this.#targets = targetsOf(cluster, leader);
   }
 
-  static async begin(cluster: Cluster, attacker: AttackerProcess): Promise<Course> {
+  static async begin(cluster: Cluster, attacker: AttackerProcess): Promise<AttackRunner> {
     const [endpoint = ''] = cluster.endpoints;
     await writeLargeRange(endpoint);
     const monitored = [...cluster.nodes, ...cluster.proxies].map(
       ({ httpPort }) => `127.0.0.1:${httpPort}`,
     );
-    const healthy = await Healthy.start({ endpoint, monitored });
-    return new Course(cluster, attacker, healthy, await leaderOf(cluster));
+    const healthy = await HealthyClients.start({ endpoint, monitored });
+    return new AttackRunner(cluster, attacker, healthy, await leaderOf(cluster));
   }
 
   async play({ name, p99MsFloor }: Attack): Promise<Judged> {
@@ -81,7 +81,7 @@ export class Course {
     const trial: Trial = {
       before: this.#healthy.window(calmMs, startMs),
       during: this.#healthy.window(startMs, endMs),
-      machineStallMs: this.#metronome.worstMs(startMs, endMs),
+      machineStallMs: this.#stallDetector.worstMs(startMs, endMs),
       held,
       peaks: watch.peaks,
       leftovers,
@@ -98,7 +98,7 @@ export class Course {
   }
 
   async end(): Promise<void> {
-    this.#metronome.stop();
+    this.#stallDetector.stop();
     await this.#healthy.stop();
   }
 }

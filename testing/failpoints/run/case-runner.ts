@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Relevo } from '../../../services/client/index.js';
-import { Arena } from './arena.js';
+import { FailpointCluster } from './failpoint-cluster.js';
 import { orderOf, stageOf, type Case } from './case.js';
 import { REACH } from './stages.js';
 import { Traffic, type TrafficResult } from './traffic.js';
@@ -18,10 +18,10 @@ const CLOSE_MS_MAX = 1_000;
 /** After a held step, and after a start, there is load for so long. */
 const AFTER_MS = 100;
 
-export class Course {
+export class CaseRunner {
   readonly #directory: string;
   readonly #nextId: () => number;
-  #arena: Arena | null = null;
+  #failpointCluster: FailpointCluster | null = null;
   #clients: readonly [Relevo, Relevo] | null = null;
 
   constructor(directory: string, nextId: () => number) {
@@ -48,24 +48,27 @@ export class Course {
   }
 
   async end(): Promise<void> {
-    const { arena, clients } = { arena: this.#arena, clients: this.#clients };
-    this.#arena = null;
+    const { failpointCluster, clients } = {
+      failpointCluster: this.#failpointCluster,
+      clients: this.#clients,
+    };
+    this.#failpointCluster = null;
     this.#clients = null;
     await Promise.all((clients ?? []).map((client) => client.close(CLOSE_MS_MAX)));
-    await arena?.end();
+    await failpointCluster?.end();
   }
 
   async #on(one: Case, id: number): Promise<TrafficResult> {
-    const { arena, clients } = await this.#ready(id);
-    const victim = await victimOf(one, arena, clients[0]);
+    const { failpointCluster, clients } = await this.#ready(id);
+    const victim = await victimOf(one, failpointCluster, clients[0]);
     const isLull = stageOf(one) === 'lull';
-    const direct = isLull ? null : await connectTo(arena, victim);
-    const traffic = new Traffic(arena.cluster, clients, direct, `case/${String(id)}/`);
+    const direct = isLull ? null : await connectTo(failpointCluster, victim);
+    const traffic = new Traffic(failpointCluster.cluster, clients, direct, `case/${String(id)}/`);
     traffic.start();
     try {
       const order = orderOf(one, id);
-      await REACH[stageOf(one)](arena, victim, order);
-      await recover(arena, one, victim, order.ms);
+      await REACH[stageOf(one)](failpointCluster, victim, order);
+      await recover(failpointCluster, one, victim, order.ms);
       return await traffic.judge(clients[0]);
     } finally {
       traffic.abandon();
@@ -76,18 +79,26 @@ export class Course {
   /** There is a load once the cluster has formed. */
   async #onFreshCluster(one: Case, id: number): Promise<TrafficResult> {
     const directory = join(this.#directory, `fresh-${String(id)}`);
-    const arena = await Arena.create(directory);
-    const victim = arena.cluster.nodes[0]?.name ?? '';
+    const failpointCluster = await FailpointCluster.create(directory);
+    const victim = failpointCluster.cluster.nodes[0]?.name ?? '';
     const clients: Relevo[] = [];
     let isPassed = false;
     try {
       const order = orderOf(one, id);
-      await REACH.fresh(arena, victim, order);
-      await recover(arena, one, victim, order.ms);
-      const [first, second] = [await arena.cluster.connect(), await arena.cluster.connect()];
-      const direct = await connectTo(arena, victim);
+      await REACH.fresh(failpointCluster, victim, order);
+      await recover(failpointCluster, one, victim, order.ms);
+      const [first, second] = [
+        await failpointCluster.cluster.connect(),
+        await failpointCluster.cluster.connect(),
+      ];
+      const direct = await connectTo(failpointCluster, victim);
       clients.push(first, second, direct);
-      const traffic = new Traffic(arena.cluster, [first, second], direct, `case/${String(id)}/`);
+      const traffic = new Traffic(
+        failpointCluster.cluster,
+        [first, second],
+        direct,
+        `case/${String(id)}/`,
+      );
       traffic.start();
       await pause(AFTER_MS);
       const result = await traffic.judge(first);
@@ -95,55 +106,68 @@ export class Course {
       return result;
     } finally {
       await Promise.all(clients.map((client) => client.close(CLOSE_MS_MAX)));
-      await arena.end();
+      await failpointCluster.end();
       if (isPassed) rmSync(directory, { recursive: true, force: true });
     }
   }
 
-  async #ready(id: number): Promise<{ arena: Arena; clients: readonly [Relevo, Relevo] }> {
-    if (this.#arena !== null && this.#clients !== null) {
-      return { arena: this.#arena, clients: this.#clients };
+  async #ready(
+    id: number,
+  ): Promise<{ failpointCluster: FailpointCluster; clients: readonly [Relevo, Relevo] }> {
+    if (this.#failpointCluster !== null && this.#clients !== null) {
+      return { failpointCluster: this.#failpointCluster, clients: this.#clients };
     }
-    const arena = await Arena.create(join(this.#directory, `cluster-${String(id)}`));
-    this.#arena = arena;
-    await arena.startAll();
-    await arena.cluster.waitUntilReady();
+    const failpointCluster = await FailpointCluster.create(
+      join(this.#directory, `cluster-${String(id)}`),
+    );
+    this.#failpointCluster = failpointCluster;
+    await failpointCluster.startAll();
+    await failpointCluster.cluster.waitUntilReady();
     // The first node would take the leadership in the middle of the first case.
-    await arena.handOver(arena.cluster.nodes[0]?.name ?? '');
-    const connect = (): Promise<Relevo> => arena.cluster.connect({ name: 'load' });
+    await failpointCluster.handOver(failpointCluster.cluster.nodes[0]?.name ?? '');
+    const connect = (): Promise<Relevo> => failpointCluster.cluster.connect({ name: 'load' });
     const clients: readonly [Relevo, Relevo] = [await connect(), await connect()];
     this.#clients = clients;
-    return { arena, clients };
+    return { failpointCluster, clients };
   }
 }
 
 /** Whoever has the part now, or will have it. */
-async function victimOf(one: Case, arena: Arena, client: Relevo): Promise<string> {
+async function victimOf(
+  one: Case,
+  failpointCluster: FailpointCluster,
+  client: Relevo,
+): Promise<string> {
   if (one.as === 'proxy') return client.peer?.name ?? '';
   const stage = stageOf(one);
   // Whose tail is to be cut leads first; who is to lead follows first.
   const leads = stage === 'cut' || (one.as === 'leader' && stage !== 'hand-to');
-  return leads ? arena.leader() : (await arena.followers())[0];
+  return leads ? failpointCluster.leader() : (await failpointCluster.followers())[0];
 }
 
 /** A client of a follower: of the victim, if it is one. */
-async function connectTo(arena: Arena, victim: string): Promise<Relevo> {
-  const followers = await arena.followers();
+async function connectTo(failpointCluster: FailpointCluster, victim: string): Promise<Relevo> {
+  const followers = await failpointCluster.followers();
   const at = followers.find((name) => name === victim) ?? followers[0];
-  return arena.cluster.connectTo(at, { name: 'direct' });
+  return failpointCluster.cluster.connectTo(at, { name: 'direct' });
 }
 
 /** The victim is started again if it was killed; every node serves, and there was load meanwhile. */
-async function recover(arena: Arena, one: Case, victim: string, heldMs: number): Promise<void> {
+async function recover(
+  failpointCluster: FailpointCluster,
+  one: Case,
+  victim: string,
+  heldMs: number,
+): Promise<void> {
   if (one.how === 'kill') {
-    await arena.dies(victim);
-    arena.write(victim, null);
-    await arena.start(victim);
+    await failpointCluster.dies(victim);
+    failpointCluster.write(victim, null);
+    await failpointCluster.start(victim);
   } else {
     await pause(heldMs);
-    arena.disarm(victim);
+    failpointCluster.disarm(victim);
   }
-  await arena.cluster.waitUntilReady();
+  await failpointCluster.cluster.waitUntilReady();
   await pause(AFTER_MS);
 }
 

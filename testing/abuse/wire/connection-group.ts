@@ -11,7 +11,7 @@ interface CrowdOptions {
 
 const STEP_MS = 50;
 
-export class Crowd {
+export class ConnectionGroup {
   readonly #each: RawConnection[] = [];
 
   /** Opens so many; `act` is what each does at once. */
@@ -20,15 +20,15 @@ export class Crowd {
     count: number,
     act: (connection: RawConnection, number: number) => void,
     { acknowledges = true, everyMs = 1 }: CrowdOptions = {},
-  ): Promise<Crowd> {
-    const crowd = new Crowd();
+  ): Promise<ConnectionGroup> {
+    const group = new ConnectionGroup();
     for (let number = 0; number < count; number += 1) {
       const connection = new RawConnection(target, { acknowledges });
-      crowd.#each.push(connection);
+      group.#each.push(connection);
       act(connection, number);
       await pause(everyMs);
     }
-    return crowd;
+    return group;
   }
 
   get size(): number {

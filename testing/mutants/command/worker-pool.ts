@@ -40,13 +40,13 @@ export async function runHunts(
       worker.on('error', reject);
       goOn();
     });
-  const crew = Array.from(
+  const pool = Array.from(
     { length: workers },
     () => new Worker(new URL('./worker.js', import.meta.url)),
   );
   try {
-    await Promise.all(crew.map(work));
+    await Promise.all(pool.map(work));
   } finally {
-    await Promise.all(crew.map((worker) => worker.terminate()));
+    await Promise.all(pool.map((worker) => worker.terminate()));
   }
 }

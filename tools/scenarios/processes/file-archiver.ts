@@ -7,7 +7,7 @@ interface Kept {
   readonly dataDirectory: string;
 }
 
-export class Keeping {
+export class FileArchiver {
   #count = 0;
   /** Nodes that have restarted since the last copy. */
   readonly #restarted: string[] = [];

@@ -20,7 +20,7 @@ const LARGE_KEYS = 8;
 const ORPHAN_MS_MAX = 2_000;
 const LARGE = 'x'.repeat(LARGE_BYTES);
 
-export class Visitors {
+export class TransientClients {
   readonly record: LoadRecord;
   readonly #cluster: Cluster;
   readonly #large: Relevo;

@@ -1,4 +1,4 @@
-import { Playground, Tape, type Moment } from './index.js';
+import { Playground, ScriptPlayer, type Moment } from './index.js';
 import { done, elected, leaderOf } from './testing/played.js';
 
 interface Stretch {
@@ -28,13 +28,13 @@ function story(): { readonly playground: Playground; readonly stretches: readonl
 
 test.each([7, 400, 60_000])('R61 in pieces of %d ms each stretch ends as it did', (piece) => {
   const { playground, stretches } = story();
-  const tape = new Tape(playground.script);
+  const player = new ScriptPlayer(playground.script);
   const again = new Playground(playground.script.start);
-  expect(tape.advance(again, 1_000)).toBe(false);
+  expect(player.advance(again, 1_000)).toBe(false);
   expect(again.atMs).toBe(0);
   for (const { end, hash } of stretches) {
-    tape.end = end;
-    while (!tape.advance(again, piece));
+    player.end = end;
+    while (!player.advance(again, piece));
     expect(again.moment).toEqual(end);
     expect(again.hash()).toBe(hash);
   }

@@ -53,7 +53,7 @@ interface Waiting {
   readonly completion: DiskCompletion;
 }
 
-export class StorageBench {
+export class StorageHarness {
   readonly random: Random;
   readonly disk: SimulatedDisk;
   /** Everything that the storage reported since its last start. */

@@ -10,7 +10,7 @@ import type { Asked } from './types.js';
 /** Called once, when the call is over. `answer` null: it failed. */
 export type Done = (settlement: Settlement, answer: Answer | null) => void;
 
-export class Asker extends ClientProcess {
+export class ManualClient extends ClientProcess {
   private readonly pending = new Map<number, { readonly action: Action; readonly done: Done }>();
 
   constructor(world: Environment, number: number, name: string, endpoint: Process) {

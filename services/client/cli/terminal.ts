@@ -7,9 +7,9 @@ import { settingsDirectory, invocationDirectory } from '../../../runtime/config/
 import { Relevo } from '../index.js';
 import { PROGRAM } from '../../../core/call/versions.js';
 import { StatusClient } from './status-client.js';
-import type { Output, CliEnvironment } from './world.js';
+import type { Output, CliEnvironment } from './environment.js';
 
-export function terminalWorld(): CliEnvironment {
+export function terminalEnvironment(): CliEnvironment {
   return {
     command: process.env['npm_lifecycle_event'] === 'client' ? 'npm run client --' : 'relevo',
     version: version(),

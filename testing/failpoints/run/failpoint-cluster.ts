@@ -35,7 +35,7 @@ export interface Progress {
   readonly snapshot: number;
 }
 
-export class Arena {
+export class FailpointCluster {
   readonly cluster: Cluster;
   readonly #folder: string;
   readonly #status: StatusClient;
@@ -47,14 +47,14 @@ export class Arena {
   }
 
   /** No process runs yet. */
-  static async create(dataDirectory: string): Promise<Arena> {
+  static async create(dataDirectory: string): Promise<FailpointCluster> {
     const folder = resolve(dataDirectory, 'orders');
     const cluster = await Cluster.create({
       ...{ dataDirectory, nodes: 3, proxies: 2, ports: 'random', electionTimeout: '300-600ms' },
       environment: { ...ENVIRONMENT, [FOLDER_VARIABLE]: folder },
     });
     mkdirSync(folder);
-    return new Arena(cluster, folder);
+    return new FailpointCluster(cluster, folder);
   }
 
   async startAll(): Promise<void> {

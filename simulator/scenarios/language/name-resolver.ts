@@ -2,7 +2,7 @@
 import type { NodeName } from './syntax.js';
 import type { NodeView, View } from './stage.js';
 
-export class Cast {
+export class NameResolver {
   /** The highest term of a leader in the statements so far. */
   highestTerm = 0;
   readonly #leaders = new Map<string, number>();

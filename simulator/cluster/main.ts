@@ -7,7 +7,9 @@ import { runSingle, tell } from './command/single.js';
 import type { Task } from './command/worker.js';
 import { SEEDS_THAT_SHOW_ALL } from './sometimes.js';
 import { Tally } from './tally.js';
+import type { RunResult } from './run.js';
 
+const WORKER = new URL('./command/worker.js', import.meta.url);
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 /** One of this many seeds runs twice, to check determinism. */
 const TWICE_EVERY = 50;
@@ -39,7 +41,9 @@ async function runMany(options: Options): Promise<number> {
   const workers = Math.min(options.workers, options.seeds);
   const endingNow = ending(options);
   const progress = new Progress();
-  await runWorkerPool(workers, tasks(options), (result) => {
+  const left = tasks(options);
+  const next = (): Task | null => left.next().value ?? null;
+  await runWorkerPool(WORKER, workers, next, (result: RunResult) => {
     tally.add(result);
     if (result.failure !== null) {
       failed.push(result.seed);
@@ -50,7 +54,8 @@ async function runMany(options: Options): Promise<number> {
         `${String(tally.checked)} operations checked, ${String(failed.length)} failed`,
     );
     const enough = options.hours !== null && tally.simulatedMs >= options.hours * HOUR_MS;
-    return endingNow() === null && !enough && (failed.length === 0 || options.keepGoing);
+    if (endingNow() !== null || enough || (failed.length > 0 && !options.keepGoing))
+      left.return(undefined);
   });
   progress.end();
   const never = tally.seeds >= SEEDS_THAT_SHOW_ALL ? tally.never() : [];
@@ -58,10 +63,10 @@ async function runMany(options: Options): Promise<number> {
   if (options.hours === null && failed.length === 0 && tally.seeds < options.seeds) {
     const { start, seeds } = options;
     // All seeds before this one have run.
-    const next = start + tally.seeds;
+    const first = start + tally.seeds;
     console.log(
       `NOTE: ${endingNow() ?? 'it ended'} before all of ${String(seeds)} seeds; ` +
-        `go on with --start ${String(next)} --seeds ${String(start + seeds - next)}`,
+        `go on with --start ${String(first)} --seeds ${String(start + seeds - first)}`,
     );
   }
   if (never.length > 0) {

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import type { Mutant } from '../../simulator/mutants/bug.js';
 import { mutantNamed, MUTANTS } from '../../simulator/mutants/bugs/index.js';
 import { hasManyAttempts } from './checkers/index.js';
-import { runHunts } from './command/worker-pool.js';
+import { runHunts } from './command/hunts.js';
 import { HuntRun } from './command/hunt-run.js';
 import { keepAnew } from './command/keeping.js';
 import { machineText } from './command/machine.js';

@@ -1,33 +1,31 @@
-/** Runs many seeds in parallel on worker threads. */
+/** Runs tasks in parallel on worker threads. */
 import { Worker } from 'node:worker_threads';
-import type { RunResult } from '../run.js';
-import type { Task } from './worker.js';
 
-/** Runs all tasks, or stops early when `take` returns false. Results arrive in any order. */
+/**
+ * `program` must answer each task with one message. A worker ends when `next` has no task for it (null). Results arrive in
+ * any order, and `take` declares their type. Rejects with the first error of a worker.
+ */
 export async function runWorkerPool(
+  program: URL,
   workers: number,
-  tasks: Iterator<Task, undefined>,
-  take: (result: RunResult) => boolean,
+  next: () => object | null,
+  take: (result: never) => void,
 ): Promise<void> {
-  let goesOn = true;
   const work = (worker: Worker): Promise<void> =>
     new Promise((resolve, reject) => {
-      const next = (): void => {
-        const { value, done } = goesOn ? tasks.next() : { value: undefined, done: true };
-        if (done === true || value === undefined) resolve();
-        else worker.postMessage(value);
+      const assign = (): void => {
+        const task = next();
+        if (task === null) resolve();
+        else worker.postMessage(task);
       };
-      worker.on('message', (result: RunResult) => {
-        if (!take(result)) goesOn = false;
-        next();
+      worker.on('message', (result: unknown) => {
+        take(result as never);
+        assign();
       });
       worker.on('error', reject);
-      next();
+      assign();
     });
-  const pool = Array.from(
-    { length: workers },
-    () => new Worker(new URL('./worker.js', import.meta.url)),
-  );
+  const pool = Array.from({ length: workers }, () => new Worker(program));
   try {
     await Promise.all(pool.map(work));
   } finally {

@@ -2,7 +2,7 @@
  * Hunts on all cores: first all that is kept, then each worker makes the next attempt of the first hunt that
  * has one left.
  */
-import { Worker } from 'node:worker_threads';
+import { runWorkerPool } from '../../../simulator/cluster/command/worker-pool.js';
 import type { HuntRun } from './hunt-run.js';
 import type { Outcome, Task } from './worker.js';
 
@@ -25,28 +25,9 @@ export async function runHunts(
     }
     return null;
   };
-  const work = (worker: Worker): Promise<void> =>
-    new Promise((resolve, reject) => {
-      const goOn = (): void => {
-        const task = next();
-        if (task === null) resolve();
-        else worker.postMessage(task);
-      };
-      worker.on('message', (outcome: Outcome) => {
-        const hunt = hunts[outcome.task.hunt];
-        if (hunt?.take(outcome, performance.now()) === true) found(hunt);
-        goOn();
-      });
-      worker.on('error', reject);
-      goOn();
-    });
-  const pool = Array.from(
-    { length: workers },
-    () => new Worker(new URL('./worker.js', import.meta.url)),
-  );
-  try {
-    await Promise.all(pool.map(work));
-  } finally {
-    await Promise.all(pool.map((worker) => worker.terminate()));
-  }
+  const program = new URL('./worker.js', import.meta.url);
+  await runWorkerPool(program, workers, next, (outcome: Outcome) => {
+    const hunt = hunts[outcome.task.hunt];
+    if (hunt?.take(outcome, performance.now()) === true) found(hunt);
+  });
 }

@@ -1,5 +1,6 @@
 /** Metrics that every process has: of its heap, its events and its certificates. */
 import { getHeapStatistics } from 'node:v8';
+import { ERROR_SOURCES, requestErrors } from '../rpc/request-errors.js';
 import type { Metrics } from '../telemetry/index.js';
 import type { TlsIdentity } from '../tls/index.js';
 import type { EventDurations } from './event-durations.js';
@@ -13,6 +14,13 @@ export function addProcessMetrics(
 ): void {
   durations.addTo(metrics);
   addHeapMetrics(metrics);
+  metrics.counter(
+    'relevo_request_errors_total',
+    'Requests that ended because of an unexpected error in this process. Each is a bug; the log has its stack.',
+    () =>
+      ERROR_SOURCES.map((source) => ({ labels: { source }, value: requestErrors.counts[source] })),
+    ['source'],
+  );
   metrics.gauge(
     'relevo_certificate_expires_timestamp_seconds',
     'The time when the certificate for this role expires, in seconds since 1970.',

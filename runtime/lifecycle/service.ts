@@ -2,6 +2,7 @@
 import { basename } from 'node:path';
 import process from 'node:process';
 import { asksForHelp, ConfigError } from '../config/index.js';
+import { requestErrors } from '../rpc/request-errors.js';
 import { Logger, type LoggerOptions } from '../telemetry/logger.js';
 import { TlsProblem } from '../tls/index.js';
 import { optimiseEarlier } from './compiler.js';
@@ -69,6 +70,7 @@ export async function runService<Config extends ServiceConfig>(
     setImmediate(() => process.exit(isRefused ? EXIT.wrongSettings : EXIT.broken));
   };
   process.on('uncaughtException', fatal);
+  requestErrors.logTo((report) => logger.error('request failed', { ...report }));
   try {
     const service = await start(config, { logger, fatal });
     optimiseEarlier();

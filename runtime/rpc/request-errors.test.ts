@@ -1,0 +1,27 @@
+import { RequestErrors, type RequestErrorReport } from './request-errors.js';
+
+function logged() {
+  const errors = new RequestErrors();
+  const lines: RequestErrorReport[] = [];
+  errors.logTo((report) => lines.push(report));
+  return { errors, lines };
+}
+
+test('every error is counted, and a flood of them makes one line a second', () => {
+  const { errors, lines } = logged();
+  for (let now = 0; now <= 2_000; now += 10) errors.add('grpc', '/a', new Error('a bug'), now);
+  expect(errors.counts).toEqual({ grpc: 201, http: 0, node: 0 });
+  expect(lines.map(({ count }) => count)).toEqual([1, 100, 100]);
+});
+
+test('a line has the stack, and only the beginning of a text that quotes a request', () => {
+  const { errors, lines } = logged();
+  errors.add('http', 'page', new TypeError(`bad: ${'x'.repeat(100_000)}`));
+  expect(lines[0]?.error).toMatch(/^TypeError: bad: x{115}\n +at .*request-errors\.test/);
+});
+
+test.each([null, undefined, 7, 'a text', {}])('anything may be thrown: %p', (thrown) => {
+  const { errors, lines } = logged();
+  errors.add('node', 'read', thrown);
+  expect(lines).toHaveLength(1);
+});

@@ -35,6 +35,31 @@ export interface DetailedAnswer {
   readonly branches: Branches;
 }
 
+/** What an answer takes in its session; what the object and the lists of the details add; one count or branch. */
+const MEMORY_OF_ANSWER = 60;
+const MEMORY_OF_DETAILS = 150;
+const MEMORY_OF_DETAIL = 8;
+
+/** Approximately how much memory a stored answer takes, in bytes. */
+export function memoryOfAnswer(answer: Answer): number {
+  if (typeof answer !== 'object') return MEMORY_OF_ANSWER;
+  const details = answer.counts.length + answer.branches.length;
+  return MEMORY_OF_ANSWER + MEMORY_OF_DETAILS + details * MEMORY_OF_DETAIL;
+}
+
+/** The most that `memoryOfAnswer` can be for this operation, whichever branches it takes. */
+export function memoryOfAnswerTo(operation: WriteOperation): number {
+  if (operation.kind !== 'txn' && operation.kind !== 'delete') return MEMORY_OF_ANSWER;
+  return MEMORY_OF_ANSWER + MEMORY_OF_DETAILS + detailsOf(operation) * MEMORY_OF_DETAIL;
+}
+
+function detailsOf(operation: Operation): number {
+  if (operation.kind !== 'txn') return operation.kind === 'delete' ? 1 : 0;
+  const sum = (branch: readonly Operation[]): number =>
+    branch.reduce((details, each) => details + detailsOf(each), 0);
+  return 1 + Math.max(sum(operation.success), sum(operation.failure));
+}
+
 /**
  * Returns the original result, without data that has been compacted since then. Returns null if this cannot be the
  * operation that was answered.

@@ -53,8 +53,8 @@ export function sessionEnded(session: number): Refused {
 
 export function sessionFull(session: number, outstanding: number): Refused {
   const message =
-    `session ${session} has ${outstanding} answers that were not confirmed; ` +
-    'wait for some, and say the lowest number that is still awaited.';
+    `session ${session} has ${outstanding} answers that were not confirmed, and no room for this one; ` +
+    'wait for some and say the lowest number that is still awaited, or split the transaction.';
   return refused('session-full', message);
 }
 

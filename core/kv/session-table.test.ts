@@ -1,6 +1,5 @@
 /** Exactly once: dissertation, 6.3; rule 39 of docs/rules.md. */
 import { productionRules } from './rules.js';
-import { OUTSTANDING_IN_ALL } from './session-table.js';
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';
 
 describe('sessions', () => {
@@ -130,23 +129,24 @@ describe('sessions', () => {
 
   test('many sessions that confirm nothing are held to their share, and leave the others room', () => {
     const driver = new Driver();
-    const greedy = Array.from({ length: OUTSTANDING_IN_ALL / 4096 }, () => driver.open());
+    const capacity = 16 * 1024 * 1024;
+    driver.apply({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity });
+    const fill = (session: number): number => {
+      let sequence = 1;
+      while (driver.write(session, sequence, range('a'), 1).kind === 'range') sequence++;
+      return sequence;
+    };
+    const greedy = Array.from({ length: 8 }, () => driver.open());
     const modest = driver.open();
-    for (const session of greedy) {
-      for (let sequence = 1; sequence <= 4096; sequence++) {
-        driver.write(session, sequence, range('a'), 1);
-      }
-    }
+    greedy.forEach(fill);
     const late = driver.open();
     expect(driver.write(modest, 1, put('a', '1'))).toMatchObject({ kind: 'put' });
-    const share = Math.floor(OUTSTANDING_IN_ALL / (greedy.length + 2));
-    for (let sequence = 1; sequence <= share; sequence++) {
-      driver.write(late, sequence, range('a'), 1);
-    }
-    expect(driver.write(late, share + 1, range('a'), 1)).toMatchObject({ kind: 'range' });
-    expect(driver.write(late, share + 2, range('a'), 1)).toMatchObject({ code: 'session-full' });
+    const refused = fill(late);
+    expect(refused).toBeGreaterThan(500);
+    expect(refused).toBeLessThan(2_000);
+    expect(driver.write(late, refused, range('a'), 1)).toMatchObject({ code: 'session-full' });
     for (const session of greedy) driver.apply({ kind: 'close-session', session });
-    expect(driver.write(late, share + 2, range('a'), 1)).toMatchObject({ kind: 'range' });
+    expect(driver.write(late, refused, range('a'), 1)).toMatchObject({ kind: 'range' });
   });
 
   test("a session's id is the index of its opening; unknown ones are refused", () => {

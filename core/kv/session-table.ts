@@ -3,17 +3,30 @@
  * is not executed again (dissertation, 6.3). They are part of the replicated state.
  */
 import { placeAfter } from './search.js';
-import type { Answer } from './cached-answer.js';
+import { memoryOfAnswer, type Answer } from './cached-answer.js';
 import type { SessionView } from './types.js';
 
 /** Maximum number of unconfirmed answers per session, so that one blocked request cannot fill the memory. */
 export const OUTSTANDING_MAX = 4096;
+const MIB = 1024 * 1024;
+/** How much memory the answers of one session may take. This also limits its line in a snapshot. */
+const SESSION_BYTES_MAX = 4 * MIB;
+/** What a session may always keep, also at the quota: enough for a transaction of 128 deletes, which frees space. */
+const SESSION_BYTES_MIN = 2 * 1024;
+
 /**
- * If all sessions together have this many unconfirmed answers, each one may keep only its equal share of them, but at
- * least `OUTSTANDING_SHARE_MIN`.
+ * Until the sessions take this much memory together, each one may use its maximum. Above it, each one gets an equal share.
+ * A session keeps what it got while there were fewer, so n sessions can reach about ln(n) times the budget.
  */
-export const OUTSTANDING_IN_ALL = 2 ** 18;
-const OUTSTANDING_SHARE_MIN = 16;
+function budgetOf(quota: number): number {
+  return Math.max(MIB, Math.min(32 * MIB, quota / 16));
+}
+
+/** How much memory the whole state takes, and how much it may take, in bytes. */
+export interface Space {
+  readonly memory: number;
+  readonly quota: number;
+}
 
 export interface Session extends SessionView {
   lastActivity: number;
@@ -21,36 +34,27 @@ export interface Session extends SessionView {
   lowestAwaited: number;
   /** The stored answers by sequence number, none below `lowestAwaited`. */
   readonly answers: Map<number, Answer>;
+  /** How much memory the stored answers take, in bytes. */
+  bytes: number;
 }
 
 /** A session as in a snapshot. */
-export type SessionState = Readonly<Omit<Session, 'answers'>> & {
+export type SessionState = Readonly<Omit<Session, 'answers' | 'bytes'>> & {
   readonly answers: readonly (readonly [number, Answer])[];
 };
 
-/** Records a write in entry `index`. Removes the answers below `lowest`, because the client has received them. */
-export function recordActivity(session: Session, index: number, lowest: number): void {
-  const { lowestAwaited: from, answers } = session;
-  session.lastActivity = index;
-  if (lowest <= from) return;
-  session.lowestAwaited = lowest;
-  if (lowest - from <= answers.size) {
-    for (let sequence = from; sequence < lowest; sequence++) answers.delete(sequence);
-    return;
+/** The number and the memory of the answers that remain if those below `lowest` are removed. */
+function outstandingFrom({ answers }: Session, lowest: number): { count: number; bytes: number } {
+  const outstanding = { count: 0, bytes: 0 };
+  for (const [sequence, answer] of answers) {
+    if (sequence < lowest) continue;
+    outstanding.count++;
+    outstanding.bytes += memoryOfAnswer(answer);
   }
-  for (const sequence of answers.keys()) if (sequence < lowest) answers.delete(sequence);
-}
-
-/** How many answers remain if those below `lowest` are removed. */
-export function outstandingFrom({ lowestAwaited, answers }: Session, lowest: number): number {
-  if (lowest <= lowestAwaited || answers.size < OUTSTANDING_MAX) return answers.size;
-  let outstanding = 0;
-  for (const sequence of answers.keys()) if (sequence >= lowest) outstanding++;
   return outstanding;
 }
 
 const MEMORY_OF_SESSION = 400;
-const MEMORY_OF_ANSWER = 60;
 
 /** Ended sessions are removed from the list of ids when there are more of them than open ones plus this number. */
 const ENDED_MAX = 1_024;
@@ -67,8 +71,8 @@ export class SessionTable {
   /** `opened` of each, ascending, with some ended sessions. Views read this array, so it is only appended to or replaced. */
   #order: number[] = [];
   readonly #views = new Set<SessionsView>();
-  /** The number of stored answers of all sessions. */
-  #answers = 0;
+  /** How much memory the stored answers of all sessions take, in bytes. */
+  #answerBytes = 0;
 
   get(id: number): Session | undefined {
     const session = this.#sessions.get(this.#openedAt.get(id) ?? id);
@@ -92,11 +96,11 @@ export class SessionTable {
 
   /** Adds a session. It must be the last one in the order. */
   add({ session, opened, lastActivity, lowestAwaited, answers }: SessionState): void {
-    const stored = new Map(answers);
-    this.#sessions.set(opened, { session, opened, lastActivity, lowestAwaited, answers: stored });
+    const added = { session, opened, lastActivity, lowestAwaited, answers: new Map(), bytes: 0 };
+    this.#sessions.set(opened, added);
     if (session !== opened) this.#openedAt.set(session, opened);
     this.#order.push(opened);
-    this.#answers += stored.size;
+    for (const [sequence, answer] of answers) this.remember(added, sequence, answer);
   }
 
   end(id: number): void {
@@ -104,21 +108,64 @@ export class SessionTable {
     if (session === undefined) return;
     this.#sessions.delete(session.opened);
     this.#openedAt.delete(id);
-    this.#answers -= session.answers.size;
+    this.#answerBytes -= session.bytes;
     if (this.#order.length < 2 * this.#sessions.size + ENDED_MAX) return;
     this.#order = this.#order.filter((each) => this.#sessions.has(each));
   }
 
-  /** Adds `more` to the number of stored answers. */
-  answered(more: number): void {
-    this.#answers += more;
+  /** Stores the answer to a write. The session must come from `toChange`. */
+  remember(session: Session, sequence: number, answer: Answer): void {
+    const bytes = memoryOfAnswer(answer);
+    session.answers.set(sequence, answer);
+    session.bytes += bytes;
+    this.#answerBytes += bytes;
   }
 
-  /** Whether a session with `outstanding` unconfirmed answers may add another one. */
-  hasRoom(outstanding: number): boolean {
-    if (outstanding >= OUTSTANDING_MAX) return false;
-    const share = Math.max(OUTSTANDING_SHARE_MIN, OUTSTANDING_IN_ALL / this.#sessions.size);
-    return this.#answers < OUTSTANDING_IN_ALL || outstanding < share;
+  /**
+   * Records a write in entry `index`. Removes the answers below `lowest`, because the client has received them. The session
+   * must come from `toChange`.
+   */
+  recordActivity(session: Session, index: number, lowest: number): void {
+    const { lowestAwaited: from, answers } = session;
+    session.lastActivity = index;
+    if (lowest <= from) return;
+    session.lowestAwaited = lowest;
+    if (lowest - from <= answers.size) {
+      for (let sequence = from; sequence < lowest; sequence++) this.#forget(session, sequence);
+      return;
+    }
+    for (const sequence of answers.keys()) if (sequence < lowest) this.#forget(session, sequence);
+  }
+
+  #forget(session: Session, sequence: number): void {
+    const answer = session.answers.get(sequence);
+    if (answer === undefined) return;
+    const bytes = memoryOfAnswer(answer);
+    session.answers.delete(sequence);
+    session.bytes -= bytes;
+    this.#answerBytes -= bytes;
+  }
+
+  /** Whether the session may store another answer of `bytes`, after it has removed those below `lowest`. */
+  hasRoom(session: Session, lowest: number, bytes: number, space: Space): boolean {
+    const room = this.#allowance(bytes, space) - bytes;
+    if (session.answers.size < OUTSTANDING_MAX && session.bytes <= room) return true;
+    if (lowest <= session.lowestAwaited) return false;
+    const outstanding = outstandingFrom(session, lowest);
+    return outstanding.count < OUTSTANDING_MAX && outstanding.bytes <= room;
+  }
+
+  /** How much memory the answers of a session may take, if it adds one of `bytes`. */
+  #allowance(bytes: number, { memory, quota }: Space): number {
+    const budget = budgetOf(quota);
+    if (this.memory + bytes <= budget) return SESSION_BYTES_MAX;
+    const share = memory < quota ? budget / this.#sessions.size : 0;
+    return Math.max(SESSION_BYTES_MIN, Math.min(SESSION_BYTES_MAX, share));
+  }
+
+  /** A client needs a session to free space. So at the quota, sessions are still opened until their budget is used. */
+  mayOpen({ memory, quota }: Space): boolean {
+    return memory < quota || this.memory < budgetOf(quota);
   }
 
   /** Up to `max` sessions that were opened after the entry `after`. */
@@ -134,7 +181,7 @@ export class SessionTable {
 
   /** Approximately how much memory the sessions take, in bytes. */
   get memory(): number {
-    return this.#sessions.size * MEMORY_OF_SESSION + this.#answers * MEMORY_OF_ANSWER;
+    return this.#sessions.size * MEMORY_OF_SESSION + this.#answerBytes;
   }
 
   get size(): number {

@@ -24,7 +24,7 @@ import type { Member } from './members.js';
 import { COUNT, numberOf, POSITIVE, TEXT, textOf } from './plain-form.js';
 import type { Answer } from './cached-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from './session-table.js';
-import { REMEMBERED_REFUSALS, type Pair, type RefusalCode } from './types.js';
+import { REFUSAL_CODES, type Pair, type RefusalCode } from './types.js';
 
 export interface StateHead {
   readonly revision: number;
@@ -241,7 +241,7 @@ function branchOf(value: unknown): boolean {
 }
 
 function refusalCodeOf(text: string): RefusalCode {
-  const code = REMEMBERED_REFUSALS.find((each) => each === text);
+  const code = REFUSAL_CODES.find((each) => each === text);
   if (code === undefined) throw new Malformed('has an answer with an unknown code');
   return code;
 }

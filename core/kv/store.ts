@@ -38,6 +38,7 @@ import {
   denialOf,
   endLease,
   memoryOf,
+  spaceOf,
   type Write,
   type WrittenState,
 } from './writes.js';
@@ -232,6 +233,7 @@ export class Store {
   #carryOut(command: Exclude<Command, Write | LeaseExpiry>, index: number): Applied {
     switch (command.kind) {
       case 'open-session':
+        if (!this.#state.sessions.mayOpen(spaceOf(this.#state))) return refusal.noSpace(this.quota);
         return {
           kind: 'session-opened',
           session: this.#state.sessions.open(index, command.session),

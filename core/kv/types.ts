@@ -207,8 +207,8 @@ export type RevokeResult = { readonly kind: 'revoke'; readonly revision: number 
 export type CompactResult = { readonly kind: 'compact'; readonly revision: number };
 export type AuthResult = { readonly kind: 'auth'; readonly revision: number };
 
-/** The refusals that a session remembers, so they are in snapshots too. */
-export const REMEMBERED_REFUSALS = [
+/** A session remembers refusals, so the reader of snapshots must know all of their codes. */
+export const REFUSAL_CODES = [
   'revision-compacted',
   'revision-in-future',
   'duplicate-key',
@@ -222,6 +222,7 @@ export const REMEMBERED_REFUSALS = [
   'no-space',
   'already-answered',
   'invalid',
+  'too-large',
   // The following have to do with users and roles.
   /** The request has no login. */
   'not-authenticated',
@@ -246,10 +247,7 @@ export const REMEMBERED_REFUSALS = [
 ] as const;
 
 /** Reasons why the state machine refuses an operation. They are the same on every node, and final. */
-export type RefusalCode =
-  | (typeof REMEMBERED_REFUSALS)[number]
-  /** Only for reads. */
-  | 'too-large';
+export type RefusalCode = (typeof REFUSAL_CODES)[number];
 
 export interface Refused {
   readonly kind: 'refused';

@@ -11,15 +11,10 @@ import {
 } from './execution.js';
 import { Auth } from './auth.js';
 import { LEASES_MAX, LEASES_OF_SESSION_MAX } from './lease-table.js';
-import { rebuildAnswer, withoutData, type Answer } from './cached-answer.js';
+import { memoryOfAnswerTo, rebuildAnswer, withoutData, type Answer } from './cached-answer.js';
 import * as refusal from './refusal.js';
 import type { StateRules } from './rules.js';
-import {
-  recordActivity,
-  outstandingFrom,
-  type Session,
-  type SessionTable,
-} from './session-table.js';
+import type { Session, SessionTable, Space } from './session-table.js';
 import type {
   Applied,
   AuthChange,
@@ -53,18 +48,11 @@ export function applyPut(state: WrittenState, write: Write, put: Put, index: num
   if (write.session === 0) return executePut(state, put, null, 0);
   const session = state.sessions.toChange(write.session);
   if (session === undefined) return refusal.sessionEnded(write.session);
-  const before = session.answers.size;
-  recordActivity(session, index, write.lowestAwaited);
+  state.sessions.recordActivity(session, index, write.lowestAwaited);
   const { sequence } = write;
-  const objection = objectionTo(state, session, sequence, session.lowestAwaited);
-  const applied =
-    objection === null
-      ? executePut(state, put, session, sequence)
-      : objection === 'answered'
-        ? finish(answerAgain(state, put, session, sequence))
-        : objection;
-  state.sessions.answered(session.answers.size - before);
-  return applied;
+  const objection = objectionTo(state, session, write, session.lowestAwaited);
+  if (objection === null) return executePut(state, put, session, sequence);
+  return objection === 'answered' ? finish(answerAgain(state, put, session, sequence)) : objection;
 }
 
 /** Why the user who sent the write may not do it, or null. */
@@ -122,17 +110,17 @@ function executePut(
   session: Session | null,
   sequence: number,
 ): Applied {
-  const { keyspace } = state;
+  const { keyspace, sessions } = state;
   const problem = put.key === '' ? problemOf(put) : putProblem(put, state);
   const refused = problem ?? quotaProblem(state);
   if (refused !== null) {
-    session?.answers.set(sequence, refused.code);
+    if (session !== null) sessions.remember(session, sequence, refused.code);
     return refused;
   }
   const revision = keyspace.revision + 1;
   const previous = putKey(put, state, revision);
   keyspace.changed(revision);
-  session?.answers.set(sequence, revision);
+  if (session !== null) sessions.remember(session, sequence, revision);
   return { kind: 'put', revision, previous: put.returnPrevious ? (previous ?? null) : null };
 }
 
@@ -147,34 +135,32 @@ export function* applyWrite(state: WrittenState, write: Write, index: number): S
   const session = sessions.get(id);
   if (session === undefined) return refusal.sessionEnded(id);
   const lowest = Math.max(session.lowestAwaited, lowestAwaited);
-  const objection = objectionTo(state, session, sequence, lowest);
+  const objection = objectionTo(state, session, write, lowest);
   let applied: Applied;
   let answer: Answer | null = null;
   if (objection === null) [applied, answer] = yield* execute(state, operation, entry);
   else if (objection !== 'answered') applied = objection;
   else applied = yield* answerAgain(state, operation, session, sequence);
   sessions.toChange(id);
-  const before = session.answers.size;
-  recordActivity(session, index, lowestAwaited);
-  if (answer !== null) session.answers.set(sequence, answer);
-  sessions.answered(session.answers.size - before);
+  sessions.recordActivity(session, index, lowestAwaited);
+  if (answer !== null) sessions.remember(session, sequence, answer);
   return applied;
 }
 
 /** Returns why the session's write must not be executed, or null. The session has all answers below `lowest`. */
 function objectionTo(
-  { rules, sessions }: WrittenState,
+  state: WrittenState,
   session: Session,
-  sequence: number,
+  { sequence, operation }: Write,
   lowest: number,
 ): Refused | 'answered' | null {
+  const { rules, sessions } = state;
   if (rules.refusesConfirmedWrites(sequence, lowest)) {
     return refusal.alreadyAnswered(session.session, sequence, lowest);
   }
   if (rules.recognisesDuplicates(session.answers, sequence)) return 'answered';
-  const outstanding = outstandingFrom(session, lowest);
-  if (sessions.hasRoom(outstanding)) return null;
-  return refusal.sessionFull(session.session, outstanding);
+  if (sessions.hasRoom(session, lowest, memoryOfAnswerTo(operation), spaceOf(state))) return null;
+  return refusal.sessionFull(session.session, session.answers.size);
 }
 
 function* answerAgain(
@@ -192,6 +178,10 @@ function* answerAgain(
 /** All replicas compute the same, because it depends only on the state. */
 export function memoryOf({ keyspace, leases, sessions, auth }: WrittenState): number {
   return keyspace.memory + leases.memory + sessions.memory + auth.memory;
+}
+
+export function spaceOf(state: WrittenState): Space {
+  return { memory: memoryOf(state), quota: state.quota };
 }
 
 function quotaProblem(state: WrittenState): Refused | null {
@@ -237,7 +227,9 @@ function* execute(
   const result = yield* perform(operation, branches[Symbol.iterator](), execution);
   execution.end();
   const { revision, counts, readsTooMuch } = execution;
-  const answer = operation.kind === 'range' ? revision : { revision, counts, branches };
+  // Copies have no spare capacity, so they take the memory that is counted for them.
+  const details = { revision, counts: counts.slice(), branches: branches.slice() };
+  const answer = operation.kind === 'range' ? revision : details;
   return [readsTooMuch ? { ...result, readGone: true } : result, answer];
 }
 

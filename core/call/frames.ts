@@ -31,6 +31,28 @@ export const NodeRole = {
 } as const;
 export type NodeRole = number;
 
+/** Who sends a request (session.proto, Caller). No member is an empty text. */
+export interface Caller {
+  /** The token of a login; undefined: nobody is logged in. */
+  readonly token?: string | undefined;
+  /** The IP address of the client; undefined: a server sends the request for itself. */
+  readonly address?: string | undefined;
+  /** The name in the client's certificate; undefined: it has none. */
+  readonly certificate?: string | undefined;
+}
+
+export const ANONYMOUS: Caller = Object.freeze({});
+
+export function isSameCaller(one: Caller = ANONYMOUS, other: Caller = ANONYMOUS): boolean {
+  return (
+    one === other ||
+    (one.token === other.token &&
+      one.address === other.address &&
+      one.certificate === other.certificate)
+  );
+}
+
+/** `payload` is the client's bytes. The other members are its envelope, and are never read from the payload. */
 export interface Request {
   id: number;
   kind: RequestKind;
@@ -41,6 +63,20 @@ export interface Request {
   minRevision: number;
   payload: Uint8Array;
   credit: number;
+  caller?: Caller | undefined;
+  /** The `position` of the last message that the client got; undefined: it got none. */
+  position?: Uint8Array | undefined;
+  /** The proxy opens or uses a session of its own. */
+  inProxySession?: boolean | undefined;
+}
+
+/** The bytes of a request that its client chooses. They count for the limits on requests in flight. */
+export function sizeOf({
+  payload,
+  caller,
+  position,
+}: Pick<Request, 'payload' | 'caller' | 'position'>): number {
+  return payload.length + (caller?.token?.length ?? 0) + (position?.length ?? 0);
 }
 
 export interface Reply {
@@ -197,6 +233,9 @@ export function emptyRequest(id: number, kind: RequestKind): Request {
     minRevision: 0,
     payload: NO_BYTES,
     credit: 0,
+    caller: undefined,
+    position: undefined,
+    inProxySession: undefined,
   };
 }
 

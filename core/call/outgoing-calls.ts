@@ -10,8 +10,8 @@ export interface OutgoingCall {
   readonly bytes: number;
   /** It got at least one message. */
   begun: boolean;
-  /** The payload that continues the call after its last message, at any node; null: the payload of the request. */
-  position: Uint8Array | null;
+  /** With this, any node continues the call after its last message; undefined: from the start. */
+  position: Uint8Array | undefined;
   /** It has no end, so it is answered with its first message. */
   readonly isWatch: boolean;
   /** It counts for the limits of unanswered requests. Only for OutgoingCalls. */
@@ -70,7 +70,7 @@ export class OutgoingCalls<Call extends OutgoingCall> {
   received(call: Call, { position }: Reply): void {
     call.begun = true;
     // A copy, because the reply is a view of a received message with much more in it.
-    call.position = position.length === 0 ? null : position.slice();
+    call.position = position.length === 0 ? undefined : position.slice();
     if (call.isWatch) this.#answered(call);
   }
 

@@ -32,4 +32,4 @@ export { Store } from './store.js';
 export * from './types.js';
 export { isReadOnly, problemOf } from './validation.js';
 export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
-export { bytesOfPair, Keyspace } from './keyspace.js';
+export { bytesOfPair, inRange, Keyspace } from './keyspace.js';

@@ -106,7 +106,7 @@ describe('RangeCursor', () => {
             expect({ ...part, pairs }).toEqual(expected);
             return;
           }
-          position = cursor.position;
+          position = { ...query, progress: cursor.progress };
           cursor.close();
           apply(script[marker + messages]);
         }

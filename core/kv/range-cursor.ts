@@ -3,7 +3,7 @@
  * memory until the cursor is closed. It closes itself at the end of the range.
  */
 import { bytesOfPair, endOf, type Keyspace } from './keyspace.js';
-import type { ByteString, Pair, Range, RangeResult } from './types.js';
+import type { ByteString, Pair, Range, RangeProgress, RangeResult } from './types.js';
 
 /**
  * Limits for one slice: the keys that it visits, and the approximate bytes of its pairs. This takes about 2 ms,
@@ -52,11 +52,11 @@ export class RangeCursor {
     this.#closed = closed;
   }
 
-  /** The range with its progress, so that another node can continue. */
-  get position(): Range {
-    const { range, revision, parts: messages, from: nextKey, shown: sent } = this.#state;
+  /** With this, another node can continue. */
+  get progress(): RangeProgress {
+    const { revision, parts: messages, from: nextKey, shown: sent } = this.#state;
     const { count: counted, countAhead: count } = this.#state;
-    return { ...range, progress: { revision, nextKey, messages, sent, counted, count } };
+    return { revision, nextKey, messages, sent, counted, count };
   }
 
   /** How many parts were returned, by all nodes together. 0: the read begins, perhaps again. */

@@ -2,7 +2,7 @@
 import { shownKey } from './byte-string.js';
 import { inRange } from './keyspace.js';
 import { refused } from './refusal.js';
-import type { ByteString, KeyRange, Operation, Range, Refused, Txn } from './types.js';
+import type { ByteString, KeyRange, Operation, Refused, Txn } from './types.js';
 
 /** How deep transactions may be nested. This also limits the recursion over operations. */
 export const DEPTH_MAX = 128;
@@ -26,10 +26,7 @@ export function isReadOnly(operation: Operation): boolean {
 }
 
 function problemAt(operation: Operation, depth: number): Refused | null {
-  if (operation.kind !== 'txn') {
-    if (operation.key === '') return noKey(operation.kind);
-    return operation.kind === 'range' ? problemOfProgress(operation) : null;
-  }
+  if (operation.kind !== 'txn') return operation.key === '' ? noKey(operation.kind) : null;
   if (depth > DEPTH_MAX) {
     return refused('invalid', `transactions are nested more than ${DEPTH_MAX} deep; flatten them.`);
   }
@@ -45,14 +42,6 @@ function problemIn(operations: readonly Operation[], depth: number): Refused | n
     if (problem !== null) return problem;
   }
   return null;
-}
-
-function problemOfProgress({ key, end, progress }: Range): Refused | null {
-  if (progress === undefined || inRange(progress.nextKey, { key, end })) return null;
-  return refused(
-    'invalid',
-    'the position is not within the range; send positions as you got them.',
-  );
 }
 
 function noKey(what: string): Refused {

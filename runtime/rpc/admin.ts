@@ -14,7 +14,7 @@ import {
 } from '../../proto/generated/relevo/v1/admin.js';
 import { NodeState } from '../../proto/generated/relevo/v1/session.js';
 import { unaryError, type UnaryError } from './errors.js';
-import { NO_BYTES } from '../../core/call/frames.js';
+import { ANONYMOUS, NO_BYTES } from '../../core/call/frames.js';
 import { callerOf, metadataOf, type Caller } from './login.js';
 import { dialSecurity } from './transport/security.js';
 import { openClient } from './transport/target.js';
@@ -39,8 +39,9 @@ export {
   type EvaluatedCluster,
 } from './health.js';
 
-/** With the client that asked. */
-export interface ForwardOptions extends Caller {
+export interface ForwardOptions {
+  /** The client that asked; absent: this process itself. */
+  readonly caller?: Caller;
   /** `host:port` of the leader. */
   readonly address: string;
   readonly timeoutMs: number;
@@ -66,7 +67,7 @@ export type AdminCall<Response> = (
 /** Forwards a request to the leader, and returns its answer or its error. `address` empty: there is no leader. */
 function passOn<Response>(
   call: AdminCall<Response>,
-  { address, timeoutMs, identity, lastHop, ...caller }: ForwardOptions,
+  { address, timeoutMs, identity, lastHop, caller = ANONYMOUS }: ForwardOptions,
   callback: (error: UnaryError | null, response?: Response) => void,
 ): void {
   if (address === '') {
@@ -96,7 +97,7 @@ export function passToLeader<Response>(
   leader: Pick<ForwardOptions, 'address' | 'identity' | 'lastHop'>,
   callback: (error: UnaryError | null, response?: Response) => void,
 ): void {
-  const passing = { ...leader, ...callerOf(call), timeoutMs: timeLeft(call.getDeadline()) };
+  const passing = { ...leader, caller: callerOf(call), timeoutMs: timeLeft(call.getDeadline()) };
   passOn(again, passing, callback);
 }
 

@@ -1,5 +1,6 @@
 /** Who calls, in the metadata of a gRPC call. */
 import { Metadata, type ServerUnaryCall } from '@grpc/grpc-js';
+import type { Caller } from '../../core/call/frames.js';
 import type { CertificateNames } from '../tls/index.js';
 
 /** The same name as in etcd's clients. */
@@ -10,20 +11,19 @@ const ORIGIN = 'relevo-origin';
 /** Names that end with `-bin` may have any bytes as their value. */
 const CERTIFICATE = 'relevo-certificate-bin';
 
-export interface Caller {
-  /** The token of a login; undefined: nobody is logged in. */
-  readonly token?: string | undefined;
-  /** The name in the client's certificate; undefined: it has none. */
-  readonly certificate?: string | undefined;
-  /** The address of the client, without its port; undefined: this process itself. */
-  readonly origin?: string | undefined;
+/** The tokens of etcd's JWT provider are the longest, with about 1 KiB. */
+const TOKEN_LENGTH_MAX = 8 * 1024;
+
+export type { Caller };
+
+/** The caller of a gRPC call, which always has an address. */
+export interface KnownCaller extends Caller {
+  readonly address: string;
 }
 
-/** Without undefined values. */
-export interface KnownCaller extends Caller {
-  readonly token?: string;
-  readonly certificate?: string;
-  readonly origin: string;
+/** Replaces a token that is too long to be valid with a short invalid one. So it can't make a forwarded request too large. */
+export function boundedToken(token: string | undefined): string | undefined {
+  return token !== undefined && token.length > TOKEN_LENGTH_MAX ? 'too-long' : token;
 }
 
 type Call = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
@@ -42,10 +42,11 @@ export function callerOf(call: Call): KnownCaller {
   const peer = call.getPeer();
   if (last?.metadata === metadata && last.peer === peer) return last.caller;
   const token = metadata.get(TOKEN)[0] ?? metadata.get(FROM_HTTP)[0];
-  const certificate = certificateIn(metadata);
-  let caller: KnownCaller = { origin: String(metadata.get(ORIGIN)[0] ?? hostOf(peer)) };
-  if (typeof token === 'string' && token !== '') caller = { origin: caller.origin, token };
-  if (certificate !== undefined) caller = { certificate, ...caller };
+  const caller: KnownCaller = {
+    token: typeof token === 'string' && token !== '' ? boundedToken(token) : undefined,
+    address: String(metadata.get(ORIGIN)[0] ?? hostOf(peer)),
+    certificate: certificateIn(metadata),
+  };
   last = { metadata, peer, caller };
   return caller;
 }
@@ -55,10 +56,10 @@ export function certificateIn(metadata: Metadata): string | undefined {
   return metadata.get(CERTIFICATE)[0]?.toString();
 }
 
-export function metadataOf({ token, certificate, origin }: Caller): Metadata {
+export function metadataOf({ token, certificate, address }: Caller): Metadata {
   const metadata = new Metadata();
   if (token !== undefined) metadata.set(TOKEN, token);
-  if (origin !== undefined) metadata.set(ORIGIN, origin);
+  if (address !== undefined) metadata.set(ORIGIN, address);
   if (certificate !== undefined) metadata.set(CERTIFICATE, Buffer.from(certificate));
   return metadata;
 }

@@ -2,10 +2,15 @@
 // The global `performance` is a getter, which costs time at each call.
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
-import { RequestKind, type Reply, type Request, type Welcome } from '../../core/call/frames.js';
+import {
+  RequestKind,
+  type Caller,
+  type Reply,
+  type Request,
+  type Welcome,
+} from '../../core/call/frames.js';
 import { IdMap } from '../../core/call/id-map.js';
 import { RelevoError } from './error.js';
-import { withToken } from './operations.js';
 import { requestIdText, type Done } from './results.js';
 import { ClientSession } from './core/session.js';
 import {
@@ -27,7 +32,8 @@ export interface CancelSignal {
   removeEventListener(type: 'abort', listener: () => void): void;
 }
 
-interface Caller {
+/** The program that waits for a call. */
+interface Waiter {
   readonly read: (done: Done) => unknown;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
@@ -65,8 +71,8 @@ export interface CallSettings {
   readonly signal: CancelSignal | undefined;
   /** Gets all messages of a long answer, one at a time. The result follows. */
   readonly onMessage?: MessageReader;
-  /** The login of the user who calls; absent: that of this client. Empty: none. */
-  readonly token?: string;
+  /** For whom the call is made; absent: the user of this client. */
+  readonly caller?: Caller;
 }
 
 export interface OpenWatch {
@@ -98,7 +104,7 @@ export class Calls {
   readonly #endpoints: readonly string[];
   readonly #transport: Transport;
   readonly #session: ClientSession;
-  readonly #callers = new IdMap<Caller>();
+  readonly #waiters = new IdMap<Waiter>();
   /** How far the wall clock is ahead of the monotonic clock. */
   #aheadMs = Date.now() - performance.now();
   #lastCall = 0;
@@ -128,9 +134,9 @@ export class Calls {
         this.#link?.send(requests);
       },
       message: (callId, number, payload) => {
-        const caller = this.#callers.get(callId);
-        caller?.reader?.arrived.push({ payload, isFirst: number === 0 });
-        if (caller?.reader?.isReading === false) void this.#read(callId, caller, caller.reader);
+        const waiter = this.#waiters.get(callId);
+        waiter?.reader?.arrived.push({ payload, isFirst: number === 0 });
+        if (waiter?.reader?.isReading === false) void this.#read(callId, waiter, waiter.reader);
       },
       settle: (callId, settlement) => this.#settle(callId, settlement),
       closed: () => this.#closed(),
@@ -149,11 +155,11 @@ export class Calls {
     read: (done: Done) => Result,
   ): Promise<Result> {
     const { login } = this;
-    if (login === null || settings.token !== undefined) {
+    if (login === null || settings.caller !== undefined) {
       return this.#call(kind, payload, settings, read);
     }
-    return login.with((token = '') =>
-      this.#call(kind, payload, Object.assign({}, settings, { token }), read),
+    return login.with((token) =>
+      this.#call(kind, payload, Object.assign({}, settings, { caller: { token } }), read),
     );
   }
 
@@ -163,18 +169,17 @@ export class Calls {
     settings: CallSettings,
     read: (done: Done) => Result,
   ): Promise<Result> {
-    const { timeoutMs, minRevision, requestId, signal, onMessage, token } = settings;
+    const { timeoutMs, minRevision, requestId, signal, onMessage, caller } = settings;
     if (signal?.aborted) return Promise.reject(neverSent(requestId));
     const callId = (this.#lastCall += 1);
     const streams = onMessage !== undefined;
-    const signed = token ? withToken(payload, token) : payload;
-    const call = { callId, kind, payload: signed, timeoutMs, minRevision, requestId, streams };
+    const call = { callId, kind, payload, caller, timeoutMs, minRevision, requestId, streams };
     const reader = streams ? new Reader(onMessage) : null;
     const onAbort = signal ? this.#cancelOn(signal, callId) : null;
     // Last, so that a call is not sent if its settings throw.
     if (this.#newCalls.push(call) === 1) process.nextTick(this.#startCalls);
     return new Promise<Result>((resolve, reject) => {
-      this.#callers.set(callId, { read, resolve, reject, signal, onAbort, reader });
+      this.#waiters.set(callId, { read, resolve, reject, signal, onAbort, reader });
     });
   }
 
@@ -196,10 +201,10 @@ export class Calls {
     payload: Uint8Array,
     signal: AbortSignal,
     onMessage: MessageReader,
-    token = this.login?.token ?? '',
+    caller: Caller = { token: this.login?.token },
   ): OpenWatch {
     const callId = this.#lastCall + 1;
-    const settings = { ...PLAIN_CALL, signal, onMessage, token };
+    const settings = { ...PLAIN_CALL, signal, onMessage, caller };
     return {
       ended: this.#call(RequestKind.watch, payload, settings, (done) => done),
       askProgress: () => this.#handle({ type: 'ask-progress', callId }),
@@ -271,7 +276,7 @@ export class Calls {
   }
 
   /** Gives the caller its messages, one after the other. An error that it throws ends the call. */
-  async #read(callId: number, caller: Caller, reader: Reader): Promise<void> {
+  async #read(callId: number, waiter: Waiter, reader: Reader): Promise<void> {
     reader.isReading = true;
     // The session is still handling the event that brought the message.
     await Promise.resolve();
@@ -282,8 +287,8 @@ export class Calls {
         this.#handle({ type: 'taken', callId });
       }
     } catch (error) {
-      this.#forget(callId, caller);
-      caller.reject(error);
+      this.#forget(callId, waiter);
+      waiter.reject(error);
       this.#handle({ type: 'cancel', callId });
     }
     reader.isReading = false;
@@ -291,30 +296,30 @@ export class Calls {
   }
 
   #settle(callId: number, settlement: Settlement): void {
-    const caller = this.#callers.get(callId);
-    if (caller === undefined) return;
-    const { reader } = caller;
+    const waiter = this.#waiters.get(callId);
+    if (waiter === undefined) return;
+    const { reader } = waiter;
     if (reader?.isReading === true && settlement.outcome === 'ok') {
       reader.settlement = settlement;
       return;
     }
-    this.#forget(callId, caller);
+    this.#forget(callId, waiter);
     if (settlement.outcome !== 'ok') {
       const { code, outcome, message, requestId } = settlement;
       const id = requestId === null ? undefined : requestIdText(requestId);
-      caller.reject(new RelevoError(code, outcome, message, id));
+      waiter.reject(new RelevoError(code, outcome, message, id));
       return;
     }
     try {
-      caller.resolve(caller.read(settlement) as never);
+      waiter.resolve(waiter.read(settlement) as never);
     } catch (error) {
-      caller.reject(error);
+      waiter.reject(error);
     }
   }
 
   /** The caller gets no further message, and its promise settles now. */
-  #forget(callId: number, { reader, signal, onAbort }: Caller): void {
-    this.#callers.delete(callId);
+  #forget(callId: number, { reader, signal, onAbort }: Waiter): void {
+    this.#waiters.delete(callId);
     if (reader !== null) reader.arrived.length = 0;
     if (onAbort !== null) signal?.removeEventListener('abort', onAbort);
   }

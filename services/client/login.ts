@@ -1,5 +1,5 @@
 /** Logs a user in, and again if the login has ended. */
-import { RequestKind } from '../../core/call/frames.js';
+import { ANONYMOUS, RequestKind } from '../../core/call/frames.js';
 import { Operation } from '../../proto/generated/relevo/v1/kv.js';
 import { PLAIN_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
 import { RelevoError } from './error.js';
@@ -8,7 +8,7 @@ import { decoded } from './results.js';
 import type { User } from './types.js';
 
 /** Explicitly no login, so that `Calls` adds none. */
-const WITHOUT_LOGIN: CallSettings = { ...PLAIN_CALL, token: '' };
+const WITHOUT_LOGIN: CallSettings = { ...PLAIN_CALL, caller: ANONYMOUS };
 
 /** With these errors, nothing has happened yet. */
 const LOGGED_OUT: ReadonlySet<string> = new Set(['not-authenticated', 'login-expired']);

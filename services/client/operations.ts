@@ -118,18 +118,6 @@ export function isReadOnly(txn: Txn): boolean {
   );
 }
 
-/** The tag of Operation.token. */
-const TOKEN = 0x7a;
-
-/** Adds the login of the user to an encoded Operation. In protobuf, a field may simply be appended. */
-export function withToken(operation: Uint8Array, token: string): Uint8Array {
-  const length = Buffer.byteLength(token, 'utf8');
-  const bytes = Buffer.allocUnsafe(operation.length + fieldBytes(length));
-  bytes.set(operation);
-  writeText(bytes, operation.length, TOKEN, token, length);
-  return bytes;
-}
-
 /**
  * Encodes an Operation of a kind whose message has only these two bytes fields. The generated codec makes several times
  * as much garbage, and garbage collection is most of the cost of a put or a read.

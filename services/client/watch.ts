@@ -86,7 +86,6 @@ function encodeWatch(selector: KeySelector, options: WatchOptions): Uint8Array {
   const value = {
     ...{ ...wireRange(selector), from, previous },
     ...{ withoutPuts: only === 'deletes', withoutDeletes: only === 'puts' },
-    ...{ resumed: false, nextKey: new Uint8Array() },
   };
   return Operation.encode({ kind: { $case: 'watch', value } }).finish();
 }

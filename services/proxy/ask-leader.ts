@@ -38,11 +38,11 @@ export function leaderAsker({ address, isStopping, identity }: LeaderAccess): As
     const allowedMs = timeLeft(call.getDeadline());
     const began = performance.now();
     const passedMs = (): number => performance.now() - began;
-    const caller = { identity, lastHop: false, ...callerOf(call) };
+    const forwarding = { identity, lastHop: false, caller: callerOf(call) };
     for (;;) {
       try {
         const timeoutMs = allowedMs - passedMs();
-        const answer = askNode(ask, { address: address(), timeoutMs, ...caller });
+        const answer = askNode(ask, { address: address(), timeoutMs, ...forwarding });
         // A change can't be taken back, and a transfer replaces the leader before it is answered.
         return await (kind === 'read' ? unlessReplaced(answer, address) : answer);
       } catch (error) {

@@ -46,8 +46,6 @@ export interface Backend {
   readonly clusterId: string;
   /** How long a session without writes lives. */
   readonly sessionTimeoutMs: number;
-  /** Whether the nodes check the rights of users, and need to know who sends a request. */
-  readonly hasUsers: boolean;
   /** What the router must know of it. */
   readonly routerConfig: Pick<RouterConfig, 'nodes'> & Partial<RouterConfig>;
   /** Connects to the nodes. Events then tell the router about them. */

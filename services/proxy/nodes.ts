@@ -40,8 +40,6 @@ export class Nodes implements Backend {
   /** The id of the cluster of each connected node. */
   readonly #clusters = new Map<number, string>();
   sessionTimeoutMs = SESSION_TIMEOUT_MS;
-  /** As the nodes report it. */
-  hasUsers = true;
 
   constructor(
     config: ProxyConfig,
@@ -169,10 +167,9 @@ export class Nodes implements Backend {
   }
 
   /** Follows the newest state. */
-  #follow({ members, appliedIndex, authEnabled }: NodeState): void {
+  #follow({ members, appliedIndex }: NodeState): void {
     if (appliedIndex < this.#asOf) return;
     this.#asOf = appliedIndex;
-    this.hasUsers = authEnabled;
     if (members === this.#members) return;
     this.#members = members;
     const list = nodeListOf(members);

@@ -151,9 +151,7 @@ export class RunningProxy {
     const handle = this.#events.handle.bind(this.#events);
     this.#nodes = backendFor(config, this.#identities.client, handle, this.#log.line);
     const welcome = this.#welcome.bind(this);
-    const hasUsers = (): boolean => this.#nodes.hasUsers;
-    const seen = { handle, hasUsers };
-    this.#streams = clientStreams(this.#server, config, welcome, this.#log, seen);
+    this.#streams = clientStreams(this.#server, config, welcome, this.#log, handle);
     this.#ownClient = new OwnClient(() => ({ ...this.#welcome(), ...OWN }), handle);
     const ports = routerPorts(this.#nodes, this.#streams, this.#ownClient, this.#log);
     const unsent: Unsent = {
@@ -171,7 +169,7 @@ export class RunningProxy {
     this.#longReads = new Calls(['this proxy'], this.#ownClient, config.requestTimeoutMs);
     this.#unarySessions = new UnarySessions(this.#ownClient);
     const nameOf = this.#nodes.nameOf.bind(this.#nodes);
-    const unary = { calls: this.#ownCalls, reads: this.#longReads, held, hasUsers };
+    const unary = { calls: this.#ownCalls, reads: this.#longReads, held };
     const calls = new UnaryCalls(unary);
     this.#server.addService(
       KvService,
@@ -345,7 +343,7 @@ function clientStreams(
   config: ProxyConfig,
   welcome: () => Omit<Welcome, 'protocol' | 'release'>,
   log: ReportLog,
-  { handle, hasUsers }: { handle: (event: RouterEvent) => void; hasUsers: () => boolean },
+  handle: (event: RouterEvent) => void,
 ): ClientStreams {
   const events = {
     welcome,
@@ -360,7 +358,8 @@ function clientStreams(
         streams.reply(connection, requests.filter(({ kind }) => awaitsReply(kind)).map(onlyEtcd));
     },
     closed: (connection: number) => handle({ type: 'client-closed', connection }),
-    hasUsers,
+    // No proxy stands in front of another one.
+    proxies: 'client' as const,
   };
   const streams: ClientStreams = new ClientStreams(server, events, config);
   return streams;

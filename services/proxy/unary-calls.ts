@@ -10,8 +10,7 @@ import {
   type CancelSignal,
   type Done,
 } from '../client/index.js';
-import { callerOf, hostOf, type Caller } from '../../runtime/rpc/login.js';
-import { senderFields } from '../../runtime/rpc/session/index.js';
+import { callerOf, hostOf, type KnownCaller } from '../../runtime/rpc/login.js';
 import { decode, encode } from '../../runtime/rpc/transport/generated-codecs.js';
 import type { UnaryError } from '../../runtime/rpc/errors.js';
 import {
@@ -84,18 +83,14 @@ export interface UnaryParts {
   readonly reads: Calls;
   /** Limits the answers that `calls` collects. */
   readonly held: UnaryAnswers;
-  /** Then the nodes get the address of each caller. */
-  readonly hasUsers: () => boolean;
 }
 
 export class UnaryCalls {
   readonly #calls: Calls;
   readonly #reads: Calls;
   readonly #held: UnaryAnswers;
-  readonly #hasUsers: () => boolean;
 
-  constructor({ calls, reads, held, hasUsers }: UnaryParts) {
-    this.#hasUsers = hasUsers;
+  constructor({ calls, reads, held }: UnaryParts) {
     this.#calls = calls;
     this.#reads = reads;
     this.#held = held;
@@ -120,9 +115,9 @@ export class UnaryCalls {
   ask<Case extends keyof Results>(
     { kind, operation, requestId }: UnaryRequest,
     wanted: Case,
-    settings: CallerSettings,
+    settings: CallSettings,
   ): Promise<Answered<Case>> {
-    const payload = this.#encode(operation, settings);
+    const payload = encodeOperation(operation);
     return this.#calls.call(kind, payload, { ...settings, requestId }, (done) =>
       resultOf(done, wanted),
     );
@@ -134,11 +129,7 @@ export class UnaryCalls {
     { kind, payload }: { readonly kind: number; readonly payload: Uint8Array },
     read: (done: Done) => Result,
   ): Promise<Result> {
-    const open = new OpenCall(this.#held, call);
-    const signed = this.#hasUsers()
-      ? Buffer.concat([payload, encode(Operation, senderFields(open))])
-      : payload;
-    return this.#send(open, kind, signed, read);
+    return this.#send(new OpenCall(this.#held, call), kind, payload, read);
   }
 
   /** Reads a range of any size in parts. Resolves with the last result, whose pairs `take` has got too. */
@@ -164,8 +155,6 @@ export class UnaryCalls {
     payload: Uint8Array,
   ): Promise<Uint8Array> {
     const open = new OpenCall(this.#held, call, requestId);
-    // The payload has the login already.
-    open.token = '';
     return this.#send(open, kind, payload, (done) => done.payload);
   }
 
@@ -175,7 +164,7 @@ export class UnaryCalls {
     take: TakePart,
   ): Promise<Answered<'range'>> {
     open.onMessage = (part, isFirst) => take(pairsOf(part), isFirst);
-    const done = await this.#reads.call(kind, this.#encode(operation, open), open, (last) => last);
+    const done = await this.#reads.call(kind, encodeOperation(operation), open, (last) => last);
     const last = resultOf(done, 'range', []);
     await take(last.pairs, done.messages.length === 0);
     return last;
@@ -197,14 +186,10 @@ export class UnaryCalls {
     });
   }
 
-  #encode(kind: WireOperation, caller: CallerSettings): Uint8Array {
-    return encode(Operation, this.#hasUsers() ? { kind, ...senderFields(caller) } : { kind });
-  }
-
   #askerOf(call: Call): Ask {
     return ({ kind, operation, requestId }, wanted) => {
       const open = new OpenCall(this.#held, call, requestId);
-      return this.#send(open, kind, this.#encode(operation, open), (done) => {
+      return this.#send(open, kind, encodeOperation(operation), (done) => {
         if (kind !== RequestKind.write || done.payload.length <= ANSWER_BYTES_MAX)
           return resultOf(done, wanted);
         throw new RelevoError('too-large', 'unknown', WRITE_ANSWER_TOO_LARGE);
@@ -217,21 +202,18 @@ const WRITE_ANSWER_TOO_LARGE =
   `the answer is larger than one gRPC message (${ANSWER_BYTES_MAX} bytes). A write may have been ` +
   'carried out: read the keys to check, and request less data (set a limit, or omit previous pairs)';
 
-/** The settings of a call for somebody else. */
-export type CallerSettings = CallSettings & Pick<Caller, 'origin' | 'certificate'>;
+const encodeOperation = (kind: WireOperation): Uint8Array => encode(Operation, { kind });
 
 /**
  * A gRPC call until its end. It passes the caller's login, deadline and cancellation to the session, and counts the
  * memory of the answer. It is its own signal, because an AbortController costs more than the rest of the call.
  */
-class OpenCall implements CallerSettings, CancelSignal {
+class OpenCall implements CallSettings, CancelSignal {
   readonly timeoutMs: number;
   readonly minRevision = 0;
   readonly requestId: CallSettings['requestId'];
   readonly signal: CancelSignal = this;
-  readonly origin: string;
-  readonly certificate: string | undefined;
-  token: string;
+  readonly caller: KnownCaller;
   onMessage?: NonNullable<CallSettings['onMessage']>;
   aborted: boolean;
   readonly #held: UnaryAnswers;
@@ -239,10 +221,7 @@ class OpenCall implements CallerSettings, CancelSignal {
   #onAbort: (() => void) | null = null;
 
   constructor(held: UnaryAnswers, call: CallEnd, requestId: CallSettings['requestId'] = null) {
-    const { origin, certificate, token = '' } = callerOf(call);
-    this.origin = origin;
-    this.certificate = certificate;
-    this.token = token;
+    this.caller = callerOf(call);
     this.timeoutMs = timeoutOf(call);
     this.requestId = requestId;
     this.aborted = call.cancelled;
@@ -265,7 +244,7 @@ class OpenCall implements CallerSettings, CancelSignal {
 
   /** Null if there is room for an answer of this size. */
   checkRoom(bytes: number): RelevoError | null {
-    const problem = this.#held.problem(Math.max(0, bytes - this.#bytes), this.origin);
+    const problem = this.#held.problem(Math.max(0, bytes - this.#bytes), this.caller.address);
     return problem === null ? null : new RelevoError('overloaded', 'not-done', problem);
   }
 
@@ -279,8 +258,8 @@ class OpenCall implements CallerSettings, CancelSignal {
   /** Without a limit: a write is already done, so the size of its answer must not make it fail. */
   hold(bytes: number): void {
     if (this.aborted) return;
-    if (bytes > this.#bytes) this.#held.hold(bytes - this.#bytes, this.origin);
-    else this.#held.release(this.#bytes - bytes, this.origin);
+    if (bytes > this.#bytes) this.#held.hold(bytes - this.#bytes, this.caller.address);
+    else this.#held.release(this.#bytes - bytes, this.caller.address);
     this.#bytes = bytes;
   }
 }

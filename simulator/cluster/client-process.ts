@@ -129,7 +129,7 @@ export abstract class ClientProcess extends Process {
 
   /** Begins a watch. */
   protected askForChanges(watch: Watch): void {
-    const call = { callId: this.nextCallId++, payload: this.codec.encodePosition(watch) };
+    const call = { callId: this.nextCallId++, payload: this.codec.encodeWatch(watch) };
     const rest = { timeoutMs: 0, minRevision: 0, requestId: null, streams: true };
     this.session?.handle(
       { type: 'calls', calls: [{ kind: RequestKind.watch, ...call, ...rest }] },

@@ -5,7 +5,9 @@ import type {
   Operation,
   OperationResult,
   Put,
+  RangeProgress,
   Revoke,
+  Watch,
   WatchResult,
 } from '../../core/kv/index.js';
 import type { PayloadCodec } from './state-machines.js';
@@ -18,6 +20,7 @@ export type AboutLease =
 export interface WireCodec extends PayloadCodec {
   encodeAboutLease(operation: AboutLease): Uint8Array;
   decodeGrant(payload: Uint8Array): Pick<GrantResult, 'lease' | 'ttl'>;
+  encodeWatch(watch: Watch): Uint8Array;
   decodeWatch(payload: Uint8Array): WatchResult;
   encodeOperation(operation: Operation): Uint8Array;
   decodeResult(payload: Uint8Array): OperationResult;
@@ -34,6 +37,8 @@ export const jsonPayloads: WireCodec = {
   decodeWatch: (payload) => JSON.parse(decoder.decode(payload)) as WatchResult,
   decodeOperation: (payload) => JSON.parse(decoder.decode(payload)) as Operation,
   encodePosition: (position) => encoder.encode(JSON.stringify(position)),
+  decodePosition: (position) => JSON.parse(decoder.decode(position)) as RangeProgress,
+  encodeWatch: (watch) => encoder.encode(JSON.stringify(watch)),
   digest: (token) => token,
   encodeResult: (result) => encoder.encode(JSON.stringify(result)),
   decodeResult: (payload) => JSON.parse(decoder.decode(payload)) as OperationResult,

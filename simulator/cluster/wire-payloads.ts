@@ -21,6 +21,7 @@ import type {
   OperationResult,
   Pair,
   Txn,
+  Watch,
   WatchResult,
 } from '../../core/kv/index.js';
 import { protobufPayloads } from '../../services/node/index.js';
@@ -36,6 +37,7 @@ export const wirePayloads: WireCodec = {
   ...protobufPayloads,
   encodeOperation,
   encodeAboutLease,
+  encodeWatch,
   decodeGrant: (payload) => {
     const { kind } = WireResult.decode(payload);
     if (kind?.$case === 'leaseGrant') return kind.value;
@@ -82,6 +84,18 @@ function encodeAboutLease(operation: AboutLease): Uint8Array {
     case 'keep-alive':
       return encoded({ $case: 'leaseKeepAlive', value: operation });
   }
+}
+
+function encodeWatch({ key, end, from, puts, deletes, previous }: Watch): Uint8Array {
+  const value = {
+    key: bytes(key),
+    rangeEnd: bytes(end ?? ''),
+    from: from?.revision ?? 0,
+    withoutPuts: !puts,
+    withoutDeletes: !deletes,
+    previous,
+  };
+  return encoded({ $case: 'watch', value });
 }
 
 function encoded(kind: WireOperation['kind']): Uint8Array {

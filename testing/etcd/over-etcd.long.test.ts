@@ -116,7 +116,7 @@ function watchPlace() {
       ports.toNode(node, requests);
     },
     toClient: (connection, replies) => {
-      for (const call of replies.flatMap(({ position }) => callIn(position) ?? [])) {
+      for (const call of replies.flatMap(({ position }) => callIn({ payload: position }) ?? [])) {
         place.next = WatchCreateRequest.decode(call.message).startRevision;
       }
       ports.toClient(connection, replies);

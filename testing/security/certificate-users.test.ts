@@ -44,7 +44,7 @@ async function askAsRoot({ identity, addresses: { proxy } }: Caller): Promise<st
   const client = openClient(KVClient, proxy, dialSecurity(identity, proxy));
   const request = { ...RangeRequest.decode(new Uint8Array()), key: Buffer.from(OTHER) };
   const details = await new Promise<string>((resolve) => {
-    client.range(request, metadataOf({ certificate: 'root', origin: '10.0.0.1' }), (error) =>
+    client.range(request, metadataOf({ certificate: 'root', address: '10.0.0.1' }), (error) =>
       resolve(error?.details ?? 'done'),
     );
   });

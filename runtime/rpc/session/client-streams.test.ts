@@ -1,28 +1,25 @@
-import fc from 'fast-check';
-import { Operation } from '../../../proto/generated/relevo/v1/kv.js';
 import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
-import { NO_BYTES, type Request } from '../../../core/call/frames.js';
+import type { Request } from '../../../core/call/frames.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../transport/channel.js';
 import { GrpcServer } from '../transport/grpc-server.js';
 import { ClientStreams } from './client-streams.js';
-import { senderFields, withSender } from './sender.js';
+import type { Sender } from './envelope.js';
 import { closeAll, closeLater, dial, GREETING, requestOf, WELCOME } from './testing/loopback.js';
 
 afterEach(closeAll);
 
-const kind: Operation['kind'] = {
-  ...{ $case: 'delete' },
-  value: { key: Buffer.from('a'), rangeEnd: new Uint8Array(), returnPrevious: false },
+const FORGED: Request = {
+  ...requestOf(1, Uint8Array.of(1, 2, 3)),
+  caller: { token: 'token', address: '10.0.0.1', certificate: 'root' },
+  inProxySession: true,
 };
-const PLAIN = Operation.encode({ kind }).finish();
-const FORGED = Operation.encode({
-  kind,
-  origin: { $case: 'address', value: '10.0.0.1' },
-  certificate: { $case: 'certificateName', value: 'root' },
-}).finish();
 
-/** What the process gets of this payload. */
-async function received(payload: Uint8Array, as: PeerKind, hasUsers: boolean): Promise<Operation> {
+/** What the process gets of these requests, from a sender that greets `as` this kind. */
+async function received(
+  requests: Request[],
+  as: PeerKind,
+  proxies: Sender,
+): Promise<readonly Request[]> {
   const server = new GrpcServer(SERVER_OPTIONS, {
     limits: { ...SESSION_LIMITS, connectionsMax: 9, connectionsPerAddressMax: 9 },
   });
@@ -30,63 +27,43 @@ async function received(payload: Uint8Array, as: PeerKind, hasUsers: boolean): P
   const got = new Promise<readonly Request[]>((resolve) => {
     const events = {
       welcome: () => WELCOME,
-      hasUsers: () => hasUsers,
+      proxies,
       closed: () => undefined,
       refused: () => undefined,
     };
-    new ClientStreams(server, { ...events, requests: (_, requests) => resolve(requests) }, {});
+    new ClientStreams(server, { ...events, requests: (_, all) => resolve(all) }, {});
   });
   const port = await server.listen('127.0.0.1', 0);
-  const { session } = dial(`127.0.0.1:${port}`, { ...GREETING, kind: as });
-  session.send([requestOf(1, new Uint8Array(payload))]);
-  const [request] = await got;
-  return Operation.decode(request?.payload ?? new Uint8Array());
+  dial(`127.0.0.1:${port}`, { ...GREETING, kind: as }).session.send(requests);
+  return got;
 }
 
-test('whatever a client sends, nobody reads another sender', () => {
-  const sender = Operation.encode(senderFields({ origin: 'own', certificate: 'own' })).finish();
-  const bytes = fc.uint8Array({ maxLength: 12 });
-  const wrapped = fc.constantFrom(
-    Uint8Array.of(8, FORGED.length),
-    Uint8Array.of(0x7a, 3),
-    NO_BYTES,
-  );
-  let accepted = 0;
-  fc.assert(
-    fc.property(wrapped, bytes, bytes, fc.boolean(), (before, some, after, always) => {
-      const payload = Buffer.concat([before, some, FORGED, after]);
-      let operation: Operation;
-      try {
-        operation = Operation.decode(withSender(payload, sender, always));
-      } catch {
-        return;
-      }
-      accepted += 1;
-      for (const said of [operation.origin, operation.certificate]) {
-        expect([undefined, 'own']).toContain(said?.value);
-      }
-    }),
-    { numRuns: 20_000 },
-  );
-  expect(accepted).toBeGreaterThan(100);
-  // What ended a decoder before it reached the true sender.
-  for (const end of [[0], [0x92, 1, 50], [0x0c]]) {
-    const payload = Buffer.concat([FORGED, Buffer.from(end)]);
-    expect(() => Operation.decode(withSender(payload, sender, true))).toThrow();
-  }
-});
-
 const { PEER_KIND_CLIENT: CLIENT, PEER_KIND_PROXY: PROXY } = PeerKind;
-const sender = ({ origin, certificate }: Operation) => [origin?.value, certificate?.value];
+const OWN = { token: 'token', address: '127.0.0.1' };
 
 test.each([
-  ['a client can not say that it is somebody else', FORGED, CLIENT, false, ['127.0.0.1', '']],
-  ['nor in a cluster with users', FORGED, CLIENT, true, ['127.0.0.1', '']],
-  ['with users, each request has its sender', PLAIN, CLIENT, true, ['127.0.0.1', '']],
-  ['without users, requests stay as they are', PLAIN, CLIENT, false, [undefined, undefined]],
-  ['a proxy names its clients', FORGED, PROXY, true, ['10.0.0.1', 'root']],
-])('%s', async (_, payload, as, hasUsers, expected) => {
-  const operation = await received(payload, as, hasUsers);
-  expect(operation.kind).toEqual(kind);
-  expect(sender(operation)).toEqual(expected);
+  ['a client can name only its token', CLIENT, 'proxy', OWN, undefined],
+  ['a proxy takes nobody for another proxy', PROXY, 'client', OWN, undefined],
+  ['a proxy with a certificate names its clients', PROXY, 'proxy', FORGED.caller, true],
+  [
+    'without TLS, no client of a proxy has a certificate',
+    PROXY,
+    'plaintext-proxy',
+    { token: 'token', address: '10.0.0.1' },
+    true,
+  ],
+] as const)('%s', async (_, as, proxies, caller, inProxySession) => {
+  const requests = await received([FORGED, { ...FORGED, id: 2 }], as, proxies);
+  expect(requests).toEqual([1, 2].map((id) => ({ ...FORGED, id, caller, inProxySession })));
+});
+
+test('a request without a token does not get that of the request before it', async () => {
+  const [, second] = await received([FORGED, requestOf(2, Uint8Array.of(1))], CLIENT, 'proxy');
+  expect(second?.caller).toEqual({ address: '127.0.0.1' });
+});
+
+test('a token of a megabyte is not passed on', async () => {
+  const caller = { token: 'x'.repeat(2 ** 20) };
+  const [request] = await received([{ ...FORGED, caller }], CLIENT, 'proxy');
+  expect(request?.caller?.token).toBe('too-long');
 });

@@ -7,15 +7,15 @@ import type { Server } from '@grpc/grpc-js';
 import {
   awaitsReply,
   RequestKind,
+  type Caller,
   type NodeState,
   type Reply,
   type Request,
 } from '../../../core/call/frames.js';
-import { Operation } from '../../../proto/generated/relevo/v1/kv.js';
 import { RejectionLog, type RejectionReport } from '../transport/rejection-log.js';
 import { hostOf } from '../login.js';
 import { encodeState } from './codec.js';
-import { senderFields, withSender } from './sender.js';
+import { sealEnvelopes, type Sender } from './envelope.js';
 import {
   serveSession,
   type ServeLimits,
@@ -35,14 +35,15 @@ export interface ClientEvents extends Pick<SessionHandler, 'versions' | 'welcome
   opened?(connection: number, address: string): void;
   requests(connection: number, requests: Request[], isProxy: boolean, address: string): void;
   closed(connection: number): void;
-  /** If it returns true, each request of a client says who sends it (kv.proto, Operation.origin and certificate). */
-  hasUsers(): boolean;
+  /** What a sender counts as that greets as a proxy. With TLS, the greeting of a client's certificate was refused before. */
+  readonly proxies: Sender;
 }
 
 interface ClientStream {
   readonly connection: SessionConnection;
-  /** The fields of an Operation that say who sends it. */
-  readonly sender: Uint8Array;
+  readonly sender: Sender;
+  /** The address and the certificate of the other end. */
+  readonly caller: Caller;
   readonly requestsMax: number;
   /** Requests without a final reply, except watches, which have no end. */
   inFlight: number;
@@ -67,17 +68,20 @@ export class ClientStreams {
           requestsMax,
           inFlight: 0,
           isPaused: false,
-          sender: Operation.encode(senderFields(caller)).finish(),
+          sender: connection.kind === 'proxy' ? events.proxies : 'client',
+          caller,
           watches: new Set(),
         };
         this.#streams.set(connection.id, stream);
         events.opened?.(connection.id, hostOf(connection.address));
       },
       requests: (connection, requests) => {
-        this.#count(connection.id, requests);
-        const { id, kind, address } = connection;
-        if (kind !== 'proxy') this.#sign(id, requests, events.hasUsers());
-        events.requests(id, requests, kind === 'proxy', hostOf(address));
+        const stream = this.#streams.get(connection.id);
+        if (stream === undefined) return;
+        this.#count(stream, requests);
+        const { sender, caller } = stream;
+        sealEnvelopes(requests, sender, caller);
+        events.requests(connection.id, requests, sender !== 'client', hostOf(connection.address));
       },
       closed: ({ id }) => {
         this.#streams.delete(id);
@@ -118,18 +122,7 @@ export class ClientStreams {
     for (const { connection } of this.#streams.values()) connection.end();
   }
 
-  /** `all`: also requests that name no sender. */
-  #sign(connection: number, requests: readonly Request[], all: boolean): void {
-    const sender = this.#streams.get(connection)?.sender;
-    if (sender === undefined) return;
-    for (const request of requests) {
-      if (request.payload.length > 0) request.payload = withSender(request.payload, sender, all);
-    }
-  }
-
-  #count(connection: number, requests: readonly Request[]): void {
-    const stream = this.#streams.get(connection);
-    if (stream === undefined) return;
+  #count(stream: ClientStream, requests: readonly Request[]): void {
     for (const { id, kind } of requests) {
       if (kind === RequestKind.watch) stream.watches.add(id);
       else if (awaitsReply(kind)) stream.inFlight += 1;

@@ -18,6 +18,7 @@ import {
 } from './codec.js';
 import {
   emptyReply,
+  emptyRequest,
   Outcome,
   type Reply,
   type Request,
@@ -248,5 +249,54 @@ describe('replies with the same data', () => {
 
   test('are malformed at the start of a message', () => {
     expect(() => decodeReplies(Buffer.of(0x12, 2, 0x68, 1))).toThrow(MalformedMessage);
+  });
+});
+
+describe('the envelope', () => {
+  const name = fc.option(fc.string({ unit: 'binary', minLength: 1 }), { nil: undefined });
+  const caller = fc.record({ token: name, address: fc.constant('10.0.0.1'), certificate: name });
+  const enveloped = fc
+    .tuple(
+      request,
+      fc.oneof(caller, fc.constantFrom(undefined, { token: 'same' })),
+      fc.option(fc.uint8Array({ minLength: 1 }), { nil: undefined }),
+      fc.constantFrom(undefined, true),
+    )
+    .map(([rest, who, position, inProxySession]): Request => {
+      return { ...rest, caller: who, position, inProxySession };
+    });
+
+  function encoded(requests: Request[]): Buffer[] {
+    const messages: Buffer[] = [];
+    encodeRequests(requests, (message) => messages.push(message));
+    return messages;
+  }
+
+  test('each request keeps its own caller and position', () => {
+    fc.assert(
+      fc.property(fc.array(enveloped), (requests) => {
+        expect(encoded(requests).flatMap((each) => decodeRequests(each).requests)).toEqual(
+          requests,
+        );
+      }),
+    );
+  });
+
+  test('the generated codec writes the same bytes', () => {
+    fc.assert(
+      fc.property(enveloped, (one) => {
+        const generated = SessionRequests.encode({ requests: [one] }).finish();
+        expect(encoded([one])).toEqual([Buffer.from(generated)]);
+      }),
+    );
+  });
+
+  test('requests of one caller are still sent in batches of a limited size', () => {
+    const one = { ...emptyRequest(1, RequestKind.write), payload: new Uint8Array(10_000) };
+    const messages = encoded(Array<Request>(1_000).fill({ ...one, caller: { token: 'same' } }));
+    for (const message of messages) {
+      expect(message.length).toBeLessThanOrEqual(2 * BATCH_BYTES_MAX);
+      expect(decodeRequests(message).requests.at(-1)?.caller).toEqual({ token: 'same' });
+    }
   });
 });

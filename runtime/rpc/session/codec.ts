@@ -21,6 +21,9 @@ import {
 import {
   emptyReply,
   emptyRequest,
+  isSameCaller,
+  NO_BYTES,
+  type Caller,
   type NodeState as State,
   type Reply,
   type Request,
@@ -59,8 +62,11 @@ export function encodeState(state: State): Buffer {
 
 /** Emits the requests in order, in messages of at most about BATCH_BYTES_MAX (a larger one goes alone). */
 export function encodeRequests(requests: readonly Request[], emit: Emit): void {
-  encodeBatches(requests, requestBytes, writeRequest, emit);
+  encodeBatches(requests, requestBytes, writeRequest, emit, hasSameCaller);
 }
+
+const hasSameCaller = (request: Request, before: Request): boolean =>
+  request.caller !== undefined && isSameCaller(request.caller, before.caller);
 
 /** Emits the replies in order, in messages of at most about BATCH_BYTES_MAX (a larger one goes alone). */
 export function encodeReplies(replies: readonly Reply[], emit: Emit): void {
@@ -78,10 +84,11 @@ const hasSameData = (reply: Reply, before: Reply): boolean =>
 /** Throws MalformedMessage. Payloads are views of `message`. */
 export function decodeRequests(message: Buffer): RequestsMessage {
   const reader = new WireReader(plainBytes(message));
-  const decoded: RequestsMessage = { greeting: null, requests: [] };
+  const requests: Request[] = [];
+  const decoded: RequestsMessage = { greeting: null, requests };
   while (reader.position < reader.length) {
     const tag = reader.varint();
-    if (tag === 0x12) decoded.requests.push(readRequest(reader, reader.end()));
+    if (tag === 0x12) requests.push(readRequest(reader, reader.end(), requests.at(-1)));
     else if (tag === 0x0a) decoded.greeting = rare(Greeting, reader.data());
     else reader.skip(tag);
   }
@@ -126,7 +133,8 @@ export function decodeReply(bytes: Uint8Array): Reply {
 }
 
 /** The encoded size of a request, without its tag and length. */
-export function requestBytes(request: Request): number {
+export function requestBytes(request: Request, isSame = false): number {
+  const { caller, position = NO_BYTES } = request;
   return (
     numberBytes(request.id) +
     numberBytes(request.kind) +
@@ -136,11 +144,14 @@ export function requestBytes(request: Request): number {
     numberBytes(request.timeoutMs) +
     numberBytes(request.minRevision) +
     fieldBytes(request.payload.length) +
-    numberBytes(request.credit)
+    numberBytes(request.credit) +
+    (isSame ? 2 : caller === undefined ? 0 : fieldBytes(callerBytes(caller))) +
+    fieldBytes(position.length) +
+    (request.inProxySession === true ? 2 : 0)
   );
 }
 
-function writeRequest(bytes: Buffer, start: number, request: Request): number {
+function writeRequest(bytes: Buffer, start: number, request: Request, isSame = false): number {
   let at = writeNumber(bytes, start, 0x08, request.id);
   at = writeNumber(bytes, at, 0x10, request.kind);
   at = writeNumber(bytes, at, 0x18, request.session);
@@ -149,10 +160,14 @@ function writeRequest(bytes: Buffer, start: number, request: Request): number {
   at = writeNumber(bytes, at, 0x30, request.timeoutMs);
   at = writeNumber(bytes, at, 0x38, request.minRevision);
   at = writeData(bytes, at, 0x42, request.payload);
-  return writeNumber(bytes, at, 0x48, request.credit);
+  at = writeNumber(bytes, at, 0x48, request.credit);
+  if (isSame) at = writeNumber(bytes, at, 0x58, 1);
+  else if (request.caller !== undefined) at = writeCaller(bytes, at, request.caller);
+  at = writeData(bytes, at, 0x62, request.position ?? NO_BYTES);
+  return writeNumber(bytes, at, 0x68, request.inProxySession === true ? 1 : 0);
 }
 
-function readRequest(reader: WireReader, end: number): Request {
+function readRequest(reader: WireReader, end: number, before?: Request): Request {
   const request = emptyRequest(0, 0);
   while (reader.position < end) {
     const tag = reader.varint();
@@ -165,10 +180,46 @@ function readRequest(reader: WireReader, end: number): Request {
     else if (tag === 0x38) request.minRevision = reader.varint();
     else if (tag === 0x42) request.payload = reader.data();
     else if (tag === 0x48) request.credit = reader.narrow(UINT32_MAX);
+    else if (tag === 0x52) request.caller = readCaller(reader, reader.end());
+    else if (tag === 0x58) request.caller = reader.varint() === 0 ? request.caller : before?.caller;
+    else if (tag === 0x62) request.position = reader.data();
+    else if (tag === 0x68) request.inProxySession = reader.varint() !== 0;
     else reader.skip(tag);
   }
   reader.leave(end);
   return request;
+}
+
+function callerBytes({ token = '', address = '', certificate = '' }: Caller): number {
+  return (
+    fieldBytes(textBytes(token)) +
+    fieldBytes(textBytes(address)) +
+    fieldBytes(textBytes(certificate))
+  );
+}
+
+function writeCaller(bytes: Buffer, start: number, caller: Caller): number {
+  const length = callerBytes(caller);
+  if (length === 0) return start;
+  const { token = '', address = '', certificate = '' } = caller;
+  bytes[start] = 0x52;
+  let at = writeVarint(bytes, start + 1, length);
+  at = writeText(bytes, at, 0x0a, token, textBytes(token));
+  at = writeText(bytes, at, 0x12, address, textBytes(address));
+  return writeText(bytes, at, 0x1a, certificate, textBytes(certificate));
+}
+
+function readCaller(reader: WireReader, end: number): Caller {
+  let token, address, certificate;
+  while (reader.position < end) {
+    const tag = reader.varint();
+    if (tag === 0x0a) token = reader.text() || undefined;
+    else if (tag === 0x12) address = reader.text() || undefined;
+    else if (tag === 0x1a) certificate = reader.text() || undefined;
+    else reader.skip(tag);
+  }
+  reader.leave(end);
+  return { token, address, certificate };
 }
 
 function replyBytes(reply: Reply, isSame = false): number {

@@ -14,6 +14,5 @@ export { openClient } from '../transport/target.js';
 export { RejectionLog, type RejectionReport } from '../transport/rejection-log.js';
 export { ClientStreams } from './client-streams.js';
 export { type DialedSession, dialSession, type SessionEvents } from './dial.js';
-export { senderFields } from './sender.js';
 export { serveSession, type SessionConnection } from './server.js';
 export { PeerKind } from '../../../proto/generated/relevo/v1/session.js';

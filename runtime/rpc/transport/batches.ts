@@ -22,11 +22,15 @@ export function encodeBatches<Item>(
     const repeats = (at: number): boolean =>
       isSame !== undefined && at > start && isSame(items[at] as Item, items[at - 1] as Item);
     let total = 0;
+    /** The bytes beyond the limit. */
+    let shared = 0;
     for (let at = first; at < items.length; at += 1) {
       const size = bytesOf(items[at] as Item, repeats(at));
       const framed = 1 + varintBytes(size) + size;
-      // An item that repeats data has only a few bytes here.
-      if (sizes.length > 0 && total + framed > BATCH_BYTES_MAX && !repeats(at)) break;
+      const isFull = sizes.length > 0 && total + framed > BATCH_BYTES_MAX;
+      // A new batch would have to repeat the shared data, so a few more bytes are cheaper.
+      if (isFull && !(repeats(at) && shared + framed <= BATCH_BYTES_MAX)) break;
+      if (isFull) shared += framed;
       sizes.push(size);
       total += framed;
     }

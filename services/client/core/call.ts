@@ -1,5 +1,12 @@
 /** A call in the session, and the frame that opens it. */
-import { NO_BYTES, RequestKind, type Reply, type Request } from '../../../core/call/frames.js';
+import {
+  NO_BYTES,
+  RequestKind,
+  sizeOf,
+  type Caller,
+  type Reply,
+  type Request,
+} from '../../../core/call/frames.js';
 import type { OutgoingCall } from '../../../core/call/outgoing-calls.js';
 import type { NewCall, RequestId } from './session-types.js';
 
@@ -11,6 +18,7 @@ export class Call implements OutgoingCall {
   readonly callId: number;
   readonly kind: number;
   readonly payload: Uint8Array;
+  readonly caller: Caller | undefined;
   readonly bytes: number;
   readonly minRevision: number;
   /** The caller gave the request id, so it never changes. */
@@ -41,19 +49,21 @@ export class Call implements OutgoingCall {
   begun = false;
   readonly isWatch: boolean;
   counts = false;
-  position: Uint8Array | null = null;
+  position: Uint8Array | undefined = undefined;
 
   /** `order`: of arrival. */
   constructor(
     readonly purpose: Purpose,
     readonly order: number,
-    { callId, kind, payload, minRevision, requestId, streams = false }: Omit<NewCall, 'timeoutMs'>,
+    wanted: Omit<NewCall, 'timeoutMs'>,
     readonly deadline: number,
   ) {
+    const { callId, kind, payload, caller, minRevision, requestId, streams = false } = wanted;
     this.callId = callId;
     this.kind = kind;
     this.payload = payload;
-    this.bytes = payload.length;
+    this.caller = caller;
+    this.bytes = sizeOf(wanted);
     this.isWatch = kind === RequestKind.watch;
     this.minRevision = minRevision;
     this.repeats = requestId !== null;
@@ -102,8 +112,11 @@ export function frameFor(call: Call, lowestAwaited: number, now: number): Reques
     // A watch has no time limit.
     timeoutMs: call.isWatch ? 0 : timeoutFor(call.deadline - now),
     minRevision: call.minRevision,
-    payload: call.position ?? call.payload,
+    payload: call.payload,
     credit: call.credit,
+    caller: call.caller,
+    position: call.position,
+    inProxySession: undefined,
   };
 }
 

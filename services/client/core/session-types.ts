@@ -1,5 +1,5 @@
 /** The types of the client session: configuration, events and ports, and how calls end. */
-import type { Reply, Request, Welcome } from '../../../core/call/frames.js';
+import type { Caller, Reply, Request, Welcome } from '../../../core/call/frames.js';
 
 export interface SessionConfig {
   /** The number of endpoints. They are dialled by index, from 0 to `endpoints - 1`. */
@@ -49,6 +49,7 @@ export interface NewCall {
   /** `RequestKind.write`, `read` or `staleRead`. */
   readonly kind: number;
   readonly payload: Uint8Array;
+  readonly caller?: Caller | undefined;
   /** 0: the configured timeout. */
   readonly timeoutMs: number;
   readonly minRevision: number;

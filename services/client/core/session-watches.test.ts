@@ -39,7 +39,7 @@ describe('watches', () => {
     bench.pass(1_000);
     bench.connected();
     const resumed = bench.take().filter(({ kind }) => kind === RequestKind.watch);
-    expect(resumed).toMatchObject([{ payload: new Uint8Array([101]), credit: 7 }]);
+    expect(resumed).toMatchObject([{ position: new Uint8Array([101]), credit: 7 }]);
   });
 
   test('go on if their node stops; a limit refuses only new ones', () => {
@@ -49,7 +49,7 @@ describe('watches', () => {
     const overloaded = { outcome: Outcome.notDone, code: 'overloaded' };
     bench.reply(first, overloaded);
     bench.pass(1_000);
-    expect(bench.take()).toMatchObject([{ payload: new Uint8Array([100]) }]);
+    expect(bench.take()).toMatchObject([{ position: new Uint8Array([100]) }]);
     bench.reply(watch(bench, 2), overloaded);
     expect([bench.outcome(1), bench.outcome(2)]).toEqual(['pending', 'not-done overloaded']);
   });

@@ -8,13 +8,7 @@ import {
   type WriteOperation,
 } from '../../../core/kv/index.js';
 import type { LeaseQuery } from '../../leader/core/index.js';
-import {
-  MalformedPayload,
-  type Authorised,
-  type AuthQuery,
-  type Payload,
-  type PayloadCodec,
-} from './ports.js';
+import { MalformedPayload, type AuthQuery, type Payload, type PayloadCodec } from './ports.js';
 
 /** The limits of one request, in bytes; `txnOperationsMax` counts operations. */
 export interface RequestLimits {
@@ -31,7 +25,7 @@ export interface Inadmissible {
   readonly message: string;
 }
 
-type Admitted<Kind> = (Kind & Authorised) | Inadmissible;
+type Admitted<Kind> = Kind | Inadmissible;
 
 /** As in etcd. */
 const TTL_MAX = 9_000_000_000;
@@ -99,21 +93,11 @@ export function admitWatch(
   return problem === null ? operation : inadmissible('invalid', problem);
 }
 
-/** What gets into the log. */
-export function withoutCaller<Kind extends Authorised>(
-  operation: Kind,
-): Omit<Kind, keyof Authorised> {
-  if ((operation.token ?? operation.address ?? operation.certificate) === undefined)
-    return operation;
-  const { token: _token, address: _address, certificate: _certificate, ...rest } = operation;
-  return rest;
-}
-
 /** Users, roles and salts have short names. */
 const NAME_LENGTH_MAX = 256;
 
 function checkedAuth(
-  change: AuthChange & Authorised,
+  change: AuthChange,
   payload: Uint8Array,
   { keyBytesMax, requestBytesMax }: RequestLimits,
 ): Admitted<AuthChange> {
@@ -144,7 +128,7 @@ const PLAIN: Readonly<Record<Operation['kind'], true>> = {
   ...{ put: true, range: true, delete: true, txn: true },
 };
 
-function isPlain(operation: Payload | Inadmissible): operation is Operation & Authorised {
+function isPlain(operation: Payload | Inadmissible): operation is Operation {
   return Object.hasOwn(PLAIN, operation.kind);
 }
 
@@ -155,7 +139,7 @@ function misplaced(operation: Payload | Inadmissible): Inadmissible {
 }
 
 function checked(
-  operation: Operation & Authorised,
+  operation: Operation,
   payload: Uint8Array,
   limits: RequestLimits,
 ): Admitted<Operation> {
@@ -227,6 +211,6 @@ function tooLarge(what: string, size: number, limit: string, advice: string): In
   );
 }
 
-function inadmissible(code: Inadmissible['code'], message: string): Inadmissible {
+export function inadmissible(code: Inadmissible['code'], message: string): Inadmissible {
   return { kind: 'inadmissible', code, message };
 }

@@ -37,7 +37,7 @@ export function auditWrite(
   address: string | undefined,
   refused: Refused | null,
 ): void {
-  if (address === undefined && user === undefined && operation.kind !== 'auth') return;
+  if (user === undefined && refused === null && operation.kind !== 'auth') return;
   const record = auditRecord(operation, user, address, refused);
   if (record !== null) audit?.(record);
 }

@@ -38,6 +38,7 @@ const readOf = (connection: number, id: number, more: Partial<LongRead> = {}): L
   connection,
   id,
   operation: ALL,
+  caller: {},
   bytes: 10,
   linearizable: true,
   minRevision: 0,

@@ -3,7 +3,14 @@
  * old versions of the keys that it shows. Therefore only a few ranges are open at a time, and a range whose client does
  * not read its parts is ended. Waiting ranges keep nothing.
  */
-import type { Range, RangeCursor, RangeResult, Refused, Store } from '../../../core/kv/index.js';
+import type {
+  Range,
+  RangeCursor,
+  RangeProgress,
+  RangeResult,
+  Refused,
+  Store,
+} from '../../../core/kv/index.js';
 import type { ConnectionId } from './ports.js';
 import { ReadShares } from './read-shares.js';
 import { type WaitingRead, hasCredit, UNREAD_BYTES_MAX } from './reads.js';
@@ -51,8 +58,8 @@ export interface Part {
   /** The number of parts before this one. */
   readonly number: number;
   readonly more: boolean;
-  /** What another node answers with the parts after this one; null after the last part. */
-  readonly position: Range | null;
+  /** With this, another node sends the parts after this one; null after the last part. */
+  readonly position: RangeProgress | null;
 }
 
 export class LongRanges {
@@ -181,7 +188,7 @@ export class LongRanges {
     range.movedAt = now;
     if (cursor.isOpen) queue.open.push(range);
     else this.#open -= 1;
-    const position = cursor.isOpen ? cursor.position : null;
+    const position = cursor.isOpen ? cursor.progress : null;
     return { read, result, number, more: cursor.isOpen, position };
   }
 

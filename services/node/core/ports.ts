@@ -5,7 +5,7 @@ import type {
   CompactResult,
   GrantResult,
   OperationResult,
-  Range,
+  RangeProgress,
   RevokeResult,
   Watch,
   WatchResult,
@@ -56,15 +56,9 @@ export interface AuthQuery {
 }
 
 /** What a request may contain. */
-export type Payload = (WriteOperation | LeaseQuery | Watch | AuthQuery) & Authorised;
-export interface Authorised {
-  /** The login of the user who sends it. */
-  readonly token?: string;
-  /** The address of the client. */
-  readonly address?: string;
-  /** The name in the client's certificate. */
-  readonly certificate?: string;
-}
+export type Payload = WriteOperation | LeaseQuery | Watch | AuthQuery;
+/** How far a long range or a watch was sent (kv.proto, Position). A watch uses only `revision` and `nextKey`. */
+export type Position = RangeProgress;
 export type PayloadResult =
   | OperationResult
   | GrantResult
@@ -80,8 +74,9 @@ export interface PayloadCodec {
   /** Throws `MalformedPayload` with a message that says what is wrong. */
   decodeOperation(payload: Uint8Array): Payload;
   encodeResult(result: PayloadResult): Uint8Array;
-  /** The opposite of `decodeOperation`, for what another node goes on with. */
-  encodePosition(position: (Range | Watch) & Authorised): Uint8Array;
+  encodePosition(position: Position): Uint8Array;
+  /** Throws `MalformedPayload`. */
+  decodePosition(position: Uint8Array): Position;
   /** With this, the state can recognise a token without storing it. */
   digest(token: string): string;
 }

@@ -2,7 +2,7 @@
  * Writes that a new leader can't judge yet: an entry from before its election may begin or end the login or the session
  * of the client. They wait until these entries are applied.
  */
-import type { Request } from '../../../core/call/frames.js';
+import { sizeOf, type Request } from '../../../core/call/frames.js';
 import type { Origin } from './proposals.js';
 
 export interface PostponedWrite {
@@ -24,7 +24,7 @@ export class PostponedWrites {
 
   /** Returns false if too many wait already. */
   add(write: PostponedWrite): boolean {
-    const bytes = this.#bytes + write.request.payload.length + REQUEST_BYTES;
+    const bytes = this.#bytes + sizeOf(write.request) + REQUEST_BYTES;
     if (bytes > BYTES_MAX) return false;
     this.#bytes = bytes;
     this.#writes.push(write);

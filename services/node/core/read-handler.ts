@@ -14,11 +14,18 @@ import {
   type Store,
 } from '../../../core/kv/index.js';
 import type { NodeId } from '../../../core/raft/index.js';
-import { timeoutOf, type Request } from '../../../core/call/frames.js';
+import {
+  ANONYMOUS,
+  sizeOf,
+  timeoutOf,
+  type Caller,
+  type Request,
+} from '../../../core/call/frames.js';
 import { admitRead, admitLeaseQuery, admitWatch } from './admission.js';
 import { bytesOfPairs, LongRanges, STALLED_MS, type LongRead } from './long-ranges.js';
 import { auditRecord } from './audit.js';
-import type { Authorised, ConnectionId, Ports } from './ports.js';
+import type { ConnectionId, Ports } from './ports.js';
+import { resume } from './positions.js';
 import { ReadShares } from './read-shares.js';
 import { userOf } from './users.js';
 import { Reads, type WaitingRead } from './reads.js';
@@ -103,7 +110,9 @@ export class ReadHandler {
     { store, failure }: RequestContext,
     now: number,
   ): void {
-    const operation = admitRead(request.payload, this.#ports.codec, this.#config.limits);
+    const { codec } = this.#ports;
+    const admitted = admitRead(request.payload, codec, this.#config.limits);
+    const operation = resume(admitted, request.position, codec);
     if (operation.kind === 'inadmissible') {
       this.#replies.refused({ connection, id: request.id }, operation);
       return;
@@ -118,7 +127,7 @@ export class ReadHandler {
     const isNew = this.#rules.hasRevision(read.minRevision, store.revision);
     const { auth } = store;
     // A login that this node does not know may be newer than its state.
-    const isUnknown = auth.enabled && this.#userOf(operation, auth) === undefined;
+    const isUnknown = auth.enabled && this.#userOf(read.caller, auth) === undefined;
     const denied = linearizable || isUnknown ? null : this.#denied(read, store);
     if (denied !== null) this.#refuse(read, denied, store);
     else if (this.#rules.asksLeader(linearizable) || isUnknown) this.#reads.collect(read);
@@ -149,8 +158,9 @@ export class ReadHandler {
    * was acknowledged before, and does not begin on a node that has lost the leader.
    */
   watch(connection: ConnectionId, request: Request, now: number): void {
-    const { id, payload } = request;
-    const operation = admitWatch(payload, this.#ports.codec, this.#config.limits);
+    const { id, payload, position } = request;
+    const { codec } = this.#ports;
+    const operation = resume(admitWatch(payload, codec, this.#config.limits), position, codec);
     if (operation.kind === 'inadmissible') {
       this.#replies.refused({ connection, id }, operation);
       return;
@@ -169,10 +179,10 @@ export class ReadHandler {
     linearizable = true,
     minRevision = 0,
   ): WaitingRead {
-    const { id, payload, credit } = request;
+    const { id, credit, caller = ANONYMOUS } = request;
     const dueAt = now + timeoutOf(request, this.#config.readTimeoutMs);
-    const bytes = payload.length;
-    return { connection, id, operation, bytes, linearizable, minRevision, dueAt, credit };
+    const bytes = sizeOf(request);
+    return { connection, id, operation, caller, bytes, linearizable, minRevision, dueAt, credit };
   }
 
   /** Rejects the read if too many wait already. */
@@ -339,22 +349,22 @@ export class ReadHandler {
 
   /** For lack of a right. */
   #refuse(read: WaitingRead, refused: Refused, { auth }: Store): void {
-    const { operation } = read;
-    const user = this.#userOf(operation, auth);
-    const record = auditRecord(operation, user, operation.address, refused);
+    const { operation, caller } = read;
+    const user = this.#userOf(caller, auth);
+    const record = auditRecord(operation, user, caller.address, refused);
     if (record !== null) this.#ports.audit?.(record);
     this.#replies.refused(read, refused);
   }
 
   /** Why the user who sent this may not read it, or null. */
-  #denied({ operation }: WaitingRead, { auth }: Store): Refused | null {
+  #denied({ operation, caller }: WaitingRead, { auth }: Store): Refused | null {
     if (!auth.enabled) return null;
-    const user = this.#userOf(operation, auth);
-    const nobody = operation.token === undefined ? notAuthenticated : loginExpired;
+    const user = this.#userOf(caller, auth);
+    const nobody = caller.token === undefined ? notAuthenticated : loginExpired;
     switch (operation.kind) {
       // Who wants to log in asks for the salt. The answer has only what the user may see.
       case 'auth-view':
-        return user === undefined && operation.token !== undefined ? loginExpired() : null;
+        return user === undefined && caller.token !== undefined ? loginExpired() : null;
       case 'keep-alive':
       case 'list':
       case 'time-to-live':
@@ -365,16 +375,16 @@ export class ReadHandler {
   }
 
   /** A lease may be seen by those who may read its keys. */
-  #maySee({ operation }: WaitingRead, answer: LeaseAnswer, store: Store): boolean {
+  #maySee({ caller }: WaitingRead, answer: LeaseAnswer, store: Store): boolean {
     const { auth } = store;
-    const user = auth.enabled ? this.#userOf(operation, auth) : undefined;
+    const user = auth.enabled ? this.#userOf(caller, auth) : undefined;
     if (user === undefined) return true;
     if (answer.kind === 'list') return store.mayReadAttached(user);
     return answer.kind !== 'time-to-live' || auth.mayReadKeys(user, answer.keys);
   }
 
-  #userOf(sent: Authorised, auth: Store['auth']): string | undefined {
-    return userOf(sent, auth, this.#ports.codec);
+  #userOf(caller: Caller, auth: Store['auth']): string | undefined {
+    return userOf(caller, auth, this.#ports.codec);
   }
 
   #answer(read: WaitingRead, store: Store): void {
@@ -403,7 +413,7 @@ export class ReadHandler {
     if (operation.kind === 'auth-view') {
       const { auth } = store;
       const { user, secrets } = operation;
-      const view = auth.viewFor(this.#userOf(operation, auth), user, secrets);
+      const view = auth.viewFor(this.#userOf(read.caller, auth), user, secrets);
       const salt = view.salt || this.#saltOfNobody(user, auth);
       this.#replies.other(read, { ...view, salt });
     } else if (!isAboutLeases(operation) && operation.kind !== 'watch') {

@@ -9,6 +9,7 @@ const read = (id: number, more: Partial<WaitingRead> = {}): WaitingRead => ({
     ...{ kind: 'range', key: 'a', end: null, limit: 0 },
     ...{ revision: 0, keysOnly: false, countOnly: false },
   },
+  caller: {},
   bytes: 10,
   linearizable: true,
   minRevision: 0,

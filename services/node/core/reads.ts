@@ -5,9 +5,10 @@
  */
 import type { Operation, Watch } from '../../../core/kv/index.js';
 import type { LeaseQuery } from '../../leader/core/index.js';
+import type { Caller } from '../../../core/call/frames.js';
 import { Heap, type HeapEntry } from '../../../core/call/heap.js';
 import { IdMap } from '../../../core/call/id-map.js';
-import type { Authorised, AuthQuery, ConnectionId } from './ports.js';
+import type { AuthQuery, ConnectionId } from './ports.js';
 import { ReadShares } from './read-shares.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 
@@ -16,7 +17,8 @@ export interface WaitingRead {
   /** The id of the request on its connection. */
   readonly id: number;
   /** Only the leader answers a `LeaseQuery`. */
-  readonly operation: (Operation | LeaseQuery | Watch | AuthQuery) & Authorised;
+  readonly operation: Operation | LeaseQuery | Watch | AuthQuery;
+  readonly caller: Caller;
   /** The size of the request. */
   readonly bytes: number;
   readonly linearizable: boolean;

@@ -4,7 +4,7 @@ import {
   type Applied,
   type OperationResult,
   type Pair,
-  type Range,
+  type RangeProgress,
   type RangeResult,
   type Refused,
 } from '../../../core/kv/index.js';
@@ -16,6 +16,7 @@ import {
   failure,
 } from '../../../core/call/frames.js';
 import type { ConnectionId, PayloadCodec, PayloadResult } from './ports.js';
+import { positionOfWatch } from './positions.js';
 import type { WatchMessage } from './watch-feed.js';
 
 /** The approximate size of one part of a long reply. All parts show the same revision. */
@@ -41,7 +42,7 @@ interface AnswerPart {
   readonly number: number;
   /** False for the last part. */
   readonly more: boolean;
-  readonly position: Range | null;
+  readonly position: RangeProgress | null;
 }
 
 export class Replies {
@@ -117,7 +118,7 @@ export class Replies {
   watched({ reads, isFirst, result, position }: WatchMessage): void {
     if (isFirst) this.units += NEW_WATCH_UNITS;
     const payload = this.#codec.encodeResult(result);
-    const next = position === null ? null : this.#codec.encodePosition(position);
+    const next = position === null ? null : this.#codec.encodePosition(positionOfWatch(position));
     for (const read of reads) {
       const reply = this.#payload(read, payload, true);
       reply.number = isFirst ? 0 : 1;

@@ -315,12 +315,12 @@ describe('leases', () => {
 describe('a new leader that does not know yet who is logged in', () => {
   const put = { key: Buffer.from('k'), value: Buffer.from('v'), lease: 0, returnPrevious: false };
   const value = { ...put, ignoreLease: false, ignoreValue: false };
-  const login = { $case: 'token', value: 'token' } as const;
-  const payload = Operation.encode({ kind: { $case: 'put', value }, login }).finish();
+  const caller = { token: 'token' };
+  const payload = Operation.encode({ kind: { $case: 'put', value } }).finish();
 
   function newLeader(): Bench {
     const bench = new Bench({}, { role: 'leader', caughtUp: false, unapplied: 1 });
-    for (const id of [1, 2]) bench.ask(RequestKind.write, id, { payload });
+    for (const id of [1, 2]) bench.ask(RequestKind.write, id, { payload, caller });
     bench.settle(0);
     expect([bench.replies, bench.desk.proposals.bodies, bench.desk.waiting]).toEqual([[], [], 2]);
     return bench;
@@ -342,7 +342,7 @@ describe('a new leader that does not know yet who is logged in', () => {
 
   test('keeps only so many, and has the others sent again', () => {
     const bench = newLeader();
-    for (let id = 3; id <= 4_096; id += 1) bench.ask(RequestKind.write, id, { payload });
+    for (let id = 3; id <= 4_096; id += 1) bench.ask(RequestKind.write, id, { payload, caller });
     bench.settle(0);
     expect(bench.refused.at(-1)).toEqual([4_096, 'leader-changed']);
     expect(bench.desk.waiting + bench.replies.length).toBe(4_096);

@@ -10,17 +10,23 @@ import {
   type Applied,
   type Command,
   type Grant,
-  type WriteOperation,
 } from '../../../core/kv/index.js';
 import { Forwarding } from '../../follower/core/index.js';
 import type { LeaderDuties } from '../../leader/core/index.js';
 import type { EntryBody, NodeId } from '../../../core/raft/index.js';
-import { RequestKind, timeoutOf, type Reply, type Request } from '../../../core/call/frames.js';
+import {
+  ANONYMOUS,
+  RequestKind,
+  timeoutOf,
+  type Caller,
+  type Reply,
+  type Request,
+} from '../../../core/call/frames.js';
 import { OpenSessions, SessionOwner } from '../../../core/call/open-sessions.js';
-import { admitWrite, withoutCaller } from './admission.js';
+import { admitWrite } from './admission.js';
 import { auditWrite } from './audit.js';
 import type { Burst } from './backlog.js';
-import type { Authorised, ConnectionId, Ports, Report } from './ports.js';
+import type { ConnectionId, Ports, Report } from './ports.js';
 import { PostponedWrites } from './postponed-writes.js';
 import {
   addProposal,
@@ -318,14 +324,13 @@ export class RequestHandler {
   }
 
   #operation(origin: Origin, request: Request, context: RequestContext): void {
-    const sent = admitWrite(request.payload, this.#ports.codec, this.#config.limits);
-    if (sent.kind === 'inadmissible') {
-      this.#noteFailed(origin, 'refused', sent.code);
-      this.replies.refused(origin, sent);
+    const operation = admitWrite(request.payload, this.#ports.codec, this.#config.limits);
+    if (operation.kind === 'inadmissible') {
+      this.#noteFailed(origin, 'refused', operation.code);
+      this.replies.refused(origin, operation);
       return;
     }
-    const operation = withoutCaller(sent) as WriteOperation;
-    const { session, sequence, lowestAwaited } = request;
+    const { session, sequence, lowestAwaited, caller = ANONYMOUS } = request;
     if (session !== 0 && sequence === 0) {
       const message = 'a write in a session needs a sequence number from 1 on (session.proto).';
       this.replies.refused(origin, { code: 'malformed', message });
@@ -335,7 +340,7 @@ export class RequestHandler {
       this.replies.refused(origin, sessionEnded(session));
       return;
     }
-    const user = this.#userOf(sent, context);
+    const user = this.#userOf(caller, context);
     if (user === null) {
       this.#postpone(origin, request);
       return;
@@ -352,20 +357,20 @@ export class RequestHandler {
     // While entries are left to apply, one of them may change the rights, or be this write itself.
     const denied = context.unapplied === 0 ? context.store.denialOf(write) : null;
     if (denied === null) {
-      this.#propose(write, origin, sent.address);
+      this.#propose(write, origin, caller.address);
       return;
     }
-    auditWrite(this.#ports, write, sent.address, denied);
+    auditWrite(this.#ports, write, caller.address, denied);
     this.replies.refused(origin, denied);
   }
 
   /** Who sends the request; undefined: nobody. Null: the entries that are left may have the login, or its end. */
-  #userOf(sent: Authorised, { store, caughtUp }: RequestContext): string | undefined | null {
+  #userOf(caller: Caller, { store, caughtUp }: RequestContext): string | undefined | null {
     const { enabled } = store.auth;
-    if (sent.token === undefined && !enabled) return undefined;
+    if (caller.token === undefined && !enabled) return undefined;
     if (!caughtUp) return null;
-    const ended = enabled && sent.token !== undefined ? LOGIN_ENDED : undefined;
-    return userOf(sent, store.auth, this.#ports.codec) ?? ended;
+    const ended = enabled && caller.token !== undefined ? LOGIN_ENDED : undefined;
+    return userOf(caller, store.auth, this.#ports.codec) ?? ended;
   }
 
   /** A lease must outlive an election, or no client could keep it alive over a failover. */

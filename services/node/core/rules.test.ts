@@ -10,6 +10,7 @@ const read: WaitingRead = {
     ...{ keysOnly: false, countOnly: false },
   },
   linearizable: true,
+  caller: {},
   bytes: 10,
   minRevision: 0,
   dueAt: 1_000,

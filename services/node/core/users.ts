@@ -1,10 +1,11 @@
 /** Which user sends a request: the one who has logged in, or else the one in the certificate of the client. */
 import type { Store } from '../../../core/kv/index.js';
-import type { Authorised, PayloadCodec } from './ports.js';
+import type { Caller } from '../../../core/call/frames.js';
+import type { PayloadCodec } from './ports.js';
 
 /** Undefined: nobody, or somebody whose login has ended. */
 export function userOf(
-  { token, certificate }: Authorised,
+  { token, certificate }: Caller,
   auth: Store['auth'],
   { digest }: Pick<PayloadCodec, 'digest'>,
 ): string | undefined {

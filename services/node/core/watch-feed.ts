@@ -1,6 +1,7 @@
 /** Reads the history once for many watches, and sends each the changes that it wants. */
 import {
   bytesOfPair,
+  inRange,
   RangeMap,
   type Change,
   type ChangesRead,
@@ -9,12 +10,11 @@ import {
   type Watch,
   type WatchResult,
 } from '../../../core/kv/index.js';
-import type { Authorised } from './ports.js';
 import type { WaitingRead } from './reads.js';
 import type { NodeRules } from './rules.js';
 
 export interface WatchRead extends WaitingRead {
-  readonly operation: Watch & Authorised;
+  readonly operation: Watch;
 }
 
 /** One message to several watches that want the same. */
@@ -24,7 +24,7 @@ export interface WatchMessage {
   readonly isFirst: boolean;
   readonly result: WatchResult;
   /** What another node goes on with; null: the watch has ended. */
-  readonly position: Watch | null;
+  readonly position: HistoryPosition | null;
 }
 
 export interface OpenWatch {
@@ -307,7 +307,7 @@ export function messageOf(
     reads,
     isFirst: false,
     result: { kind: 'watch', revision, changes, isPartial, oldest },
-    position: oldest > 0 ? null : { ...wants, from: at, isResumed: true },
+    position: oldest > 0 ? null : positionFor(wants, at),
   };
 }
 
@@ -315,8 +315,17 @@ export function isBefore(one: HistoryPosition, other: HistoryPosition): boolean 
   return one.revision < other.revision || (one.revision === other.revision && one.key < other.key);
 }
 
-/** Watches of another client are not the same, because the position says who sends it. */
-export function nameOf(watch: Watch & Authorised): string {
-  const { key, end, puts, deletes, previous, token, address, certificate } = watch;
-  return JSON.stringify([key, end, puts, deletes, previous, token, address, certificate]);
+/** `at` may name a key that the watch's user must not see. This is the same place for the watch, without such a key. */
+function positionFor(wants: Watch, at: HistoryPosition): HistoryPosition {
+  if (at.key === '' || inRange(at.key, wants)) return at;
+  const isAhead = at.key < wants.key && inRange(wants.key, wants);
+  return isAhead
+    ? { revision: at.revision, key: wants.key }
+    : { revision: at.revision + 1, key: '' };
+}
+
+/** Watches of another user are not the same, because the rights are checked once for each message. */
+export function nameOf({ operation, caller }: WatchRead): string {
+  const { key, end, puts, deletes, previous } = operation;
+  return JSON.stringify([key, end, puts, deletes, previous, caller.token, caller.certificate]);
 }

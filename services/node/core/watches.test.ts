@@ -14,7 +14,7 @@ const wanting = (wants: Partial<Watch> = {}): Watch => ({
 });
 
 function read(id: number, operation: Watch, credit = 0, connection = 1): WatchRead {
-  const rest = { bytes: 9, linearizable: true, minRevision: 0, dueAt: Infinity };
+  const rest = { caller: {}, bytes: 9, linearizable: true, minRevision: 0, dueAt: Infinity };
   return { ...rest, connection, id, operation, credit };
 }
 
@@ -47,7 +47,10 @@ class Client {
       this.#isPartial = isPartial;
     }
     this.seen.push(...changes.map(shown));
-    this.position = position ?? this.position;
+    if (position === null) return;
+    // The name of a key is a secret for those who may not read it.
+    expect(position.key === '' || inRange(position.key, this.wants)).toBe(true);
+    this.position = { ...this.wants, from: position, isResumed: true };
   }
 }
 
@@ -192,7 +195,7 @@ describe('watches', () => {
 
     expect(told).toMatchObject({
       result: { revision: store.revision, changes: [] },
-      position: { from: { revision: store.revision + 1 } },
+      position: { revision: store.revision + 1 },
     });
     expect(watches.next(store, 2 * PROGRESS_EVERY_MS)).toEqual([]);
   });

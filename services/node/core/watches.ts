@@ -85,7 +85,7 @@ export class Watches {
     }
     const watch: OpenWatch = {
       read,
-      name: nameOf(operation),
+      name: nameOf(read),
       credit: credit - 1,
       topic: null,
       next,

@@ -38,7 +38,7 @@ export class Operators {
   #record(call: Call, act: string, subject: string, refusal: string | undefined): void {
     const caller = callerOf(call);
     const user = userOf(caller, this.#replica.store.auth, protobufPayloads);
-    this.#audit?.({ act, subject, user, address: caller.origin, refusal });
+    this.#audit?.({ act, subject, user, address: caller.address, refusal });
   }
 }
 

@@ -51,7 +51,7 @@ import { rememberedNames } from './remembered-names.js';
 import { LogDeduplicator } from './log-deduplicator.js';
 import { logReport } from './report-log.js';
 import { PRODUCTION, type FaultInjector, type NodeDisk, type Environment } from './environment.js';
-import { plaintextPayloads, protobufPayloads } from '../wire/payload-codec.js';
+import { protobufPayloads } from '../wire/payload-codec.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
 export interface StartOptions {
@@ -134,9 +134,7 @@ async function startLocked(
   let names: Names = { get: () => undefined };
   const log: Log = (level, event, data) => options.log(level, event, { term: term(), ...data });
   const servers = grpcServers(config, identities, log);
-  // Until it has caught up, this node may not know that authentication was enabled.
-  const hasUsers = (): boolean => replica.store.auth.enabled || !replica.caughtUp;
-  const clients = clientStreams(servers.clients, config, program, log, { handle, hasUsers });
+  const clients = clientStreams(servers.clients, config, program, log, handle);
   const settings = { ...replicaConfigOf(config, options.asksToLead, incarnation), program };
   const observation = new Observation(config.nodeId, () => {
     return { replica, disk, peers, faultInjector };
@@ -144,7 +142,7 @@ async function startLocked(
   const deduplicator = new LogDeduplicator();
   const ports: Ports = {
     ...{ disk, secret: () => randomInt(2 ** 48 - 1) },
-    codec: identities.client === null ? plaintextPayloads : protobufPayloads,
+    codec: protobufPayloads,
     ...(options.audit !== undefined && { audit: options.audit }),
     network: networkOf(() => peers, clients, observation),
     report: (report) => {
@@ -394,10 +392,10 @@ function clientStreams(
   config: NodeConfig,
   versions: Program,
   log: Log,
-  { handle, hasUsers }: Pick<RunningNode, 'handle'> & { readonly hasUsers: () => boolean },
+  handle: RunningNode['handle'],
 ): ClientStreams {
   const events = {
-    hasUsers,
+    proxies: config.tlsDirectory === null ? ('plaintext-proxy' as const) : ('proxy' as const),
     versions,
     refused: ({ address, why, count }: RejectionReport) => {
       log('warn', 'client refused', { address, message: why, count });

@@ -1,4 +1,3 @@
-import type { Range, Watch } from '../../../core/kv/index.js';
 import { OperationResult } from '../../../proto/generated/relevo/v1/kv.js';
 import { protobufPayloads } from './payload-codec.js';
 
@@ -14,19 +13,8 @@ test('that what was read is gone travels, and costs nothing where it is not', ()
   expect(decoded?.value).toMatchObject({ succeeded: false, readGone: true });
 });
 
-test('a node that goes on with a watch or a range gets the login of its user', () => {
-  const range: Range = {
-    ...{ kind: 'range', key: 'a', end: 'b', limit: 0, revision: 5 },
-    ...{ keysOnly: false, countOnly: false },
-  };
-  const watch: Watch = {
-    ...{ kind: 'watch', key: 'a', end: null, from: { revision: 7, key: 'a' }, isResumed: true },
-    ...{ puts: true, deletes: false, previous: true },
-  };
-  for (const position of [range, watch]) {
-    for (const whole of [position, { ...position, token: 'secret' }]) {
-      const payload = protobufPayloads.encodePosition(whole);
-      expect(protobufPayloads.decodeOperation(payload)).toEqual(whole);
-    }
-  }
+test.each([null, 0, 9])('a position with the count %s reads back', (count) => {
+  const position = { revision: 7, nextKey: 'a\xff', messages: 2, sent: 3, counted: 4, count };
+  const encoded = protobufPayloads.encodePosition(position);
+  expect(protobufPayloads.decodePosition(encoded)).toEqual(position);
 });

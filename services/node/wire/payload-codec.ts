@@ -13,7 +13,6 @@ import type {
   Permission,
   Put,
   Range,
-  RangeProgress,
   Txn,
   Watch,
 } from '../../../core/kv/index.js';
@@ -22,6 +21,7 @@ import {
   CompareTarget as WireCompareTarget,
   Operation as WireOperation,
   OperationResult as WireResult,
+  Position as WirePosition,
   type AuthChangeRequest,
   type Change as WireChange,
   type Compare as WireCompare,
@@ -29,7 +29,6 @@ import {
   type KeyValue,
   type Permission as WirePermission,
   type PutRequest,
-  type RangeProgress as WireProgress,
   type RangeRequest,
   type TxnRequest,
   type WatchRequest,
@@ -37,15 +36,12 @@ import {
 import { NO_BYTES } from '../../../core/call/frames.js';
 import {
   MalformedPayload,
-  type Authorised,
   type Payload,
   type PayloadCodec,
   type PayloadResult,
 } from '../core/ports.js';
-import { decode, encode } from '../../../runtime/rpc/transport/generated-codecs.js';
+import { decode, encode, type Codec } from '../../../runtime/rpc/transport/generated-codecs.js';
 import { decodePlain, encodePlain } from './plain-payloads.js';
-
-type Unset<Type> = { readonly [Name in keyof Type]: Type[Name] | undefined };
 
 export const protobufPayloads: PayloadCodec = {
   decodeOperation(payload) {
@@ -54,30 +50,15 @@ export const protobufPayloads: PayloadCodec = {
   encodeResult(result) {
     return encodePlain(result) ?? encodeAny(result);
   },
-  encodePosition(position) {
-    if (position.kind === 'watch') return encodeWatch(position);
-    const { key, end, progress, kind: _, token, address, certificate, ...rest } = position;
-    const rangeEnd = end === null ? NO_BYTES : bytes(end);
-    const value = { ...rest, key: bytes(key), rangeEnd, stale: false };
-    const wire: WireOperation = {
-      kind: { $case: 'range', value },
-      ...senderOf({ token, address, certificate }),
-    };
-    if (progress !== undefined) wire.progress = wireProgress(progress);
-    return WireOperation.encode(wire).finish();
+  encodePosition({ revision, nextKey, messages, sent, counted, count }) {
+    const wire = { revision, nextKey: bytes(nextKey), messages, sent, counted };
+    return encode(WirePosition, count === null ? wire : { ...wire, count });
+  },
+  decodePosition(position) {
+    const { nextKey, count = null, ...numbers } = decoded(WirePosition, position, 'a Position');
+    return { ...numbers, nextKey: byteString(nextKey), count };
   },
   digest,
-};
-
-/** For a cluster without TLS: nobody has a certificate there, so whoever names one may not be believed. */
-export const plaintextPayloads: PayloadCodec = {
-  ...protobufPayloads,
-  decodeOperation(payload) {
-    const operation = protobufPayloads.decodeOperation(payload);
-    if (operation.certificate === undefined) return operation;
-    const { certificate: _, ...rest } = operation;
-    return rest;
-  },
 };
 
 /** Uses only the generated codec. */
@@ -87,44 +68,22 @@ export function encodeAny(result: PayloadResult): Uint8Array {
 
 /** Uses only the generated codec. */
 export function decodeAny(payload: Uint8Array): Payload {
-  let wire: WireOperation;
+  const wire = decoded(WireOperation, payload, 'an Operation');
+  if (wire.kind?.$case === 'watch') return watchOf(wire.kind.value);
+  return nonTransactionalOf(wire) ?? operationOf(wire);
+}
+
+function decoded<Message>(codec: Codec<Message>, encoded: Uint8Array, what: string): Message {
   try {
-    wire = decode(WireOperation, payload);
+    return decode(codec, encoded);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new MalformedPayload(`the payload is not an Operation (kv.proto): ${reason}.`);
+    throw new MalformedPayload(`the payload is not ${what} (kv.proto): ${reason}.`);
   }
-  const operation = withProgress(wire);
-  const { value: token = '' } = wire.login ?? {};
-  const { value: address = '' } = wire.origin ?? {};
-  const { value: certificate = '' } = wire.certificate ?? {};
-  if (`${token}${address}${certificate}` === '') return operation;
-  const sender = Object.assign(
-    {},
-    token && { token },
-    address && { address },
-    certificate && { certificate },
-  );
-  return Object.assign({}, operation, sender);
-}
-
-function senderOf({ token, address, certificate }: Unset<Authorised>): Partial<WireOperation> {
-  return {
-    ...(token && { login: { $case: 'token', value: token } }),
-    ...(address && { origin: { $case: 'address', value: address } }),
-    ...(certificate && { certificate: { $case: 'certificateName', value: certificate } }),
-  };
-}
-
-function withProgress(wire: WireOperation): Payload {
-  if (wire.kind?.$case === 'watch') return watchOf(wire.kind.value);
-  const operation = nonTransactionalOf(wire) ?? operationOf(wire);
-  if (wire.progress === undefined || operation.kind !== 'range') return operation;
-  return { ...operation, progress: progressOf(wire.progress) };
 }
 
 function watchOf(wire: WatchRequest): Watch {
-  const { from, previous, resumed: isResumed, withoutPuts, withoutDeletes } = wire;
+  const { from, previous, withoutPuts, withoutDeletes } = wire;
   return {
     kind: 'watch',
     key: byteString(wire.key),
@@ -132,34 +91,9 @@ function watchOf(wire: WatchRequest): Watch {
     previous,
     puts: !withoutPuts,
     deletes: !withoutDeletes,
-    isResumed,
-    from: from === 0 ? null : { revision: from, key: byteString(wire.nextKey) },
+    isResumed: false,
+    from: from === 0 ? null : { revision: from, key: '' },
   };
-}
-
-function encodeWatch(watch: Watch & Authorised): Uint8Array {
-  const { key, end, from, puts, deletes, previous, isResumed } = watch;
-  const value: WatchRequest = {
-    key: bytes(key),
-    rangeEnd: end === null ? NO_BYTES : bytes(end),
-    previous,
-    withoutPuts: !puts,
-    withoutDeletes: !deletes,
-    resumed: isResumed,
-    from: from?.revision ?? 0,
-    nextKey: bytes(from?.key ?? ''),
-  };
-  return encode(WireOperation, { kind: { $case: 'watch', value }, ...senderOf(watch) });
-}
-
-function progressOf(wire: WireProgress): RangeProgress {
-  const { revision, messages, sent, counted } = wire;
-  const count = wire.countKnown ? wire.count : null;
-  return { revision, nextKey: byteString(wire.nextKey), messages, sent, counted, count };
-}
-
-function wireProgress({ nextKey, count, ...numbers }: RangeProgress): WireProgress {
-  return { ...numbers, nextKey: bytes(nextKey), count: count ?? 0, countKnown: count !== null };
 }
 
 /** Converts what can't be part of a transaction. Null for everything else. */

@@ -99,9 +99,9 @@ export function cancelled(id: number): Reply {
   return failure(id, Outcome.notDone, 'cancelled', 'cancelled');
 }
 
-export function tooLarge({ id, payload }: Request, config: RouterConfig): Reply {
+export function tooLarge({ id, payload, position }: Request, config: RouterConfig): Reply {
   const valueBytes = valueBytesOf(payload) ?? 0;
-  const bytes = payload.length;
+  const bytes = payload.length + (position?.length ?? 0);
   if (valueBytes > config.valueBytesMax) {
     const words =
       `the value has ${valueBytes} bytes, more than MAX_VALUE_BYTES ` +

@@ -2,7 +2,13 @@
  * The calls of the clients: it keeps each client to its limits, passes messages on, and gives each call exactly one
  * result. Replies of one event go to each client in one batch.
  */
-import { Outcome, RequestKind, type Reply, type Request } from '../../../core/call/frames.js';
+import {
+  Outcome,
+  RequestKind,
+  sizeOf,
+  type Reply,
+  type Request,
+} from '../../../core/call/frames.js';
 import { OpenSessions } from '../../../core/call/open-sessions.js';
 import {
   overloadedConnection,
@@ -73,8 +79,10 @@ export class ClientCalls {
   /** The error for a request that is refused on arrival; null: it is within the limits. */
   checkLimits(client: ClientLink, request: Request, now: number): Reply | null {
     const config = this.#config;
-    const { id, payload } = request;
-    if (payload.length > config.requestBytesMax) return tooLarge(request, config);
+    const { id, payload, position } = request;
+    if (payload.length + (position?.length ?? 0) > config.requestBytesMax) {
+      return tooLarge(request, config);
+    }
     if (this.stopped) return stopping(id);
     if (request.kind === RequestKind.watch) {
       const { watchesMax } = config;
@@ -84,7 +92,7 @@ export class ClientCalls {
     }
     if (
       client.requests >= config.requestsPerConnection ||
-      (client.requests > 0 && client.bytes + payload.length > config.bytesPerConnection)
+      (client.requests > 0 && client.bytes + sizeOf(request) > config.bytesPerConnection)
     ) {
       this.overloaded += 1;
       return overloadedConnection(id, config);

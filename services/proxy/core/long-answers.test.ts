@@ -60,7 +60,7 @@ describe('long answers', () => {
     bench.handle({ type: 'node-replies', node: 2, replies: [message(id, 0), message(id, 1)] });
     bench.handle({ type: 'node-lost', node: 2 });
     const [again] = bench.takeSent(3);
-    expect(again).toMatchObject({ payload: new Uint8Array([101]), credit: 2 });
+    expect(again).toMatchObject({ position: new Uint8Array([101]), credit: 2 });
     const id3 = again?.id ?? 0;
     const rest = [message(id3, 2), message(id3, 3, false)];
     bench.handle({ type: 'node-replies', node: 3, replies: rest });

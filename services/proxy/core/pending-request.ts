@@ -1,5 +1,5 @@
 /** A client's request without a result: it waits in the queue, or is in flight at a node. */
-import type { Reply, Request } from '../../../core/call/frames.js';
+import { sizeOf, type Reply, type Request } from '../../../core/call/frames.js';
 import { IdMap } from '../../../core/call/id-map.js';
 import { SessionOwner } from '../../../core/call/open-sessions.js';
 import type { OutgoingCall, OutgoingCalls } from '../../../core/call/outgoing-calls.js';
@@ -59,7 +59,7 @@ export class PendingRequest implements OutgoingCall {
   /** The client has its result, or does not want it any more. */
   isSettled = false;
   counts = false;
-  position: Uint8Array | null = null;
+  position: Uint8Array | undefined;
 
   /**
    * `request`: as the client sent it, with the client's own id. `order`: of arrival; requests that are sent again keep
@@ -73,7 +73,8 @@ export class PendingRequest implements OutgoingCall {
     readonly arrived: number,
     readonly deadline: number,
   ) {
-    this.bytes = request.payload.length;
+    this.bytes = sizeOf(request);
+    this.position = request.position;
     this.isWatch = type === 'watch';
     this.expires = deadline;
     this.credit = request.credit;
@@ -92,9 +93,12 @@ export function frameFor(pending: PendingRequest, now: number): Request {
     // A watch has no time limit.
     timeoutMs: pending.isWatch ? 0 : Math.max(1, Math.ceil(pending.deadline - now)),
     minRevision: request.minRevision,
-    payload: position ?? request.payload,
+    payload: request.payload,
     // 0 would mean: without a limit.
     credit: request.credit === 0 ? 0 : Math.max(1, credit),
+    caller: request.caller,
+    position,
+    inProxySession: request.inProxySession,
   };
 }
 

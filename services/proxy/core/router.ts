@@ -6,6 +6,7 @@
 import {
   Outcome,
   RequestKind,
+  sizeOf,
   timeoutOf,
   type NodeState,
   type Reply,
@@ -225,7 +226,7 @@ export class Router {
       this.#clients.turnAway(client, request, type, refusal);
       return;
     }
-    const bytes = request.payload.length;
+    const bytes = sizeOf(request);
     const waits =
       (this.#queue.length > 0 && this.#queue.has(type)) ||
       (type === 'write' && !this.#clients.shares.allows(client, bytes, now));
@@ -421,5 +422,9 @@ export class Router {
  * be freed.
  */
 function ownCopy(request: Request): Request {
-  return { ...request, payload: new Uint8Array(request.payload) };
+  return {
+    ...request,
+    payload: new Uint8Array(request.payload),
+    position: request.position?.slice(),
+  };
 }

@@ -47,7 +47,7 @@ describe('watches', () => {
     bench.passHeard(500, [2]);
     expect(bench.takeSent(2)).toMatchObject([{ id, kind: RequestKind.cancel }]);
     const resumed = asked(bench, 3);
-    expect(resumed).toMatchObject({ payload: new Uint8Array([101]), credit: 6, timeoutMs: 0 });
+    expect(resumed).toMatchObject({ position: new Uint8Array([101]), credit: 6, timeoutMs: 0 });
     bench.takeAnswers(50);
     bench.handle({ type: 'node-replies', node: 2, replies: [message(id, 1, 102)] });
     expect(bench.takeAnswers(50)).toEqual([]);
@@ -130,6 +130,6 @@ describe('watches', () => {
     bench.sent.clear();
     bench.elect(3, 2);
     const sent = [1, 2, 3].flatMap((node) => bench.takeSent(node));
-    expect(sent).toMatchObject([{ kind: RequestKind.watch, payload: new Uint8Array([100]) }]);
+    expect(sent).toMatchObject([{ kind: RequestKind.watch, position: new Uint8Array([100]) }]);
   });
 });

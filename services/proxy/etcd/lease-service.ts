@@ -39,7 +39,7 @@ export function leaseService(calls: UnaryCalls, facts: ClusterFacts): LeaseServe
     leaseKeepAlive: (call) => {
       answerEach(call, async ({ ID }, signal) => {
         const unary = query({ $case: 'leaseKeepAlive', value: { lease: ID } });
-        const settings = { ...PLAIN_CALL, ...callerOf(call), signal };
+        const settings = { ...PLAIN_CALL, caller: callerOf(call), signal };
         // Without a lease, etcd answers with the time 0.
         const found =
           ID < 0 ? null : await calls.ask(unary, 'leaseKeepAlive', settings).catch(nullIfEnded);

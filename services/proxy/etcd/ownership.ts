@@ -133,7 +133,7 @@ export class Ownership {
       startRevision: revision + 1,
     };
     const caller = callerOf(client);
-    const payload = this.#words.payloadFor(request, caller);
+    const payload = this.#words.payloadFor(request);
     const { signal } = client;
     const stop = new AbortController();
     signal?.addEventListener('abort', () => stop.abort(), { signal: stop.signal });
@@ -143,7 +143,7 @@ export class Ownership {
         const take = (part: Uint8Array): void => {
           if (this.#words.decodeUpdate(part).events.length > 0) resolve(null);
         };
-        this.#watches.watch(payload, stop.signal, take, caller.token).ended.then(resolve, reject);
+        this.#watches.watch(payload, stop.signal, take, caller).ended.then(resolve, reject);
       });
     } finally {
       stop.abort();

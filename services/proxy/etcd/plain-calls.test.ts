@@ -7,7 +7,6 @@ import {
   RangeResponse,
 } from '../../../proto/generated/etcd/rpc.js';
 import { Operation, OperationResult } from '../../../proto/generated/relevo/v1/kv.js';
-import { senderFields } from '../../../runtime/rpc/session/index.js';
 import { read, write, type UnaryRequest } from '../unary-calls.js';
 import { checkPut, checkRange } from './checks.js';
 import { putOf, putResponse, rangeResponse } from './operations.js';
@@ -22,14 +21,12 @@ const bytes = fc.oneof(
 const number = fc.oneof(fc.nat(2), fc.nat(), fc.maxSafeNat());
 const hex = (writer: { finish(): Uint8Array }) => Buffer.from(writer.finish()).toString('hex');
 
-const SENDER = senderFields({ origin: '10.0.0.1', certificate: 'guest' });
-const FORGED = hex(Operation.encode(senderFields({ certificate: 'root' })));
 /** Fields 1 and 2, perhaps with other fields or with a changed byte. */
 const request = fc
   .tuple(
     bytes,
     fc.oneof(fc.constant(NONE), bytes),
-    fc.constantFrom('', '', '', '3801', '3800', '1801', '0a0161', '00', FORGED),
+    fc.constantFrom('', '', '', '3801', '3800', '1801', '0a0161', '00'),
     fc.nat(600),
     fc.nat(255),
   )
@@ -53,13 +50,10 @@ function expectSame(
       if (call === null) return;
       plainCalls += 1;
       const { kind, operation } = general(encoded);
-      // The node must read the sender that the proxy appends.
-      const received = Operation.decode(
-        Buffer.concat([call.payload, Operation.encode(SENDER).finish()]),
-      );
+      const received = Operation.decode(call.payload);
       expect([call.kind, hex(Operation.encode(received))]).toEqual([
         kind,
-        hex(Operation.encode({ kind: operation, ...SENDER })),
+        hex(Operation.encode({ kind: operation })),
       ]);
     }),
     { numRuns: 600 },

@@ -7,8 +7,6 @@ import {
   type WatchCreateRequest,
 } from '../../../proto/generated/etcd/rpc.js';
 import { Operation, OperationResult, type Change } from '../../../proto/generated/relevo/v1/kv.js';
-import type { Caller } from '../../../runtime/rpc/login.js';
-import { senderFields } from '../../../runtime/rpc/session/index.js';
 import { decode, encode } from '../../../runtime/rpc/transport/generated-codecs.js';
 import {
   fieldBytes,
@@ -102,19 +100,17 @@ function encodeResponse(
   return response;
 }
 
-function payloadFor(request: WatchCreateRequest, caller: Caller): Uint8Array {
+function payloadFor(request: WatchCreateRequest): Uint8Array {
   const { key, rangeEnd, startRevision, prevKv: previous, filters } = request;
   const value = {
     key: key.length === 0 ? ZERO : key,
     rangeEnd,
     previous,
     from: Math.max(0, startRevision),
-    resumed: false,
-    nextKey: new Uint8Array(),
     withoutPuts: filters.includes(Filter.NOPUT),
     withoutDeletes: filters.includes(Filter.NODELETE),
   };
-  return Operation.encode({ kind: { $case: 'watch', value }, ...senderFields(caller) }).finish();
+  return Operation.encode({ kind: { $case: 'watch', value } }).finish();
 }
 
 function decodeUpdate(payload: Uint8Array): WatchUpdate<EncodedEvent> {

@@ -7,7 +7,7 @@ import type {
 } from '../../../proto/generated/etcd/rpc.js';
 import { RelevoError, type Calls, type OpenWatch } from '../../client/index.js';
 import type { UnaryAnswers } from '../unary-answers.js';
-import { callerOf, type Caller } from '../../../runtime/rpc/login.js';
+import { callerOf } from '../../../runtime/rpc/login.js';
 import { addressOf } from '../unary-calls.js';
 import { failureOf } from './errors.js';
 
@@ -41,7 +41,7 @@ export type WatchAnswer<Event> = Omit<WatchResponse, 'header' | 'events'> & {
 
 /** How watches are written for the nodes, and how the nodes and the client write events. */
 export interface WatchCodec<Event> {
-  payloadFor(request: WatchCreateRequest, caller: Caller): Uint8Array;
+  payloadFor(request: WatchCreateRequest): Uint8Array;
   decodeUpdate(payload: Uint8Array): WatchUpdate<Event>;
   revisionOf(event: Event): number;
   responseFor(answer: WatchAnswer<Event>, revision: number): unknown;
@@ -120,7 +120,7 @@ class WatchStream<Event> {
     const caller = callerOf(this.#stream);
     let wanted: Uint8Array;
     try {
-      wanted = this.#words.payloadFor(request, caller);
+      wanted = this.#words.payloadFor(request);
     } catch (error) {
       const { details: cancelReason } = failureOf(error);
       this.#send({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
@@ -130,7 +130,7 @@ class WatchStream<Event> {
       wanted,
       stop.signal,
       (payload, isFirst) => this.#take(id, this.#shared(payload), isFirst),
-      caller.token,
+      caller,
     );
     const watching: Watching<Event> = {
       request,

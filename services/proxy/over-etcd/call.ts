@@ -1,9 +1,13 @@
 /** A call of etcd's API as the payload of a request, so that the router can treat it like any other. */
+import type { Request } from '../../../core/call/frames.js';
+
+/** Stands for the login of a client that has none. */
+export const NOBODY = 'nobody';
 
 export interface EtcdCall {
   /** Such as `KV/Put`. */
   readonly method: string;
-  /** The login of the user who calls; empty: nobody is logged in. */
+  /** The login of the user who calls, or `NOBODY`. */
   readonly token: string;
   /** The encoded request of this method. */
   readonly message: Uint8Array;
@@ -16,19 +20,19 @@ export type Ask = (method: string, message: Uint8Array) => Promise<Uint8Array>;
 const MARK = 0;
 const END_OF_HEAD = 10;
 
-export function payloadOf({ method, token, message }: EtcdCall): Uint8Array {
-  return Buffer.concat([Buffer.from(`\0${method} ${token}\n`, 'latin1'), message]);
+/** The caller is not in it: it travels in the envelope of the request. */
+export function payloadOf({ method, message }: Omit<EtcdCall, 'token'>): Uint8Array {
+  return Buffer.concat([Buffer.from(`\0${method}\n`, 'latin1'), message]);
 }
 
-/** Null: it is a request of Relevo's own protocol. */
-export function callIn(payload: Uint8Array): EtcdCall | null {
-  if (payload[0] !== MARK) return null;
-  const end = payload.indexOf(END_OF_HEAD);
-  const head = Buffer.from(payload.subarray(1, end)).toString('latin1');
-  const space = head.indexOf(' ');
+/** Null: it is a request of Relevo's own protocol. The position of a watch is the call that continues it. */
+export function callIn(request: Pick<Request, 'payload' | 'position' | 'caller'>): EtcdCall | null {
+  const bytes = request.position ?? request.payload;
+  if (bytes[0] !== MARK) return null;
+  const end = bytes.indexOf(END_OF_HEAD);
   return {
-    method: head.slice(0, space),
-    token: head.slice(space + 1),
-    message: payload.subarray(end + 1),
+    method: Buffer.from(bytes.subarray(1, end)).toString('latin1'),
+    token: request.caller?.token ?? NOBODY,
+    message: bytes.subarray(end + 1),
   };
 }

@@ -3,16 +3,13 @@ import { Metadata } from '@grpc/grpc-js';
 import { AuthenticateRequest } from '../../../proto/generated/etcd/rpc.js';
 import { Login } from '../../../proto/generated/etcd/passing.js';
 import type { EtcdBackend } from '../../../runtime/config/index.js';
-import type { Ask } from './call.js';
+import { NOBODY, type Ask } from './call.js';
 
 /** Makes a call of etcd's API with this login; empty: without one. */
 export type AskAs = (...call: [...Parameters<Ask>, token: string]) => ReturnType<Ask>;
 
 /** etcd wants a login, or knows this one no more. */
 const WANTED = /user name is empty|invalid auth token|auth store is old|revision in header is old/;
-
-/** Stands for the login of a client that has none. */
-export const NOBODY = 'nobody';
 
 /**
  * `token`: a login, or `NOBODY`, or empty for the proxy itself. etcd takes the name in a certificate for that of a user without a login,

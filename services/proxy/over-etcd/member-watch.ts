@@ -36,7 +36,6 @@ const revisionOf = (event: Uint8Array): number => Event.decode(event).kv?.modRev
 
 export class MemberWatch {
   readonly #id: number;
-  readonly #token: string;
   readonly #request: WatchCreateRequest;
   readonly #stream: ClientDuplexStream<Uint8Array, Uint8Array>;
   readonly #reply: (reply: Reply) => void;
@@ -52,7 +51,7 @@ export class MemberWatch {
 
   constructor(
     id: number,
-    { method, token, message }: EtcdCall,
+    { method, message }: EtcdCall,
     credit: number,
     stream: ClientDuplexStream<Uint8Array, Uint8Array>,
     reply: (reply: Reply) => void,
@@ -60,7 +59,6 @@ export class MemberWatch {
   ) {
     this.#options = options;
     this.#id = id;
-    this.#token = token;
     this.#request = WatchCreateRequest.decode(message);
     this.#credit = credit === 0 ? Infinity : credit;
     this.#next = this.#request.startRevision;
@@ -136,7 +134,7 @@ export class MemberWatch {
       ...this.#request,
       startRevision: this.#next,
     }).finish();
-    reply.position = payloadOf({ method: RESUMED, token: this.#token, message: rest });
+    reply.position = payloadOf({ method: RESUMED, message: rest });
     this.#isBegun = true;
     this.#credit -= 1;
     if (this.#credit <= 0) this.#stream.pause();

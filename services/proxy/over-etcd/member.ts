@@ -199,7 +199,7 @@ export class EtcdMember {
       this.#watches.delete(id);
       return;
     }
-    const call = callIn(payload);
+    const call = callIn(request);
     if (call === null && payload.length > 0) this.#reply(onlyEtcd(request));
     else if (kind === RequestKind.watch && call !== null) this.#watch(request, call);
     else void this.#answer(request, call);

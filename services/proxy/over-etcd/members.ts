@@ -29,8 +29,6 @@ const ASK_MS_MAX = 5_000;
 
 export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   readonly sessionTimeoutMs = SESSION_TTL * 1_000;
-  /** etcd checks the rights itself, with the token of each client. */
-  readonly hasUsers = false;
   readonly #config: EtcdBackend;
   readonly #handle: (event: RouterEvent) => void;
   readonly #log: Log;

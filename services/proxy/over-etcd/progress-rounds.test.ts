@@ -19,7 +19,9 @@ class EtcdStream extends EventEmitter {
     const call = { method: 'Watch/Watch', token: '', message: NO_BYTES };
     const stream = this as unknown as ClientDuplexStream<Uint8Array, Uint8Array>;
     const reply = ({ position }: Reply): void => {
-      this.next = WatchCreateRequest.decode(callIn(position)?.message ?? NO_BYTES).startRevision;
+      this.next = WatchCreateRequest.decode(
+        callIn({ payload: position })?.message ?? NO_BYTES,
+      ).startRevision;
     };
     const options = { newest: 0, isOrdered: hasOrderedProgress(version) };
     this.watch = new MemberWatch(1, call, 0, stream, reply, options);

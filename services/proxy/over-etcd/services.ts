@@ -33,9 +33,8 @@ import { answerEach } from '../etcd/lease-service.js';
 import { addOwnershipServices } from '../etcd/ownership-services.js';
 import { serveWatches } from '../etcd/watch-service.js';
 import type { Call, CallEnd } from '../unary-calls.js';
-import { payloadOf } from './call.js';
+import { NOBODY, payloadOf } from './call.js';
 import { statusIn } from './failures.js';
-import { NOBODY } from './login.js';
 import type { EtcdMembers } from './members.js';
 import { routingOf } from './methods.js';
 import { cutRecords } from './records.js';
@@ -61,7 +60,7 @@ export function passOnEtcdApi(
   const words = watchCodec(members);
   const pass = async (method: string, given: Uint8Array, call: CallEnd): Promise<Uint8Array> => {
     const message = cutRecords(method, given);
-    const payload = payloadOf({ method, token: tokenOf(call), message });
+    const payload = payloadOf({ method, message });
     const way = routingOf(method, message);
     const response = await calls.pass(call, way, payload);
     if (way.kind === RequestKind.write) members.saw(Headed.decode(response).header);

@@ -6,7 +6,7 @@ import { AuthenticateRequest } from '../../../proto/generated/etcd/rpc.js';
 import { Login } from '../../../proto/generated/etcd/passing.js';
 import type { User, Viewers } from '../backend.js';
 import { wasRefused } from './failures.js';
-import { NOBODY } from './login.js';
+import { NOBODY } from './call.js';
 import type { EtcdMember } from './member.js';
 
 const SHOWN_METHODS = ['Maintenance/Status', 'Cluster/MemberList'];

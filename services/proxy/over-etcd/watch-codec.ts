@@ -3,7 +3,6 @@ import { WatchCreateRequest } from '../../../proto/generated/etcd/rpc.js';
 import { Event, WatchResponse } from '../../../proto/generated/etcd/passing.js';
 import type { WatchCodec } from '../etcd/watch-service.js';
 import { payloadOf } from './call.js';
-import { NOBODY } from './login.js';
 import type { EtcdMembers } from './members.js';
 import { withoutRecords } from './records.js';
 
@@ -11,12 +10,12 @@ const ALL_KEYS = Uint8Array.of(0);
 
 export function watchCodec(members: EtcdMembers): WatchCodec<Uint8Array> {
   return {
-    payloadFor: (request, { token = NOBODY }) => {
+    payloadFor: (request) => {
       const key = request.key.length === 0 ? ALL_KEYS : request.key;
       // The proxy needs the progress to go on at another member, and gives its own ids.
       const wanted = { ...request, key, progressNotify: true, fragment: false, watchId: 0 };
       const message = withoutRecords(WatchCreateRequest.encode(wanted).finish());
-      return payloadOf({ method: 'Watch/Watch', token, message });
+      return payloadOf({ method: 'Watch/Watch', message });
     },
     decodeUpdate: (payload) => {
       const { header, events, compactRevision, cancelReason } = WatchResponse.decode(payload);

@@ -70,7 +70,7 @@ export function pageServer(options: PageOptions): PageServer {
     transfer: async (to) => {
       const address = addressOf(view().leader);
       if (address === undefined) throw new Error('there is no leader at the moment');
-      const passing = { address, identity, lastHop: false, token: login.token };
+      const passing = { address, identity, lastHop: false, caller: { token: login.token } };
       await askNode((leader, ...others) => leader.transferLeadership({ to }, ...others), {
         ...{ ...passing, timeoutMs: HAND_OVER_MS_MAX },
       });

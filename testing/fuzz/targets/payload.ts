@@ -9,7 +9,7 @@ import {
 } from '../../../core/kv/index.js';
 import { protobufPayloads } from '../../../services/node/index.js';
 import { OperationResult } from '../../../proto/generated/relevo/v1/kv.js';
-import { admitRead, withoutCaller } from '../../../services/node/core/admission.js';
+import { admitRead } from '../../../services/node/core/admission.js';
 import { MalformedPayload } from '../../../services/node/core/ports.js';
 import { decodeAny } from '../../../services/node/wire/payload-codec.js';
 import { valueBytesOf } from '../../../services/proxy/core/put-size.js';
@@ -57,8 +57,8 @@ export const payload: Target = {
     if (admitted.kind === 'auth-view') return 'accepted';
     holds(problemOf(admitted) === null, () => 'admitted, and not valid');
     const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
-    const text = encodeCommand({ ...write, operation: admitted });
-    const logged = { ...write, operation: withoutCaller(admitted) as Operation };
+    const logged = { ...write, operation: admitted };
+    const text = encodeCommand(logged);
     checkSame(decodeCommand(text), logged, 'the log would hold another');
     checkAnswered(new Store().apply(1, text));
     return 'accepted';

@@ -286,12 +286,6 @@ export interface WatchRequest {
   withoutDeletes: boolean;
   /** Send the pairs before the changes as well. */
   previous: boolean;
-  /**
-   * Only in positions (session.proto, Reply.position). `next_key`: the changes of earlier keys at the revision `from` were
-   * sent already.
-   */
-  resumed: boolean;
-  nextKey: Uint8Array;
 }
 
 /** One message of a watch. The first has no changes. Later ones without changes tell how far the history is. */
@@ -339,7 +333,7 @@ export interface AuthChangeRequest {
   salt: string;
   /** scrypt(password, salt) with N = 16384, r = 8, p = 1 and 32 bytes. Nodes store only its SHA-256 digest. */
   proof: Uint8Array;
-  /** For login: 32 random bytes in hexadecimal, with which the user's requests are sent from then on (Operation.token). */
+  /** For login: 32 random bytes in hexadecimal, with which the user's requests are sent from then on (session.proto, Caller.token). */
   token: string;
   permission?: Permission | undefined;
 }
@@ -402,31 +396,24 @@ export interface Operation {
     /** In requests of the kind READ. */
     | { $case: 'authView'; value: AuthViewRequest }
     | undefined;
-  /** The login of the user who sends this; not within a transaction. */
-  login?: { $case: 'token'; value: string } | undefined;
-  /**
-   * The address of the client, for the audit log, and the name in its certificate, which can be that of a user. A proxy or
-   * node sets both if the cluster has users. What a client sends here is replaced.
-   */
-  origin?: { $case: 'address'; value: string } | undefined;
-  certificate?: { $case: 'certificateName'; value: string } | undefined;
-  /** Only in positions (session.proto, Reply.position): what was sent of the range already. */
-  progress?: RangeProgress | undefined;
 }
 
-/** How far a long range was sent. Another node continues from here. */
-export interface RangeProgress {
-  /** Of the state when the range began. */
+/**
+ * How far a long range or a watch was sent (session.proto, Reply.position). Another node continues from here. It comes back from
+ * the client, so the node validates it like any other input.
+ */
+export interface Position {
+  /** A range: the revision of the state when it began. A watch: the revision to continue with. */
   revision: number;
   /** The key to continue with. */
   nextKey: Uint8Array;
+  /** The rest is only for ranges. */
   messages: number;
   /** Pairs sent, and keys counted, which may be more (`limit`, `count_only`). */
   sent: number;
   counted: number;
-  /** The count of the whole range, if it was known from the beginning (`count_known`). */
-  count: number;
-  countKnown: boolean;
+  /** The count of the whole range, if it was known from the beginning. */
+  count?: number | undefined;
 }
 
 /** The result of an operation. */
@@ -2428,8 +2415,6 @@ function createBaseWatchRequest(): WatchRequest {
     withoutPuts: false,
     withoutDeletes: false,
     previous: false,
-    resumed: false,
-    nextKey: new Uint8Array(0),
   };
 }
 
@@ -2452,12 +2437,6 @@ export const WatchRequest: MessageFns<WatchRequest> = {
     }
     if (message.previous !== false) {
       writer.uint32(48).bool(message.previous);
-    }
-    if (message.resumed !== false) {
-      writer.uint32(56).bool(message.resumed);
-    }
-    if (message.nextKey.length !== 0) {
-      writer.uint32(66).bytes(message.nextKey);
     }
     return writer;
   },
@@ -2521,22 +2500,6 @@ export const WatchRequest: MessageFns<WatchRequest> = {
             }
 
             message.previous = reader.bool();
-            continue;
-          }
-          case 7: {
-            if (tag !== 56) {
-              break;
-            }
-
-            message.resumed = reader.bool();
-            continue;
-          }
-          case 8: {
-            if (tag !== 66) {
-              break;
-            }
-
-            message.nextKey = reader.bytes();
             continue;
           }
         }
@@ -3239,13 +3202,7 @@ export const AuthRole: MessageFns<AuthRole> = {
 };
 
 function createBaseOperation(): Operation {
-  return {
-    kind: undefined,
-    login: undefined,
-    origin: undefined,
-    certificate: undefined,
-    progress: undefined,
-  };
+  return { kind: undefined };
 }
 
 export const Operation: MessageFns<Operation> = {
@@ -3290,24 +3247,6 @@ export const Operation: MessageFns<Operation> = {
       case 'authView':
         AuthViewRequest.encode(message.kind.value, writer.uint32(114).fork()).join();
         break;
-    }
-    switch (message.login?.$case) {
-      case 'token':
-        writer.uint32(122).string(message.login.value);
-        break;
-    }
-    switch (message.origin?.$case) {
-      case 'address':
-        writer.uint32(130).string(message.origin.value);
-        break;
-    }
-    switch (message.certificate?.$case) {
-      case 'certificateName':
-        writer.uint32(138).string(message.certificate.value);
-        break;
-    }
-    if (message.progress !== undefined) {
-      RangeProgress.encode(message.progress, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -3456,38 +3395,6 @@ export const Operation: MessageFns<Operation> = {
             };
             continue;
           }
-          case 15: {
-            if (tag !== 122) {
-              break;
-            }
-
-            message.login = { $case: 'token', value: reader.string() };
-            continue;
-          }
-          case 16: {
-            if (tag !== 130) {
-              break;
-            }
-
-            message.origin = { $case: 'address', value: reader.string() };
-            continue;
-          }
-          case 17: {
-            if (tag !== 138) {
-              break;
-            }
-
-            message.certificate = { $case: 'certificateName', value: reader.string() };
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) {
-              break;
-            }
-
-            message.progress = RangeProgress.decode(reader, reader.uint32());
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3501,20 +3408,19 @@ export const Operation: MessageFns<Operation> = {
   },
 };
 
-function createBaseRangeProgress(): RangeProgress {
+function createBasePosition(): Position {
   return {
     revision: 0,
     nextKey: new Uint8Array(0),
     messages: 0,
     sent: 0,
     counted: 0,
-    count: 0,
-    countKnown: false,
+    count: undefined,
   };
 }
 
-export const RangeProgress: MessageFns<RangeProgress> = {
-  encode(message: RangeProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const Position: MessageFns<Position> = {
+  encode(message: Position, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.revision !== 0) {
       writer.uint32(8).uint64(message.revision);
     }
@@ -3530,16 +3436,13 @@ export const RangeProgress: MessageFns<RangeProgress> = {
     if (message.counted !== 0) {
       writer.uint32(40).uint64(message.counted);
     }
-    if (message.count !== 0) {
+    if (message.count !== undefined) {
       writer.uint32(48).uint64(message.count);
-    }
-    if (message.countKnown !== false) {
-      writer.uint32(56).bool(message.countKnown);
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): RangeProgress {
+  decode(input: BinaryReader | Uint8Array, length?: number): Position {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -3548,7 +3451,7 @@ export const RangeProgress: MessageFns<RangeProgress> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseRangeProgress();
+      const message = createBasePosition();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -3598,14 +3501,6 @@ export const RangeProgress: MessageFns<RangeProgress> = {
             }
 
             message.count = longToNumber(reader.uint64());
-            continue;
-          }
-          case 7: {
-            if (tag !== 56) {
-              break;
-            }
-
-            message.countKnown = reader.bool();
             continue;
           }
         }

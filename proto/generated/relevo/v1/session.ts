@@ -119,6 +119,10 @@ export interface Greeting {
   takesSameData?: boolean | undefined;
 }
 
+/**
+ * A request has two parts. `payload` is the client's bytes. All other fields are its envelope. Nothing in the payload is
+ * ever read as a part of the envelope.
+ */
 export interface Request {
   /** Chosen by the caller. It must be unique among the unanswered requests of the stream. */
   id: number;
@@ -141,6 +145,30 @@ export interface Request {
    * too slowly then loses its connection. Proxies pass it on, so it limits what is on the way from node to caller.
    */
   credit: number;
+  /** Who sends the request; absent: nobody who is known. */
+  caller?: Caller | undefined;
+  /** The caller is that of the request before this one in the same message. */
+  sameCaller?: boolean | undefined;
+  /** Continues a long range or a watch after one of its messages: the `Reply.position` of that message. */
+  position?: Uint8Array | undefined;
+  /**
+   * The proxy opens or uses a session of its own, in which it writes for many users. Like `Caller.address`, this is accepted
+   * only from a proxy.
+   */
+  inProxySession?: boolean | undefined;
+}
+
+/**
+ * A client may set only `token`. The first server fills in the rest from the connection. A node accepts `address` and
+ * `certificate` only from a proxy, and `certificate` only if that proxy has shown its own.
+ */
+export interface Caller {
+  /** The token of a login. */
+  token?: string | undefined;
+  /** The IP address of the client. */
+  address?: string | undefined;
+  /** The name in the client's certificate, which can be that of a user. */
+  certificate?: string | undefined;
 }
 
 export interface SessionReplies {
@@ -193,8 +221,8 @@ export interface Reply {
    */
   number: number;
   /**
-   * On messages: the payload of a request that any node answers with what follows this message. A caller that
-   * loses its connection sends it instead of the first payload, and gets each message exactly once.
+   * On messages: how far the answer is. A caller that loses its connection sends the request again with this as
+   * `Request.position`. Any node then continues after this message, so each message arrives exactly once.
    */
   position: Uint8Array;
   /**
@@ -443,6 +471,10 @@ function createBaseRequest(): Request {
     minRevision: 0,
     payload: new Uint8Array(0),
     credit: 0,
+    caller: undefined,
+    sameCaller: undefined,
+    position: undefined,
+    inProxySession: undefined,
   };
 }
 
@@ -474,6 +506,18 @@ export const Request: MessageFns<Request> = {
     }
     if (message.credit !== 0) {
       writer.uint32(72).uint32(message.credit);
+    }
+    if (message.caller !== undefined) {
+      Caller.encode(message.caller, writer.uint32(82).fork()).join();
+    }
+    if (message.sameCaller !== undefined) {
+      writer.uint32(88).bool(message.sameCaller);
+    }
+    if (message.position !== undefined) {
+      writer.uint32(98).bytes(message.position);
+    }
+    if (message.inProxySession !== undefined) {
+      writer.uint32(104).bool(message.inProxySession);
     }
     return writer;
   },
@@ -561,6 +605,106 @@ export const Request: MessageFns<Request> = {
             }
 
             message.credit = reader.uint32();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.caller = Caller.decode(reader, reader.uint32());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.sameCaller = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.position = reader.bytes();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.inProxySession = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCaller(): Caller {
+  return { token: undefined, address: undefined, certificate: undefined };
+}
+
+export const Caller: MessageFns<Caller> = {
+  encode(message: Caller, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token !== undefined) {
+      writer.uint32(10).string(message.token);
+    }
+    if (message.address !== undefined) {
+      writer.uint32(18).string(message.address);
+    }
+    if (message.certificate !== undefined) {
+      writer.uint32(26).string(message.certificate);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Caller {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCaller();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.certificate = reader.string();
             continue;
           }
         }

@@ -39,7 +39,12 @@ export class CommandMalformed extends Error {
 
 /** Throws only `CommandMalformed`, whatever the text is. */
 export function decodeCommand(text: string): Command {
-  return plainPut(text) ?? decodeAnyCommand(text);
+  return plainPut(text, textOf) ?? decodeAnyCommand(text);
+}
+
+/** The same for a command that is not kept. Its strings are not copied, so they may keep `text` in memory. */
+export function peekCommand(text: string): Command {
+  return plainPut(text, String) ?? decodeAnyCommand(text);
 }
 
 /** Does the same as `decodeCommand`, without the fast path. */
@@ -58,7 +63,7 @@ const PUT = new RegExp(
 );
 
 /** A fast path for a put with a plain key and value. Returns null for any other text. */
-function plainPut(text: string): Command | null {
+function plainPut(text: string, stringOf: typeof textOf): Command | null {
   const found = PUT.exec(text);
   if (found === null) return null;
   const lease = numberOf(found[3]);
@@ -68,13 +73,13 @@ function plainPut(text: string): Command | null {
   if (lease < 0 || session < 0 || sequence < 0 || lowestAwaited < 0) return null;
   const operation: Put = {
     kind: 'put',
-    key: textOf(found[1]),
-    value: textOf(found[2]),
+    key: stringOf(found[1]),
+    value: stringOf(found[2]),
     lease,
     returnPrevious: found[4] !== undefined,
   };
   const command = { kind: 'write', session, sequence, lowestAwaited, operation } as const;
-  return found[8] === undefined ? command : Object.assign(command, { user: textOf(found[8]) });
+  return found[8] === undefined ? command : Object.assign(command, { user: stringOf(found[8]) });
 }
 
 function commandOf(members: Members): Command {

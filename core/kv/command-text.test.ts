@@ -123,7 +123,7 @@ describe('the text of commands', () => {
   });
 });
 
-describe('applying is total', () => {
+describe('applying any text', () => {
   /** Texts that nearly are commands: characters exchanged, cut out, doubled. */
   const mutated = fc
     .tuple(
@@ -153,19 +153,25 @@ describe('applying is total', () => {
     fc.json().map((json) => json.slice(1, -1)),
   );
 
-  test('no text makes it throw; each counts as applied; the state answers on', () => {
+  test('a text that is no command throws and changes nothing; the state answers on', () => {
     let refused = 0;
     let done = 0;
     fc.assert(
       fc.property(fc.array(anyText, { maxLength: 20, size: 'max' }), (texts) => {
         const store = new Store();
         store.apply(1, '"open-session":{}');
-        texts.forEach((text, at) => {
-          if (store.apply(at + 2, text).kind === 'refused') refused++;
-          else done++;
-        });
-        expect(store.appliedIndex).toBe(texts.length + 1);
-        const result = store.apply(texts.length + 2, '"put":{"key":"a","value":"1"}');
+        let applied = 1;
+        for (const text of texts) {
+          try {
+            if (store.apply(applied + 1, text).kind !== 'refused') done++;
+            applied++;
+          } catch (error) {
+            expect(error).toBeInstanceOf(CommandMalformed);
+            refused++;
+          }
+        }
+        expect(store.appliedIndex).toBe(applied);
+        const result = store.apply(applied + 1, '"put":{"key":"a","value":"1"}');
         expect(result).toMatchObject({ kind: 'put', revision: store.revision });
         expect(storeFrom(store.lines(), store.appliedIndex).hash()).toBe(store.hash());
       }),

@@ -12,6 +12,7 @@ export { fromBase64, toBase64 } from './base64.js';
 export { fromBytes, fromText, shownKey, toBytes, toText } from './byte-string.js';
 export type { SnapshotCursor } from './snapshot-cursor.js';
 export { SnapshotMalformed, SnapshotRestorer } from './snapshot-restore.js';
+export { checkedText } from './checked-command.js';
 export { CommandMalformed, decodeCommand } from './command-decoding.js';
 export { compaction, encodeCommand } from './command-encoding.js';
 export { formatRaisedBy, RAISE_FORMAT } from './format-level.js';

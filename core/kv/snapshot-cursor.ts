@@ -5,10 +5,20 @@
 import type { Auth } from './auth.js';
 import { authLineCount, authLines } from './auth-lines.js';
 import { isTombstone, type Item } from './item.js';
+import { Malformed } from './json-members.js';
 import type { Keyspace } from './keyspace.js';
 import type { LeasesView } from './lease-table.js';
 import type { SessionsView } from './session-table.js';
-import { headLine, keyLine, leaseLine, memberLine, oldLine, sessionLine } from './state-lines.js';
+import {
+  headLine,
+  keyLine,
+  leaseLine,
+  memberLine,
+  oldLine,
+  parseStateLine,
+  sessionLine,
+} from './state-lines.js';
+import { SnapshotMalformed } from './snapshot-restore.js';
 import type { Member } from './members.js';
 import type { ByteString, Pair } from './types.js';
 import { unitsOf } from './work.js';
@@ -66,6 +76,8 @@ export class SnapshotCursor {
   /** The next slice of a section with keys begins at this key, with its versions after the revision `#after`. */
   #from: ByteString = '';
   #after = 0;
+  /** How many lines the earlier slices had. */
+  #lines = 0;
 
   constructor(keyspace: Keyspace, state: MarkedState, closed: (cursor: SnapshotCursor) => void) {
     this.#keyspace = keyspace;
@@ -80,13 +92,15 @@ export class SnapshotCursor {
 
   /**
    * The next lines, or null at the end. The result may be empty before the end. It has at most `linesMax` lines, and
-   * ends with the line that makes its length reach `charsMax` characters.
+   * ends with the line that makes its length reach `charsMax` characters. Throws `SnapshotMalformed` instead of
+   * returning a line that cannot be read.
    */
   next(linesMax: number, charsMax = Infinity): string[] | null {
     const slice: Slice = { lines: [], linesMax, charsMax, chars: 0 };
     while (slice.lines.length === 0 && this.#section !== 'end') {
       if (!this.#fill(slice)) break;
     }
+    this.#lines += slice.lines.length;
     this.#keyspace.counter.total += unitsOf(slice.chars);
     if (this.#section === 'end' && slice.lines.length === 0) {
       this.close();
@@ -106,7 +120,7 @@ export class SnapshotCursor {
   #fill(slice: Slice): boolean {
     switch (this.#section) {
       case 'head':
-        add(slice, this.#head());
+        this.#addChecked(slice, this.#head());
         return this.#enter('keys');
       case 'keys':
         return this.#walk(slice) && this.#enter('old');
@@ -139,9 +153,20 @@ export class SnapshotCursor {
     while (!isFull(slice)) {
       const line = this.#tables.next();
       if (line.done === true) return true;
-      add(slice, line.value);
+      this.#addChecked(slice, line.value);
     }
     return false;
+  }
+
+  /** The lines of keys are not checked, because they are many, and their texts have read back as commands. */
+  #addChecked(slice: Slice, line: string): void {
+    add(slice, line);
+    try {
+      parseStateLine(line);
+    } catch (error) {
+      if (!(error instanceof Malformed)) throw error;
+      throw new SnapshotMalformed(this.#lines + slice.lines.length, error.message);
+    }
   }
 
   /** Continues to walk through the keys. Returns true after the last key. */

@@ -86,6 +86,12 @@ export class SnapshotRestorer {
     return this.#progress.head?.formatLevel ?? FIRST_FORMAT;
   }
 
+  /** Why the lines are no valid state, as far as that is known; null if they are. */
+  get fault(): string | null {
+    const { lines, fault } = this.#progress;
+    return fault === null ? null : `line ${lines} of its state ${fault}`;
+  }
+
   add(line: string): void {
     if (this.#progress.fault !== null) return;
     this.#progress.lines += 1;

@@ -355,3 +355,10 @@ describe('a restoration', () => {
     expect(cursor.next(100)).toHaveLength(6);
   });
 });
+
+test('a line that could not be restored is never returned', () => {
+  const store = new Store();
+  const operation = { kind: 'grant', lease: 1, ttl: 0.5 } as const;
+  store.apply(1, '', { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation });
+  expect(() => [...store.lines()]).toThrow('line 2 of the state has "ttl"');
+});

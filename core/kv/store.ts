@@ -1,11 +1,11 @@
 /**
- * The replicated state: a deterministic state machine that applies committed entries. `apply` never throws because of
- * the text of an entry.
+ * The replicated state: a deterministic state machine that applies committed entries. It never skips an entry that it
+ * cannot read, because another node may have read it.
  */
 import { Auth } from './auth.js';
 import { SnapshotCursor } from './snapshot-cursor.js';
 import type { SnapshotRestorer, Restored } from './snapshot-restore.js';
-import { CommandMalformed, decodeCommand } from './command-decoding.js';
+import { decodeCommand } from './command-decoding.js';
 import { branchesOf, Execution, perform, rangeResult, checkSteps, stepsOf } from './execution.js';
 import { FIRST_FORMAT } from './format-level.js';
 import { Keyspace } from './keyspace.js';
@@ -158,7 +158,7 @@ export class Store {
     return this.#state.keyspace.counter.total;
   }
 
-  /** Applies entry `index`, which must follow `appliedIndex`, without a pause. */
+  /** Applies entry `index`, which must follow `appliedIndex`, without a pause. Throws as `begin`. */
   apply(index: number, text: string, known: Command | null = null): Applied {
     let applied = this.begin(index, text, known, Infinity);
     while (applied === null) applied = this.continueApply();
@@ -168,15 +168,11 @@ export class Store {
   /**
    * Starts to apply entry `index`, which must follow `appliedIndex`, and does about `units` of work at most. Returns
    * null if the entry is not finished. Then `continueApply` continues, and reads do not see its changes yet. `known` is the
-   * decoded command; if it is given, `text` is not parsed.
+   * decoded command; if it is given, `text` is not parsed. Throws `CommandMalformed`, and then changes nothing.
    */
   begin(index: number, text: string, known: Command | null, units: number): Applied | null {
     this.#checkNext(index);
-    const command = known ?? commandOf(text);
-    if (command.kind === 'refused') {
-      this.appliedIndex = index;
-      return command;
-    }
+    const command = known ?? decodeCommand(text);
     if (command.kind !== 'write' && command.kind !== 'expire-lease') {
       this.appliedIndex = index;
       return this.#carryOut(command, index);
@@ -479,13 +475,3 @@ const viewOf = ({ session, opened, lastActivity }: SessionView): SessionView => 
   opened,
   lastActivity,
 });
-
-/** Returns a refusal if the text is not a valid command. */
-function commandOf(text: string): Command | Refused {
-  try {
-    return decodeCommand(text);
-  } catch (error) {
-    if (error instanceof CommandMalformed) return refusal.refused('invalid', error.message);
-    throw error;
-  }
-}

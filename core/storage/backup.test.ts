@@ -110,3 +110,13 @@ test('the reader keeps only the last line, so a file may be larger than any stri
   // The header, three lines and the footer. The last line must wait, because it may be the footer.
   expect(passedAfterEach).toEqual([0, 0, 1, 2, 3]);
 });
+
+test('the longest lines that the writer takes can be read, and a longer one is refused', () => {
+  const longest = 'x'.repeat(32 * 1024 * 1024 - 1);
+  const bytes = file([longest, longest]);
+  const reader = backupReader({ add: () => undefined });
+  for (let at = 0; at < bytes.length; at += 1 << 20)
+    reader.feed(bytes.subarray(at, at + (1 << 20)));
+  expect(reader.end()).toMatchObject({ size: bytes.length });
+  expect(() => file([`${longest.slice(1)}é`])).toThrow('line 2 has 33554432 bytes');
+});

@@ -4,7 +4,7 @@ export { contentOf, decodeLines, encodeEntries, LinesMalformed } from './record.
 export { DATA, PARTIAL, UNFINISHED } from './paths.js';
 export { RULES, type StorageRules } from './rules.js';
 export { backupReader, backupWriter, restoreDirectory, type BackupHeader } from './backup.js';
-export type { LineFileReader, LineFileWriter } from './line-file.js';
+export { LineTooLong, type LineFileReader, type LineFileWriter } from './line-file.js';
 export { Refused, type Steps } from './start.js';
 export {
   compare,

@@ -11,8 +11,15 @@ const encoder = new TextEncoder();
 
 /** Lines are collected up to about this number of characters before they are encoded. */
 const PART_CHARS = 64 * 1024;
-/** Limit for one line, in bytes. Valid lines are much shorter. V8 does not support strings of 512 MiB. */
-const LINE_BYTES_MAX = 64 * 1024 * 1024;
+/** Limit for one line with its line feed, in bytes. Valid lines are shorter. V8 does not support strings of 512 MiB. */
+const LINE_BYTES_MAX = 32 * 1024 * 1024;
+/** The reader holds the last complete line, and the beginning of the next one. */
+const REST_BYTES_MAX = 2 * LINE_BYTES_MAX;
+
+/** The writer was given a line that the reader would refuse. */
+export class LineTooLong extends Error {
+  override readonly name = 'LineTooLong';
+}
 
 export const footerOf = (lines: number, crc: number): Uint8Array =>
   encoder.encode(`{"end":{"lines":${lines},"crc":"${hex(crc)}"}}\n`);
@@ -30,11 +37,20 @@ export class LineFileWriter {
     this.#crc = crc32c(header);
   }
 
-  /** Adds a line. Returns the next part of the file if it is full. */
+  /** Adds a line. Returns the next part of the file if it is full. Throws `LineTooLong`. */
   add(line: string): Uint8Array | null {
+    // A character has at most three bytes.
+    if (3 * line.length >= LINE_BYTES_MAX) this.#checkLength(line);
     this.#lines += 1;
     this.#text += `${line}\n`;
     return this.#text.length < PART_CHARS ? null : this.#part();
+  }
+
+  #checkLength(line: string): void {
+    const bytes = bytesOfLines(line).length;
+    if (bytes < LINE_BYTES_MAX) return;
+    const limit = `the limit is ${LINE_BYTES_MAX - 1}`;
+    throw new LineTooLong(`line ${this.#lines + 2} has ${bytes} bytes, ${limit}`);
   }
 
   /** Returns the rest of the file. */
@@ -124,7 +140,7 @@ export class LineFileReader<Header> {
       state.rest.push(bytes.slice());
       state.restBytes += bytes.length;
     }
-    if (state.restBytes > LINE_BYTES_MAX) this.#fail(`line ${this.#next} has no end`);
+    if (state.restBytes > REST_BYTES_MAX) this.#fail(`line ${this.#next} has no end`);
   }
 
   /** The number of the next line in the file, from 1. */

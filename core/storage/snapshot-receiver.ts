@@ -86,16 +86,19 @@ export class SnapshotReceiver {
   }
 
   /** Does a part of the reader's remaining work on a complete file. When it is finished, the file is renamed. */
-  finish(): void {
+  finish(): StorageEvent[] {
     const incoming = this.incoming;
-    if (incoming === null || !this.isFinishing || this.#state.finish?.() === false) return;
-    incoming.finished = true;
+    if (incoming === null || !this.isFinishing || this.#state.finish?.() === false) return [];
     const { meta } = incoming;
+    const { fault = null } = this.#state;
+    if (fault !== null) return this.reject(meta, fault);
+    incoming.finished = true;
     const operations = finishFile(partial(meta), snapshotPath(meta.index), DATA, this.#rules);
     submitAll(this.#requests, 'snapshot', operations, {
       for: 'incoming-rename',
       index: meta.index,
     });
+    return [];
   }
 
   /** The file has its final name. Returns its contents. */

@@ -1,5 +1,6 @@
 /** Snapshots: written in slices, sent in parts, installed, and what a crash leaves of all that. */
 import fc from 'fast-check';
+import { SnapshotRestorer } from '../kv/index.js';
 import { logIndex, nodeId, term, type SnapshotMeta } from '../raft/index.js';
 import {
   BENCH_EXPECTATION,
@@ -231,6 +232,19 @@ test('any byte of a received snapshot changed: it is rejected, and starts over',
   }
   expect(target.disk.files().some(([name]) => name.startsWith('data/'))).toBe(false);
   expect(transfer(source, target, 64).at(-1)).toMatchObject({ type: 'snapshot-installed' });
+});
+
+test('a received snapshot whose state cannot be restored replaces nothing', () => {
+  const source = withSnapshot(1, ['{"key":"no head"}']);
+  const target = new StorageHarness(2, { reader: new SnapshotRestorer() });
+  target.start();
+  target.storage.append(commands(1, 3));
+  target.settle();
+
+  const events = transfer(source, target, 1_000);
+
+  expect(typesOf(events)).toEqual(['snapshot-rejected', 'snapshot-stored']);
+  expect(target.start()).toMatchObject({ snapshot: null, entries: { length: 3 } });
 });
 
 test('rule 35: a snapshot that is not newer than what is committed is not taken', () => {

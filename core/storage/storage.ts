@@ -133,7 +133,7 @@ export class Storage {
     if (this.#requests.stopped) return [];
     this.#log.tick(now);
     if (now >= this.#snapshots.deadline) this.#snapshots.sweep(now);
-    if (this.#receiver.incoming !== null) this.#receiver.finish();
+    if (this.#receiver.incoming !== null) this.#news.push(...this.#receiver.finish());
     return this.#news.length > 0 ? this.#takeNews() : [];
   }
 
@@ -165,7 +165,15 @@ export class Storage {
     this.#snapshots.begin(marker, this.#log.cache.position(marker.index), source);
   }
 
-  /** Processes at most `budgetLines` lines of the snapshot. Returns true if it can continue at once. */
+  /** Gives up the snapshot that is being written. The older snapshot and the log stay. */
+  abandonSnapshot(): void {
+    this.#snapshots.abandon();
+  }
+
+  /**
+   * Processes at most `budgetLines` lines of the snapshot. Returns true if it can continue at once. Throws `LineTooLong`, or
+   * what the source throws. Call `abandonSnapshot` then.
+   */
   work(budgetLines: number): boolean {
     return this.#requests.stopped ? false : this.#snapshots.work(budgetLines);
   }

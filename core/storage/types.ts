@@ -79,6 +79,8 @@ export interface StateReader {
    * Called after the last line of another node's snapshot. Does part of the remaining work. Returns true at its end.
    */
   finish?(): boolean;
+  /** After `finish`: why the lines are no valid state, or null. Such a snapshot is rejected, and replaces nothing. */
+  readonly fault?: string | null;
 }
 
 /** The content of identity.json: the cluster and the node that the directory belongs to. */

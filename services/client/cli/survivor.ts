@@ -1,6 +1,7 @@
 /** Reads the state that the data directory of a surviving node holds. */
 import { join } from 'node:path';
 import {
+  CommandMalformed,
   decodeCommand,
   keyLine,
   SnapshotRestorer,
@@ -73,10 +74,22 @@ const WITHOUT_KEYS: ReadonlySet<Command['kind']> = new Set([
 function isUpToDate({ index }: DataFile, { entries }: Inspection): boolean {
   return entries.every((entry) => {
     if (entry.index <= index || entry.kind !== 'command') return true;
-    const command = decodeCommand(contentOf(entry.text));
+    const command = commandOf(entry);
     if (command.kind === 'write') return command.operation.kind === 'compact';
     return WITHOUT_KEYS.has(command.kind);
   });
+}
+
+/** Leaving an entry out would silently lose a write. */
+function commandOf({ index, text }: Inspection['entries'][number]): Command {
+  try {
+    return decodeCommand(contentOf(text));
+  } catch (error) {
+    if (!(error instanceof CommandMalformed)) throw error;
+    throw new UsageError(
+      `this release cannot read entry ${index}: ${error.message} See docs/runbooks/unreadable-entry.md`,
+    );
+  }
 }
 
 /** Reads the file in parts, so its size does not matter. */
@@ -103,9 +116,10 @@ function stateOfLog(
   const restorer = new SnapshotRestorer();
   if (newest !== undefined) readDirectory(directory, readState(newest.index, restorer));
   const store = newest === undefined ? new Store() : Store.restored(restorer, newest.index);
-  for (const { index, kind, text } of entries) {
+  for (const entry of entries) {
+    const { index, kind } = entry;
     if (index <= store.appliedIndex) continue;
-    if (kind === 'command') store.apply(index, contentOf(text));
+    if (kind === 'command') store.apply(index, '', commandOf(entry));
     else store.skip(index);
   }
   const { keyCount: keys, revision } = store;

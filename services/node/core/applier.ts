@@ -3,6 +3,7 @@
  * snapshot from another node replaces the whole state.
  */
 import {
+  SnapshotMalformed,
   Store,
   type Applied,
   type SnapshotCursor,
@@ -12,7 +13,7 @@ import {
 } from '../../../core/kv/index.js';
 import type { LogGrowth } from '../../leader/core/index.js';
 import type { SnapshotMeta, Entry, LogIndex, Membership, Term } from '../../../core/raft/index.js';
-import type { Storage } from '../../../core/storage/index.js';
+import { LineTooLong, type Storage } from '../../../core/storage/index.js';
 import { bytesOf } from './event-work.js';
 import { sliceUnitsOf, type ReplicaConfig } from './replica-config.js';
 
@@ -31,6 +32,12 @@ const BUSY_MS = 100;
 /** The index of the newest marker that was applied, and what was applied after it. */
 type SinceMarker = Pick<LogGrowth, 'markerIndex' | 'commandsSinceMarker' | 'bytesSinceMarker'>;
 
+/** A snapshot that was given up, because no node could have read it. */
+export interface SnapshotFailure {
+  readonly index: LogIndex;
+  readonly message: string;
+}
+
 export class Applier {
   readonly #storage: Storage;
   readonly #rules: StateRules | undefined;
@@ -45,6 +52,8 @@ export class Applier {
   #sliceAt = 0;
   /** The applied index at the last slice, and when it had last changed. */
   #written = { index: 0, at: 0 };
+  /** The marker of the snapshot that is being written, or that was written last. */
+  #markerIndex = 0 as LogIndex;
   /** When the first lines of the snapshot were written; null: none yet. */
   #beganAt: number | null = null;
   /** A snapshot that waits until the previous one is written. Only the newest one is kept. */
@@ -73,7 +82,7 @@ export class Applier {
   /**
    * Applies the entry after `appliedIndex`, or its next slice. The entry is complete when `appliedIndex` has reached
    * it. Returns null if there is no result, or not yet. `known`: the decoded command, if this node proposed the entry;
-   * this saves decoding it.
+   * this saves decoding it. Throws `CommandMalformed`, and then applies nothing.
    */
   apply(entry: Entry, known: Command | null): Applied | null {
     const { body, index } = entry;
@@ -97,19 +106,33 @@ export class Applier {
     }
   }
 
-  /** Writes the next lines of the snapshot. Call it at the deadline. */
-  writeSlice(now: number): void {
+  /** Writes the next lines of the snapshot. Call it at the deadline. Returns null unless it gave the snapshot up. */
+  writeSlice(now: number): SnapshotFailure | null {
     this.#beganAt ??= now;
     const index = this.store.appliedIndex;
     if (index !== this.#written.index) this.#written = { index, at: now };
     const lines = now < this.#written.at + BUSY_MS ? SLICE_LINES / 2 : SLICE_LINES;
-    this.#storage.work(Math.min(lines, this.#sliceUnits));
     this.#sliceAt = now + SLICE_EVERY_MS;
     this.deadline = this.#sliceAt;
+    try {
+      this.#storage.work(Math.min(lines, this.#sliceUnits));
+      return null;
+    } catch (error) {
+      if (!(error instanceof LineTooLong || error instanceof SnapshotMalformed)) throw error;
+      // All nodes have this state, so a stop would end them all. The log still has everything.
+      const message =
+        error instanceof LineTooLong
+          ? error.message
+          : `line ${error.line} of the state ${error.problem}`;
+      const failure = { index: this.#markerIndex, message };
+      this.#storage.abandonSnapshot();
+      this.snapshotEnded(now);
+      return failure;
+    }
   }
 
-  /** The snapshot of this node is on disk. Starts the one that was waiting, if any. Returns how long it took, ms. */
-  snapshotSaved(now: number): number {
+  /** The snapshot of this node is on disk, or was given up. Starts the one that was waiting, if any. Returns how long it took, ms. */
+  snapshotEnded(now: number): number {
     const tookMs = now - (this.#beganAt ?? now);
     this.#beganAt = null;
     this.deadline = Infinity;
@@ -147,6 +170,7 @@ export class Applier {
 
   #begin(marker: Marker, cursor: SnapshotCursor): void {
     this.deadline = this.#sliceAt;
+    this.#markerIndex = marker.index;
     this.#storage.beginSnapshot(marker, cursor);
   }
 }

@@ -13,6 +13,8 @@ export type ProblemCode =
   | 'disk-full'
   /** The disk failed, or the log needs a newer release. The effect is the same as for `disk-full`. */
   | 'failed'
+  /** The node cannot read a committed entry. The process ends. */
+  | 'unreadable-entry'
   /** The node is stopping, and finishes its pending work. */
   | 'stopping'
   /** The disk has not completed a request for `DISK_STALL`. The problem ends when it does. */
@@ -38,7 +40,7 @@ export interface Problem {
 
 /** A problem after which the node can't write any more. */
 export interface Failure extends Problem {
-  readonly code: 'disk-full' | 'failed';
+  readonly code: 'disk-full' | 'failed' | 'unreadable-entry';
 }
 
 /** Plain data, except that infinite times are possible. */

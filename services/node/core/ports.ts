@@ -131,7 +131,11 @@ export type Report =
       readonly code: string;
     }
   | MoreRequests
-  | { readonly type: 'disk-full' | 'failed'; readonly message: string }
+  | { readonly type: 'disk-full' | 'failed' | 'unreadable-entry'; readonly message: string }
+  /** A command was kept out of the log, because its text does not read back. This is a bug. */
+  | { readonly type: 'command-refused'; readonly message: string }
+  /** A snapshot was given up, because it would have had a line that cannot be read. This is a bug. */
+  | { readonly type: 'snapshot-failed'; readonly index: number; readonly message: string }
   /** The log ends at `last`, but this node had acknowledged entries up to `confirmed`. */
   | { readonly type: 'entries-lost'; readonly last: number; readonly confirmed: number };
 

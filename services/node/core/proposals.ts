@@ -1,8 +1,9 @@
 /** The entries that this leader has proposed for clients, until they are applied and answered. */
-import type { Command } from '../../../core/kv/index.js';
+import { checkedText, type Command, type Refused } from '../../../core/kv/index.js';
 import type { EntryBody } from '../../../core/raft/index.js';
 import { IdMap } from '../../../core/call/id-map.js';
-import type { ConnectionId } from './ports.js';
+import type { ConnectionId, Ports } from './ports.js';
+import type { ReplicaCounters } from './replica-config.js';
 
 /** The connection and the id of a request, to which its answer is sent. */
 export interface Origin {
@@ -33,6 +34,21 @@ export interface Proposals {
 
 export function noProposals(): Proposals {
   return { bodies: [], origins: [], inLog: new IdMap(), opening: 0 };
+}
+
+/** The entry for a command, or why it is refused. A text that does not read back is counted and reported. */
+export function commandBody(
+  command: Command,
+  ports: Pick<Ports, 'report'>,
+  counters: ReplicaCounters,
+): EntryBody | Omit<Refused, 'kind'> {
+  const text = checkedText(command);
+  if (typeof text === 'string') return { kind: 'command', text };
+  const { code, message } = text;
+  if (code === 'too-large') return { code, message };
+  counters.commandsRefused++;
+  ports.report({ type: 'command-refused', message });
+  return { code: 'invalid', message: `${message}. Nothing was written; please report this bug.` };
 }
 
 export function addProposal(proposals: Proposals, body: EntryBody, origin: Proposed | null): void {

@@ -1,11 +1,11 @@
 /** A leader whose disk and whose follower are played by the test. */
 import { SnapshotRestorer } from '../../../core/kv/index.js';
 import { NO_BYTES, RequestKind } from '../../../core/call/frames.js';
-import { logIndex, nodeId, term, type Message } from '../../../core/raft/index.js';
+import { logIndex, nodeId, term, type EntryBody, type Message } from '../../../core/raft/index.js';
 import type { DiskRequest } from '../../../core/storage/index.js';
-import { StorageHarness } from '../../../simulator/cluster/index.js';
+import { commandBody, StorageHarness } from '../../../simulator/cluster/index.js';
 import { protobufPayloads } from '../wire/payload-codec.js';
-import type { ReplicaEvent } from './ports.js';
+import type { ReplicaEvent, Report } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { Replica } from './replica.js';
 
@@ -26,6 +26,7 @@ const config = {
 
 class Leader {
   readonly replica: Replica;
+  readonly reports: Report[] = [];
   #writes: DiskRequest[] = [];
   #sent: Message[] = [];
 
@@ -45,7 +46,7 @@ class Leader {
         publish: () => undefined,
       },
       codec: protobufPayloads,
-      report: () => undefined,
+      report: (report) => this.reports.push(report),
     });
     this.replica.handle({ type: 'campaign' }, 0);
     this.settle(0);
@@ -195,4 +196,49 @@ test('entries that become durable after their snapshot leave the memory then', (
   expect([raft.snapshot?.index, raft.firstIndex]).toEqual([marker.index, marker.index]);
   node.settle(100);
   expect(raft.firstIndex).toBe(marker.index + 1);
+});
+
+/** A follower whose leader has committed these entries. Returns it, and the index of the first one. */
+function followerWith(bodies: readonly EntryBody[]): readonly [Leader, number] {
+  const node = new Leader();
+  const { lastIndex, term: before } = node.replica.raft;
+  const next = term(before + 1);
+  const entries = bodies.map((body, at) => ({
+    index: logIndex(lastIndex + 1 + at),
+    term: next,
+    body,
+  }));
+  const previous = { index: lastIndex, term: before };
+  const commitIndex = logIndex(lastIndex + bodies.length);
+  node.hear({ type: 'append-request', term: next, previous, entries, commitIndex }, 1);
+  for (let now = 5; now < 100; now += 5) {
+    node.settle(now);
+    node.handle({ type: 'tick' }, now);
+  }
+  return [node, lastIndex + 1];
+}
+
+const putOf = (key: string, value = 'v'): EntryBody =>
+  commandBody(`"put":{"key":"${key}","value":"${value}"}`);
+
+test('a node stops before a committed entry that it cannot read', () => {
+  const [node, first] = followerWith([putOf('a'), commandBody('"erase":{"key":"a"}'), putOf('b')]);
+  const { store } = node.replica;
+  expect([store.appliedIndex, store.keyCount]).toEqual([first, 1]);
+  expect(node.replica.state().problem).toBe('unreadable-entry');
+  const failures = node.reports.filter(({ type }) => type === 'unreadable-entry');
+  const message = expect.stringMatching(
+    `entry ${first + 1}.*no kind.*unreadable-entry.md`,
+  ) as string;
+  expect(failures).toEqual([{ type: 'unreadable-entry', message }]);
+});
+
+test('a snapshot with a line that no node could read is given up, and the log stays', () => {
+  const marker = { kind: 'snapshot' } as const;
+  const [node, first] = followerWith([putOf('a', 'v'.repeat(33 << 20)), marker, putOf('b')]);
+  const { raft, figures, store } = node.replica;
+  expect([raft.snapshot, raft.firstIndex, store.keyCount]).toEqual([null, 1, 2]);
+  expect(figures.snapshotsFailed).toBe(1);
+  const failure = node.reports.find(({ type }) => type === 'snapshot-failed');
+  expect(failure).toMatchObject({ index: first + 1 });
 });

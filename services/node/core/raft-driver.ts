@@ -7,11 +7,13 @@ import {
   type SnapshotMeta,
   type Effect,
   type EffectOf,
+  type Entry,
   type LogIndex,
   type NodeId,
   type RaftEvent,
   type Term,
 } from '../../../core/raft/index.js';
+import { CommandMalformed, type Applied, type Command } from '../../../core/kv/index.js';
 import { formatProblem, PROGRAM } from '../../../core/call/versions.js';
 import type { StorageEvent } from '../../../core/storage/index.js';
 import { LeaderDuties } from '../../leader/core/index.js';
@@ -241,6 +243,36 @@ export function canRead(parts: Parts, level: number, now: number): boolean {
   return false;
 }
 
+/**
+ * Applies the entry, or its next slice, as `Applier.apply`. If this node cannot read the entry, it fails, and stops writing
+ * and applying: other nodes may have applied it.
+ */
+export function applyEntry(
+  parts: Parts,
+  entry: Entry,
+  known: Command | null,
+  now: number,
+): Applied | null {
+  try {
+    return parts.applier.apply(entry, known);
+  } catch (error) {
+    if (!(error instanceof CommandMalformed)) throw error;
+    const message =
+      `${parts.config.name} cannot read the committed entry ${entry.index}: ${error.message} It stops, so that its ` +
+      'data cannot differ from that of other nodes. See docs/runbooks/unreadable-entry.md.';
+    fail(parts, { code: 'unreadable-entry', message }, now);
+    return null;
+  }
+}
+
+/** Writes the next lines of this node's snapshot. */
+export function writeSnapshot({ applier, figures, ports }: Parts, now: number): void {
+  const failure = applier.writeSlice(now);
+  if (failure === null) return;
+  figures.snapshotsFailed++;
+  ports.report({ type: 'snapshot-failed', ...failure });
+}
+
 function fail(parts: Parts, failure: Failure, now: number): void {
   const { raft, health, requests: handler } = parts;
   // A leader first hands over to a node whose disk works. These messages need no disk write.
@@ -257,7 +289,7 @@ function snapshotSaved(parts: Parts, snapshot: SnapshotMeta, now: number): void 
   const { applier, figures } = parts;
   figures.snapshotsSaved++;
   releaseLog(parts, snapshot, now);
-  figures.snapshotMs = applier.snapshotSaved(now);
+  figures.snapshotMs = applier.snapshotEnded(now);
   reportSnapshot(parts, snapshot, 'saved');
 }
 

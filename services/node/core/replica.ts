@@ -3,7 +3,7 @@
  * handler, and does all I/O through ports. `handle` processes one event completely: it carries out what Raft asks for,
  * in that order, applies committed entries (in slices), and sends the replies in batches.
  */
-import { encodeCommand, SnapshotRestorer, unitsOf, type Store } from '../../../core/kv/index.js';
+import { SnapshotRestorer, unitsOf, type Store } from '../../../core/kv/index.js';
 import { logIndex, type NodeId, type Raft, type RaftEvent } from '../../../core/raft/index.js';
 import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
 import type { NodeState } from '../../../core/call/frames.js';
@@ -28,7 +28,7 @@ import {
 import { checkHealth } from './node-health.js';
 import { recoveredParts, type Parts, type RecoveredReplica } from './parts.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
-import { canRead, propose, stepRaft, stored } from './raft-driver.js';
+import { applyEntry, canRead, propose, stepRaft, stored, writeSnapshot } from './raft-driver.js';
 import {
   clientUnitsOf,
   sliceUnitsOf,
@@ -254,8 +254,7 @@ export class Replica {
       case 'record-address': {
         const { node, address } = event;
         const nothing = { storeId: '', name: '', capacity: 0 };
-        const command = { kind: 'member', node, ...nothing, address } as const;
-        handler.propose({ kind: 'command', text: encodeCommand(command) });
+        handler.proposeCommand({ kind: 'member', node, ...nothing, address });
         return;
       }
       case 'transfer':
@@ -381,9 +380,8 @@ export class Replica {
   }
 
   #writeSnapshot(): void {
-    const { applier, work } = this.#parts;
-    applier.writeSlice(this.#now);
-    countAs(work, 'saved');
+    writeSnapshot(this.#parts, this.#now);
+    countAs(this.#parts.work, 'saved');
   }
 
   /** Sends the replies, and the state of this node if it is time. */
@@ -408,7 +406,8 @@ export class Replica {
     for (const entry of raft.entriesBetween(logIndex(applied), logIndex(upTo))) {
       const before = store.workDone;
       const proposed = handler.proposals.inLog.get(entry.index);
-      const result = applier.apply(entry, proposed?.command ?? null);
+      const result = applyEntry(this.#parts, entry, proposed?.command ?? null, this.#now);
+      if (this.#parts.health.failure !== null) break;
       if (store.appliedIndex === entry.index) {
         if (proposed !== undefined) handler.applied(entry.index, proposed, result, duties);
         // Only a follower that is behind still needs it, and it gets the line.

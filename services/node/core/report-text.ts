@@ -44,7 +44,15 @@ export function describeReport(report: Report): ReportDescription {
       return { kind: 'request', text: `and ${report.requests} more writes` };
     case 'disk-full':
     case 'failed':
+    case 'unreadable-entry':
       return { kind: 'failed', text: `stops writing: ${report.message}` };
+    case 'command-refused':
+      return { kind: 'request', text: `refuses a command: ${report.message}` };
+    case 'snapshot-failed':
+      return {
+        kind: 'failed',
+        text: `gives up the snapshot of index ${report.index}: ${report.message}`,
+      };
     case 'entries-lost':
       return { kind: 'failed', text: lossWords(report) };
   }

@@ -17,7 +17,7 @@ import {
   type ReplicaConfig,
 } from './replica-config.js';
 import { LeaderDuties, type LeaderConfig } from '../../leader/core/index.js';
-import type { PeerMessage, Ports } from './ports.js';
+import type { PeerMessage, Ports, Report } from './ports.js';
 import { RequestHandler } from './request-handler.js';
 import type { RequestContext } from './request-context.js';
 import { protobufPayloads } from '../wire/payload-codec.js';
@@ -38,8 +38,10 @@ const READ = Operation.encode({
 class Bench {
   readonly sent: { readonly to: number; readonly message: PeerMessage }[] = [];
   readonly replies: Reply[] = [];
+  readonly reports: Report[] = [];
   connected = true;
   secret = 0;
+  readonly counters = new ReplicaCounters();
   readonly desk: RequestHandler;
   private standing: RequestContext = {
     role: 'follower',
@@ -70,14 +72,14 @@ class Bench {
         unread: () => 0,
         publish: () => undefined,
       },
-      report: () => undefined,
+      report: (report) => this.reports.push(report),
     };
     const config = {
       ...{ nodeId: nodeId(1), name: 'ada', seed: 5, readTimeoutMs: 30_000 },
       ...{ electionTimeoutMsMax: 2_000, leader: LEADER },
       ...{ bounds: { ...CLIENT_BOUNDS, ...bounds }, limits: LIMITS },
     };
-    this.desk = new RequestHandler(config as ReplicaConfig, ports, new ReplicaCounters());
+    this.desk = new RequestHandler(config as ReplicaConfig, ports, this.counters);
   }
 
   write(id: number, now = 0): void {
@@ -384,4 +386,15 @@ test('what the leader applies is what its entry says, whatever numbers a client 
   }
   bench.settle(0);
   expect(bench.refused.map(([, code]) => code)).toEqual(Array<string>(6).fill('malformed'));
+});
+
+test('a command whose text does not read back is refused, reported and counted, and enters no log', () => {
+  const bench = new Bench({}, { role: 'leader', leader: nodeId(1) });
+  bench.ask(RequestKind.closeSession, 1, { session: 2 ** 53 });
+  bench.desk.proposeCommand({ kind: 'raise-format', level: -1 });
+  bench.settle(0);
+  expect(bench.desk.proposals.bodies).toEqual([]);
+  expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.refused, code: 'invalid' }]);
+  expect(bench.reports.map(({ type }) => type)).toEqual(['command-refused', 'command-refused']);
+  expect(bench.counters.commandsRefused).toBe(2);
 });

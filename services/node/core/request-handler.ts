@@ -4,7 +4,6 @@
  * connection is closed.
  */
 import {
-  encodeCommand,
   LOGIN_ENDED,
   sessionEnded,
   type Applied,
@@ -30,6 +29,7 @@ import type { ConnectionId, Ports, Report } from './ports.js';
 import { PostponedWrites } from './postponed-writes.js';
 import {
   addProposal,
+  commandBody,
   endProposal,
   noProposals,
   takeInLog,
@@ -157,6 +157,12 @@ export class RequestHandler {
   /** Proposes an entry of the leader itself. No client waits for it. */
   propose(body: EntryBody): void {
     addProposal(this.proposals, body, null);
+  }
+
+  /** The same for a command. One whose text does not read back is dropped. */
+  proposeCommand(command: Command): void {
+    const body = commandBody(command, this.#ports, this.#figures);
+    if ('kind' in body) this.propose(body);
   }
 
   proposalRefused(reason: string, leader: NodeId | null): void {
@@ -349,8 +355,9 @@ export class RequestHandler {
     const command = {
       kind: 'write',
       session,
-      sequence,
-      lowestAwaited,
+      // Without a session they have no meaning, and no text in the log.
+      sequence: session === 0 ? 0 : sequence,
+      lowestAwaited: session === 0 ? 0 : lowestAwaited,
       operation: admitted,
     } as const;
     const write = user === undefined ? command : Object.assign(command, { user });
@@ -429,7 +436,9 @@ export class RequestHandler {
   ): void {
     // Without `...`, for speed: in V8 each copy made with it has its own hidden class, which slows down property access.
     const proposed = { connection, id, session, sequence, command, address };
-    addProposal(this.proposals, { kind: 'command', text: encodeCommand(command) }, proposed);
+    const body = commandBody(command, this.#ports, this.#figures);
+    if ('kind' in body) addProposal(this.proposals, body, proposed);
+    else this.replies.refused(proposed, body);
   }
 
   #unknown(origins: readonly Origin[], why: string): void {

@@ -1,5 +1,5 @@
 /** Carries out what a node does by itself in its role. `services/leader/` and `services/follower/` decide what that is. */
-import { encodeCommand, ROOT } from '../../../core/kv/index.js';
+import { ROOT } from '../../../core/kv/index.js';
 import type { Identity } from '../../../core/storage/index.js';
 import { isTimeToLead } from '../../follower/core/index.js';
 import type { LeaderDuties } from '../../leader/core/index.js';
@@ -33,7 +33,7 @@ function lead(parts: Parts, config: ReplicaConfig, duties: LeaderDuties, now: nu
   const { commands, marker } = duties.look(view, now);
   storage.keepSnapshots(raft.snapshotsInUse());
   for (const command of [...own, ...commands]) {
-    handler.propose({ kind: 'command', text: encodeCommand(command) });
+    handler.proposeCommand(command);
     if (command.kind === 'expire-session') figures.sessionsExpired += 1;
     if (command.kind === 'expire-lease') figures.leasesExpired += 1;
   }

@@ -87,6 +87,16 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
     ['relevo_leases_expired_total', 'Leases it ended while it led.', 'leasesExpired'],
     ['relevo_snapshots_saved_total', 'Snapshots written.', 'snapshotsSaved'],
     ['relevo_snapshots_installed_total', 'Snapshots received.', 'snapshotsInstalled'],
+    [
+      'relevo_snapshots_failed_total',
+      'Snapshots given up for an unreadable line.',
+      'snapshotsFailed',
+    ],
+    [
+      'relevo_unreadable_commands_total',
+      'Commands whose text did not read back.',
+      'commandsRefused',
+    ],
   ] as const;
   for (const [name, help, figure] of counters) metrics.counter(name, help, () => figures[figure]);
   metrics.counter(

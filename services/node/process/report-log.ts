@@ -3,6 +3,8 @@ import type { Report } from '../core/ports.js';
 import { lossWords, named, type Names } from '../core/report-text.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
+const BUG = 'This is a bug, but no data is lost. See docs/runbooks/unreadable-entry.md.';
+
 /** `log` must add the term to lines without one. In decisions, node ids are replaced by names. */
 export function logReport(
   report: Report,
@@ -47,6 +49,21 @@ export function logReport(
       return;
     case 'failed':
       log('error', 'disk failed', { message: report.message });
+      return;
+    case 'unreadable-entry':
+      log('error', 'unreadable entry', { message: report.message });
+      return;
+    case 'command-refused': {
+      const message = tell(report.message);
+      if (message !== null) log('error', 'command refused', { message, remedy: BUG });
+      return;
+    }
+    case 'snapshot-failed':
+      log('error', 'snapshot failed', {
+        index: report.index,
+        message: report.message,
+        remedy: BUG,
+      });
       return;
     case 'entries-lost':
       log('warn', 'entries lost', {

@@ -43,7 +43,7 @@ import { Observation } from './observation.js';
 import { Operators } from './operators.js';
 import { observerService } from './observer-service.js';
 import { Peers } from './peers.js';
-import type { AuditRecord, Network, Ports, ReplicaEvent } from '../core/ports.js';
+import type { AuditRecord, Network, Ports, ReplicaEvent, Report } from '../core/ports.js';
 import { formatOfDirectory, Replica, type RecoveredReplica } from '../core/replica.js';
 import type { ReplicaConfig } from '../core/replica-config.js';
 import type { Names } from '../core/report-text.js';
@@ -150,7 +150,7 @@ async function startLocked(
       observation.report(report);
       transfers?.report(report);
       if (report.type === 'membership') peers.connect();
-      if (report.type === 'failed') options.fatal(new Error(report.message));
+      endOnFailure(report, options.fatal);
     },
   };
   const unsent = (peer: number): number => peers.pendingBytes(peer);
@@ -182,6 +182,12 @@ async function startLocked(
     handle,
     stop: () => stopNode(running),
   };
+}
+
+/** A restart recovers from a failed disk, but would stop at an unreadable entry again. */
+function endOnFailure(report: Report, fatal: StartOptions['fatal']): void {
+  if (report.type === 'failed') fatal(new Error(report.message));
+  if (report.type === 'unreadable-entry') fatal(new StartRefused(report.message));
 }
 
 interface ShownNode extends Omit<AdminParts, 'operators' | 'identity'> {

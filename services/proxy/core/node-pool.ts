@@ -23,6 +23,7 @@ const PATIENT_FOR_MS = 60_000;
 const UNFIT_TO_LEAD: ReadonlySet<string> = new Set([
   'disk-full',
   'failed',
+  'unreadable-entry',
   'stopping',
   'disk-stalled',
 ]);

@@ -1,5 +1,6 @@
 /** Observes the nodes: checks all properties after each event, and counts the events that must happen sometimes. */
 import type { NodeId } from '../../../core/raft/index.js';
+import { PropertyBroken } from '../invariants/broken.js';
 import type { Invariants } from '../invariants/index.js';
 import type { Losses } from '../faults/losses.js';
 import type { PeerMessage, Report } from '../state-machines.js';
@@ -113,6 +114,10 @@ export class NodeObserver implements NodeWatch {
       case 'failed':
         this.world.count(`node stops: ${report.type}`);
         return;
+      case 'unreadable-entry':
+      case 'command-refused':
+      case 'snapshot-failed':
+        throw new PropertyBroken('readable text', `${node.name}: ${report.message}`);
       case 'entries-lost':
         this.world.count('entries lost and sent again');
         return;

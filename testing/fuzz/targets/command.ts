@@ -46,11 +46,11 @@ export const command: Target = {
   },
 };
 
-/** Applying is total: no logged text makes it throw, and what comes of it is one state. */
+/** Only a text that is no command makes it throw, and what comes of the others is one state. */
 export const apply: Target = {
   name: 'apply',
   about:
-    'logged texts, of commands and of anything: applied without a throw, and the state can be kept',
+    'logged texts, of commands and of anything: applied or CommandMalformed, and the state can be kept',
   weight: 4,
   shows: 'text',
   make(random) {
@@ -62,11 +62,12 @@ export const apply: Target = {
   take(input) {
     const store = new Store();
     let refused = 0;
-    for (const [at, bytes] of input.entries()) {
-      const applied = store.apply(at + 1, textOf(bytes));
-      if (applied.kind !== 'refused') continue;
+    for (const bytes of input) {
+      const index = store.appliedIndex + 1;
+      const applied = unlessRefused(() => store.apply(index, textOf(bytes)), CommandMalformed);
+      if (applied !== null && applied.kind !== 'refused') continue;
       refused += 1;
-      checkWords(applied.message);
+      if (applied !== null) checkWords(applied.message);
     }
     while (store.work(100));
     const lines = [...store.lines()];

@@ -1,5 +1,5 @@
 /** Snapshots: the file, and the state that its lines make. */
-import { SnapshotMalformed } from '../../../core/kv/index.js';
+import { CommandMalformed, SnapshotMalformed } from '../../../core/kv/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { SnapshotReader, type SnapshotContents } from '../../../core/storage/snapshot-file.js';
 import { parseAnyLine, parseStateLine } from '../../../core/kv/state-lines.js';
@@ -101,7 +101,9 @@ export const restore: Target = {
     const again = storeFrom(kept, 100);
     checkSame([...again.lines()], kept, 'kept and restored it is another state');
     for (const text of texts.slice(end + 1)) {
-      const [one, other] = [store, again].map((each) => each.apply(each.appliedIndex + 1, text));
+      const [one, other] = [store, again].map((each) =>
+        unlessRefused(() => each.apply(each.appliedIndex + 1, text), CommandMalformed),
+      );
       checkSame(one, other, 'the same command comes to something else');
     }
     while (store.work(100));

@@ -2,6 +2,7 @@
  * Counts and logs unexpected errors that ended one request. Each is a bug of ours, but the process goes on. A broken invariant
  * of a state machine is not one of them: `EventLoop` stops the process for it.
  */
+import type { EventEmitter } from 'node:events';
 
 /** Where an error was caught: at a kind of port, or in a node's handling of a request. */
 export const ERROR_SOURCES = ['grpc', 'http', 'node'] as const;
@@ -50,6 +51,23 @@ export class RequestErrors {
 
 /** Those of this process. `runService` logs them, and `addProcessMetrics` shows their number. */
 export const requestErrors = new RequestErrors();
+
+/** Passes the first error that a listener throws to `fail`, which must end the request. No `data` is emitted after it. */
+export function guardListeners(emitter: EventEmitter, fail: (error: unknown) => void): void {
+  const emit = emitter.emit.bind(emitter);
+  let hasFailed = false;
+  emitter.emit = (event: string | symbol, ...values: unknown[]): boolean => {
+    if (hasFailed && event === 'data') return false;
+    try {
+      return emit(event, ...values);
+    } catch (error) {
+      if (hasFailed) return true;
+      hasFailed = true;
+      fail(error);
+      return true;
+    }
+  };
+}
 
 function describe(error: unknown): string {
   if (typeof error === 'string') return error.slice(0, TEXT_MAX);

@@ -15,6 +15,7 @@ import { TLSSocket } from 'node:tls';
 import { listen } from '../rpc/transport/connection-gate.js';
 import { http1Refusal } from '../rpc/transport/first-bytes.js';
 import type { ConnectionLimit } from '../rpc/transport/connection-limit.js';
+import { failResponse, guardedHttp } from './http-boundary.js';
 import type { Metrics } from './metrics.js';
 
 export interface HttpPortOptions {
@@ -67,7 +68,7 @@ const TIMEOUTS: ServerOptions = {
 export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort> {
   const create = options.secure ?? createServer;
   const lives = new Map<string, NodeJS.Timeout>();
-  const server = create({ ...TIMEOUTS, maxHeaderSize: HEADER_BYTES_MAX }, (request, response) => {
+  const listener = guardedHttp('the HTTP port', (request, response) => {
     answer(options, request, response, (withinMs) => {
       const life = lives.get(remoteEnd(request.socket));
       if (withinMs === Infinity) clearTimeout(life);
@@ -75,6 +76,7 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
       request.socket.setTimeout(withinMs === Infinity ? 0 : withinMs);
     });
   });
+  const server = create({ ...TIMEOUTS, maxHeaderSize: HEADER_BYTES_MAX }, listener);
   server.setTimeout(STALLED_MS);
   server.maxRequestsPerSocket = REQUESTS_PER_SOCKET_MAX;
   server.on('connection', (socket: Socket) => {
@@ -123,7 +125,7 @@ function answer(
     send(
       response,
       403,
-      `${path} requires a client certificate of this cluster; /livez and /readyz do not\n`,
+      `${path.slice(0, 80)} requires a client certificate of this cluster; /livez and /readyz do not\n`,
     );
     return;
   }
@@ -149,14 +151,10 @@ function answer(
       return;
     }
     case '/metrics':
-      options.metrics.text().then(
-        (text) => {
-          send(response, 200, text, options.metrics.registry.contentType);
-        },
-        (error: unknown) => {
-          send(response, 500, `cannot read the metrics: ${String(error)}\n`);
-        },
-      );
+      options.metrics
+        .text()
+        .then((text) => send(response, 200, text, options.metrics.registry.contentType))
+        .catch(failResponse(response, path));
   }
 }
 

@@ -1,8 +1,8 @@
 /** The unary API (relevo.v1.Kv), for grpcurl and other languages. It uses the proxy's own session. */
-import { status } from '@grpc/grpc-js';
 import { NO_BYTES } from '../../core/call/frames.js';
 import { RelevoError, type CallSettings } from '../client/index.js';
 import { unaryError, type UnaryError } from '../../runtime/rpc/errors.js';
+import { internalError } from '../../runtime/rpc/transport/call-boundary.js';
 import type { GetResponse, KvServer, RequestId } from '../../proto/generated/relevo/v1/kv.js';
 import {
   addressOf,
@@ -89,7 +89,7 @@ function idOf(id: RequestId | undefined): CallSettings['requestId'] {
   return { ...id, lowestAwaited: Math.max(1, id.sequence - ANSWERS_KEPT) };
 }
 
-function failureOf(error: unknown): UnaryError | { code: status; details: string } {
+function failureOf(error: unknown): UnaryError {
   if (error instanceof RelevoError && error.code === 'session-expired') {
     // The caller would repeat the write for ever if the outcome was `unknown`.
     const text = 'the session of this request id has ended, so this request was refused';
@@ -97,5 +97,5 @@ function failureOf(error: unknown): UnaryError | { code: status; details: string
     return unaryError({ code: error.code, outcome: 'refused', message });
   }
   if (error instanceof RelevoError) return unaryError(error);
-  return { code: status.INTERNAL, details: error instanceof Error ? error.message : String(error) };
+  return internalError('relevo.v1.Kv', error);
 }

@@ -34,7 +34,7 @@ import {
   addReflection,
   HTTP_CONNECTIONS,
   Metrics,
-  protoDirectory,
+  requestShape,
   startHttpPort,
   type HttpPort,
   type HttpPortOptions,
@@ -144,10 +144,7 @@ export class RunningProxy {
       socket.resume();
     };
     this.#server = clientServer(config, this.#limits, this.#identities.server, this.#log, http1);
-    // An error here is a bug. run.ts logs it and ends the process.
-    this.#events = new EventLoop<RouterEvent>((error) => {
-      throw error instanceof Error ? error : new Error(String(error));
-    });
+    this.#events = new EventLoop<RouterEvent>(endProcess);
     const handle = this.#events.handle.bind(this.#events);
     this.#nodes = backendFor(config, this.#identities.client, handle, this.#log.line);
     const welcome = this.#welcome.bind(this);
@@ -181,7 +178,7 @@ export class RunningProxy {
     const askLeader = this.#leaderAsker();
     const etcd = this.#nodes.addEtcdApi(this.#server, this.#etcdParts(calls, held, askLeader));
     this.#openGateway = () =>
-      etcdGateway(etcd, protoDirectory(), (request, response) =>
+      etcdGateway(etcd, this.#server.memory, (request, response) =>
         answerEtcdPage(request, response, () => this.notReady()),
       );
     const cluster = this.#cluster.bind(this);
@@ -309,6 +306,13 @@ export class RunningProxy {
   }
 }
 
+/** The router is broken. run.ts logs the error. It is thrown later, so that no port takes it for an error of one request. */
+function endProcess(error: unknown): void {
+  queueMicrotask(() => {
+    throw error instanceof Error ? error : new Error(String(error));
+  });
+}
+
 function backendFor(
   config: ProxyConfig,
   identity: TlsIdentity | null,
@@ -385,6 +389,7 @@ function clientServer(
       identity,
       http1,
       fastHttp2,
+      shapeOf: requestShape,
       bodyTimeoutMs: requestTimeoutMs,
       explain: (refusal) => explainRefusal(refusal, sizes),
       connectionRejected: (report) => log.line('warn', 'connections rejected', { port, ...report }),

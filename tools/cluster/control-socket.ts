@@ -10,6 +10,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beginningOf, listShownFiles, readShownFile } from '../../runtime/rpc/shown-files.js';
+import { guardedHttp } from '../../runtime/telemetry/http-boundary.js';
 import type { Cluster, ClusterNode } from './cluster.js';
 import type { Control } from './control.js';
 import { addMember, promote, removeMember } from './members.js';
@@ -39,11 +40,12 @@ export class ControlSocket implements Control {
   }
 
   serve(cluster: Cluster): Promise<void> {
-    const server = createServer((request, response) => {
+    const listener = guardedHttp('the control socket', (request, response) =>
       answer(cluster, request, response).catch((error: unknown) => {
         send(response, 409, error instanceof Error ? error.message : String(error));
-      });
-    });
+      }),
+    );
+    const server = createServer(listener);
     this.#server = server;
     return new Promise((resolve, reject) => {
       server.once('error', reject);
@@ -141,8 +143,8 @@ function bodyOf(request: IncomingMessage): Promise<string> {
     let text = '';
     request.setEncoding('utf8');
     request.on('data', (piece: string) => {
-      text += piece;
-      if (text.length > BODY_BYTES_MAX) reject(new Error('the request is too long'));
+      if (text.length + piece.length > BODY_BYTES_MAX) reject(new Error('the request is too long'));
+      else text += piece;
     });
     request.on('end', () => {
       resolve(text);

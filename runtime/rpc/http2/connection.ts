@@ -153,6 +153,11 @@ export abstract class Connection implements StreamConnection {
     this.destroy(details);
   }
 
+  /** The handling of a frame has thrown an unexpected error. */
+  protected failed(error: unknown): void {
+    throw error;
+  }
+
   /** Counts work that the size of a frame does not show, in the unit of FRAMES_PER_TURN. */
   protected charge(frames: number): void {
     this.#frames += frames;
@@ -271,8 +276,8 @@ export abstract class Connection implements StreamConnection {
           this.charge(FRAMES_PER_TURN_MAX);
       }
     } catch (error) {
-      if (!(error instanceof ConnectionError)) throw error;
-      this.goAway(error.code, error.message);
+      if (error instanceof ConnectionError) this.goAway(error.code, error.message);
+      else this.failed(error);
     }
     if (this.#frames < FRAMES_PER_TURN) return;
     this.#frames = 0;

@@ -27,6 +27,7 @@ export const Setting = {
 export const ErrorCode = {
   none: 0,
   protocol: 1,
+  internal: 2,
   flowControl: 3,
   settingsTimeout: 4,
   streamClosed: 5,

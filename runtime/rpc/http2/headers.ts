@@ -1,6 +1,7 @@
 /** The header blocks of a gRPC call. Sources: "gRPC over HTTP2"; RFC 9113, section 8. */
 import { unescape } from 'node:querystring';
 import { Metadata, status } from '@grpc/grpc-js';
+import { sendableDetails } from '../transport/call-boundary.js';
 import { encodeFields, type Field } from './hpack.js';
 import type { CallStatus } from './stream.js';
 
@@ -105,8 +106,7 @@ export function encodeTrailers(end: CallStatus): Buffer {
   if (end === OK) return OK_TRAILERS;
   const fields: Field[] = [
     ['grpc-status', String(end.code)],
-    // The detour replaces half of a surrogate pair, for which encodeURI would throw.
-    ['grpc-message', encodeURI(Buffer.from(end.details).toString())],
+    ['grpc-message', encodeURI(sendableDetails(end.details))],
   ];
   for (const [name, values] of Object.entries(end.metadata?.toHttp2Headers() ?? {})) {
     for (const value of [values].flat()) fields.push([name, String(value)]);

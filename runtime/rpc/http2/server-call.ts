@@ -2,6 +2,8 @@
 import process from 'node:process';
 import { Duplex } from 'node:stream';
 import { status, type Metadata } from '@grpc/grpc-js';
+import { requestErrors } from '../request-errors.js';
+import { CallMemory, UNCHECKED_BYTES_MAX, type RequestLimits } from '../transport/call-memory.js';
 import { lateBody, type Explain } from '../transport/unary-errors.js';
 import { encodeTrailers, NOT_GRPC, OK, RESPONSE_HEADERS, type RequestHead } from './headers.js';
 import type { CallStatus, StreamConnection, Stream, StreamListener } from './stream.js';
@@ -14,6 +16,7 @@ export interface Method {
   readonly responseStream: boolean;
   readonly deserialize: (message: Buffer) => unknown;
   readonly serialize: (response: unknown) => Uint8Array;
+  /** It never throws (`guarded`). */
   readonly handle: (call: ServerCall | StreamingCall, respond: Respond) => void;
 }
 
@@ -24,6 +27,7 @@ export interface Services {
   /** Time limit for the request of a call that has only one. */
   readonly bodyTimeoutMs: number;
   readonly explain: Explain;
+  readonly requests: RequestLimits;
 }
 
 /** What a call needs from its connection. */
@@ -36,6 +40,9 @@ export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
 /** A timer with a longer delay would fire at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
+/** How many characters of a header an error repeats. */
+const QUOTED_MAX = 80;
+
 /** The handler of a unary call gets this object. */
 export class ServerCall implements StreamListener {
   request: unknown;
@@ -47,6 +54,8 @@ export class ServerCall implements StreamListener {
   readonly #head: RequestHead;
   readonly #method: Method | undefined;
   #streaming: StreamingCall | null = null;
+  /** Null while it holds nothing worth counting. */
+  #memory: CallMemory | null = null;
   #deadline = Infinity;
   #timer: NodeJS.Timeout | undefined;
   #bodyMs = 0;
@@ -67,11 +76,14 @@ export class ServerCall implements StreamListener {
     this.#stream.listener = this;
     if (!isGrpc) this.#stream.finish(NOT_GRPC);
     else if (this.#method === undefined)
-      this.#fail(status.UNIMPLEMENTED, `The server does not implement the method ${path}`);
+      this.#fail(
+        status.UNIMPLEMENTED,
+        `The server does not implement the method ${path.slice(0, QUOTED_MAX)}`,
+      );
     else if (Number.isNaN(timeoutMs))
       this.unreadable({
         code: status.INTERNAL,
-        details: `Invalid grpc-timeout value "${timeout}"`,
+        details: `Invalid grpc-timeout value "${timeout.slice(0, QUOTED_MAX)}"`,
       });
     else {
       if (timeoutMs <= TIMER_MS_MAX) {
@@ -111,7 +123,16 @@ export class ServerCall implements StreamListener {
     if (this.#bodyMs > bodyTimeoutMs) this.end(lateBody(bodyTimeoutMs));
   }
 
+  buffered(bytes: number): void {
+    if (!this.#isEnded) this.#counted().buffered(bytes);
+  }
+
   received(message: Buffer): void {
+    if (message.length > UNCHECKED_BYTES_MAX && !this.#isEnded) {
+      const problem = this.#counted().admit(message);
+      if (problem?.metadata) this.end(problem);
+      else if (problem !== null) this.unreadable(problem);
+    }
     if (this.#isEnded) return;
     let request: unknown;
     try {
@@ -142,9 +163,14 @@ export class ServerCall implements StreamListener {
     this.cancelled = this.#isEnded = true;
     if (this.#timer !== undefined) clearTimeout(this.#timer);
     const streaming = this.#streaming;
-    if (streaming === null) this.#onCancelled?.();
-    // Its handler may be in the middle of a write.
-    else process.nextTick(() => streaming.cancel());
+    this.#memory?.release();
+    try {
+      if (streaming === null) this.#onCancelled?.();
+      // Its handler may be in the middle of a write.
+      else process.nextTick(() => streaming.cancel());
+    } catch (error) {
+      requestErrors.add('grpc', this.#head.path, error);
+    }
   }
 
   /** `sent`: see `Stream.write`. */
@@ -177,6 +203,7 @@ export class ServerCall implements StreamListener {
   end(end: CallStatus): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
+    this.#memory?.release();
     // A handler that has taken the stream gets no more messages either.
     this.#stream.listener = this;
     const trailers = encodeTrailers(end);
@@ -187,15 +214,20 @@ export class ServerCall implements StreamListener {
 
   #run({ requestStream, responseStream, handle }: Method): void {
     if (requestStream || responseStream) this.#streaming = new StreamingCall(this, this.#stream);
-    try {
-      handle(this.#streaming ?? this, (error, response, metadata) => {
-        if (error === null) this.send(response, null);
-        const end = error === null ? OK : statusOfError(error);
-        this.end(metadata === undefined ? end : { ...end, metadata });
-      });
-    } catch {
-      this.#fail(status.UNKNOWN, 'Unknown error');
-    }
+    if (!requestStream && this.#memory !== null) this.#memory.isUnfinished = false;
+    handle(this.#streaming ?? this, (error, response, metadata) => {
+      if (error === null) this.send(response, null);
+      const end = error === null ? OK : statusOfError(error);
+      this.end(metadata === undefined ? end : { ...end, metadata });
+    });
+  }
+
+  #counted(): CallMemory {
+    const { services, peer } = this.#origin;
+    this.#memory ??= new CallMemory(services.requests, this.#head.path, peer, (why) =>
+      this.end(why),
+    );
+    return this.#memory;
   }
 
   #wrongCount(count: string): void {
@@ -246,8 +278,10 @@ export class StreamingCall extends Duplex {
   takeStream(reader: Pick<StreamListener, 'received' | 'halfClosed'>): Stream {
     const call = this.#call;
     call.sendHeaders();
+    this.#stream.allowsCompression = false;
     this.#stream.listener = {
       ...reader,
+      buffered: (bytes) => call.buffered(bytes),
       unreadable: (problem) => call.unreadable(problem),
       closed: () => call.closed(),
     };

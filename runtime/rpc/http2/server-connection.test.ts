@@ -133,10 +133,11 @@ test('a line break in a pseudo-header is malformed', async () => {
 });
 
 test('a client that causes frames and reads nothing is cut (CVE-2019-9517)', async () => {
-  const { socket, connection, send } = serve(echo);
+  const { socket, connection, send } = serve((_, respond) =>
+    respond({ details: '€'.repeat(600), code: 2 }),
+  );
   socket.isRead = false;
-  const block = encodeRequest(`/${'a'.repeat(15_000)}`, 'test', false);
-  for (const id of ids(160)) await send(call(id, block));
+  for (const id of ids(450)) await send(call(id));
   expect(connection.isClosed).toBe(true);
 });
 

@@ -7,6 +7,7 @@ import {
   REASONS,
   type SessionLimits,
 } from '../transport/session-limits.js';
+import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import { Connection, type Http2Limits } from './connection.js';
 import type { FrameReader } from './frame-reader.js';
 import {
@@ -106,6 +107,12 @@ export class ServerConnection extends Connection implements CallOrigin {
   protected override goAway(code: number, details: string): void {
     if (!this.isClosed) this.#events.cut(details);
     super.goAway(code, details, Math.min(this.#lastAccepted, this.lastStream));
+  }
+
+  /** Handlers have their own boundary, so the state of this connection is no longer reliable. */
+  protected override failed(error: unknown): void {
+    requestErrors.add('grpc', 'a frame', error);
+    this.goAway(ErrorCode.internal, INTERNAL_ERROR);
   }
 
   protected control({ type }: FrameReader): void {

@@ -2,8 +2,9 @@
  * One HTTP/2 stream, which carries the messages of one gRPC call in both directions, with flow control. Sources: RFC
  * 9113, sections 5.1 and 5.2; "gRPC over HTTP2" (PROTOCOL-HTTP2.md of gRPC).
  */
-import { gunzip, inflate } from 'node:zlib';
 import { status, type Metadata } from '@grpc/grpc-js';
+import { decompress } from '../transport/decompression.js';
+import { NOT_COMPRESSED } from '../transport/raw-messages.js';
 import {
   Flag,
   FRAME_BYTES_MAX,
@@ -27,6 +28,8 @@ export interface StreamListener {
   halfClosed(): void;
   /** A message is too large, or can't be decompressed. No message follows. */
   unreadable(problem: CallStatus): void;
+  /** The memory of received bytes that are not delivered yet has changed. The listener may end the call. */
+  buffered?(bytes: number): void;
   /** The last event. `why` null: this side has ended the call. */
   closed(why: CallStatus | null): void;
 }
@@ -67,6 +70,7 @@ export class Stream {
   listener: StreamListener | null = null;
   /** The value of `grpc-encoding`. */
   encoding = 'identity';
+  allowsCompression = true;
   sendWindow = 0;
   receiveWindow: number;
   hasSentEnd = false;
@@ -85,6 +89,9 @@ export class Stream {
   #unread: Buffer = NO_BYTES;
   #start = 0;
   #end = 0;
+  /** The size of the message that waits to be decompressed. */
+  #compressedBytes = 0;
+  #reportedBytes = 0;
   #isPaused = false;
   /** True while messages are delivered, decompressed or postponed, and after the last one. */
   #isBusy = false;
@@ -126,6 +133,8 @@ export class Stream {
   finish(trailers: Buffer): void {
     if (this.listener === null) return;
     this.#trailers = trailers;
+    this.#unread = NO_BYTES;
+    this.#start = this.#end = 0;
     if (this.hasUnsent) return;
     this.#carrier.sendHeaders(this, trailers, true);
     this.#count(0, true);
@@ -166,7 +175,7 @@ export class Stream {
   /** Takes the content of a DATA frame. The connection has set `receiveWindow` and `hasReceivedEnd` before. */
   receive(bytes: Buffer, start: number, end: number): void {
     const from = this.#start === this.#end ? this.#deliver(bytes, start, end) : start;
-    if (from < end && this.listener !== null) this.#keep(bytes, from, end);
+    if (from < end && this.#isWanted) this.#keep(bytes, from, end);
     this.#deliverUnread();
   }
 
@@ -177,6 +186,11 @@ export class Stream {
     while (this.#firstUnsent !== null) this.#dequeue(this.#firstUnsent);
     this.#unread = NO_BYTES;
     listener?.closed(why);
+  }
+
+  /** False once the call has ended, even if its last messages are not sent yet. */
+  get #isWanted(): boolean {
+    return this.listener !== null && this.#trailers === null;
   }
 
   #enqueue(bytes: Uint8Array, sent: (() => void) | null, isLast: boolean): void {
@@ -220,7 +234,12 @@ export class Stream {
   #deliverUnread(): void {
     if (this.#start < this.#end) {
       this.#start = this.#deliver(this.#unread, this.#start, this.#end);
-      if (this.#start === this.#end) [this.#unread, this.#start, this.#end] = [NO_BYTES, 0, 0];
+      if (this.#start >= this.#end) [this.#unread, this.#start, this.#end] = [NO_BYTES, 0, 0];
+    }
+    const bufferedBytes = this.#unread.length + this.#compressedBytes;
+    if (bufferedBytes !== this.#reportedBytes) {
+      this.#reportedBytes = bufferedBytes;
+      this.listener?.buffered?.(bufferedBytes);
     }
     if (this.#isPaused || this.#isBusy || this.listener === null) return;
     if (this.hasReceivedEnd) {
@@ -244,7 +263,7 @@ export class Stream {
     const { messageBytesMax } = this.#carrier.limits;
     let at = start;
     for (let count = 1; end - at >= PREFIX_BYTES; count += 1) {
-      if (this.#isPaused || this.#isBusy || this.listener === null) break;
+      if (this.#isPaused || this.#isBusy || !this.#isWanted) break;
       const length = bytes.readUInt32BE(at + 1);
       if (length > messageBytesMax) {
         this.#fail(
@@ -259,7 +278,7 @@ export class Stream {
       this.#isBusy = true;
       if (bytes[at] === 1 && this.encoding !== 'identity') this.#decompress(message);
       else {
-        this.listener.received(message);
+        this.listener?.received(message);
         if (count < MESSAGES_PER_TURN) this.#isBusy = false;
         else setImmediate(() => this.#continue());
       }
@@ -273,27 +292,23 @@ export class Stream {
     this.#deliverUnread();
   }
 
-  /** The texts of the errors are those of grpc-js. */
-  #decompress(message: Buffer): void {
-    const { encoding } = this;
-    if (encoding !== 'gzip' && encoding !== 'deflate') {
-      this.#fail(
-        status.UNIMPLEMENTED,
-        `Received message compressed with unsupported encoding "${encoding}"`,
-      );
+  #decompress(bytes: Buffer): void {
+    if (!this.allowsCompression) {
+      this.listener?.unreadable(NOT_COMPRESSED);
       return;
     }
-    const maxOutputLength = this.#carrier.limits.messageBytesMax;
-    (encoding === 'gzip' ? gunzip : inflate)(message, { maxOutputLength }, (error, plain) => {
-      if (error === null) {
+    this.#compressedBytes = bytes.length;
+    decompress(this.#carrier, {
+      encoding: this.encoding,
+      bytes,
+      plainBytesMax: this.#carrier.limits.messageBytesMax,
+      isWanted: () => this.#isWanted,
+      done: (plain) => {
+        this.#compressedBytes = 0;
         this.listener?.received(plain);
         this.#continue();
-      } else if ('code' in error && error.code === 'ERR_BUFFER_TOO_LARGE') {
-        this.#fail(
-          status.RESOURCE_EXHAUSTED,
-          `Received message that decompresses to a size larger than ${maxOutputLength}`,
-        );
-      } else this.#fail(status.INTERNAL, 'Failed to decompress message');
+      },
+      failed: (problem) => this.listener?.unreadable(problem),
     });
   }
 

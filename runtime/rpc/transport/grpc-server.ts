@@ -20,6 +20,11 @@ import {
 import { SessionGuard } from './session-guard.js';
 import type { SessionLimits } from './session-limits.js';
 import { RejectionLog, type RejectionReport } from './rejection-log.js';
+import { guarded, type Handler } from './call-boundary.js';
+import type { RequestLimits } from './call-memory.js';
+import { limitedCalls } from './limited-calls.js';
+import { RequestMemory } from './request-memory.js';
+import { requestErrors } from '../request-errors.js';
 import { checkedCallers } from './checked-callers.js';
 
 export type GrpcServerLimits = ConnectionGateLimits & SessionLimits;
@@ -32,6 +37,10 @@ export interface GrpcServerOptions {
   readonly bodyTimeoutMs?: number;
   /** Default: the errors of gRPC stay as they are. */
   readonly explain?: Explain;
+  /** Default: requests are decoded without a look at their structure. */
+  readonly shapeOf?: RequestLimits['shapeOf'];
+  /** Default: one of its own, with the usual limit. */
+  readonly memory?: RequestMemory;
   /** The TLS identity of this server. Default: plaintext connections. */
   readonly identity?: TlsIdentity | null;
   /** Nodes and proxies pass on calls of others to this port. Default: false. */
@@ -46,6 +55,8 @@ export interface GrpcServerOptions {
 type Serve = (socket: Socket, cut: (why: string) => void) => void;
 
 export class GrpcServer extends Server {
+  /** What the requests at this port hold. */
+  readonly memory: RequestMemory;
   readonly #gate: ConnectionGate;
   /** The names in each caller's certificate, by the `getPeer()` of its calls. */
   readonly #certified: Map<string, CertificateNames>;
@@ -61,25 +72,39 @@ export class GrpcServer extends Server {
       fastHttp2 = true,
       bodyTimeoutMs = 30_000,
       explain = () => null,
+      shapeOf = () => undefined,
+      memory = new RequestMemory(),
     } = port;
+    const { responseBytesMax, ...others } = limitsIn(options);
+    const requests = { shapeOf, memory };
     const certified = new Map<string, CertificateNames>();
     const callers = checkedCallers((peer) => certified.get(peer), acceptsForwarded);
     super({
       ...options,
-      interceptors: [callers, explainedErrors(explain), bodyDeadline(bodyTimeoutMs)],
+      interceptors: [
+        limitedCalls(requests, others.messageBytesMax),
+        callers,
+        explainedErrors(explain),
+        bodyDeadline(bodyTimeoutMs),
+      ],
     });
+    this.memory = memory;
     this.#certified = certified;
     const refusals = new RejectionLog(connectionRejected);
-    const { responseBytesMax, ...others } = limitsIn(options);
-    const services = { methods: this.#methods, responseBytesMax, bodyTimeoutMs, explain };
+    const services = { methods: this.#methods, responseBytesMax, bodyTimeoutMs, explain, requests };
     const serve = fastHttp2
       ? this.#fastPath({ ...limits, ...others }, services, acceptsForwarded)
       : this.#grpcJsPath(limits);
     const events: ConnectionGateEvents = {
       entered: (socket, certificate) => {
-        if (certificate !== null && !this.#remember(socket, certificate)) return;
-        const { remoteAddress = 'unknown' } = socket;
-        serve(socket, (why) => refusals.add(remoteAddress, why));
+        try {
+          if (certificate !== null && !this.#remember(socket, certificate)) return;
+          const { remoteAddress = 'unknown' } = socket;
+          serve(socket, (why) => refusals.add(remoteAddress, why));
+        } catch (error) {
+          requestErrors.add('grpc', 'a new connection', error);
+          socket.destroy();
+        }
       },
       connectionRejected: (address, why) => refusals.add(address, why),
       http1,
@@ -91,10 +116,20 @@ export class GrpcServer extends Server {
   override register<Request, Response>(
     ...method: Parameters<typeof Server.prototype.register<Request, Response>>
   ): boolean {
-    if (!super.register(...method)) return false;
-    const [path, handle, serialize, deserialize, type] = method;
+    const [path, given, encode, deserialize, type] = method;
     const requestStream = type === 'bidi' || type === 'clientStream';
     const responseStream = type === 'bidi' || type === 'serverStream';
+    const handle = guarded(path, given as Handler, responseStream);
+    // Both paths answer the caller themselves.
+    const serialize = (response: Response): Buffer => {
+      try {
+        return encode(response);
+      } catch (error) {
+        requestErrors.add('grpc', path, error);
+        throw error;
+      }
+    };
+    if (!super.register(path, handle, serialize, deserialize, type)) return false;
     this.#methods.set(path, {
       handle,
       serialize,

@@ -12,6 +12,8 @@ import {
 } from '@grpc/grpc-js';
 import { ClientConnection } from '../http2/client-connection.js';
 import { StreamingCall } from '../http2/server-call.js';
+import { internalError } from './call-boundary.js';
+import { passThrough } from './raw-messages.js';
 import type { HostNames } from './host-names.js';
 import type { Security } from './security.js';
 import { openClient, rememberPeer } from './target.js';
@@ -246,8 +248,6 @@ export class MessageStream<Item> {
   }
 }
 
-const passThrough = (message: Buffer): Buffer => message;
-
 export interface Dialling {
   /** `host:port`. */
   readonly address: string;
@@ -305,12 +305,23 @@ function dialWithGrpcJs<Item>(
   return stream;
 }
 
+/** An error that the owner throws ends this stream, and nothing else. */
 export function answerStream<Item>(
   call: IncomingCall,
   greetingTimeoutMs: number,
   owner: StreamOwner<Item>,
 ): MessageStream<Item> {
-  const received = (message: Buffer): void => stream.receive(message);
+  const guard =
+    <Values extends unknown[]>(step: (...values: Values) => void) =>
+    (...values: Values): void => {
+      try {
+        step(...values);
+      } catch (error) {
+        stream.drop();
+        stream.end(internalError('a stream of messages', error));
+      }
+    };
+  const received = guard((message: Buffer) => stream.receive(message));
   const halfClosed = (): void => stream.end();
   const carrier =
     call instanceof StreamingCall
@@ -320,7 +331,11 @@ export function answerStream<Item>(
     carrier,
     call.getPeer(),
     greetingTimeoutMs,
-    owner,
+    {
+      encode: guard((items, push) => owner.encode(items, push)),
+      received: (message) => owner.received(message),
+      ended: guard((reason) => owner.ended(reason)),
+    },
     {
       finish: (reason) => (reason === null ? call.end() : call.emit('error', reason)),
     },

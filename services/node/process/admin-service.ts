@@ -11,6 +11,7 @@ import {
   type ReportedNode,
 } from '../../../runtime/rpc/admin.js';
 import { unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
+import { internalError } from '../../../runtime/rpc/transport/call-boundary.js';
 import {
   MemberChangeType,
   type AdminServer,
@@ -81,16 +82,18 @@ export function adminService(parts: AdminParts): AdminServer {
         return;
       }
       const change = (timeoutMs: number): void => {
-        changeMember(parts, call.request, timeoutMs).then(
-          (members) => {
-            operators.done(call, act, `node ${call.request.id}`);
-            callback(null, members);
-          },
-          (error: unknown) => {
-            if (!(error instanceof ChangeFailed)) throw error;
-            callback(unaryError(error.failure));
-          },
-        );
+        changeMember(parts, call.request, timeoutMs)
+          .then(
+            (members) => {
+              operators.done(call, act, `node ${call.request.id}`);
+              callback(null, members);
+            },
+            (error: unknown) => {
+              if (!(error instanceof ChangeFailed)) throw error;
+              callback(unaryError(error.failure));
+            },
+          )
+          .catch((error: unknown) => callback(internalError(act, error)));
       };
       atLeader(parts, call, callback, change, (client, ...others) =>
         client.changeMember(call.request, ...others),

@@ -12,7 +12,7 @@ import {
   SESSION_LIMITS,
   type RejectionReport,
 } from '../../../runtime/rpc/session/index.js';
-import { HTTP_CONNECTIONS, type Log } from '../../../runtime/telemetry/index.js';
+import { HTTP_CONNECTIONS, requestShape, type Log } from '../../../runtime/telemetry/index.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 
 export interface GrpcServers {
@@ -48,6 +48,7 @@ export function grpcServers(config: NodeConfig, identities: Identities, log: Log
     fastHttp2: config.fastHttp2,
     bodyTimeoutMs: config.requestTimeoutMs,
     acceptsForwarded: true,
+    shapeOf: requestShape,
     connectionRejected: connectionRejected(config.port),
   });
   const peers = new PeerGrpcServer(PEER_SERVER_OPTIONS, {

@@ -6,6 +6,7 @@ import { status } from '@grpc/grpc-js';
 import { RelevoError } from '../../client/index.js';
 import { AdminFailed } from '../../../runtime/rpc/admin.js';
 import { unaryError, type OutcomeWord, type UnaryError } from '../../../runtime/rpc/errors.js';
+import { internalError } from '../../../runtime/rpc/transport/call-boundary.js';
 
 const { FAILED_PRECONDITION, INVALID_ARGUMENT, NOT_FOUND, OUT_OF_RANGE } = status;
 const { PERMISSION_DENIED, RESOURCE_EXHAUSTED, UNAUTHENTICATED } = status;
@@ -51,7 +52,7 @@ export function learnersOnly(): EtcdError {
 
 export function invalidPeerUrl(url: string): EtcdError {
   const text =
-    `the URL ${JSON.stringify(url)} needs the host of the node and its PEER_PORT, above 10000, as in ` +
+    `the URL ${JSON.stringify(url.slice(0, 80))} needs the host of the node and its PEER_PORT, above 10000, as in ` +
     'http://10.0.0.7:16790; for other ports use `relevo member`';
   return new EtcdError(INVALID_ARGUMENT, text);
 }
@@ -135,7 +136,9 @@ function etcdErrorOf(error: unknown): EtcdError {
     return new EtcdError(error.code, error.message, isUnknown ? 'unknown' : 'refused');
   }
   if (!(error instanceof RelevoError)) {
-    const text = error instanceof Error ? error.message : String(error);
+    // etcd's own errors have a gRPC status. Anything else is a bug of ours.
+    const isOfEtcd = error instanceof Error && 'details' in error;
+    const text = isOfEtcd ? error.message : internalError("etcd's API", error).details;
     return new EtcdError(status.INTERNAL, text, 'unknown');
   }
   const { code, outcome, message } = error;

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { KVService, WatchService } from '../../../proto/generated/etcd/rpc.js';
 import { listen } from '../../../runtime/rpc/transport/connection-gate.js';
+import { RequestMemory } from '../../../runtime/rpc/transport/request-memory.js';
 import { etcdGateway } from './gateway.js';
 
 /** Sends the beginning of a request, and returns the first bytes of the answer. */
@@ -11,7 +12,7 @@ async function answerTo(text: string, limitMs: number): Promise<string> {
     [KVService, { put: silent }],
     [WatchService, { watch: silent }],
   ] as const;
-  const gateway = etcdGateway(services, 'proto', () => false, limitMs);
+  const gateway = etcdGateway(services, new RequestMemory(), () => false, limitMs);
   const server = createServer((socket) => gateway.emit('connection', socket));
   const client = connect(await listen(server, { host: '127.0.0.1', port: 0 }), '127.0.0.1');
   try {

@@ -8,6 +8,7 @@ import type {
 import { RelevoError, type Calls, type OpenWatch } from '../../client/index.js';
 import type { UnaryAnswers } from '../unary-answers.js';
 import { callerOf } from '../../../runtime/rpc/login.js';
+import { failStream } from '../../../runtime/rpc/transport/call-boundary.js';
 import { addressOf } from '../unary-calls.js';
 import { failureOf } from './errors.js';
 
@@ -143,19 +144,21 @@ class WatchStream<Event> {
     };
     this.#watches.set(id, watching);
     this.#awaited?.add(watching);
-    watch.ended.then(
-      ({ payload }) => {
-        const { oldest, reason } = this.#words.decodeUpdate(payload);
-        this.#ended(id, watching, oldest, reason);
-      },
-      (error: unknown) => {
-        if (this.#watches.get(id) !== watching) return;
-        // For etcd's clients, a cancelled watch is over. After an error of the stream, they log in again and go on.
-        if (error instanceof RelevoError && GOES_ON_ELSEWHERE.has(error.code)) {
-          this.#stream.emit('error', { code: status.UNAVAILABLE, details: error.message });
-        } else this.#ended(id, watching, 0, failureOf(error).details);
-      },
-    );
+    watch.ended
+      .then(
+        ({ payload }) => {
+          const { oldest, reason } = this.#words.decodeUpdate(payload);
+          this.#ended(id, watching, oldest, reason);
+        },
+        (error: unknown) => {
+          if (this.#watches.get(id) !== watching) return;
+          // For etcd's clients, a cancelled watch is over. After an error of the stream, they log in again and go on.
+          if (error instanceof RelevoError && GOES_ON_ELSEWHERE.has(error.code)) {
+            this.#stream.emit('error', { code: status.UNAVAILABLE, details: error.message });
+          } else this.#ended(id, watching, 0, failureOf(error).details);
+        },
+      )
+      .catch(failStream(this.#stream, 'the end of a watch'));
   }
 
   /** Gives no id twice, because clients also cancel watches that have ended already. */

@@ -29,7 +29,7 @@ export class Guard {
   mayAsk(request: IncomingMessage): Denial | null {
     const named = hostOf(request.headers.host ?? '');
     if (!this.#isOurName(named)) {
-      const text = `the dashboard is not available under the name ${named || '(none)'}; add the name to PAGE_HOSTS`;
+      const text = `the dashboard is not available under the name ${named.slice(0, 80) || '(none)'}; add the name to PAGE_HOSTS`;
       return { status: 421, text };
     }
     return this.#fromElsewhere(request);

@@ -15,7 +15,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ProxyConfig } from '../../../runtime/config/index.js';
 import { performance } from 'node:perf_hooks';
 import { beginningOf } from '../../../runtime/rpc/shown-files.js';
-import { send, type KeepOpen, type Log } from '../../../runtime/telemetry/index.js';
+import { failResponse, send, type KeepOpen, type Log } from '../../../runtime/telemetry/index.js';
 import { ONLY_ETCD } from '../backend.js';
 import {
   askNode,
@@ -33,6 +33,9 @@ import type { PageLogin } from './page-login.js';
 import { IdempotencyCache } from './idempotency-cache.js';
 import { builtPage } from './static-files.js';
 
+const BASE_URL = 'http://page.invalid';
+/** For the log. */
+const DASHBOARD = 'the dashboard';
 const BODY_BYTES_MAX = 128 * 1024;
 /** These requests ask nodes, and may wait for one that does not answer. Their timeouts end before `ANSWER_MS_MAX`. */
 const ASKS_NODES: ReadonlySet<string> = new Set(['act', 'keys', 'files']);
@@ -86,7 +89,12 @@ export class PageServer {
   answer(request: IncomingMessage, response: ServerResponse, keepOpen: KeepOpen): boolean {
     if (!this.#parts.config.page.isShown) return false;
     for (const [name, value] of Object.entries(SECURITY)) response.setHeader(name, value);
-    const url = new URL(request.url ?? '/', 'http://page.invalid');
+    const { url: target = '/' } = request;
+    if (!URL.canParse(target, BASE_URL)) {
+      text(response, 400, 'this is not a valid URL; the dashboard is at /');
+      return true;
+    }
+    const url = new URL(target, BASE_URL);
     const visit = { request, response, url, keepOpen };
     const denial = this.#guard.mayAsk(request) ?? this.#denialFor(request, url);
     if (denial !== null) deny(response, denial);
@@ -101,18 +109,21 @@ export class PageServer {
 
   #answerUser(visit: Visit): void {
     const { request, response } = visit;
-    this.#parts.login.admits(request.headers.authorization).then(
-      (isAdmitted) => {
-        if (response.destroyed) return;
-        if (isAdmitted) this.#answerAny(visit);
-        else {
-          response.setHeader('www-authenticate', 'Basic realm="relevo", charset="UTF-8"');
-          const who = this.#isOverEtcd ? 'who may see the status of etcd' : 'with the role root';
-          text(response, 401, `the dashboard needs a user ${who}`);
-        }
-      },
-      (error: unknown) => text(response, 503, String(error)),
-    );
+    this.#parts.login
+      .admits(request.headers.authorization)
+      .then(
+        (isAdmitted) => {
+          if (response.destroyed) return;
+          if (isAdmitted) this.#answerAny(visit);
+          else {
+            response.setHeader('www-authenticate', 'Basic realm="relevo", charset="UTF-8"');
+            const who = this.#isOverEtcd ? 'who may see the status of etcd' : 'with the role root';
+            text(response, 401, `the dashboard needs a user ${who}`);
+          }
+        },
+        (error: unknown) => text(response, 503, String(error)),
+      )
+      .catch(failResponse(response, DASHBOARD));
   }
 
   #answerAny(visit: Visit): void {
@@ -225,21 +236,23 @@ export class PageServer {
       text(response, 415, 'expected the content type application/json');
       return;
     }
-    bodyOf(request).then(
-      async (body) => {
-        let act: LiveAct;
-        try {
-          act = parseAct(body);
-        } catch (error) {
-          text(response, 400, error instanceof Error ? error.message : String(error));
-          return;
-        }
-        const key = request.headers['idempotency-key'];
-        json(response, JSON.stringify(await this.#once.answer(key, () => this.#perform(act))));
-      },
-      (error: unknown) =>
-        text(response, 413, error instanceof Error ? error.message : String(error)),
-    );
+    bodyOf(request)
+      .then(
+        async (body) => {
+          let act: LiveAct;
+          try {
+            act = parseAct(body);
+          } catch (error) {
+            text(response, 400, error instanceof Error ? error.message : String(error));
+            return;
+          }
+          const key = request.headers['idempotency-key'];
+          json(response, JSON.stringify(await this.#once.answer(key, () => this.#perform(act))));
+        },
+        (error: unknown) =>
+          text(response, 413, error instanceof Error ? error.message : String(error)),
+      )
+      .catch(failResponse(response, DASHBOARD));
   }
 
   async #perform(act: LiveAct) {
@@ -285,11 +298,13 @@ export class PageServer {
   }
 
   #whenDone(response: ServerResponse, work: Promise<unknown>): void {
-    work.then(
-      (answer) => json(response, JSON.stringify(answer)),
-      (error: unknown) =>
-        text(response, 502, error instanceof Error ? error.message : String(error)),
-    );
+    work
+      .then(
+        (answer) => json(response, JSON.stringify(answer)),
+        (error: unknown) =>
+          text(response, 502, error instanceof Error ? error.message : String(error)),
+      )
+      .catch(failResponse(response, DASHBOARD));
   }
 }
 

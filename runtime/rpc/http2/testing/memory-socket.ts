@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { CLIENT_LIMITS, SESSION_LIMITS } from '../../transport/channel.js';
+import { RequestMemory } from '../../transport/request-memory.js';
 import { FrameReader } from '../frame-reader.js';
 import { FrameBuffer, NO_BYTES } from '../frames.js';
 import type { Method } from '../server-call.js';
@@ -92,7 +93,13 @@ export function serveInMemory(handle: Method['handle'], limits: Partial<ServerLi
       unsentBytesMax: Infinity,
       ...limits,
     },
-    { methods, responseBytesMax: Infinity, bodyTimeoutMs: 30_000, explain: () => null },
+    {
+      methods,
+      responseBytesMax: Infinity,
+      bodyTimeoutMs: 30_000,
+      explain: () => null,
+      requests: { memory: new RequestMemory(), shapeOf: () => undefined },
+    },
     { checkCaller: () => undefined, cut: () => undefined },
   );
   return { socket, connection };

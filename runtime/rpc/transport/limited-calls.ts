@@ -1,0 +1,71 @@
+/** Gives the calls of grpc-js the limits that `ServerCall` has on the fast path: for memory, compression and error texts. */
+import type { ServerHttp2Stream } from 'node:http2';
+import type { ServerInterceptor } from '@grpc/grpc-js';
+import type { CallStatus } from '../http2/stream.js';
+import { sendableDetails } from './call-boundary.js';
+import { CallMemory, type RequestLimits } from './call-memory.js';
+import { decompress } from './decompression.js';
+import { NOT_COMPRESSED, passThrough } from './raw-messages.js';
+import { interceptorOf } from './unary-errors.js';
+
+/** grpc-js 1.14 shows an interceptor only decoded messages, so this uses private members of its call. */
+interface BaseCall {
+  readonly stream: ServerHttp2Stream;
+  handleDataFrame(data: Buffer): void;
+  /** `framed` begins with the prefix of the message. It may reject with a status. */
+  decompressMessage(framed: Buffer, encoding: string): Promise<Buffer>;
+  handleEndEvent(): void;
+}
+
+const PREFIX_BYTES = 5;
+
+/** It must be the first interceptor, which gets the call of grpc-js itself. */
+export function limitedCalls(limits: RequestLimits, messageBytesMax: number): ServerInterceptor {
+  return interceptorOf((method, call) => {
+    const base = call as unknown as BaseCall;
+    const peer = call.getPeer();
+    const isRaw = method.requestDeserialize === passThrough;
+    const memory = new CallMemory(limits, method.path, peer, (error) => call.sendStatus(error));
+    let bufferedBytes = 0;
+    let isEnded = false;
+    const release = (): void => {
+      isEnded = true;
+      memory.release();
+    };
+    base.stream.once('close', release);
+    const sendStatus = call.sendStatus.bind(call);
+    call.sendStatus = (end) => {
+      release();
+      sendStatus({ ...end, details: sendableDetails(end.details) });
+    };
+    const handleDataFrame = base.handleDataFrame.bind(base);
+    base.handleDataFrame = (data) => {
+      memory.buffered((bufferedBytes += data.length));
+      if (!isEnded) handleDataFrame(data);
+    };
+    const handleEndEvent = base.handleEndEvent.bind(base);
+    base.handleEndEvent = () => {
+      memory.isUnfinished = method.requestStream;
+      if (!isEnded) handleEndEvent();
+    };
+    base.decompressMessage = (framed, encoding) =>
+      new Promise((resolve, reject) => {
+        const failed = (problem: CallStatus): void => reject(Object.assign(new Error(), problem));
+        const done = (plain: Buffer): void => {
+          memory.buffered((bufferedBytes -= framed.length));
+          const problem = isRaw ? null : memory.admit(plain);
+          if (problem !== null) failed(problem);
+          else if (!isEnded) resolve(plain);
+        };
+        const bytes = framed.subarray(PREFIX_BYTES);
+        if (encoding === 'identity') done(bytes);
+        else if (isRaw) failed(NOT_COMPRESSED);
+        else {
+          const isWanted = (): boolean => !isEnded;
+          const plainBytesMax = messageBytesMax;
+          decompress(peer, { encoding, bytes, plainBytesMax, isWanted, done, failed });
+        }
+      });
+    return call;
+  });
+}

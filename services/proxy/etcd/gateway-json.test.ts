@@ -1,0 +1,112 @@
+/** The tables of accepted and refused texts are the answers of etcd 3.7.4. */
+import fc from 'fast-check';
+import protobuf from 'protobufjs';
+import { TooComplex } from '../../../runtime/rpc/transport/message-cost.js';
+import { messageTypes } from '../../../runtime/telemetry/index.js';
+import { encodeJson, InvalidJson, ObjectSplitter } from './gateway-json.js';
+import { GATEWAY_PATHS } from './gateway-paths.js';
+
+const PACKAGES: Record<string, string> = { lock: 'v3lockpb', election: 'v3electionpb' };
+
+function typeOf(path: string): protobuf.Type {
+  const prefix = PACKAGES[path.split('/')[0] ?? ''] ?? 'etcdserverpb';
+  const types = messageTypes(`/${prefix}.${GATEWAY_PATHS[path] ?? ''}`);
+  if (types === null) throw new Error(`there is no ${path}`);
+  return types.request;
+}
+
+function read(type: protobuf.Type, text: string): unknown {
+  const message = type.decode(encodeJson(type, text));
+  return type.toObject(message, { longs: String, bytes: String });
+}
+
+test.each<[string, string, object]>([
+  ['kv/put', ' ', {}],
+  ['kv/put', '{"key":"YQ==","value":null}', { key: 'YQ==' }],
+  ['kv/put', '{"key":"-_-_","value":"YQ"}', { key: '+/+/', value: 'YQ==' }],
+  ['kv/put', '{"key":"YWJj\\nYWJj","value":"\\/\\/8="}', { key: 'YWJjYWJj', value: '//8=' }],
+  ['kv/put', '{"Key":"YQ==","__proto__":{"value":"YQ=="},"constructor":[1,{}]}', {}],
+  ['kv/put', '{"prevKv":true,"ignore_lease":true} x', { prev_kv: true, ignore_lease: true }],
+  ['kv/put', '{"lease":7587899829338707231}', { lease: '7587899829338707231' }],
+  ['kv/range', '{"limit":100e-2,"revision":"1e2"}', { limit: '1', revision: '100' }],
+  ['kv/range', '{"limit":-9223372036854775808}', { limit: '-9223372036854775808' }],
+  ['kv/range', '{"sort_order":"DESCEND","sort_target":1.0}', { sort_order: 2, sort_target: 1 }],
+  ['kv/range', '{"sort_order":"ascend","sort_target":"constructor"}', {}],
+  ['kv/txn', '{"compare":[{"version":null,"value":""}]}', { compare: [{ value: '' }] }],
+  [
+    'watch',
+    '{"create_request":{"filters":["X","NODELETE"]}}',
+    { create_request: { filters: [1] } },
+  ],
+  ['auth/role/get', '{"role":"\xc3\xa4\\"\\ud83d\\ude00\\\\"}', { role: 'ä"😀\\' }],
+  ['cluster/member/remove', '{"ID":"18446744073709551615"}', { ID: '18446744073709551615' }],
+])('%s accepts %s', (path, text, message) => {
+  expect(read(typeOf(path), text)).toEqual(message);
+});
+
+const each = (path: string, field: string, values: string) =>
+  values.split('|').map((value): [string, string] => [path, `{"${field}":${value}}`]);
+
+test.each<[string, string]>([
+  ...each(
+    'kv/put',
+    'key',
+    '123|["YQ=="]|"hello"|"-_+/"|"YQ="|"YQ==YQ=="|"YWJj\\nYQ=="|"YWJj YQ=="',
+  ),
+  ...each('kv/put', 'lease', '"a1b"|1.5|" 1"|"1 "|"+1"|"01"|"0x1"|""|true|1e999999999'),
+  ...each('kv/put', 'lease', '9223372036854775808'),
+  ...each('kv/put', 'prev_kv', '"true"|1|true,"prevKv":true|null,"prev_kv":true'),
+  ...each('kv/range', 'sort_order', '1.5|4294967297|true'),
+  ...each('kv/txn', 'compare', '{}|[null]|[{"version":1,"value":""}]'),
+  ...each('kv/txn', 'success', '[{"request_put":"x"}]|[{"request_put":{},"request_range":{}}]'),
+  ...each('lease/grant', 'TTL', '"soon"'),
+  ...each('auth/user/add', 'name', '1|"\\ud800"|"\xff"|"\n"'),
+  ...each('cluster/member/remove', 'ID', '-1|"18446744073709551616"'),
+  ...['null', '[]', '5', '"a"', '{"key":"YQ==",}', '{"key":"YQ=="', '{"a":nul}'].map(
+    (text): [string, string] => ['kv/put', text],
+  ),
+])('%s refuses %s', (path, text) => {
+  expect(() => encodeJson(typeOf(path), text)).toThrow(InvalidJson);
+});
+
+test('each field of each request takes a value of its type, and no other', () => {
+  const types = new Set(Object.keys(GATEWAY_PATHS).map(typeOf));
+  const values: Record<string, string> = { bytes: '"YQ=="', string: '"a b"', bool: 'true' };
+  for (const type of types) {
+    for (const { name, type: kind, resolvedType, repeated } of type.fieldsArray) {
+      if (resolvedType instanceof protobuf.Type) types.add(resolvedType);
+      const right = resolvedType instanceof protobuf.Type ? '{}' : (values[kind] ?? '1');
+      const json = (value: string) => `{"${name}":${repeated ? `[${value}]` : value}}`;
+      expect(read(type, json(right))).toHaveProperty(name);
+      for (const wrong of ['{}', '[]', 'true', '1'].filter((other) => other !== right))
+        expect(() => encodeJson(type, json(wrong))).toThrow(InvalidJson);
+    }
+  }
+  expect(types.size).toBeGreaterThan(50);
+});
+
+test('an error does not repeat the value, which may be a password', () => {
+  expect(() => encodeJson(typeOf('auth/authenticate'), '{"password":12345}')).toThrow(
+    /^invalid value for string field password$/,
+  );
+});
+
+test.each([
+  ['deep transactions', '{"success":[{"request_txn":'.repeat(10_000)],
+  ['deep unknown fields', `{"a":${'['.repeat(100_000)}`],
+  ['a million objects', `{"compare":[${'{},'.repeat(1_000_000)}{}]}`],
+])('%s are refused', (_, text) => {
+  expect(() => encodeJson(typeOf('kv/txn'), text)).toThrow(TooComplex);
+});
+
+test('a stream is cut into its objects, wherever its parts end', () => {
+  const objects = fc.array(fc.json().map((json) => `{"}\\"\\\\":${json}}`));
+  const space = fc.constantFrom('', ' ', '\r\n');
+  fc.assert(
+    fc.property(objects, space, fc.integer({ min: 1, max: 40 }), (texts, between, size) => {
+      const splitter = new ObjectSplitter();
+      const parts = texts.join(between).match(new RegExp(`.{1,${size}}`, 'gs')) ?? [];
+      expect(parts.flatMap((part) => [...splitter.add(part)])).toEqual(texts);
+    }),
+  );
+});

@@ -1,0 +1,262 @@
+/**
+ * Converts the JSON of a request to Protocol Buffers, as strictly as etcd's gateway. Source: "ProtoJSON Format" in the
+ * documentation of Protocol Buffers. As in etcd, unknown fields and unknown names in enums are ignored.
+ *
+ * `JSON.parse` would round numbers above 2^53, hide repeated names, and build millions of objects from a hostile text.
+ */
+import { isUtf8 } from 'node:buffer';
+import protobuf from 'protobufjs';
+import {
+  DECODED_BYTES_MAX,
+  DEPTH_MAX,
+  FIELD_BYTES,
+  TooComplex,
+} from '../../../runtime/rpc/transport/message-cost.js';
+
+/** The text is not a message of the wanted type. The error names the field, and never its value, which may be a secret. */
+export class InvalidJson extends Error {
+  override readonly name = 'InvalidJson';
+}
+
+/** `text` has one character for each byte. As in etcd, what follows the object is ignored. Throws InvalidJson or TooComplex. */
+export function encodeJson(type: protobuf.Type, text: string): Buffer {
+  const tokens = new Tokens(text);
+  const writer = protobuf.Writer.create();
+  if (tokens.peek() !== '') writeMessage(type, tokens, writer);
+  return Buffer.from(writer.finish());
+}
+
+const SPACE = /[ \t\r\n]*/y;
+const WORD = /true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
+
+class Tokens {
+  readonly #text: string;
+  #at = 0;
+  #depth = 0;
+  #values = 0;
+
+  constructor(text: string) {
+    this.#text = text;
+  }
+
+  /** The first character of the next token; empty at the end. */
+  peek(): string {
+    SPACE.lastIndex = this.#at;
+    SPACE.test(this.#text);
+    this.#at = SPACE.lastIndex;
+    return this.#text.charAt(this.#at);
+  }
+
+  /** Reads an object. `member` must read one value. */
+  object(member: (name: string) => void): void {
+    this.#items('{', '}', () => {
+      const name = this.string();
+      this.#expect(':');
+      member(name);
+    });
+  }
+
+  /** Reads an array. `item` must read one value. */
+  array(item: () => void): void {
+    this.#items('[', ']', item);
+  }
+
+  string(): string {
+    this.#expect('"');
+    const start = this.#at - 1;
+    do {
+      this.#at = this.#text.indexOf('"', this.#at) + 1;
+      if (this.#at === 0) throw new InvalidJson('the JSON ends within a string');
+    } while (this.#isEscaped(this.#at - 1));
+    const bytes = Buffer.from(this.#text.slice(start, this.#at), 'latin1');
+    if (!isUtf8(bytes)) throw this.#unexpected('UTF-8');
+    try {
+      return JSON.parse(bytes.toString()) as string;
+    } catch {
+      throw this.#unexpected('a valid string');
+    }
+  }
+
+  /** A number, `true`, `false` or `null`, as it is written. */
+  word(): string {
+    this.peek();
+    WORD.lastIndex = this.#at;
+    const [word] = WORD.exec(this.#text) ?? [];
+    if (word === undefined) throw this.#unexpected('a value');
+    this.#at += word.length;
+    return word;
+  }
+
+  skipValue(): void {
+    const first = this.peek();
+    if (first === '{') this.object(() => this.skipValue());
+    else if (first === '[') this.array(() => this.skipValue());
+    else if (first === '"') this.string();
+    else this.word();
+  }
+
+  #items(open: string, close: string, item: () => void): void {
+    this.#expect(open);
+    // A list of messages takes two levels.
+    if (++this.#depth > 2 * DEPTH_MAX) throw new TooComplex();
+    for (let isFirst = true; this.peek() !== close; isFirst = false) {
+      if (!isFirst) this.#expect(',');
+      if (++this.#values * FIELD_BYTES > DECODED_BYTES_MAX) throw new TooComplex();
+      item();
+    }
+    this.#at += 1;
+    this.#depth -= 1;
+  }
+
+  #isEscaped(at: number): boolean {
+    let before = at;
+    while (this.#text[before - 1] === '\\') before -= 1;
+    return (at - before) % 2 === 1;
+  }
+
+  #expect(character: string): void {
+    if (this.peek() !== character) throw this.#unexpected(character);
+    this.#at += 1;
+  }
+
+  #unexpected(wanted: string): InvalidJson {
+    return new InvalidJson(`invalid JSON: expected ${wanted} at byte ${this.#at}`);
+  }
+}
+
+function writeMessage(type: protobuf.Type, tokens: Tokens, writer: protobuf.Writer): void {
+  const seen = new Set<protobuf.Field | protobuf.OneOf>();
+  const once = (part: protobuf.Field | protobuf.OneOf): void => {
+    if (seen.has(part)) throw new InvalidJson(`${part.name} is given more than once`);
+    seen.add(part);
+  };
+  tokens.object((name) => {
+    const field = fieldsByName(type).get(name);
+    if (field !== undefined) once(field);
+    // `null` is the only value that begins with this letter. It means that the field is not set.
+    if (field === undefined || tokens.peek() === 'n') {
+      tokens.skipValue();
+      return;
+    }
+    if (field.partOf !== null) once(field.partOf);
+    if (field.repeated) tokens.array(() => writeValue(field, tokens, writer));
+    else writeValue(field, tokens, writer);
+  });
+}
+
+const FIELDS = new Map<protobuf.Type, ReadonlyMap<string, protobuf.Field>>();
+
+/** A field has its name of the .proto file, and the same in lowerCamelCase. */
+function fieldsByName(type: protobuf.Type): ReadonlyMap<string, protobuf.Field> {
+  let fields = FIELDS.get(type);
+  if (fields === undefined) {
+    const camel = (name: string) =>
+      name.replace(/_(.)/g, (_, first: string) => first.toUpperCase());
+    fields = new Map(
+      type.fieldsArray.flatMap((each) => [[each.name, each] as const, [camel(each.name), each]]),
+    );
+    FIELDS.set(type, fields);
+  }
+  return fields;
+}
+
+const VARINT = 0;
+const WITH_LENGTH = 2;
+
+function writeValue(field: protobuf.Field, tokens: Tokens, writer: protobuf.Writer): void {
+  const { id, resolvedType } = field;
+  if (resolvedType instanceof protobuf.Type) {
+    writeMessage(resolvedType, tokens, writer.uint32((id << 3) | WITH_LENGTH).fork());
+    writer.ldelim();
+    return;
+  }
+  const first = tokens.peek();
+  const value = first === '{' || first === '[' ? null : scalarOf(field, tokens);
+  if (value === null) {
+    const type = resolvedType === null ? field.type : 'enum';
+    throw new InvalidJson(`invalid value for ${type} field ${field.name}`);
+  }
+  if (typeof value === 'bigint') {
+    const [low, high] = [value, value >> 32n].map((half) => Number(BigInt.asIntN(32, half)));
+    writer.uint32((id << 3) | VARINT).uint64({ low, high, unsigned: true } as protobuf.Long);
+  } else if (value !== 'ignored') writer.uint32((id << 3) | WITH_LENGTH).bytes(value);
+}
+
+/** Null: the value does not fit the type. */
+function scalarOf(field: protobuf.Field, tokens: Tokens): Buffer | bigint | 'ignored' | null {
+  const { type, resolvedType } = field;
+  const isText = tokens.peek() === '"';
+  const value = isText ? tokens.string() : tokens.word();
+  if (resolvedType instanceof protobuf.Enum) {
+    if (!isText) return integerOf(value, 'int32');
+    const { values } = resolvedType;
+    return Object.hasOwn(values, value) ? BigInt(values[value] ?? 0) : 'ignored';
+  }
+  if (type === 'bytes') return isText ? bytesOf(value) : null;
+  if (type === 'string') return isText && !/\p{Surrogate}/u.test(value) ? Buffer.from(value) : null;
+  if (type === 'bool') return isText ? null : value === 'true' ? 1n : value === 'false' ? 0n : null;
+  return integerOf(value, type);
+}
+
+/** Base64 with either alphabet of RFC 4648, with or without padding. Line breaks are skipped, but count for the padding. */
+function bytesOf(text: string): Buffer | null {
+  const data = text.replace(/[\r\n]/g, '');
+  const alphabet = /[-_]/.test(data) ? /^[-\w]*={0,2}$/ : /^[+/A-Za-z0-9]*={0,2}$/;
+  const hasRightLength =
+    text.length % 4 === 0 ? data.length % 4 === 0 : data.length % 4 !== 1 && !data.endsWith('=');
+  return hasRightLength && alphabet.test(data) ? Buffer.from(data, 'base64') : null;
+}
+
+const INTEGER_TYPE = /^(u?)int(32|64)$/;
+const NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
+/** Longer texts are refused, because the time for a BigInt grows quickly with its length. */
+const NUMBER_LENGTH_MAX = 100;
+
+/** Any JSON number whose exact value is an integer of this type, such as `1.0` or `1e3`. */
+function integerOf(text: string, type: string): bigint | null {
+  const [, unsigned, bits] = INTEGER_TYPE.exec(type) ?? [];
+  if (bits === undefined) throw new TypeError(`the gateway can't read fields of type ${type}`);
+  const parts = text.length > NUMBER_LENGTH_MAX ? null : NUMBER.exec(text);
+  if (parts === null) return null;
+  const [, sign = '', whole = '', fraction = '', exponent = '0'] = parts;
+  const digits = BigInt(sign + whole + fraction);
+  if (digits === 0n) return 0n;
+  const shift = Number(exponent) - fraction.length;
+  if (Math.abs(shift) > NUMBER_LENGTH_MAX) return null;
+  const scale = 10n ** BigInt(Math.abs(shift));
+  if (shift < 0 && digits % scale !== 0n) return null;
+  const value = shift < 0 ? digits / scale : digits * scale;
+  const size = Number(bits);
+  const fitted = unsigned === 'u' ? BigInt.asUintN(size, value) : BigInt.asIntN(size, value);
+  return fitted === value ? value : null;
+}
+
+/** Cuts a stream of JSON objects into the texts of single objects. It looks at each character once. */
+export class ObjectSplitter {
+  /** The beginning of the next object. */
+  rest = '';
+  #depth = 0;
+  #isInString = false;
+  #isEscaped = false;
+
+  /** Yields the objects that end in this part. Throws InvalidJson for anything but space between objects. */
+  *add(part: string): Generator<string> {
+    let start = 0;
+    for (let at = 0; at < part.length; at += 1) {
+      const character = part.charAt(at);
+      if (this.#depth === 0 && character !== '{') {
+        if (!' \t\r\n'.includes(character)) throw new InvalidJson('invalid JSON: expected {');
+        start = at + 1;
+      } else if (this.#isEscaped) this.#isEscaped = false;
+      else if (character === '"') this.#isInString = !this.#isInString;
+      else if (this.#isInString) this.#isEscaped = character === '\\';
+      else if (character === '{') this.#depth += 1;
+      else if (character === '}' && --this.#depth === 0) {
+        const text = this.rest + part.slice(start, at + 1);
+        [this.rest, start] = ['', at + 1];
+        yield text;
+      }
+    }
+    this.rest += part.slice(start);
+  }
+}

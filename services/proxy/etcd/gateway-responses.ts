@@ -1,0 +1,103 @@
+/** Writes the responses of the JSON gateway. */
+import type { ServerResponse } from 'node:http';
+import { status } from '@grpc/grpc-js';
+
+export interface Failure {
+  /** A gRPC status. */
+  readonly code?: number;
+  readonly details?: string;
+  /** Default: the HTTP status that etcd has for `code`. */
+  readonly http?: number;
+}
+
+/** The HTTP status for a gRPC status, as in etcd's gateway; 500 for all others. */
+const HTTP_STATUS: Readonly<Partial<Record<number, number>>> = {
+  [status.INVALID_ARGUMENT]: 400,
+  [status.FAILED_PRECONDITION]: 400,
+  [status.OUT_OF_RANGE]: 400,
+  [status.UNAUTHENTICATED]: 401,
+  [status.PERMISSION_DENIED]: 403,
+  [status.NOT_FOUND]: 404,
+  [status.CANCELLED]: 408,
+  [status.RESOURCE_EXHAUSTED]: 429,
+  [status.UNIMPLEMENTED]: 501,
+  [status.UNAVAILABLE]: 503,
+  [status.DEADLINE_EXCEEDED]: 504,
+};
+
+const JSON_HEADERS = { 'content-type': 'application/json', 'x-content-type-options': 'nosniff' };
+/** A client must take this many bytes within the time limit. */
+const PIECE_BYTES = 64 * 1024;
+/** How long a client that still sends may take to read the response, ms. */
+const CLOSING_MS = 1_000;
+
+/** One response. Everything after its end is ignored. */
+export class GatewayResponse {
+  readonly #response: ServerResponse;
+  readonly #stalledMs: number;
+  #isEnded = false;
+
+  /** `stalledMs`: the connection is closed if the client takes nothing for this time, because its answer holds memory. */
+  constructor(response: ServerResponse, stalledMs: number) {
+    this.#response = response;
+    this.#stalledMs = stalledMs;
+  }
+
+  /** The whole response to a unary call. */
+  send(http: number, text: string): void {
+    if (this.#response.headersSent) return;
+    this.#response.writeHead(http, { ...JSON_HEADERS, 'content-length': Buffer.byteLength(text) });
+    this.#end(text);
+  }
+
+  refuse({ code = status.UNKNOWN, details: message = '', http }: Failure): void {
+    // etcd had `error` up to 3.5, and has `message` now.
+    this.send(http ?? HTTP_STATUS[code] ?? 500, JSON.stringify({ error: message, code, message }));
+  }
+
+  /** One message of a stream. The next one must wait for `sent`. */
+  sendResult(json: string, sent: () => void): void {
+    if (!this.#response.headersSent) this.#response.writeHead(200, JSON_HEADERS);
+    this.#write(Buffer.from(`{"result":${json}}\n`), sent);
+  }
+
+  /** `failure` null: the stream ends without an error. */
+  endStream(failure: Failure | null): void {
+    const { code = status.UNKNOWN, details: message = '' } = failure ?? {};
+    const http = failure === null ? 200 : (failure.http ?? HTTP_STATUS[code] ?? 500);
+    if (!this.#response.headersSent) this.#response.writeHead(http, JSON_HEADERS);
+    const error = { grpc_code: code, http_code: http, message, http_status: '' };
+    this.#end(failure === null ? '' : `${JSON.stringify({ error })}\n`);
+  }
+
+  #end(text: string): void {
+    const response = this.#response;
+    const { req: request } = response;
+    this.#write(Buffer.from(text), () => {
+      response.end(() => {
+        if (request.complete) return;
+        setTimeout(() => request.complete || request.socket.destroy(), CLOSING_MS).unref();
+      });
+    });
+    this.#isEnded = true;
+  }
+
+  #write(bytes: Buffer, sent: () => void): void {
+    if (this.#isEnded) return;
+    const response = this.#response;
+    const writeFrom = (start: number): void => {
+      for (let at = start; at < bytes.length; at += PIECE_BYTES) {
+        if (response.destroyed || response.writableEnded) return;
+        if (response.write(bytes.subarray(at, at + PIECE_BYTES))) continue;
+        const timer = setTimeout(() => response.destroy(), this.#stalledMs).unref();
+        response.once('drain', () => {
+          clearTimeout(timer);
+          writeFrom(at + PIECE_BYTES);
+        });
+        return;
+      }
+      sent();
+    };
+    writeFrom(0);
+  }
+}

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { KeyIndex } from './key-index.js';
 
-/** CI tries three times as much. */
-const LONGER = process.env['CI'] === undefined ? 1 : 3;
+/** `npm run proof` tries three times as much. */
+const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
 
 /** The map as it could be written on the back of an envelope: sorted whenever it is looked at. */
 class SortedOnDemand extends Map<string, number> {

@@ -8,8 +8,8 @@ import { put, remove, storeFrom, txn } from './testing/driver.js';
 import type { Applied, Command, Operation } from './types.js';
 import { isReadOnly } from './validation.js';
 
-/** CI tries three times as much. */
-const LONGER = process.env['CI'] === undefined ? 1 : 3;
+/** `npm run proof` tries three times as much. */
+const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
 
 /** Refusals are compared by code: their words are for people. */
 function plain(applied: Applied): Outcome {

@@ -6,8 +6,8 @@ import { Choices, someCommand } from './testing/commands.js';
 import { Driver, put, range, remove, txn } from './testing/driver.js';
 import type { Pair, Range, RangeResult } from './types.js';
 
-/** CI tries three times as many. */
-const LONGER = process.env['CI'] === undefined ? 1 : 3;
+/** `npm run proof` tries three times as many. */
+const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
 
 const scripts = fc.array(fc.array(fc.nat(1 << 20), { minLength: 3, maxLength: 30 }), {
   minLength: 4,

@@ -9,8 +9,8 @@ import { Driver, put, remove, storeFrom, txn } from './testing/driver.js';
 import type { Applied, Command } from './types.js';
 import { WorkCounter } from './work.js';
 
-/** CI tries three times as many. */
-const LONGER = process.env['CI'] === undefined ? 1 : 3;
+/** `npm run proof` tries three times as many. */
+const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
 
 /** Commands and, for each, the choices of what else happens; made with a store as the surroundings. */
 function story(script: readonly (readonly number[])[]): { texts: string[]; extras: number[] } {

@@ -2,8 +2,8 @@ import { RULES, type Rules } from './index.js';
 import type { Cluster } from './testing/cluster.js';
 import { playFaults } from './testing/random-run.js';
 
-/** CI tries three times as many. */
-const SEEDS = process.env['CI'] === undefined ? 100 : 300;
+/** `npm run proof` tries three times as many. */
+const SEEDS = process.env['LONG_FORM'] === undefined ? 100 : 300;
 
 /** Null: it went well. */
 function failureOf(seed: number, rules: Rules, reload = false, seen?: (cluster: Cluster) => void) {

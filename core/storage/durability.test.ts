@@ -10,8 +10,8 @@ import {
 import { RULES } from './rules.js';
 import type { StorageEvent } from './types.js';
 
-/** CI tries three times as much. */
-const LONGER = process.env['CI'] === undefined ? 1 : 3;
+/** `npm run proof` tries three times as much. */
+const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
 
 type Action =
   | { readonly do: 'append'; readonly count: number }

@@ -3,7 +3,7 @@ import { productionWire } from './wire.js';
 
 const wire = productionWire;
 
-// `npm run simulate` and CI run thousands.
+// `npm run proof` runs thousands.
 describe('ten clusters under faults', () => {
   const tally = new Tally();
 

@@ -37,7 +37,7 @@ await new Command('failpoints')
   .option('--seeds <n>', 'so many seeds, one after the other', count, 1)
   .option('--delays <n>', 'every n-th point is held as well', count, 4)
   .option('--clusters <n>', 'at a time', count, 1)
-  .option('--minutes <n>', 'no case is begun after so many', count, Infinity)
+  .option('--minutes <n>', 'no case begins after this time', positive, Infinity)
   .option('--nightly', 'every point killed and held')
   .option('--list', 'says what there is, and does nothing')
   .action(async (options: Options) => {
@@ -135,6 +135,12 @@ function closingLine(results: ReadonlyMap<Case, CaseResult>, seconds: number): s
     `${sum((one) => one.doubled.length)} doubled, ${sum((one) => one.failed.length)} failed; ` +
     `${String(Math.round(seconds))} s`
   );
+}
+
+function positive(text: string): number {
+  const value = Number(text);
+  if (value > 0) return value;
+  throw new InvalidArgumentError('Give a number above 0.');
 }
 
 function count(text: string): number {

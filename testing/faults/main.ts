@@ -36,11 +36,12 @@ const program = new Command('faults').description(
 );
 program
   .command('series')
-  .description('The same fault again and again, under 1,500 writes/s from 100 callers.')
+  .description('The same fault again and again, under writes from 100 callers.')
   .option('--runs <n>', 'of each kind', count, 3)
   .option('--kinds <list>', `some of ${FAULTS.join(',')}`, kinds, FAULTS)
-  .action(async (options: { runs: number; kinds: readonly Fault[] }) => {
-    process.exitCode = await series(options.kinds, options.runs);
+  .option('--rate <n>', 'writes per second; a run fails below two thirds of it', count, 1_500)
+  .action(async (options: { runs: number; kinds: readonly Fault[]; rate: number }) => {
+    process.exitCode = await series(options.kinds, options.runs, options.rate);
   });
 program
   .command('kills')
@@ -119,14 +120,14 @@ program
 await program.parseAsync();
 
 /** First the kinds that strike the nodes as they are shipped, then those that need breakable ones. */
-async function series(faults: readonly Fault[], runs: number): Promise<number> {
+async function series(faults: readonly Fault[], runs: number, rate: number): Promise<number> {
   const lines: string[] = [];
   const play = async (some: readonly Fault[], cluster: Cluster): Promise<number> => {
     let allPassed = true;
     for (const fault of some) {
       const results: RunResult[] = [];
       for (let run = 1; run <= runs; run++) {
-        const result = await runFault(cluster, fault, run);
+        const result = await runFault(cluster, fault, run, rate);
         results.push(result);
         console.error(`${fault} ${run}/${runs}: ${describe(result)}`);
       }

@@ -14,6 +14,7 @@ export interface RunResult {
   readonly victim: string;
   /** Before the fault. */
   readonly writesPerSecond: number;
+  readonly writesPerSecondMin: number;
   readonly acknowledged: number;
   /** The longest time without an acknowledged write that ended after the fault. */
   readonly outageMs: number;
@@ -33,9 +34,8 @@ export const GAP_MS_MAX = 3_000;
 
 const CALLERS = 100;
 const CONNECTIONS = 4;
-const WRITES_PER_SECOND = 1_500;
-/** The fault comes once a whole second had so many; at the latest after so many seconds. */
-const WRITES_PER_SECOND_MIN = 1_000;
+/** The fault comes after a whole second with this share of the wanted rate, or after `SECONDS_BEFORE_MAX`. */
+const RATE_SHARE_MIN = 2 / 3;
 const SECONDS_BEFORE_MAX = 10;
 const BEFORE_MS = 1_000;
 const AFTER_MS = 1_500;
@@ -45,24 +45,31 @@ export function passed(run: RunResult): boolean {
   const wrong = lost.length + doubled.length + unasked.length + run.failed + run.staleReads;
   return (
     wrong + run.failedReads === 0 &&
-    run.writesPerSecond >= WRITES_PER_SECOND_MIN &&
+    run.writesPerSecond >= run.writesPerSecondMin &&
     run.outageMs <= GAP_MS_MAX
   );
 }
 
-export async function runFault(cluster: Cluster, fault: Fault, run: number): Promise<RunResult> {
+/** `rate`: the wanted writes per second. */
+export async function runFault(
+  cluster: Cluster,
+  fault: Fault,
+  run: number,
+  rate: number,
+): Promise<RunResult> {
+  const writesPerSecondMin = rate * RATE_SHARE_MIN;
   const clients = await Promise.all(
     Array.from({ length: CONNECTIONS }, () => cluster.connect({ name: 'load' })),
   );
   const load = new Load({
     clients,
     callers: CALLERS,
-    writesPerSecond: WRITES_PER_SECOND,
+    writesPerSecond: rate,
     prefix: `series/${fault}/${run}/${Date.now().toString(36)}/`,
   });
   try {
     load.start();
-    const writesPerSecond = await underLoad(load);
+    const writesPerSecond = await underLoad(load, writesPerSecondMin);
     const stage = await stageOf(cluster);
     const faultMs = performance.now();
     const victim = await KINDS[fault].strike(stage);
@@ -74,6 +81,7 @@ export async function runFault(cluster: Cluster, fault: Fault, run: number): Pro
       fault,
       victim,
       writesPerSecond,
+      writesPerSecondMin,
       acknowledged: record.writesAcknowledged,
       outageMs: record.longestGap(faultMs).lengthMs,
       failed: record.failures.filter(({ isRead }) => !isRead).length,
@@ -91,9 +99,9 @@ export async function runFault(cluster: Cluster, fault: Fault, run: number): Pro
 }
 
 /** Resolves to the rate of the last second. A process that has just begun is slower than it will be. */
-async function underLoad(load: Load): Promise<number> {
+async function underLoad(load: Load, rateMin: number): Promise<number> {
   let rate = 0;
-  for (let second = 0; second < SECONDS_BEFORE_MAX && rate < WRITES_PER_SECOND_MIN; second += 1) {
+  for (let second = 0; second < SECONDS_BEFORE_MAX && rate < rateMin; second += 1) {
     const startedMs = performance.now();
     await pause(BEFORE_MS);
     rate = load.record.rate(startedMs, performance.now());

@@ -26,6 +26,7 @@ async function freeze(lab: Lab, host: string, unit: string): Promise<number> {
 export const frozen: Step = {
   name: 'frozen',
   shows: 'the watchdog restarts a paused process (SIGSTOP) of the leader and of the proxy',
+  isLong: true,
   async run(lab) {
     const leader = await lab.leader();
     const [node, proxy] = await Promise.all([

@@ -6,6 +6,7 @@ import type { Step } from './step.js';
 export const volumeLost: Step = {
   name: 'volume-lost',
   shows: 'under load, a node loses its volume, and is replaced under its own id with an empty one',
+  isLong: true,
   async run(lab) {
     const leader = await lab.leader();
     const node = lab.nodes.find((name) => name !== leader) ?? '';

@@ -1,0 +1,90 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { until } from '../cluster/temporary.js';
+import { execute, type Conditions } from './execution.js';
+import type { Result, Stage } from './stage.js';
+import { summaryOf } from './summary.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'relevo-proof-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function run(
+  name: string,
+  command: string,
+  own: Partial<Stage & Conditions> = {},
+): Promise<Result> {
+  const stage: Stage = { name, lane: 'paired', short: command, long: command, ...own };
+  const { signal } = new AbortController();
+  return execute(stage, command, { folder, seed: 7, limitMs: 60_000, signal, ...own });
+}
+
+function writesReport(passed: number, failed: number, unloaded: number): string {
+  const report = {
+    numPassedTests: passed,
+    numFailedTests: failed,
+    numRuntimeErrorTestSuites: unloaded,
+    testResults: [{ name: 'slow.test.ts', startTime: 1_000, endTime: 13_000 }],
+  };
+  return `echo '${JSON.stringify(report)}' >"$REPORT"`;
+}
+
+const lastLineOf = (results: readonly Result[]): string | undefined =>
+  summaryOf(results, 2, 'again').split('\n').at(-1);
+
+test('a stage gets the seed, and its output is kept', async () => {
+  expect(await run('seed', 'echo "seed $SEED"; echo remark >&2')).toMatchObject({
+    verdict: 'ok',
+    output: 'seed 7\nremark\n',
+  });
+});
+
+test('the processor time includes that of child processes', async () => {
+  const spin = `node -e 'while (process.cpuUsage().user < 200_000);'`;
+  expect((await run('spin', spin)).processorSeconds).toBeGreaterThan(0.15);
+});
+
+test('a stage without its tools says that it did not run, and counts as neither passed nor failed', async () => {
+  const results = [
+    await run('needs', 'exit 1', { needs: ['no-such-program'] }),
+    await run('says', 'echo "NOT RUN: no browser"; exit 77'),
+  ];
+  const summary = summaryOf(results, 2, 'again');
+  expect(summary).toMatch(/needs +NOT RUN: this machine has no no-such-program\n/);
+  expect(summary).toMatch(/says +NOT RUN: no browser\n/);
+  expect(summary).toMatch(/NOT RUN on this machine: needs says\n0 passed, 0 failed$/);
+});
+
+test('the summary counts tests and other stages, and repeats the end of what failed', async () => {
+  const results = [
+    await run('tests', `${writesReport(10, 2, 1)}; exit 1`),
+    await run('good', 'true'),
+    await run('bad', 'echo "a write is lost"; exit 3'),
+  ];
+  const summary = summaryOf(results, 2, 'npm run proof --');
+  expect(summary).toContain('=== bad failed; its last lines:\na write is lost\n');
+  expect(summary).toMatch(/ 12 {2}slow\.test\.ts\n/);
+  expect(summary).toMatch(/again: npm run proof -- tests bad\n11 passed, 4 failed$/);
+});
+
+test('a stage that fails counts as a failure, even if all of its tests passed', async () => {
+  const result = await run('crash', `${writesReport(10, 0, 0)}; exit 1`);
+  expect(lastLineOf([result])).toBe('10 passed, 1 failed');
+});
+
+test('a stage that takes too long fails', async () => {
+  expect(await run('hangs', 'sleep 600', { limitMs: 100 })).toMatchObject({
+    verdict: 'FAILED',
+    reason: 'not done after 0.1 s',
+  });
+});
+
+test('an interruption ends the processes of a stage, which can clean up first', async () => {
+  const interruption = new AbortController();
+  const cleans = `node -e 'process.on("SIGTERM", () => { console.log("cleaned"); process.exit(0); }); console.log("ready"); setInterval(() => {}, 1e6)'`;
+  const result = run('interrupted', cleans, { signal: interruption.signal });
+  const log = join(folder, 'interrupted.log');
+  await until('it is ready', () => existsSync(log) && readFileSync(log, 'utf8') !== '');
+  interruption.abort();
+  expect(await result).toMatchObject({ verdict: 'FAILED', output: 'ready\ncleaned\n' });
+});

@@ -1,0 +1,121 @@
+/** Runs one stage in a process group of its own, and measures it. */
+import { spawn } from 'node:child_process';
+import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import process from 'node:process';
+import type { Result, Stage } from './stage.js';
+
+export interface Conditions {
+  /** An empty folder for the output and the report of each stage. */
+  readonly folder: string;
+  readonly seed: number;
+  readonly limitMs: number;
+  /** Ends the stage early. */
+  readonly signal: AbortSignal;
+}
+
+const NOT_RUN = 77;
+/** How long a stage may clean up after SIGTERM. */
+const GRACE_MS = 10_000;
+
+/** Linux may share the processors between sessions first, so the session must yield too. Other systems have only `renice`. */
+const YIELD =
+  '{ renice 19 -p $$; chrt --idle -p 0 $$; echo 19 >/proc/self/autogroup; } >/dev/null 2>&1';
+
+/** Never rejects because of the command: the result says what happened. */
+export async function execute(stage: Stage, command: string, given: Conditions): Promise<Result> {
+  const file = (suffix: string): string => join(given.folder, `${stage.name}.${suffix}`);
+  const startSeconds = process.uptime();
+  const log = openSync(file('log'), 'w');
+  const child = spawn('bash', ['-c', scriptOf(stage, command), stage.name, file('times')], {
+    env: { ...process.env, SEED: String(given.seed), REPORT: file('json') },
+    stdio: ['ignore', log, log],
+    detached: true,
+  });
+  closeSync(log);
+  let reason = '';
+  const end = (why: string): void => {
+    reason = why;
+    signalGroup(child.pid, 'SIGTERM');
+    setTimeout(() => signalGroup(child.pid, 'SIGKILL'), GRACE_MS).unref();
+  };
+  const interrupt = (): void => end('interrupted');
+  const timer = setTimeout(end, given.limitMs, `not done after ${given.limitMs / 1_000} s`);
+  given.signal.addEventListener('abort', interrupt);
+  const status = await new Promise<number | string>((resolve) => {
+    child.once('error', (error) => resolve(error.message));
+    child.once('exit', (code, signal) => resolve(code ?? String(signal)));
+  });
+  clearTimeout(timer);
+  given.signal.removeEventListener('abort', interrupt);
+  const output = textOf(file('log'));
+  if (status === NOT_RUN) reason = output.trim().split('\n').at(-1)?.trim() ?? '';
+  else if (status !== 0) reason ||= `exit status ${status}`;
+  return {
+    stage,
+    command,
+    verdict: status === NOT_RUN ? 'NOT RUN' : reason === '' ? 'ok' : 'FAILED',
+    reason: reason.replace(/^NOT RUN: /, ''),
+    output,
+    startSeconds,
+    seconds: process.uptime() - startSeconds,
+    processorSeconds: processorSecondsOf(textOf(file('times'))),
+    ...testsOf(textOf(file('json'))),
+  };
+}
+
+/** With a trap, bash waits for its command after SIGTERM. `$1` is the file for the processor time. */
+function scriptOf({ lane, needs = [] }: Stage, command: string): string {
+  return [
+    ...needs.map(
+      (name) =>
+        `command -v ${name} >/dev/null || { echo 'NOT RUN: this machine has no ${name}'; exit ${NOT_RUN}; }`,
+    ),
+    lane === 'idle' ? YIELD : '',
+    `trap 'exit 143' TERM`,
+    `trap 'times >"$1"' EXIT`,
+    command,
+  ].join('\n');
+}
+
+function signalGroup(leader: number | undefined, signal: NodeJS.Signals): void {
+  try {
+    if (leader !== undefined) process.kill(-leader, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
+}
+
+const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '');
+
+/** `times` prints four times such as `1m2.345s`: user and system, of the shell and of its children. */
+function processorSecondsOf(times: string): number {
+  return [...times.matchAll(/(\d+)m(\d+)[.,](\d+)s/g)].reduce(
+    (sum, [, minutes, seconds, fraction]) =>
+      sum + Number(minutes) * 60 + Number(`${seconds}.${fraction}`),
+    0,
+  );
+}
+
+interface JestReport {
+  readonly numPassedTests: number;
+  readonly numFailedTests: number;
+  readonly numRuntimeErrorTestSuites: number;
+  readonly testResults: readonly { name: string; startTime: number; endTime: number }[];
+}
+
+function testsOf(text: string): Pick<Result, 'tests' | 'testFiles'> {
+  if (text === '') return { tests: null, testFiles: [] };
+  const report = JSON.parse(text) as JestReport;
+  return {
+    tests: {
+      passed: report.numPassedTests,
+      // A file that can't be loaded reports no tests, and counts as one failure.
+      failed: report.numFailedTests + report.numRuntimeErrorTestSuites,
+    },
+    testFiles: report.testResults.map(({ name, startTime, endTime }) => ({
+      path: relative('.', name),
+      seconds: (endTime - startTime) / 1_000,
+    })),
+  };
+}

@@ -1,0 +1,231 @@
+/**
+ * Every kind of test, with a short form for `.ci/run` and a long form for `npm run proof`.
+ *
+ * Short forms have fixed seeds and a light load, so that they fail because of a change, and not because of the day or the
+ * machine. Long forms use `$SEED`, so that each run tries something new. Within a lane, put long stages first.
+ */
+import type { Lane, Stage } from './stage.js';
+
+const ON_NODE_24 = 'testing/proof/on-node-24.sh';
+const REPORT = '--json --outputFile="$REPORT"';
+/** Runs only the test files that follow, also long ones. */
+const JEST =
+  'node --experimental-vm-modules node_modules/jest/bin/jest.js ' +
+  `--testPathIgnorePatterns /node_modules/ /dist/ ${REPORT}`;
+/** The long form of `etcd-clients` builds it. */
+const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';
+
+const SOME_LONG_TESTS = [
+  'simulator/cluster/seeds',
+  'runtime/rpc/http2/nghttp2',
+  'testing/cluster/artefact',
+  'testing/cluster/grpc-js',
+  'testing/cluster/restart',
+  'testing/conformance/kv',
+].map((name) => `${name}.long.test.ts`);
+
+const run = (script: string, options = ''): string =>
+  options === '' ? `npm run -s ${script}` : `npm run -s ${script} -- ${options}`;
+
+const all = (...commands: string[]): string => commands.join(' && ');
+
+/** A stage that is one npm script. `short` and `long` are its options. */
+function script(name: string, lane: Lane, called: string, short: string | null, long = ''): Stage {
+  return { name, lane, short: short === null ? null : run(called, short), long: run(called, long) };
+}
+
+/** A stage that is one command of `npm run faults`. */
+function fault(name: string, lane: Lane, short: string | null, long = ''): Stage {
+  const options = (own: string): string => `${name} ${own}`.trim();
+  return script(name, lane, 'faults', short === null ? null : options(short), options(long));
+}
+
+/** A stage that is always short. */
+function quick(name: string, lane: Lane, command: string): Stage {
+  return { name, lane, short: command, long: command };
+}
+
+const FIRST: readonly Stage[] = [
+  {
+    name: 'test',
+    lane: 'first',
+    short: `npm test -s -- ${REPORT}`,
+    long: `LONG_FORM=1 npm test -s -- ${REPORT}`,
+  },
+  // The long form compiles etcd and the clients for Go and Rust, which takes minutes. Later stages use that etcd.
+  script(
+    'etcd-clients',
+    'first',
+    'etcd-clients',
+    '--only etcdctl-installed,python,gateway,javascript --kills 2',
+  ),
+];
+
+const ALONE: readonly Stage[] = [
+  quick('smoke', 'alone', run('start', '--smoke')),
+  quick('smoke-24', 'alone', `${ON_NODE_24} ${run('start', '--smoke --tls')}`),
+  {
+    name: 'series-24',
+    lane: 'alone',
+    short: `${ON_NODE_24} ${run('faults', 'series --runs 1 --rate 300 --kinds kill-leader,stop-leader,kill-proxy,freeze-leader')}`,
+    long: `${ON_NODE_24} ${run('faults', 'series --runs 1')}`,
+  },
+  fault('series', 'alone', '--runs 1 --rate 300 --kinds kill-leader,hang-leader-disk', '--runs 3'),
+  script(
+    'abuse',
+    'alone',
+    'abuse',
+    '--only tcp-resets,continuation-flood,header-bomb,http-long-headers,unknown-kinds',
+  ),
+  script('page', 'alone', 'page-check', 'live:'),
+  fault('deletion', 'alone', '--keys 30000'),
+  fault('members', 'alone', ''),
+  fault('full-disk', 'alone', ''),
+  fault(
+    'over-etcd',
+    'alone',
+    '--kills 2 --freezes 1 --cuts 1 --proxy-kills 2 --callers 20',
+    '--kills 20 --freezes 5 --cuts 5 --proxy-kills 10 --seed $SEED',
+  ),
+  {
+    name: 'quota',
+    lane: 'alone',
+    short: run('faults', 'quota --value 100000'),
+    long: all(run('faults', 'quota'), run('faults', 'quota --value 100000')),
+  },
+  script('cost', 'alone', 'cost', ''),
+  script(
+    'bench',
+    'alone',
+    'bench',
+    '--seconds 1 --warm-up 1 --rounds 1 --callers 100 --kinds put,get --compare etcd',
+    '--seconds 1 --warm-up 1 --rounds 1 --callers 100 --kinds put,get,txn,watched --compare etcd',
+  ),
+  script('fairness', 'alone', 'bench', null, 'fairness'),
+  script('crowd', 'alone', 'etcd-crowd', null),
+  script('kubernetes', 'alone', 'kubernetes', null),
+];
+
+const PAIRED: readonly Stage[] = [
+  // One stage, because both commands install the packages of deploy/aws.
+  {
+    name: 'aws',
+    lane: 'paired',
+    short: all(run('aws-check'), run('lab', '--ci')),
+    long: all(run('aws-check'), run('lab')),
+  },
+  {
+    name: 'long-tests',
+    lane: 'paired',
+    short: `${JEST} --runInBand ${SOME_LONG_TESTS.join(' ')}`,
+    long: run('test:long', `--runInBand ${REPORT}`),
+  },
+  script('patroni', 'paired', 'patroni', '--short'),
+  script(
+    'nemesis',
+    'paired',
+    'nemesis',
+    '--minutes 0.5 --seed 33 --clients 2 --think 800',
+    '--minutes 6 --seed $SEED --think 400',
+  ),
+  script(
+    'scenarios',
+    'paired',
+    'scenario',
+    'leader-off leader-cut-off wiped-disk half-is-enough --fast --brief',
+    '--all --fast --brief',
+  ),
+  script('failpoints', 'paired', 'failpoints', '--minutes 0.5', '--minutes 5 --seed $SEED'),
+  fault('majority-lost', 'paired', ''),
+  {
+    name: 'kills',
+    lane: 'paired',
+    short: run('faults', 'kills --nodes 3 --seconds 15 --seed 3'),
+    long: all(
+      run('faults', 'kills --nodes 3 --seed $SEED'),
+      run('faults', 'kills --nodes 5 --seed $SEED'),
+    ),
+  },
+  fault('blackout', 'paired', '--runs 1'),
+  script(
+    'source-mutants',
+    'paired',
+    'source-mutants',
+    'lost-entries-not-resent unlimited-sessions stop-cancels-watches',
+  ),
+  {
+    name: 'etcd-api',
+    lane: 'paired',
+    short: all(
+      run('etcd-check', '--operations 5000 --nodes 1'),
+      run('etcd-check', '--operations 3000 --over'),
+    ),
+    long: all(
+      run('etcd-check', '--nodes 1 --seed $SEED'),
+      run('etcd-check', '--operations 30000 --over --seed $SEED'),
+    ),
+  },
+  script('etcd-move', 'paired', 'etcd-move', ''),
+  script('backups', 'paired', 'backup-check', '--cluster 8 --file 32'),
+  script('power-cuts', 'paired', 'storage-proof', 'cuts --cycles 10', 'cuts --seed $SEED'),
+  {
+    name: 'newest-etcd',
+    lane: 'paired',
+    short: null,
+    long: `ETCD=${NEWEST_ETCD} ${JEST} etcd/over-etcd.long -t 'idle watch|dashboard'`,
+    needs: [NEWEST_ETCD],
+  },
+  // Pure code needs no second release of Node.
+  {
+    name: 'test-24',
+    lane: 'paired',
+    short: null,
+    long: `${ON_NODE_24} ${JEST} --runInBand --testPathIgnorePatterns /testing/ /simulator/ /core/ long.test`,
+  },
+];
+
+const IDLE: readonly Stage[] = [
+  quick('verify', 'idle', run('verify')),
+  script(
+    'model-check',
+    'idle',
+    'model-check',
+    '--terms 2 --timeouts 2 --reads 1 --messages 3',
+    '--ci',
+  ),
+  script(
+    'crash-states',
+    'idle',
+    'storage-proof',
+    'states --seconds 1',
+    'states --seconds 120 --start $SEED',
+  ),
+  script('damaged-files', 'idle', 'storage-proof', 'flips', 'flips'),
+  script('simulated-life', 'idle', 'simulate', '--life 1', '--life 4'),
+  script('checkers', 'idle', 'checkers', '', '--start $SEED'),
+  script('fuzz', 'idle', 'fuzz', '--inputs 100000', '--inputs 2000000 --start $SEED'),
+  script(
+    'mutants',
+    'idle',
+    'mutants',
+    '--ci --start 1 --minutes 1 --workers 1',
+    '--ci --start $SEED --minutes 30',
+  ),
+  script(
+    'simulator',
+    'idle',
+    'simulate',
+    '--seeds 200 --start 1000',
+    '--seeds 2400 --start $SEED --keep-going',
+  ),
+  {
+    ...quick(
+      'alerts',
+      'idle',
+      'cd deploy/monitoring/prometheus && promtool check rules alerts.yml && promtool test rules alerts_test.yml',
+    ),
+    needs: ['promtool'],
+  },
+];
+
+export const STAGES: readonly Stage[] = [...FIRST, ...ALONE, ...PAIRED, ...IDLE];

@@ -1,0 +1,80 @@
+/** The text at the end of a proof: what failed, where the time went, and the count. */
+import type { Counts, Result } from './stage.js';
+
+/** The last lines of a failed stage are printed again at the end, where a reader looks first. */
+const LINES_AGAIN = 40;
+const SLOWEST_FILES = 10;
+
+/** Counts each test of Jest, and each other stage as one. A stage that did not run counts as neither. */
+export function countsOf(results: readonly Result[]): Counts {
+  return {
+    passed: sum(results, ({ tests, verdict }) => tests?.passed ?? Number(verdict === 'ok')),
+    failed: sum(results, ({ tests, verdict }) =>
+      Math.max(tests?.failed ?? 0, Number(verdict === 'FAILED')),
+    ),
+  };
+}
+
+export function verdictText({ verdict, reason }: Result): string {
+  return reason === '' ? verdict : `${verdict}: ${reason}`;
+}
+
+/** `again`: the command that repeats this run, without names of stages. The last line is `N passed, N failed`. */
+export function summaryOf(results: readonly Result[], processors: number, again: string): string {
+  const { passed, failed } = countsOf(results);
+  const named = (verdict: Result['verdict']): string =>
+    results.flatMap((one) => (one.verdict === verdict ? one.stage.name : [])).join(' ');
+  return [
+    ...results.filter(({ verdict }) => verdict === 'FAILED').flatMap(failureLines),
+    ...slowestFiles(results),
+    ...timeLines(results, processors),
+    ...(named('NOT RUN') === '' ? [] : [`NOT RUN on this machine: ${named('NOT RUN')}`]),
+    ...(named('FAILED') === '' ? [] : [`FAILED; again: ${again} ${named('FAILED')}`]),
+    `${passed} passed, ${failed} failed`,
+  ].join('\n');
+}
+
+function failureLines({ stage, output }: Result): string[] {
+  const lines = output.trimEnd().split('\n').slice(-LINES_AGAIN);
+  return [`\n=== ${stage.name} failed; its last lines:`, ...lines];
+}
+
+function slowestFiles(results: readonly Result[]): string[] {
+  const lines = results
+    .flatMap(({ testFiles }) => testFiles)
+    .sort((a, b) => b.seconds - a.seconds)
+    .slice(0, SLOWEST_FILES)
+    .map(({ path, seconds }) => `${column(seconds)}  ${path}`);
+  return lines.length === 0 ? [] : ['\n=== the slowest test files, in seconds', ...lines];
+}
+
+function timeLines(results: readonly Result[], processors: number): string[] {
+  const row = (one: Result): string =>
+    `${[one.startSeconds, one.seconds, one.processorSeconds].map(column).join('')}  ` +
+    `${one.stage.lane.padEnd(8)}${one.stage.name.padEnd(18)}${verdictText(one)}`;
+  const lanes = [...new Set(results.map(({ stage }) => stage.lane))].map((lane) => {
+    const own = results.filter(({ stage }) => stage.lane === lane);
+    return `${spanOf(own).map(column).join('')}  ${lane.padEnd(8)}all of this lane`;
+  });
+  const [, seconds, worked] = spanOf(results);
+  const busy = Math.round((100 * worked) / (seconds * processors));
+  return [
+    '\n=== the stages, in seconds',
+    '  start   took    cpu  lane    stage',
+    ...[...results].sort((a, b) => a.startSeconds - b.startSeconds).map(row),
+    ...lanes,
+    `${(seconds / 60).toFixed(1)} minutes in all; the ${processors} processors were ${busy} % busy`,
+  ];
+}
+
+/** The start of the first stage, the time until the end of the last, and their processor time. */
+function spanOf(results: readonly Result[]): [start: number, took: number, worked: number] {
+  const start = Math.min(...results.map(({ startSeconds }) => startSeconds));
+  const end = Math.max(...results.map(({ startSeconds, seconds }) => startSeconds + seconds));
+  return [start, end - start, sum(results, ({ processorSeconds }) => processorSeconds)];
+}
+
+const column = (seconds: number): string => seconds.toFixed(0).padStart(7);
+
+const sum = (results: readonly Result[], pick: (result: Result) => number): number =>
+  results.reduce((total, result) => total + pick(result), 0);

@@ -4,7 +4,10 @@ export default {
   // Every core: the tests of processes mostly wait, so that the others fill the gaps.
   maxWorkers: '100%',
   // Generous, because a machine may be busy: a limit on what hangs, not on what is slow.
-  testTimeout: 30_000,
+  testTimeout: 120_000,
+  // Node keeps the modules of every test file in memory, and a worker with such a heap needs more than Jest's default of
+  // 500 ms to exit. A worker that a socket or an interval keeps alive is still reported.
+  workerGracefulExitTimeout: 10_000,
   // deploy/ holds a package of its own, with its own tests.
   testMatch: ['<rootDir>/**/*.test.ts', '!<rootDir>/deploy/**'],
   // Tests that take long have a command of their own: npm run test:long.

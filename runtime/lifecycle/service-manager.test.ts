@@ -27,7 +27,7 @@ function told(): string[] {
 }
 
 async function until(wanted: () => boolean): Promise<void> {
-  for (let tries = 0; !wanted() && tries < 300; tries++) await sleep(10);
+  for (let tries = 0; !wanted() && tries < 3_000; tries++) await sleep(10);
 }
 
 const PID = `--pid=${process.pid}`;

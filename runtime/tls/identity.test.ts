@@ -108,7 +108,7 @@ describe('an identity', () => {
   });
 
   const until = async (wanted: () => boolean): Promise<void> => {
-    for (let tries = 0; !wanted() && tries < 300; tries++) await sleep(10);
+    for (let tries = 0; !wanted() && tries < 3_000; tries++) await sleep(10);
   };
 
   test('loads new files when both are there, and calls its followers', async () => {

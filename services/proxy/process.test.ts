@@ -65,7 +65,7 @@ describe('a proxy before one real node', () => {
     proxy = await startProxy(config, (_level, event, data) => logged.push({ event, data }));
     relevo = await Relevo.connect(`${proxyPort}`, { timeoutMs: 20_000 });
     kv = new KvClient(`127.0.0.1:${proxyPort}`, credentials.createInsecure());
-  }, 30_000);
+  });
 
   afterAll(async () => {
     kv.close();

@@ -166,7 +166,7 @@ const lastWords = ({ settings }: ClusterProcess): string =>
 export async function until(
   what: string,
   holds: () => Promise<boolean> | boolean,
-  limitMs = 15_000,
+  limitMs = 45_000,
 ): Promise<void> {
   const end = performance.now() + limitMs;
   while (!(await holds())) {

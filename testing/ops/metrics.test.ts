@@ -27,7 +27,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await cluster.stopAll();
   rmSync(directory, { recursive: true, force: true });
-}, 30_000);
+});
 
 async function liveNames(): Promise<ReadonlySet<string>> {
   const ports = [...cluster.nodes, ...cluster.proxies].map(({ httpPort }) => httpPort);

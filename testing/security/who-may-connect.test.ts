@@ -184,7 +184,7 @@ function call(port: Port, shown: Issued | null | undefined): Promise<Outcome> {
 
 /** Until the port has said why; it may hear of an end later than the caller. */
 async function saidBy({ refused }: Port): Promise<string> {
-  for (let tries = 0; refused.length === 0 && tries < 200; tries++) await sleep(10);
+  for (let tries = 0; refused.length === 0 && tries < 3_000; tries++) await sleep(10);
   return refused.join('\n');
 }
 

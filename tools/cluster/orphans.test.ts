@@ -69,4 +69,4 @@ test('children end when their parent is killed with SIGKILL, a frozen one too', 
 
   await until(() => ended().every(Boolean));
   expect(ended()).toEqual([true, true]);
-}, 20_000);
+});

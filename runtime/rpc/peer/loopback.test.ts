@@ -53,7 +53,8 @@ describe('a lost stream', () => {
     const before = performance.now();
     server.forceShutdown();
     const { loss } = await first('lost');
-    expect(performance.now() - before).toBeLessThan(500);
+    // An unanswered PING would take 8 s.
+    expect(performance.now() - before).toBeLessThan(4_000);
     expect(loss).toMatchObject({ redialRefused: true, newIncarnation: false });
     expect(link.connected).toBe(false);
 

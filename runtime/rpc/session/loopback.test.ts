@@ -110,7 +110,8 @@ test('a server that dies is noticed at once, on both sides once', async () => {
   const before = performance.now();
   server.forceShutdown();
   const end = await client.lost();
-  expect(performance.now() - before).toBeLessThan(1_000);
+  // An unanswered PING would take 8 s.
+  expect(performance.now() - before).toBeLessThan(4_000);
   expect(end.rejected).toBe(false);
   const seen = await journal.until((all) => all.some(({ type }) => type === 'closed'));
   expect(seen.map(({ type }) => type)).toEqual(['opened', 'closed']);

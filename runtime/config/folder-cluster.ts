@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { DIRECTORY_MODE, FILE_MODE } from './file-modes.js';
 import { nodeListText, PEER_PORT_OFFSET } from './nodes.js';
 import type { Given, Sources } from './sources.js';
 
@@ -41,9 +42,9 @@ export type FolderCluster =
 /** Writes the file of a running cluster. Returns a function that removes it. Throws errors of the file system. */
 export function noteRunning(dataFolder: string, running: RunningProxies): () => void {
   const folder = join(dataFolder, RUNNING_FOLDER);
-  const made = mkdirSync(folder, { recursive: true });
+  const made = mkdirSync(folder, { recursive: true, mode: DIRECTORY_MODE });
   const file = join(folder, `${running.processId}.json`);
-  writeFileSync(file, `${JSON.stringify(running)}\n`);
+  writeFileSync(file, `${JSON.stringify(running)}\n`, { mode: FILE_MODE });
   return () => {
     rmSync(file, { force: true });
     removeIfEmpty(folder);

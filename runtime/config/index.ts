@@ -3,6 +3,7 @@ export { listenError, portHolder } from './busy-port.js';
 export { type ClientConfig, loadClientConfig } from './client.js';
 export { settingsDirectory, invocationDirectory } from './dot-env.js';
 export { envExample, nodeUsage, proxyUsage } from './env-example.js';
+export { DIRECTORY_MODE, FILE_MODE } from './file-modes.js';
 export { hostRole, type HostRole } from './host-role.js';
 export { loadNodeConfig, type NodeConfig } from './node.js';
 export {

@@ -65,7 +65,11 @@ test('trust, issue and drop replace the authorities, and each step can be repeat
   expect(own.verify(now.publicKey)).toBe(true);
   expect(own.verify(old.publicKey)).toBe(false);
   expect(readdirSync(join(directory, 'authorities')).sort()).toEqual([
-    ...['client-ca.key', 'client-ca.pem', 'peer-ca.key', 'peer-ca.pem'],
+    '.gitignore',
+    'client-ca.key',
+    'client-ca.pem',
+    'peer-ca.key',
+    'peer-ca.pem',
   ]);
   const before = contents();
   await rotate('drop');

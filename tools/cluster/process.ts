@@ -6,6 +6,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { DIRECTORY_MODE, FILE_MODE } from '../../runtime/config/index.js';
 import { ClusterError } from './error.js';
 
 export const PARENT_PIPE = 'RELEVO_PARENT_PIPE';
@@ -164,8 +165,8 @@ export class ClusterProcess {
   #spawn(): ChildProcess {
     const { program, launcher = [], environment, workingDirectory, logFile } = this.settings;
     const [command, ...args] = [...launcher, process.execPath, program];
-    mkdirSync(dirname(logFile), { recursive: true });
-    const log = openSync(logFile, 'a');
+    mkdirSync(dirname(logFile), { recursive: true, mode: DIRECTORY_MODE });
+    const log = openSync(logFile, 'a', FILE_MODE);
     try {
       return spawn(command, args, {
         cwd: workingDirectory,

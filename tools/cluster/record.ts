@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { portHolder } from '../../runtime/config/index.js';
+import { DIRECTORY_MODE, FILE_MODE, portHolder } from '../../runtime/config/index.js';
 import { isPortFree, type NodePorts } from './ports.js';
 import { ClusterError } from './error.js';
 
@@ -58,9 +58,9 @@ export function readRecord(dataDirectory: string): ClusterRecord | null {
 
 /** Replaces the file atomically: after a crash, either the old or the new version exists. */
 export function writeRecord(dataDirectory: string, record: ClusterRecord): void {
-  mkdirSync(dataDirectory, { recursive: true });
+  mkdirSync(dataDirectory, { recursive: true, mode: DIRECTORY_MODE });
   const file = join(dataDirectory, RECORD_FILE);
-  writeFileSync(`${file}.new`, `${JSON.stringify(record, null, 2)}\n`);
+  writeFileSync(`${file}.new`, `${JSON.stringify(record, null, 2)}\n`, { mode: FILE_MODE });
   renameSync(`${file}.new`, file);
 }
 

@@ -6,6 +6,7 @@ import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
+import { FILE_MODE } from '../../config/index.js';
 import { isOutOfDescriptors, NO_DESCRIPTOR_PAUSE_MS } from '../open-files.js';
 import { closeServer, listenAt, socketAddress } from './liveness.js';
 import {
@@ -83,7 +84,7 @@ export class DirectoryLock implements DirectoryLease {
     const synced = SYNCED[process.platform] ?? constants.O_SYNC;
     let file: FileHandle;
     try {
-      file = await open(name, flags | synced, 0o644);
+      file = await open(name, flags | synced, FILE_MODE);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'EEXIST') return null;
       throw error;

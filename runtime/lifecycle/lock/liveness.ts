@@ -5,10 +5,12 @@
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { chmod } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
+import { FILE_MODE } from '../../config/index.js';
 
 /** Socket paths are limited to 104 to 108 bytes, including the final zero. */
 const PATH_BYTES_MAX = 103;
@@ -55,6 +57,8 @@ export async function listenAt(address: string): Promise<Server | null> {
   });
   if (!listens) return null;
   server.unref();
+  // Pipes on Windows, and sockets on some file systems, have no mode.
+  await chmod(address, FILE_MODE).catch(() => undefined);
   if ((await answers(address)) === true) return server;
   await closeServer(server);
   return null;

@@ -56,6 +56,7 @@ export interface CertificateOptions {
 }
 
 const FOLDERS = { node: 'nodes', proxy: 'proxies', client: 'clients' } as const;
+const GIT_IGNORE = join('authorities', '.gitignore');
 const THIS_MACHINE = ['localhost', '127.0.0.1', '::1'];
 const DAY_MS = 86_400_000;
 
@@ -258,6 +259,8 @@ export class CertificateFolder {
 
   /** Writes the key first. A process that reads in between finds a pair that does not match, and reads again later. */
   #write(path: string, { certificate, key }: Issued): void {
+    // The folder may be inside a repository, under any name.
+    if (this.#text(GIT_IGNORE) === null) this.#writeText(GIT_IGNORE, '*\n', 0o600);
     this.#writeText(`${path}.key`, key, 0o600);
     this.#writeText(`${path}.pem`, certificate, 0o644);
   }

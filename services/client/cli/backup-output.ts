@@ -10,6 +10,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import { FILE_MODE } from '../../../runtime/config/index.js';
 import {
   backupHead,
   tableLines,
@@ -42,7 +43,9 @@ export class BackupFile implements BackupOutput {
   constructor(path: string) {
     this.#path = path;
     this.#unfinished = `${path}.tmp`;
-    this.#file = openSync(this.#unfinished, 'w', 0o600);
+    // An existing file would keep its mode and its owner.
+    rmSync(this.#unfinished, { force: true });
+    this.#file = openSync(this.#unfinished, 'wx', FILE_MODE);
   }
 
   write(part: Uint8Array): void {

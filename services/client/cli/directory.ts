@@ -4,14 +4,17 @@ import {
   closeSync,
   fstatSync,
   fsyncSync,
+  lchownSync,
   mkdirSync,
   openSync,
   readdirSync,
   readSync,
   renameSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { DIRECTORY_MODE, FILE_MODE } from '../../../runtime/config/index.js';
 import type { DiskOperation, DiskResult, Steps } from '../../../core/storage/index.js';
 
 type Found = Omit<DiskResult & { readonly ok: true }, 'ok'>;
@@ -86,13 +89,13 @@ function partOf(
 function make(directory: string, operation: DiskOperation): void {
   switch (operation.op) {
     case 'make-directory':
-      mkdirSync(join(directory, operation.path), { recursive: true });
+      mkdirSync(join(directory, operation.path), { recursive: true, mode: DIRECTORY_MODE });
       return;
     case 'write-file':
-      writeFileSync(join(directory, operation.path), operation.data);
+      writeFileSync(join(directory, operation.path), operation.data, { mode: FILE_MODE });
       return;
     case 'append':
-      appendFileSync(join(directory, operation.path), operation.data);
+      appendFileSync(join(directory, operation.path), operation.data, { mode: FILE_MODE });
       return;
     case 'sync':
       sync(join(directory, operation.path), 'r+');
@@ -106,6 +109,15 @@ function make(directory: string, operation: DiskOperation): void {
     default:
       throw new TypeError(`unexpected operation ${operation.op} while creating a directory`);
   }
+}
+
+/** If this process is root: gives `directory` and everything in it to the owner of `model`. */
+export function copyOwner(model: string, directory: string): void {
+  if (process.getuid?.() !== 0) return;
+  const { uid, gid } = statSync(model);
+  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+  // The directory comes last, so that its new owner can't replace a path before that.
+  for (const name of [...names.reverse(), '.']) lchownSync(join(directory, name), uid, gid);
 }
 
 /** Windows can't sync directories. */

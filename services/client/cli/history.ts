@@ -4,8 +4,7 @@
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-
-const OWNER_ONLY = 0o600;
+import { DIRECTORY_MODE, FILE_MODE } from '../../../runtime/config/index.js';
 
 /** Newest first, as node:readline expects it. Empty if there is no file. */
 export function readHistory(file: string): string[] {
@@ -20,9 +19,9 @@ export function readHistory(file: string): string[] {
 /** Returns the error instead of throwing it, because the prompt also works without a history; null: saved. */
 export function saveHistory(file: string, newestFirst: readonly string[]): string | null {
   try {
-    mkdirSync(dirname(file), { recursive: true });
+    mkdirSync(dirname(file), { recursive: true, mode: DIRECTORY_MODE });
     const content = newestFirst.map((line) => `${line}\n`).reverse();
-    writeFileSync(`${file}.new`, content.join(''), { mode: OWNER_ONLY });
+    writeFileSync(`${file}.new`, content.join(''), { mode: FILE_MODE });
     renameSync(`${file}.new`, file);
     return null;
   } catch (error) {

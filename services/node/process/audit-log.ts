@@ -1,6 +1,7 @@
 /** The file of the audit log: one JSON object in each line (docs/operate.md). */
 import { appendFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
+import { FILE_MODE } from '../../../runtime/config/index.js';
 import { escapeControl, type Log } from '../../../runtime/telemetry/index.js';
 import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import type { AuditRecord } from '../core/ports.js';
@@ -80,4 +81,4 @@ export class AuditLog {
   }
 }
 
-const FILE = { mode: 0o600 };
+const FILE = { mode: FILE_MODE };

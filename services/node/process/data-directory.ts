@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { DIRECTORY_MODE } from '../../../runtime/config/index.js';
 import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import { syncDirectory } from './disk.js';
 
@@ -26,7 +27,7 @@ async function makeWithParents(directory: string): Promise<string[]> {
   if (existsSync(directory)) return [];
   const parent = dirname(directory);
   const synced = parent === directory ? [] : await makeWithParents(parent);
-  await mkdir(directory);
+  await mkdir(directory, DIRECTORY_MODE);
   await syncDirectory(parent);
   return [...synced, parent];
 }

@@ -8,6 +8,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
+import { DIRECTORY_MODE, FILE_MODE } from '../../../runtime/config/index.js';
 import { addDuration, noDurations } from '../../../core/call/durations.js';
 import {
   isOutOfDescriptors,
@@ -168,7 +169,7 @@ export class FileDisk implements Disk {
       case 'truncate':
         return this.#truncate(operation.path, operation.size);
       case 'make-directory':
-        await mkdir(this.#at(operation.path), { recursive: true });
+        await mkdir(this.#at(operation.path), { recursive: true, mode: DIRECTORY_MODE });
         return DONE;
       case 'list':
         return { ok: true, names: await list(this.#at(operation.path)) };
@@ -273,7 +274,7 @@ export class FileDisk implements Disk {
   async #file(name: string): Promise<OpenFile> {
     const known = this.#open.get(name);
     if (known !== undefined) return known;
-    const handle = await open(this.#at(name), constants.O_RDWR | constants.O_CREAT, 0o644);
+    const handle = await open(this.#at(name), constants.O_RDWR | constants.O_CREAT, FILE_MODE);
     const { size } = await handle.stat();
     const file: OpenFile = { handle, syncing: undefined, unsynced: true, size };
     this.#open.set(name, file);

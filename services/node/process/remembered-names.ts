@@ -4,6 +4,7 @@
  */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { FILE_MODE } from '../../../runtime/config/index.js';
 import { HostNames } from '../../../runtime/rpc/peer/index.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
@@ -43,6 +44,6 @@ async function writeAddresses(
   path: string,
   addresses: Readonly<Record<string, string>>,
 ): Promise<void> {
-  await writeFile(`${path}.tmp`, `${JSON.stringify(addresses)}\n`);
+  await writeFile(`${path}.tmp`, `${JSON.stringify(addresses)}\n`, { mode: FILE_MODE });
   await rename(`${path}.tmp`, path);
 }

@@ -1,6 +1,7 @@
 /** `--save DIR`: copies the files and logs of all nodes before and after each restart (R39). */
 import { copyFile, mkdir, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { DIRECTORY_MODE } from '../../../runtime/config/index.js';
 
 interface Kept {
   readonly name: string;
@@ -46,7 +47,7 @@ async function copyTree(from: string, to: string): Promise<void> {
   for (const file of found.filter((entry) => entry.isFile())) {
     const source = join(file.parentPath, file.name);
     const target = join(to, source.slice(from.length));
-    await mkdir(dirname(target), { recursive: true });
+    await mkdir(dirname(target), { recursive: true, mode: DIRECTORY_MODE });
     await copyFile(source, target).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     });

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
 import type { Command } from 'commander';
 import { clusterNameOf } from '../../../../core/call/cluster-id.js';
 import { backupHead, tableLines } from '../../../../core/kv/index.js';
@@ -12,7 +13,7 @@ import {
 } from '../../../../runtime/lifecycle/index.js';
 import { BackupFile, BackupWriter } from '../backup-output.js';
 import type { Call } from '../call.js';
-import { makeDirectory, syncDirectory } from '../directory.js';
+import { copyOwner, makeDirectory, syncDirectory } from '../directory.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { Progress } from '../progress.js';
 import { survivorIn, type Survivor } from '../survivor.js';
@@ -66,7 +67,7 @@ async function renew(call: Call, directory: string, survivor: Survivor): Promise
   const [made, kept] = [`${directory}.new`, `${directory}.before-recovery`];
   if (existsSync(kept)) throw new UsageError(`${kept} already exists; move it away`);
   rmSync(made, { recursive: true, force: true });
-  mkdirSync(made);
+  mkdirSync(made, DIRECTORY_MODE);
   await whileLocked(directory, async (lock) => {
     // Leaves a released lock. Without one, the node would wait ten seconds before it takes the directory.
     await whileLocked(made, () => {
@@ -74,6 +75,8 @@ async function renew(call: Call, directory: string, survivor: Survivor): Promise
     });
     await lock.sure();
   });
+  // With sudo, the user of the service could otherwise not open it.
+  copyOwner(directory, made);
   renameSync(directory, kept);
   renameSync(made, directory);
   syncDirectory(dirname(directory));

@@ -1,7 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import type { Command } from 'commander';
-import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/index.js';
+import {
+  DIRECTORY_MODE,
+  loadNodeConfig,
+  type NodeConfig,
+} from '../../../../runtime/config/index.js';
 import { DirectoryHeld, LOCK_FILES, lockDirectory } from '../../../../runtime/lifecycle/index.js';
 import { Refused, restoreDirectory, type BackupHeader } from '../../../../core/storage/index.js';
 import { BackupSource } from '../backup-reader.js';
@@ -98,7 +102,7 @@ async function make(config: NodeConfig, lines: Iterable<string>): Promise<void> 
   const whose = { clusterId, nodeId, name, storeId: randomBytes(8).toString('hex') };
   const voters = nodes.map(({ id }) => id);
   try {
-    mkdirSync(dataDirectory, { recursive: true });
+    mkdirSync(dataDirectory, { recursive: true, mode: DIRECTORY_MODE });
     const lock = await lockDirectory(dataDirectory);
     try {
       refuseFilled(dataDirectory);

@@ -1,0 +1,36 @@
+/** Private keys get into neither a commit nor an image. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { CertificateFolder } from '../../runtime/tls/authority/index.js';
+import { ROOT, textOf } from './tree.js';
+
+const isIgnored = (repository: string, path: string): boolean =>
+  spawnSync('git', ['check-ignore', '--quiet', path], { cwd: repository }).status === 0;
+
+test.each(['certs', 'relevo-certificates', 'deploy/aws/relevo-certificates', 'data/tls'])(
+  'git ignores %s, where commands of the documents put keys',
+  (folder) => {
+    expect(isIgnored(ROOT, `${folder}/authorities/peer-ca.key`)).toBe(true);
+    expect(isIgnored(ROOT, `${folder}/clients/me/client.key`)).toBe(true);
+  },
+);
+
+test('git ignores the keys of authorities in any folder of any repository', async () => {
+  const repository = mkdtempSync(join(tmpdir(), 'relevo-repository-'));
+  try {
+    execFileSync('git', ['init', '--quiet'], { cwd: repository });
+    const terms = { days: 1, renewDays: 0, authorityDays: 1, now: Date.now() };
+    const folder = new CertificateFolder(join(repository, 'mine'), terms);
+    await folder.ensure([{ kind: 'client', name: 'me', hosts: [] }]);
+    expect(isIgnored(repository, 'mine/authorities/client-ca.key')).toBe(true);
+    expect(isIgnored(repository, 'mine/notes.txt')).toBe(false);
+  } finally {
+    rmSync(repository, { recursive: true });
+  }
+});
+
+test('docker gets only the artefact', () => {
+  expect(textOf('.dockerignore').trim().split('\n')).toEqual(['*', '!dist/artefact/*.tgz']);
+});

@@ -188,6 +188,7 @@ export type ReplyCode =
   | 'connection-lost'
   | 'too-large'
   | 'malformed'
+  | 'internal'
   | 'unknown-kind'
   | 'wrong-cluster'
   | 'session-expired'
@@ -245,4 +246,20 @@ export function failure(id: number, outcome: number, code: ReplyCode, message: s
   reply.code = code;
   reply.message = message;
   return reply;
+}
+
+/** The request was refused because its caller is not logged in, or no longer. */
+export function needsLogin({ code }: Reply): boolean {
+  return code === 'not-authenticated' || code === 'login-expired';
+}
+
+/**
+ * Whether this refusal of a write says nothing about an earlier attempt. A stored answer is only for the owner of the session,
+ * and without a login a client can't prove that it is the owner. A proxy needs no login for its own session.
+ */
+export function hidesEarlierAttempt(
+  { kind, inProxySession }: Pick<Request, 'kind' | 'inProxySession'>,
+  reply: Reply,
+): boolean {
+  return kind === RequestKind.write && inProxySession !== true && needsLogin(reply);
 }

@@ -36,3 +36,13 @@ export class RequestLog<Report> {
     this.#omitted = 0;
   }
 }
+
+/** The ids of sessions are secret from here on. Lower ones are the index of an entry, in a cluster without users. */
+export const SECRET_SESSIONS_FROM = 2 ** 48;
+
+/** `session:sequence` for a log; undefined if the request has no id. Of a secret session it has only the last digits. */
+export function loggedRequestId(session: number, sequence: number): string | undefined {
+  if (session === 0 || sequence === 0) return undefined;
+  const shown = session < SECRET_SESSIONS_FROM ? session : `...${String(session).slice(-4)}`;
+  return `${shown}:${sequence}`;
+}

@@ -27,6 +27,13 @@ import type { Steps } from './work.js';
  */
 export type Answer = RefusalCode | number | DetailedAnswer;
 
+/** An answer belongs to one request. */
+export interface StoredAnswer {
+  /** The checksum of that request. */
+  readonly sum: number;
+  readonly answer: Answer;
+}
+
 export interface DetailedAnswer {
   /** The revision of the state after the operation. */
   readonly revision: number;
@@ -36,7 +43,7 @@ export interface DetailedAnswer {
 }
 
 /** What an answer takes in its session; what the object and the lists of the details add; one count or branch. */
-const MEMORY_OF_ANSWER = 60;
+const MEMORY_OF_ANSWER = 100;
 const MEMORY_OF_DETAILS = 150;
 const MEMORY_OF_DETAIL = 8;
 
@@ -83,11 +90,8 @@ export function* rebuildAnswer(
   }
 }
 
-/** The original result without the data that the write has read. Null if this cannot be the operation that was answered. */
-export function withoutData(
-  operation: WriteOperation,
-  answer: number | DetailedAnswer,
-): Applied | null {
+/** The original result without the data that the write has read. */
+export function withoutData(operation: WriteOperation, answer: number | DetailedAnswer): Applied {
   const details = typeof answer === 'number' ? null : answer;
   const revision = typeof answer === 'number' ? answer : answer.revision;
   const gone = { revision, readGone: true } as const;

@@ -59,7 +59,7 @@ export function decodeAnyCommand(text: string): Command {
 
 const PUT = new RegExp(
   `^"put":{"key":${TEXT},"value":${TEXT}(?:,"lease":${COUNT})?(,"previous":true)?}` +
-    `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT})?(?:,"user":${TEXT})?$`,
+    `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT}(?:,"sum":${COUNT})?)?(?:,"user":${TEXT})?$`,
 );
 
 /** A fast path for a put with a plain key and value. Returns null for any other text. */
@@ -70,7 +70,8 @@ function plainPut(text: string, stringOf: typeof textOf): Command | null {
   const session = numberOf(found[5]);
   const sequence = numberOf(found[6]);
   const lowestAwaited = numberOf(found[7]);
-  if (lease < 0 || session < 0 || sequence < 0 || lowestAwaited < 0) return null;
+  const sum = numberOf(found[8]);
+  if (lease < 0 || session < 0 || sequence < 0 || lowestAwaited < 0 || sum < 0) return null;
   const operation: Put = {
     kind: 'put',
     key: stringOf(found[1]),
@@ -78,16 +79,18 @@ function plainPut(text: string, stringOf: typeof textOf): Command | null {
     lease,
     returnPrevious: found[4] !== undefined,
   };
-  const command = { kind: 'write', session, sequence, lowestAwaited, operation } as const;
-  return found[8] === undefined ? command : Object.assign(command, { user: stringOf(found[8]) });
+  const command: Write =
+    found[8] === undefined
+      ? { kind: 'write', session, sequence, lowestAwaited, operation }
+      : { kind: 'write', session, sequence, lowestAwaited, operation, sum };
+  return found[9] === undefined ? command : Object.assign(command, { user: stringOf(found[9]) });
 }
 
 function commandOf(members: Members): Command {
   const operation = findOperation(members, 1) ?? findOtherWrite(members);
   if (operation !== null) return writeOf(members, operation);
   const open = bodyOf(members, 'open-session');
-  if (open !== null && open['session'] === undefined) return { kind: 'open-session' };
-  if (open !== null) return { kind: 'open-session', session: countMember(open, 'session') };
+  if (open !== null) return openingOf(open);
   const member = bodyOf(members, 'member');
   if (member !== null) return memberOf(member);
   const format = bodyOf(members, 'format');
@@ -103,6 +106,14 @@ function commandOf(members: Members): Command {
   if (expire === null) throw new Malformed('is of no kind that is known here');
   const session = countMember(expire, 'session');
   return { kind: 'expire-session', session, lastActivity: countMember(expire, 'last') };
+}
+
+function openingOf(body: Members): Command {
+  return {
+    kind: 'open-session',
+    ...(body['session'] !== undefined && { session: countMember(body, 'session') }),
+    ...(body['owner'] !== undefined && { owner: textMember(body, 'owner') }),
+  };
 }
 
 /** The object in the member `name`; null if it is missing. */
@@ -160,7 +171,8 @@ function numberedWriteOf(members: Members, operation: WriteOperation): Write {
   const sequence = countMember(members, 'seq');
   if (sequence === 0) throw new Malformed('has "seq" 0; sequence numbers begin at 1');
   const lowestAwaited = countMember(members, 'low');
-  return { kind: 'write', session, sequence, lowestAwaited, operation };
+  const write = { kind: 'write', session, sequence, lowestAwaited, operation } as const;
+  return members['sum'] === undefined ? write : { ...write, sum: countMember(members, 'sum') };
 }
 
 /** The opposite of `memberTexts`. */

@@ -29,12 +29,11 @@ export function encodeCommand(command: Command): string {
       const user = command.user === undefined ? '' : `,"user":${JSON.stringify(command.user)}`;
       if (command.session === 0) return operation + user;
       const { session, sequence, lowestAwaited } = command;
-      return `${operation},"session":${session},"seq":${sequence},"low":${lowestAwaited}${user}`;
+      const sum = command.sum === undefined ? '' : `,"sum":${command.sum}`;
+      return `${operation},"session":${session},"seq":${sequence},"low":${lowestAwaited}${sum}${user}`;
     }
     case 'open-session':
-      return command.session === undefined
-        ? '"open-session":{}'
-        : `"open-session":{"session":${command.session}}`;
+      return `"open-session":${JSON.stringify({ session: command.session, owner: command.owner })}`;
     case 'close-session':
       return `"close-session":{"session":${command.session}}`;
     case 'expire-session':

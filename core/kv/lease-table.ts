@@ -8,8 +8,8 @@ import { firstPlace } from './search.js';
 import type { ByteString, KeyRange, LeaseView } from './types.js';
 
 export const LEASES_MAX = 200_000;
-/** Maximum number of leases that one session has granted, so that no client can use them all. */
-export const LEASES_OF_SESSION_MAX = 100_000;
+/** Maximum number of leases that one holder has granted, so that no client can use them all. */
+export const LEASES_OF_HOLDER_MAX = 100_000;
 
 const MEMORY_OF_LEASE = 400;
 const MEMORY_OF_ATTACHMENT = 100;
@@ -23,9 +23,18 @@ const ID_STEP = 2 ** 32;
 export interface Lease extends LeaseView {
   /** The session that granted it; 0: none. */
   readonly session: number;
+  /** The user who granted it; absent: nobody was logged in. */
+  readonly user?: string | undefined;
   /** 0 while it exists. Then how many leases had ended, with this one. */
   ended: number;
 }
+
+/**
+ * For whom a lease counts: its user, or else its session. The users of etcd's API share the session of their proxy, and one
+ * of them must not use up the leases of the others.
+ */
+type Holder = Pick<Lease, 'session' | 'user'>;
+const keyOf = ({ session, user }: Holder): string | number => user ?? session;
 
 const NO_KEYS: ReadonlySet<ByteString> = new Set();
 
@@ -34,8 +43,8 @@ export class LeaseTable {
   /** By `granted`, then by id, with some ended leases. Views read this array, so it is only appended to or replaced. */
   #ordered: Lease[] = [];
   #ended = 0;
-  /** The number of leases that each session has granted. */
-  readonly #ofSession = new Map<number, number>();
+  /** The number of leases that each holder has granted. */
+  readonly #ofHolder = new Map<string | number, number>();
   /** The attached keys of each lease. */
   readonly #keys = new Map<number, Set<ByteString>>();
   /** The lease of each attached key. So the deletion of a range only visits keys with a lease. */
@@ -51,8 +60,9 @@ export class LeaseTable {
     return this.#leases.get(lease);
   }
 
-  countOf(session: number): number {
-    return this.#ofSession.get(session) ?? 0;
+  /** 0 without a user and a session. */
+  countOf(holder: Holder): number {
+    return this.#ofHolder.get(keyOf(holder)) ?? 0;
   }
 
   keysOf(lease: number): ReadonlySet<ByteString> {
@@ -72,11 +82,11 @@ export class LeaseTable {
   }
 
   /** Adds a lease. It must be the last one in the order. */
-  add({ lease, ttl, granted, session }: Omit<Lease, 'ended'>): void {
-    const added = { lease, ttl, granted, session, ended: 0 };
+  add({ lease, ttl, granted, session, user }: Omit<Lease, 'ended'>): void {
+    const added = { lease, ttl, granted, session, user, ended: 0 };
     this.#leases.set(lease, added);
     this.#ordered.push(added);
-    if (session !== 0) this.#ofSession.set(session, this.countOf(session) + 1);
+    if (keyOf(added) !== 0) this.#ofHolder.set(keyOf(added), this.countOf(added) + 1);
     this.#measure();
   }
 
@@ -87,9 +97,9 @@ export class LeaseTable {
     this.#leases.delete(id);
     lease.ended = ++this.#ended;
     this.#measure();
-    const others = this.countOf(lease.session) - 1;
-    if (others > 0) this.#ofSession.set(lease.session, others);
-    else this.#ofSession.delete(lease.session);
+    const others = this.countOf(lease) - 1;
+    if (others > 0) this.#ofHolder.set(keyOf(lease), others);
+    else this.#ofHolder.delete(keyOf(lease));
     if (this.#ordered.length < 2 * this.#leases.size + ENDED_MAX) return;
     this.#ordered = this.#ordered.filter((each) => each.ended === 0);
   }

@@ -1,7 +1,7 @@
 /** Leases as in etcd: https://etcd.io/docs/latest/learning/api/#lease-api */
 import { Auth } from './auth.js';
 import { BackupCheck, backupHead, restoredLine, tableLines } from './backup.js';
-import { LEASES_MAX, LEASES_OF_SESSION_MAX } from './lease-table.js';
+import { LEASES_MAX, LEASES_OF_HOLDER_MAX } from './lease-table.js';
 import { keyLine } from './state-lines.js';
 import { productionRules } from './rules.js';
 import { Driver, EVERYTHING, put, range, remove, storeFrom, txn } from './testing/driver.js';
@@ -123,13 +123,28 @@ describe('leases', () => {
     expect(driver.store.leaseCount).toBe(0);
   });
 
+  test('one user can not use up the leases of others in the same session', () => {
+    const driver = new Driver();
+    const session = driver.open();
+    const operation = { kind: 'grant', lease: 0, ttl: 9 } as const;
+    let sequence = 0;
+    const grant = (user: string): string => {
+      sequence += 1;
+      const command = { kind: 'write', session, sequence, lowestAwaited: sequence } as const;
+      return driver.store.apply(driver.store.appliedIndex + 1, '', { ...command, operation, user })
+        .kind;
+    };
+    for (let count = 0; count < LEASES_OF_HOLDER_MAX; count++) grant('eve');
+    expect([grant('eve'), grant('root')]).toEqual(['refused', 'grant']);
+  });
+
   test('their number is limited, for each session and in total', () => {
     const driver = new Driver();
     const sessions = Array.from({ length: 3 }, () => driver.open());
     const operation = { kind: 'grant', lease: 0, ttl: 9 } as const;
     const refusals: string[] = [];
     for (const session of sessions) {
-      for (let sequence = 1; sequence <= LEASES_OF_SESSION_MAX + 1; sequence++) {
+      for (let sequence = 1; sequence <= LEASES_OF_HOLDER_MAX + 1; sequence++) {
         const command = { kind: 'write', session, sequence, lowestAwaited: sequence } as const;
         const applied = driver.store.apply(driver.store.appliedIndex + 1, '', {
           ...command,
@@ -142,7 +157,7 @@ describe('leases', () => {
     }
     expect(driver.store.leaseCount).toBe(LEASES_MAX);
     expect(refusals).toHaveLength(3);
-    expect(refusals[0]).toMatch(/session 1 has granted 100000 leases .* limit for one client/);
+    expect(refusals[0]).toMatch(/has granted 100000 leases .* limit for one user or session/);
     expect(refusals[2]).toMatch(/there are 200000 leases, which is the limit/);
   });
 

@@ -32,9 +32,9 @@ export function tooManyLeases(max: number): Refused {
   return refused('too-many-leases', message);
 }
 
-export function tooManyLeasesOfSession(session: number, max: number): Refused {
+export function tooManyLeasesOfHolder(max: number): Refused {
   const message =
-    `session ${session} has granted ${max} leases that still exist, which is the limit for one client; ` +
+    `this client has granted ${max} leases that still exist, which is the limit for one user or session; ` +
     'revoke some, or attach more keys to each.';
   return refused('too-many-leases', message);
 }
@@ -46,14 +46,16 @@ export function noKeyToKeep(key: ByteString): Refused {
   return refused('key-not-found', message);
 }
 
-export function sessionEnded(session: number): Refused {
-  const message = `session ${session} has ended or never was; open a new one.`;
+// No text has the id of a session. It is a secret, and the caller may be one of many users in the session of a proxy.
+
+export function sessionEnded(): Refused {
+  const message = 'the session has ended, never was, or belongs to somebody else; open a new one.';
   return refused('session-expired', message);
 }
 
-export function sessionFull(session: number, outstanding: number): Refused {
+export function sessionFull(outstanding: number): Refused {
   const message =
-    `session ${session} has ${outstanding} answers that were not confirmed, and no room for this one; ` +
+    `the session has ${outstanding} answers that were not confirmed, and no room for this one; ` +
     'wait for some and say the lowest number that is still awaited, or split the transaction.';
   return refused('session-full', message);
 }
@@ -65,16 +67,16 @@ export function noSpace(quota: number): Refused {
   return refused('no-space', message);
 }
 
-export function alreadyAnswered(session: number, sequence: number, lowest: number): Refused {
+export function alreadyAnswered(sequence: number, lowest: number): Refused {
   const message =
-    `write ${session}:${sequence} was answered, as the session awaits nothing below ${lowest}; ` +
+    `write ${sequence} was answered, because its session awaits nothing below ${lowest}; ` +
     'use a number that was not used before.';
   return refused('already-answered', message);
 }
 
-export function otherOperation(session: number, sequence: number): Refused {
+export function otherOperation(sequence: number): Refused {
   const message =
-    `write ${session}:${sequence} was another operation; ` +
+    `write ${sequence} of this session was another operation; ` +
     'use each number for one, and resend it as it was.';
   return refused('invalid', message);
 }

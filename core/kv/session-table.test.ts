@@ -1,4 +1,5 @@
 /** Exactly once: dissertation, 6.3; rule 39 of docs/rules.md. */
+import { encodeCommand } from './command-encoding.js';
 import { productionRules } from './rules.js';
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';
 
@@ -102,7 +103,7 @@ describe('sessions', () => {
     expect(driver.write(session, 2, put('a', '2'))).toMatchObject({ code: 'already-answered' });
     expect(driver.write(session, 3, put('a', '3'))).toMatchObject({ kind: 'put', revision: 4 });
     const line = driver.lines().find((each) => each.startsWith('{"session"'));
-    expect(line).toBe('{"session":1,"active":7,"low":3,"answers":[[3,4],[4,5]]}');
+    expect(line).toBe('{"session":1,"active":7,"low":3,"answers":[[3,0,4],[4,0,5]]}');
   });
 
   test('the lowest awaited may jump anywhere, at no cost', () => {
@@ -173,7 +174,7 @@ describe('sessions', () => {
     expect(driver.write(1, 1, put('a', '1'))).toMatchObject({ code: 'session-expired' });
     expect(driver.write(secret, 1, put('a', '1'))).toMatchObject({ kind: 'put' });
     expect(driver.lines().filter((line) => line.startsWith('{"session"'))).toEqual([
-      `{"session":${secret},"opened":1,"active":5,"low":1,"answers":[[1,2]]}`,
+      `{"session":${secret},"opened":1,"active":5,"low":1,"answers":[[1,0,2]]}`,
       `{"session":${2 ** 48 + 1},"opened":2,"active":2,"low":1,"answers":[]}`,
       '{"session":3,"active":3,"low":1,"answers":[]}',
     ]);
@@ -256,4 +257,20 @@ describe('members', () => {
     driver.store.keepMembers(driver.store.appliedIndex + 1, [2]);
     expect(driver.store.memberOf(1)).toBeUndefined();
   });
+});
+
+test('a snapshot keeps the owner of a session, and the request of each answer', () => {
+  const driver = new Driver();
+  driver.apply({ kind: 'open-session', owner: 'user:"ada"' });
+  const write = { kind: 'write', session: 1, sequence: 1, lowestAwaited: 1 } as const;
+  driver.apply({ ...write, sum: 7, operation: put('a', '1') });
+  const restored = storeFrom(driver.lines(), 2);
+  expect([restored.sessionOf(1)?.owner, restored.sessionsOf('user:"ada"')]).toEqual([
+    'user:"ada"',
+    1,
+  ]);
+  const again = (index: number, sum: number): unknown =>
+    restored.apply(index, encodeCommand({ ...write, sum, operation: put('a', '1') }));
+  expect(again(3, 8)).toMatchObject({ kind: 'refused', code: 'invalid' });
+  expect(again(4, 7)).toMatchObject({ kind: 'put', revision: 2 });
 });

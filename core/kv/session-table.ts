@@ -3,7 +3,7 @@
  * is not executed again (dissertation, 6.3). They are part of the replicated state.
  */
 import { placeAfter } from './search.js';
-import { memoryOfAnswer, type Answer } from './cached-answer.js';
+import { memoryOfAnswer, type StoredAnswer } from './cached-answer.js';
 import type { SessionView } from './types.js';
 
 /** Maximum number of unconfirmed answers per session, so that one blocked request cannot fill the memory. */
@@ -33,20 +33,20 @@ export interface Session extends SessionView {
   /** The client has received all answers below this sequence number. It only increases. */
   lowestAwaited: number;
   /** The stored answers by sequence number, none below `lowestAwaited`. */
-  readonly answers: Map<number, Answer>;
+  readonly answers: Map<number, StoredAnswer>;
   /** How much memory the stored answers take, in bytes. */
   bytes: number;
 }
 
 /** A session as in a snapshot. */
 export type SessionState = Readonly<Omit<Session, 'answers' | 'bytes'>> & {
-  readonly answers: readonly (readonly [number, Answer])[];
+  readonly answers: readonly (readonly [number, StoredAnswer])[];
 };
 
 /** The number and the memory of the answers that remain if those below `lowest` are removed. */
 function outstandingFrom({ answers }: Session, lowest: number): { count: number; bytes: number } {
   const outstanding = { count: 0, bytes: 0 };
-  for (const [sequence, answer] of answers) {
+  for (const [sequence, { answer }] of answers) {
     if (sequence < lowest) continue;
     outstanding.count++;
     outstanding.bytes += memoryOfAnswer(answer);
@@ -73,6 +73,9 @@ export class SessionTable {
   readonly #views = new Set<SessionsView>();
   /** How much memory the stored answers of all sessions take, in bytes. */
   #answerBytes = 0;
+  /** The number of sessions of each owner, and how much memory the names of their owners take, in bytes. */
+  readonly #ofOwner = new Map<string, number>();
+  #ownerBytes = 0;
 
   get(id: number): Session | undefined {
     const session = this.#sessions.get(this.#openedAt.get(id) ?? id);
@@ -88,15 +91,24 @@ export class SessionTable {
   }
 
   /** Opens a session in entry `index`, and returns its id: the wanted one if it is free, otherwise the index. */
-  open(index: number, wanted = index): number {
+  open(index: number, wanted = index, owner?: string): number {
     const session = this.get(wanted) === undefined ? wanted : index;
-    this.add({ session, opened: index, lastActivity: index, lowestAwaited: 1, answers: [] });
+    this.add({ session, opened: index, lastActivity: index, lowestAwaited: 1, answers: [], owner });
     return session;
   }
 
   /** Adds a session. It must be the last one in the order. */
-  add({ session, opened, lastActivity, lowestAwaited, answers }: SessionState): void {
-    const added = { session, opened, lastActivity, lowestAwaited, answers: new Map(), bytes: 0 };
+  add({ session, opened, lastActivity, lowestAwaited, answers, owner }: SessionState): void {
+    const added = {
+      session,
+      opened,
+      lastActivity,
+      lowestAwaited,
+      answers: new Map(),
+      bytes: 0,
+      owner,
+    };
+    this.#countOwner(owner, 1);
     this.#sessions.set(opened, added);
     if (session !== opened) this.#openedAt.set(session, opened);
     this.#order.push(opened);
@@ -109,14 +121,28 @@ export class SessionTable {
     this.#sessions.delete(session.opened);
     this.#openedAt.delete(id);
     this.#answerBytes -= session.bytes;
+    this.#countOwner(session.owner, -1);
     if (this.#order.length < 2 * this.#sessions.size + ENDED_MAX) return;
     this.#order = this.#order.filter((each) => this.#sessions.has(each));
   }
 
+  /** The number of open sessions with this owner. */
+  countOf(owner: string): number {
+    return this.#ofOwner.get(owner) ?? 0;
+  }
+
+  #countOwner(owner: string | undefined, change: number): void {
+    if (owner === undefined) return;
+    const count = this.countOf(owner) + change;
+    if (count > 0) this.#ofOwner.set(owner, count);
+    else this.#ofOwner.delete(owner);
+    this.#ownerBytes += change * 2 * owner.length;
+  }
+
   /** Stores the answer to a write. The session must come from `toChange`. */
-  remember(session: Session, sequence: number, answer: Answer): void {
-    const bytes = memoryOfAnswer(answer);
-    session.answers.set(sequence, answer);
+  remember(session: Session, sequence: number, stored: StoredAnswer): void {
+    const bytes = memoryOfAnswer(stored.answer);
+    session.answers.set(sequence, stored);
     session.bytes += bytes;
     this.#answerBytes += bytes;
   }
@@ -138,9 +164,9 @@ export class SessionTable {
   }
 
   #forget(session: Session, sequence: number): void {
-    const answer = session.answers.get(sequence);
-    if (answer === undefined) return;
-    const bytes = memoryOfAnswer(answer);
+    const stored = session.answers.get(sequence);
+    if (stored === undefined) return;
+    const bytes = memoryOfAnswer(stored.answer);
     session.answers.delete(sequence);
     session.bytes -= bytes;
     this.#answerBytes -= bytes;
@@ -181,7 +207,7 @@ export class SessionTable {
 
   /** Approximately how much memory the sessions take, in bytes. */
   get memory(): number {
-    return this.#sessions.size * MEMORY_OF_SESSION + this.#answerBytes;
+    return this.#sessions.size * MEMORY_OF_SESSION + this.#answerBytes + this.#ownerBytes;
   }
 
   get size(): number {

@@ -164,7 +164,7 @@ describe('snapshots', () => {
       '{"key":"b","value64":"/w==","create":4,"mod":4,"version":1}',
       '{"old":{"key":"gone","value":"x","create":5,"mod":5,"version":1}}',
       '{"old":{"key":"gone","mod":6,"deleted":true}}',
-      '{"session":1,"active":5,"low":2,"answers":[[2,3,[1],[true]],[3,4],[4,"invalid"]]}',
+      '{"session":1,"active":5,"low":2,"answers":[[2,0,3,[1],[true]],[3,0,4],[4,0,"invalid"]]}',
       '{"member":6787,"store":"s1","name":"ada"}',
       '{"member":6788,"store":"s2","name":"bob","address":"b:2"}',
     ]);
@@ -229,7 +229,7 @@ describe('a state that does not fit together', () => {
     ['a deletion of nothing', [head, a, deletion(4)], 3, 'not there'],
     ['a deletion of a deleted key', [head, a, old(2), deletion(3), deletion(4)], 5, 'not there'],
     ['a session twice', [head, a, session(4), session(4)], 4, 'out of order'],
-    ['a broken answer', [head, a, session(4).replace('[]', '[[1,"why"]]')], 3, 'unknown code'],
+    ['a broken answer', [head, a, session(4).replace('[]', '[[1,0,"why"]]')], 3, 'unknown code'],
     ['a broken head', [head.replace('9', '1')], 1, '"compacted" after "revision"'],
   ])('%s', (_name, lines, line, why) => {
     expect(() => storeFrom(lines, 7)).toThrow(SnapshotMalformed);

@@ -17,12 +17,13 @@ import {
   Malformed,
   optionalCount,
   parseMembers,
+  textMember,
   type Members as JsonMembers,
 } from './json-members.js';
 import type { Lease } from './lease-table.js';
 import type { Member } from './members.js';
 import { COUNT, numberOf, POSITIVE, TEXT, textOf } from './plain-form.js';
-import type { Answer } from './cached-answer.js';
+import type { Answer, StoredAnswer } from './cached-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from './session-table.js';
 import { REFUSAL_CODES, type Pair, type RefusalCode } from './types.js';
 
@@ -80,26 +81,31 @@ function pairText(pair: Pair): string {
   return `${bytes},"create":${createRevision},"mod":${modRevision},"version":${version}${leaseText}`;
 }
 
-/** Answers are ordered by sequence number: [12,40], [13,"duplicate-key"], [14,41,[3],[true]]. */
+/**
+ * Answers are ordered by sequence number. The checksum of the request follows it: [12,7,40], [13,7,"duplicate-key"],
+ * [14,7,41,[3],[true]].
+ */
 export function sessionLine(session: Session): string {
   const answers = [...session.answers].sort(([a], [b]) => a - b).map(answerText);
   const opened = session.opened === session.session ? '' : `"opened":${session.opened},`;
+  const owner = session.owner === undefined ? '' : `"owner":${JSON.stringify(session.owner)},`;
   return (
-    `{"session":${session.session},${opened}"active":${session.lastActivity},` +
+    `{"session":${session.session},${opened}${owner}"active":${session.lastActivity},` +
     `"low":${session.lowestAwaited},"answers":[${answers.join(',')}]}`
   );
 }
 
-function answerText([sequence, answer]: readonly [number, Answer]): string {
-  if (typeof answer === 'number') return `[${sequence},${answer}]`;
-  if (typeof answer === 'string') return `[${sequence},"${answer}"]`;
+function answerText([sequence, { sum, answer }]: readonly [number, StoredAnswer]): string {
+  if (typeof answer === 'number') return `[${sequence},${sum},${answer}]`;
+  if (typeof answer === 'string') return `[${sequence},${sum},"${answer}"]`;
   const { revision, counts, branches } = answer;
-  return `[${sequence},${revision},[${counts.join(',')}],[${branches.join(',')}]]`;
+  return `[${sequence},${sum},${revision},[${counts.join(',')}],[${branches.join(',')}]]`;
 }
 
-export function leaseLine({ lease, ttl, granted, session }: LeaseState): string {
+export function leaseLine({ lease, ttl, granted, session, user }: LeaseState): string {
+  const of = user === undefined ? '' : `,"user":${JSON.stringify(user)}`;
   const by = session === 0 ? '' : `,"session":${session}`;
-  return `{"lease":${lease},"ttl":${ttl},"granted":${granted}${by}}`;
+  return `{"lease":${lease},"ttl":${ttl},"granted":${granted}${by}${of}}`;
 }
 
 export function memberLine(node: number, member: Member): string {
@@ -195,7 +201,7 @@ function oldOf(members: JsonMembers): Pair {
 }
 
 function sessionOf(members: JsonMembers): SessionState {
-  const answers = listMember(members, 'answers').map(answerOf);
+  const answers = listMember(members, 'answers').map(storedAnswerOf);
   if (answers.length > OUTSTANDING_MAX) throw new Malformed('has too many answers');
   const session = countMember(members, 'session');
   return {
@@ -204,6 +210,7 @@ function sessionOf(members: JsonMembers): SessionState {
     lastActivity: countMember(members, 'active'),
     lowestAwaited: countMember(members, 'low'),
     answers,
+    owner: optionalText(members, 'owner'),
   };
 }
 
@@ -213,22 +220,30 @@ function leaseOf(members: JsonMembers): LeaseState {
     ttl: countMember(members, 'ttl'),
     granted: countMember(members, 'granted'),
     session: optionalCount(members, 'session', 0),
+    user: optionalText(members, 'user'),
   };
   if (lease.lease === 0 || lease.ttl === 0) throw new Malformed('has a lease with id or "ttl" 0');
   return lease;
 }
 
-function answerOf(value: unknown): readonly [number, Answer] {
+function optionalText(members: JsonMembers, name: string): string | undefined {
+  return members[name] === undefined ? undefined : textMember(members, name);
+}
+
+function storedAnswerOf(value: unknown): readonly [number, StoredAnswer] {
   if (!Array.isArray(value)) throw new Malformed('has an answer that is no list');
-  const [first, second, counts, branches] = value as readonly unknown[];
-  const sequence = asCount(first, 'sequence');
-  if (typeof second === 'string') return [sequence, refusalCodeOf(second)];
-  const revision = asCount(second, 'revision');
-  if (counts === undefined) return [sequence, revision];
+  const [sequence, sum, ...answer] = value as readonly unknown[];
+  return [asCount(sequence, 'sequence'), { sum: asCount(sum, 'sum'), answer: answerOf(answer) }];
+}
+
+function answerOf([first, counts, branches]: readonly unknown[]): Answer {
+  if (typeof first === 'string') return refusalCodeOf(first);
+  const revision = asCount(first, 'revision');
+  if (counts === undefined) return revision;
   if (!Array.isArray(counts) || !Array.isArray(branches)) {
     throw new Malformed('has an answer without its counts and branches');
   }
-  return [sequence, { revision, counts: counts.map(countOf), branches: branches.map(branchOf) }];
+  return { revision, counts: counts.map(countOf), branches: branches.map(branchOf) };
 }
 
 function countOf(value: unknown): number {

@@ -232,7 +232,7 @@ export class Store {
         if (!this.#state.sessions.mayOpen(spaceOf(this.#state))) return refusal.noSpace(this.quota);
         return {
           kind: 'session-opened',
-          session: this.#state.sessions.open(index, command.session),
+          session: this.#state.sessions.open(index, command.session, command.owner),
         };
       case 'close-session':
         this.#state.sessions.end(command.session);
@@ -374,6 +374,11 @@ export class Store {
     return this.#state.sessions.following(after, max).map(viewOf);
   }
 
+  /** The number of open sessions with this owner. */
+  sessionsOf(owner: string): number {
+    return this.#state.sessions.countOf(owner);
+  }
+
   sessionOf(session: number): SessionView | undefined {
     const found = this.#state.sessions.get(session);
     return found && viewOf(found);
@@ -470,7 +475,8 @@ const FIRST_LEASE = { granted: 0, lease: 0 };
 
 const leaseViewOf = ({ lease, ttl, granted }: LeaseView): LeaseView => ({ lease, ttl, granted });
 
-const viewOf = ({ session, opened, lastActivity }: SessionView): SessionView => ({
+const viewOf = ({ session, opened, lastActivity, owner }: SessionView): SessionView => ({
+  owner,
   session,
   opened,
   lastActivity,

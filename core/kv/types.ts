@@ -264,11 +264,13 @@ export type Command =
       readonly sequence: number;
       readonly lowestAwaited: number;
       readonly operation: WriteOperation;
+      /** A checksum of the request. A stored answer is only given for the same one. Absent: 0, and always without a session. */
+      readonly sum?: number | undefined;
       /** Who sent it; absent: nobody who is logged in. */
       readonly user?: string;
     }
-  /** `session`: the id of the session; absent: the index of this log entry. */
-  | { readonly kind: 'open-session'; readonly session?: number }
+  /** `session`: the id of the session; absent: the index of this log entry. `owner`: as in `SessionView`. */
+  | { readonly kind: 'open-session'; readonly session?: number; readonly owner?: string }
   | { readonly kind: 'close-session'; readonly session: number }
   /** Ignored if the session was active after the entry `lastActivity`. */
   | { readonly kind: 'expire-session'; readonly session: number; readonly lastActivity: number }
@@ -296,6 +298,8 @@ export interface SessionView {
   readonly opened: number;
   /** The index of its last write in the log, or of its opening. */
   readonly lastActivity: number;
+  /** Who may use it, such as `user:ada` or `proxy`; absent: it was opened without a user. */
+  readonly owner?: string | undefined;
 }
 
 /** What a watch sends: the changes of these keys. */

@@ -10,7 +10,7 @@ import {
   type Contents,
 } from './execution.js';
 import { Auth } from './auth.js';
-import { LEASES_MAX, LEASES_OF_SESSION_MAX } from './lease-table.js';
+import { LEASES_MAX, LEASES_OF_HOLDER_MAX } from './lease-table.js';
 import { memoryOfAnswerTo, rebuildAnswer, withoutData, type Answer } from './cached-answer.js';
 import * as refusal from './refusal.js';
 import type { StateRules } from './rules.js';
@@ -45,14 +45,13 @@ export interface WrittenState extends Contents {
 export function applyPut(state: WrittenState, write: Write, put: Put, index: number): Applied {
   const refused = denialOf(state, write);
   if (refused !== null) return denied(state, write, refused);
-  if (write.session === 0) return executePut(state, put, null, 0);
+  if (write.session === 0) return executePut(state, put, null, write);
   const session = state.sessions.toChange(write.session);
-  if (session === undefined) return refusal.sessionEnded(write.session);
+  if (session === undefined) return refusal.sessionEnded();
   state.sessions.recordActivity(session, index, write.lowestAwaited);
-  const { sequence } = write;
   const objection = objectionTo(state, session, write, session.lowestAwaited);
-  if (objection === null) return executePut(state, put, session, sequence);
-  return objection === 'answered' ? finish(answerAgain(state, put, session, sequence)) : objection;
+  if (objection === null) return executePut(state, put, session, write);
+  return objection === 'answered' ? finish(answerAgain(state, session, write)) : objection;
 }
 
 /** Why the user who sent the write may not do it, or null. */
@@ -94,13 +93,13 @@ function attachProblem(
  * read is left out. It changes nothing: whoever has no rights must not disturb a session.
  */
 function denied({ sessions }: WrittenState, write: Write, refused: Refused): Applied {
-  const { session: id, sequence, operation } = write;
+  const { session: id, sequence, operation, sum = 0 } = write;
   if (id === 0) return refused;
   const session = sessions.get(id);
-  if (session === undefined) return refusal.sessionEnded(id);
-  const answer = session.answers.get(sequence);
-  if (answer === undefined || typeof answer === 'string') return refused;
-  return withoutData(operation, answer) ?? refusal.otherOperation(id, sequence);
+  if (session === undefined) return refusal.sessionEnded();
+  const stored = session.answers.get(sequence);
+  if (stored?.sum !== sum || typeof stored.answer === 'string') return refused;
+  return withoutData(operation, stored.answer);
 }
 
 /** Executes the put, and stores the answer if there is a session. */
@@ -108,42 +107,42 @@ function executePut(
   state: WrittenState,
   put: Put,
   session: Session | null,
-  sequence: number,
+  { sequence, sum = 0 }: Write,
 ): Applied {
   const { keyspace, sessions } = state;
   const problem = put.key === '' ? problemOf(put) : putProblem(put, state);
   const refused = problem ?? quotaProblem(state);
   if (refused !== null) {
-    if (session !== null) sessions.remember(session, sequence, refused.code);
+    if (session !== null) sessions.remember(session, sequence, { sum, answer: refused.code });
     return refused;
   }
   const revision = keyspace.revision + 1;
   const previous = putKey(put, state, revision);
   keyspace.changed(revision);
-  if (session !== null) sessions.remember(session, sequence, revision);
+  if (session !== null) sessions.remember(session, sequence, { sum, answer: revision });
   return { kind: 'put', revision, previous: put.returnPrevious ? (previous ?? null) : null };
 }
 
 /** Executes any write. Before its last step, nothing is visible: there are only versions of the next revision. */
 export function* applyWrite(state: WrittenState, write: Write, index: number): Steps<Applied> {
-  const { session: id, sequence, lowestAwaited, operation } = write;
+  const { session: id, sequence, lowestAwaited, operation, sum = 0 } = write;
   const { sessions } = state;
   const refused = denialOf(state, write);
   if (refused !== null) return denied(state, write, refused);
   const entry = { session: id, index, user: write.user };
   if (id === 0) return (yield* execute(state, operation, entry))[0];
   const session = sessions.get(id);
-  if (session === undefined) return refusal.sessionEnded(id);
+  if (session === undefined) return refusal.sessionEnded();
   const lowest = Math.max(session.lowestAwaited, lowestAwaited);
   const objection = objectionTo(state, session, write, lowest);
   let applied: Applied;
   let answer: Answer | null = null;
   if (objection === null) [applied, answer] = yield* execute(state, operation, entry);
   else if (objection !== 'answered') applied = objection;
-  else applied = yield* answerAgain(state, operation, session, sequence);
+  else applied = yield* answerAgain(state, session, write);
   sessions.toChange(id);
   sessions.recordActivity(session, index, lowestAwaited);
-  if (answer !== null) sessions.remember(session, sequence, answer);
+  if (answer !== null) sessions.remember(session, sequence, { sum, answer });
   return applied;
 }
 
@@ -156,23 +155,23 @@ function objectionTo(
 ): Refused | 'answered' | null {
   const { rules, sessions } = state;
   if (rules.refusesConfirmedWrites(sequence, lowest)) {
-    return refusal.alreadyAnswered(session.session, sequence, lowest);
+    return refusal.alreadyAnswered(sequence, lowest);
   }
   if (rules.recognisesDuplicates(session.answers, sequence)) return 'answered';
   if (sessions.hasRoom(session, lowest, memoryOfAnswerTo(operation), spaceOf(state))) return null;
-  return refusal.sessionFull(session.session, session.answers.size);
+  return refusal.sessionFull(session.answers.size);
 }
 
 function* answerAgain(
   { keyspace }: WrittenState,
-  operation: WriteOperation,
   session: Session,
-  sequence: number,
+  { sequence, operation, sum = 0 }: Write,
 ): Steps<Applied> {
-  const answer = session.answers.get(sequence);
+  const stored = session.answers.get(sequence);
+  if (stored?.sum !== sum) return refusal.otherOperation(sequence);
+  const { answer } = stored;
   if (typeof answer === 'string') return refusal.refusedBefore(answer);
-  const result = answer === undefined ? null : yield* rebuildAnswer(operation, answer, keyspace);
-  return result ?? refusal.otherOperation(session.session, sequence);
+  return (yield* rebuildAnswer(operation, answer, keyspace)) ?? refusal.otherOperation(sequence);
 }
 
 /** All replicas compute the same, because it depends only on the state. */
@@ -236,19 +235,19 @@ function* execute(
 function grant(
   state: WrittenState,
   { lease: asked, ttl }: Grant,
-  { session, index }: Entry,
+  { session, index, user }: Entry,
 ): readonly [Applied, Answer] {
   const { leases, keyspace } = state;
   const refused =
     (leases.get(asked) === undefined ? null : refusal.leaseExists(asked)) ??
     (leases.size < LEASES_MAX ? null : refusal.tooManyLeases(LEASES_MAX)) ??
-    (session === 0 || leases.countOf(session) < LEASES_OF_SESSION_MAX
+    (leases.countOf({ session, user }) < LEASES_OF_HOLDER_MAX
       ? null
-      : refusal.tooManyLeasesOfSession(session, LEASES_OF_SESSION_MAX)) ??
+      : refusal.tooManyLeasesOfHolder(LEASES_OF_HOLDER_MAX)) ??
     quotaProblem(state);
   if (refused !== null) return [refused, refused.code];
   const lease = asked === 0 ? leases.freeId(index) : asked;
-  leases.add({ lease, ttl, granted: index, session });
+  leases.add({ lease, ttl, granted: index, session, user });
   return [{ kind: 'grant', revision: keyspace.revision, lease, ttl }, lease];
 }
 

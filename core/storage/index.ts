@@ -15,3 +15,4 @@ export {
   type NamedInspection,
   type EntryStatus as Standing,
 } from './inspect.js';
+export { crc32c } from './crc32c.js';

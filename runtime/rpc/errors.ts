@@ -26,6 +26,7 @@ const STATUS_BY_CODE: Readonly<Record<ReplyCode | 'cancelled' | 'closed', status
   timeout: status.UNAVAILABLE,
   closed: status.UNAVAILABLE,
   cancelled: status.CANCELLED,
+  internal: status.INTERNAL,
   overloaded: status.RESOURCE_EXHAUSTED,
   'disk-full': status.RESOURCE_EXHAUSTED,
   'session-full': status.RESOURCE_EXHAUSTED,

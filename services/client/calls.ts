@@ -122,11 +122,17 @@ export class Calls {
   #onPeer: (() => void) | null = null;
   #onLost: ((reason: string, rejected: boolean) => void) | null = null;
 
-  constructor(endpoints: readonly string[], transport: Transport, timeoutMs: number) {
+  /** `isProxy`: a proxy writes for many users in this session. */
+  constructor(
+    endpoints: readonly string[],
+    transport: Transport,
+    timeoutMs: number,
+    isProxy = false,
+  ) {
     this.#endpoints = endpoints;
     this.#transport = transport;
     const seed = Math.floor(Math.random() * 2 ** 32);
-    const config = { ...SESSION_DEFAULTS, endpoints: endpoints.length, timeoutMs, seed };
+    const config = { ...SESSION_DEFAULTS, endpoints: endpoints.length, timeoutMs, seed, isProxy };
     this.#session = new ClientSession(config, {
       dial: (endpoint) => this.#dial(this.#endpoints[endpoint] ?? ''),
       hangUp: () => this.#hangUp(),

@@ -2,10 +2,10 @@
 import { NO_BYTES } from '../../core/call/frames.js';
 import { RelevoError, type CallSettings } from '../client/index.js';
 import { unaryError, type UnaryError } from '../../runtime/rpc/errors.js';
+import { callerOf } from '../../runtime/rpc/login.js';
 import { internalError } from '../../runtime/rpc/transport/call-boundary.js';
 import type { GetResponse, KvServer, RequestId } from '../../proto/generated/relevo/v1/kv.js';
 import {
-  addressOf,
   isReadOnly,
   query,
   read,
@@ -32,7 +32,7 @@ export interface KvParts {
 export function kvService({ calls, sessions, sessionTimeoutMs, nameOf }: KvParts): KvServer {
   return {
     openSession: unary(async (_request, _ask, call) => ({
-      session: await sessions.open(addressOf(call), timeoutOf(call)),
+      session: await sessions.open(callerOf(call), timeoutOf(call)),
       timeoutMs: sessionTimeoutMs(),
     })),
     put: unary(({ requestId, ...value }, ask) =>

@@ -162,7 +162,7 @@ export class RunningProxy {
     this.#events.run(this.#router);
     const held = new UnaryAnswers();
     const transport = held.over(this.#ownClient);
-    this.#ownCalls = new Calls(['this proxy'], transport, config.requestTimeoutMs);
+    this.#ownCalls = new Calls(['this proxy'], transport, config.requestTimeoutMs, true);
     this.#longReads = new Calls(['this proxy'], this.#ownClient, config.requestTimeoutMs);
     this.#unarySessions = new UnarySessions(this.#ownClient);
     const nameOf = this.#nodes.nameOf.bind(this.#nodes);

@@ -1,4 +1,5 @@
 /** Writes the router's reports, and the other events of a proxy, to the log. Each line has the current term. */
+import { loggedRequestId } from '../../core/call/request-log.js';
 import { outcomeWord } from '../../runtime/rpc/errors.js';
 import { Outcome } from '../../core/call/frames.js';
 import type { RequestReport, RouterReport } from './core/types.js';
@@ -61,9 +62,9 @@ export class ReportLog {
 
   #request({ requestType, session, sequence, outcome, code, node, ms }: RequestReport): void {
     const isSlow = outcome === Outcome.ok;
-    const numbered = session > 0 && sequence > 0;
+    const request = loggedRequestId(session, sequence);
     this.line(outcome === Outcome.refused ? 'info' : 'warn', `request ${wordOf(outcome)}`, {
-      ...(numbered ? { request: `${session}:${sequence}` } : {}),
+      ...(request !== undefined && { request }),
       kind: requestType,
       ...(isSlow ? {} : { code }),
       ...(node === 0 ? {} : { peer: this.#nameOf(node) }),

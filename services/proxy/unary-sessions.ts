@@ -5,13 +5,14 @@
 import { RelevoError, type Link, type Transport } from '../client/index.js';
 import { NO_BYTES, Outcome, RequestKind, type Reply, failure } from '../../core/call/frames.js';
 import { outcomeWord } from '../../runtime/rpc/errors.js';
+import type { KnownCaller } from '../../runtime/rpc/login.js';
 
 /** As long as the router counts a session that is not used. Then the connection is closed. */
 const IDLE_MS = 300_000;
 /** If there are more, the oldest is closed. */
 const ADDRESSES_MAX = 1_000;
 
-interface Caller {
+interface Connection {
   readonly link: Link;
   /** By the id of the request. */
   readonly waiting: Map<number, (reply: Reply) => void>;
@@ -22,21 +23,22 @@ interface Caller {
 export class UnarySessions {
   readonly #transport: Transport;
   /** By address, the oldest first. */
-  readonly #callers = new Map<string, Caller>();
+  readonly #connections = new Map<string, Connection>();
 
   constructor(transport: Transport) {
     this.#transport = transport;
   }
 
-  /** Returns the id of the session. `timeoutMs`: 0 for the default. Rejects with a RelevoError. */
-  open(address: string, timeoutMs: number): Promise<number> {
-    const caller = this.#callers.get(address) ?? this.#connect(address);
-    caller.lastId += 1;
-    const id = caller.lastId;
-    clearTimeout(caller.idle);
-    caller.idle = setTimeout(() => this.#close(address), IDLE_MS).unref();
+  /** Returns the id of a session that belongs to the user of `caller`. `timeoutMs`: 0 for the default. Rejects with a RelevoError. */
+  open(caller: KnownCaller, timeoutMs: number): Promise<number> {
+    const { address } = caller;
+    const connection = this.#connections.get(address) ?? this.#connect(address);
+    connection.lastId += 1;
+    const id = connection.lastId;
+    clearTimeout(connection.idle);
+    connection.idle = setTimeout(() => this.#close(address), IDLE_MS).unref();
     return new Promise((resolve, reject) => {
-      caller.waiting.set(id, ({ outcome, code, message, session }) => {
+      connection.waiting.set(id, ({ outcome, code, message, session }) => {
         const word = outcomeWord(outcome);
         if (word === 'ok') resolve(session);
         // A session that was opened without an answer is never used, and expires.
@@ -44,16 +46,16 @@ export class UnarySessions {
       });
       const rest = { session: 0, sequence: 0, lowestAwaited: 0, minRevision: 0, credit: 0 };
       const kind = RequestKind.openSession;
-      caller.link.send([{ ...rest, id, kind, timeoutMs, payload: NO_BYTES }]);
+      connection.link.send([{ ...rest, id, kind, timeoutMs, payload: NO_BYTES, caller }]);
     });
   }
 
   close(): void {
-    for (const address of [...this.#callers.keys()]) this.#close(address);
+    for (const address of [...this.#connections.keys()]) this.#close(address);
   }
 
-  #connect(address: string): Caller {
-    const waiting: Caller['waiting'] = new Map();
+  #connect(address: string): Connection {
+    const waiting: Connection['waiting'] = new Map();
     const link = this.#transport.dial('this proxy', {
       connected: () => undefined,
       lost: () => undefined,
@@ -64,20 +66,20 @@ export class UnarySessions {
         }
       },
     });
-    const caller: Caller = { link, waiting, lastId: 0, idle: undefined };
-    this.#callers.set(address, caller);
-    const [oldest = address] = this.#callers.keys();
-    if (this.#callers.size > ADDRESSES_MAX) this.#close(oldest);
-    return caller;
+    const connection: Connection = { link, waiting, lastId: 0, idle: undefined };
+    this.#connections.set(address, connection);
+    const [oldest = address] = this.#connections.keys();
+    if (this.#connections.size > ADDRESSES_MAX) this.#close(oldest);
+    return connection;
   }
 
   #close(address: string): void {
-    const caller = this.#callers.get(address);
-    if (caller === undefined) return;
-    this.#callers.delete(address);
-    clearTimeout(caller.idle);
-    caller.link.close();
-    for (const [id, settle] of caller.waiting) {
+    const connection = this.#connections.get(address);
+    if (connection === undefined) return;
+    this.#connections.delete(address);
+    clearTimeout(connection.idle);
+    connection.link.close();
+    for (const [id, settle] of connection.waiting) {
       settle(failure(id, Outcome.notDone, 'stopping', 'the proxy is stopping'));
     }
   }

@@ -51,6 +51,9 @@ export class Call implements OutgoingCall {
   counts = false;
   position: Uint8Array | undefined = undefined;
 
+  /** It opens or uses the session of a proxy. */
+  inProxySession: true | undefined = undefined;
+
   /** `order`: of arrival. */
   constructor(
     readonly purpose: Purpose,
@@ -84,12 +87,12 @@ const HOUSEKEEPING = {
 
 export function housekeeping(
   purpose: 'open' | 'keep-alive' | 'close',
-  session: number,
+  { session, caller }: Pick<Call, 'session' | 'caller'>,
   deadline: number,
   order: number,
 ): Call {
   const kind = HOUSEKEEPING[purpose];
-  const event = { callId: 0, kind, payload: NO_BYTES, minRevision: 0, requestId: null };
+  const event = { callId: 0, kind, payload: NO_BYTES, caller, minRevision: 0, requestId: null };
   const call = new Call(purpose, order, event, deadline);
   call.session = session;
   return call;
@@ -116,7 +119,7 @@ export function frameFor(call: Call, lowestAwaited: number, now: number): Reques
     credit: call.credit,
     caller: call.caller,
     position: call.position,
-    inProxySession: undefined,
+    inProxySession: call.inProxySession,
   };
 }
 

@@ -5,10 +5,12 @@
 import { RequestKind } from '../../../core/call/frames.js';
 import type { OutgoingCalls } from '../../../core/call/outgoing-calls.js';
 import { frameFor, housekeeping, type Call } from './call.js';
+import type { SessionConfig } from './session-types.js';
 import type { WriteSession } from './write-session.js';
 
 export class SendQueue {
   readonly #timeoutMs: number;
+  readonly #isProxy: boolean;
   readonly #outgoing: OutgoingCalls<Call>;
   readonly #session: WriteSession;
   lastOrder = 0;
@@ -21,9 +23,13 @@ export class SendQueue {
   /** Calls that must not be sent before their `retryAt`. */
   later: Call[] = [];
 
-  /** `timeoutMs`: for the session's own requests. */
-  constructor(timeoutMs: number, outgoing: OutgoingCalls<Call>, session: WriteSession) {
+  constructor(
+    { timeoutMs, isProxy = false }: SessionConfig,
+    outgoing: OutgoingCalls<Call>,
+    session: WriteSession,
+  ) {
     this.#timeoutMs = timeoutMs;
+    this.#isProxy = isProxy;
     this.#outgoing = outgoing;
     this.#session = session;
   }
@@ -94,7 +100,14 @@ export class SendQueue {
 
   /** Sends a request of the session itself. */
   housekeep(purpose: 'open' | 'keep-alive' | 'close', session: number, now: number): Call {
-    const call = housekeeping(purpose, session, now + this.#timeoutMs, this.nextOrder());
+    const caller = this.#isProxy ? undefined : this.#session.caller;
+    const call = housekeeping(
+      purpose,
+      { session, caller },
+      now + this.#timeoutMs,
+      this.nextOrder(),
+    );
+    if (this.#isProxy) call.inProxySession = true;
     this.#start(call, 0, now);
     return call;
   }
@@ -109,6 +122,8 @@ export class SendQueue {
   /** Gives a new write its number in the open session. Without a session, requests one and returns false. */
   #number(call: Call, now: number): boolean {
     const session = this.#session;
+    session.caller = call.caller;
+    if (this.#isProxy) call.inProxySession = true;
     if (session.id !== 0) return this.#outgoing.hasRoom(call.bytes) && session.number(call);
     if (session.needsOpening(now) && this.#outgoing.hasRoom(0)) {
       session.opening = this.housekeep('open', 0, now);

@@ -20,6 +20,8 @@ export interface SessionConfig {
   readonly sessionTimeoutMs: number;
   /** Seed for random pauses, so that many clients do not dial at the same time. */
   readonly seed: number;
+  /** The session is that of a proxy, which writes in it for many users (session.proto, Request.in_proxy_session). */
+  readonly isProxy?: boolean;
 }
 
 export const SESSION_DEFAULTS: Omit<SessionConfig, 'endpoints'> = Object.freeze({

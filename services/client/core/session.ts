@@ -4,7 +4,14 @@
  * ones again, under the same number, over the next connection. So an acknowledged write happens exactly once, and any
  * other write at most once. Long answers continue after their last message.
  */
-import { Outcome, RequestKind, type Reply, type Welcome } from '../../../core/call/frames.js';
+import {
+  hidesEarlierAttempt,
+  needsLogin,
+  Outcome,
+  RequestKind,
+  type Reply,
+  type Welcome,
+} from '../../../core/call/frames.js';
 import { IdMap } from '../../../core/call/id-map.js';
 import { OutgoingCalls } from '../../../core/call/outgoing-calls.js';
 import { Call, creditFor, isUnsafeToRetry, mayHappen, requestIdOf, takeMessage } from './call.js';
@@ -67,7 +74,7 @@ export class ClientSession {
     this.#rules = rules;
     this.#dialer = new Dialer(config, ports);
     this.#writes = new WriteSession(config.windowMax, config.sessionTimeoutMs, rules);
-    this.#queue = new SendQueue(config.timeoutMs, this.#outgoing, this.#writes);
+    this.#queue = new SendQueue(config, this.#outgoing, this.#writes);
   }
 
   /** `now`: the time in milliseconds, from any monotonic clock. */
@@ -150,6 +157,13 @@ export class ClientSession {
     const call = new Call('call', this.#queue.nextOrder(), wanted, deadline);
     if (this.#life !== 'open') {
       this.#fail(call, outcomeUnanswered(call), 'closed', 'this client is closed; connect again');
+    } else if (
+      this.#config.isProxy === true &&
+      call.session !== 0 &&
+      call.session === this.#writes.id
+    ) {
+      // Only this class numbers the writes of a proxy's session. The numbers of others would disturb it.
+      this.#settle(call, NOT_YOUR_SESSION);
     } else if (this.#calls.size >= this.#config.callsMax) {
       const text = `${this.#calls.size} calls are pending, the limit; await some first`;
       this.#fail(call, outcomeUnanswered(call), 'overloaded', text);
@@ -318,7 +332,8 @@ export class ClientSession {
   }
 
   #outcomeOf(call: Call, reply: Reply): FailureOutcome {
-    if (reply.outcome === Outcome.refused) return 'refused';
+    const isOpenQuestion = call.mayHaveHappened && hidesEarlierAttempt(call, reply);
+    if (reply.outcome === Outcome.refused) return isOpenQuestion ? 'unknown' : 'refused';
     if (reply.outcome === Outcome.unknown) return 'unknown';
     const unknown = this.#rules.staysUnknownOnceSent(call.kind, call.mayHaveHappened);
     return unknown ? 'unknown' : 'not-done';
@@ -382,7 +397,8 @@ export class ClientSession {
     } else {
       for (const call of this.#queue.writes) {
         if (call.settled || call.order > opening.order) continue;
-        this.#fail(call, 'not-done', reply.code, whyNoSession(reply));
+        if (needsLogin(reply)) this.#fail(call, 'refused', reply.code, reply.message);
+        else this.#fail(call, 'not-done', reply.code, whyNoSession(reply));
       }
     }
   }
@@ -449,3 +465,9 @@ export class ClientSession {
 }
 
 const MESSAGE_MISSING = 'a part of the answer is missing; ask again';
+const NOT_YOUR_SESSION: Settlement = {
+  outcome: 'refused',
+  code: 'session-expired',
+  message: 'the session has ended, never was, or belongs to somebody else; open a new one.',
+  requestId: null,
+};

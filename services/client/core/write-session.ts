@@ -3,7 +3,7 @@
  * machine recognises a write that is sent twice by these numbers. The session is opened for the first write, kept alive,
  * and forgotten when it has expired.
  */
-import { Outcome, RequestKind, type Reply } from '../../../core/call/frames.js';
+import { Outcome, RequestKind, type Caller, type Reply } from '../../../core/call/frames.js';
 import type { Call } from './call.js';
 import type { SessionRules } from './session-rules.js';
 
@@ -21,6 +21,8 @@ export class WriteSession {
    * them, until half of the window is in use.
    */
   #abandoned = new Set<number>();
+  /** Who has written last. A session belongs to its user, so its own requests are sent for the same one. */
+  caller: Caller | undefined = undefined;
   /** The session's own requests that are in flight. */
   opening: Call | null = null;
   keepAlive: Call | null = null;

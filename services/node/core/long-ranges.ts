@@ -51,10 +51,15 @@ class RangeQueue {
   constructor(readonly connection: ConnectionId) {}
 }
 
+interface Crash {
+  readonly kind: 'crash';
+  readonly error: unknown;
+}
+
 export interface Part {
   readonly read: WaitingRead;
-  /** A refusal ends the answer. */
-  readonly result: RangeResult | Refused;
+  /** A refusal or an unexpected error ends the answer. */
+  readonly result: RangeResult | Refused | Crash;
   /** The number of parts before this one. */
   readonly number: number;
   readonly more: boolean;
@@ -171,7 +176,7 @@ export class LongRanges {
 
   #begin(queue: RangeQueue, store: Store, now: number): Part {
     const read = queue.waiting.shift() as LongRead;
-    const cursor = store.beginRange(read.operation);
+    const cursor = orCrash(() => store.beginRange(read.operation));
     if ('kind' in cursor) return { read, result: cursor, number: 0, more: false, position: null };
     this.#open += 1;
     queue.open.push({ read, cursor, credit: read.credit, movedAt: now });
@@ -183,7 +188,8 @@ export class LongRanges {
     const [range] = queue.open.splice(at, 1) as [OpenRange];
     const { read, cursor } = range;
     const number = cursor.parts;
-    const result = cursor.next(this.#keysMax);
+    const result = orCrash(() => cursor.next(this.#keysMax));
+    if (result.kind === 'crash') cursor.close();
     range.credit -= 1;
     range.movedAt = now;
     if (cursor.isOpen) queue.open.push(range);
@@ -211,6 +217,15 @@ export class LongRanges {
 
   #forgetIfEmpty({ connection, open, waiting }: RangeQueue): void {
     if (open.length === 0 && waiting.length === 0) this.#queues.delete(connection);
+  }
+}
+
+/** The error of one range must not end those that share its slice. */
+function orCrash<Result>(read: () => Result): Result | Crash {
+  try {
+    return read();
+  } catch (error) {
+    return { kind: 'crash', error };
   }
 }
 

@@ -131,6 +131,8 @@ export type Report =
       readonly code: string;
     }
   | MoreRequests
+  /** An unexpected error has ended one request. This is a bug. */
+  | { readonly type: 'request-error'; readonly error: unknown }
   | { readonly type: 'disk-full' | 'failed' | 'unreadable-entry'; readonly message: string }
   /** A command was kept out of the log, because its text does not read back. This is a bug. */
   | { readonly type: 'command-refused'; readonly message: string }

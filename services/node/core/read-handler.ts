@@ -239,17 +239,22 @@ export class ReadHandler {
     const unitsEnd = store.workDone + this.#unitsMax;
     let read = this.#reads.next(store.appliedIndex, store.revision);
     while (read !== null) {
-      const { operation } = read;
-      const denied = this.#denied(read, store);
-      if (denied !== null) this.#refuse(read, denied, store);
-      else if (isAboutLeases(operation)) this.#answerAboutLeases(read, operation, context, now);
-      else if (isWatch(read)) this.#beginWatch(read, store, now);
-      else this.#answer(read, store);
+      try {
+        this.#answerAny(read, context, now);
+      } catch (error) {
+        this.#crashed(read, error);
+      }
       if (store.workDone + this.#replies.units >= unitsEnd) break;
       read = this.#reads.next(store.appliedIndex, store.revision);
     }
     this.#answerParts(store, now);
-    for (const message of this.watches.next(store, now)) this.#watched(message, store);
+    for (const message of this.watches.next(store, now)) {
+      try {
+        this.#watched(message, store);
+      } catch (error) {
+        for (const each of message.reads) this.#crashed(each, error);
+      }
+    }
     if (this.#postponed.length === 0) this.#resumeAt = Infinity;
     else if (this.#resumeAt === Infinity) this.#resumeAt = now + ASK_AGAIN_MS;
     return read !== null;
@@ -296,6 +301,22 @@ export class ReadHandler {
     for (const read of [...reads, ...postponed]) {
       this.#replies.notDone(read, 'stopping', message);
     }
+  }
+
+  #answerAny(read: WaitingRead, context: Answering, now: number): void {
+    const { operation } = read;
+    const { store } = context;
+    const denied = this.#denied(read, store);
+    if (denied !== null) this.#refuse(read, denied, store);
+    else if (isAboutLeases(operation)) this.#answerAboutLeases(read, operation, context, now);
+    else if (isWatch(read)) this.#beginWatch(read, store, now);
+    else this.#answer(read, store);
+  }
+
+  #crashed(read: WaitingRead, error: unknown): void {
+    this.#longRanges.cancel(read.connection, read.id);
+    this.watches.cancel(read.connection, read.id);
+    this.#replies.crashed(read, error);
   }
 
   #answerAboutLeases(
@@ -441,13 +462,18 @@ export class ReadHandler {
   /** Sends the next parts of long answers, if they are due. */
   #answerParts(store: Store, now: number): void {
     for (const { read, result, ...part } of this.#longRanges.next(store, now)) {
-      // The range may have waited for long.
-      const denied = this.#denied(read, store);
-      if (denied !== null) {
-        this.#longRanges.cancel(read.connection, read.id);
-        this.#refuse(read, denied, store);
-      } else if (result.kind === 'refused') this.#replies.refused(read, result);
-      else this.#replies.part(read, { ...part, result });
+      try {
+        // The range may have waited for long.
+        const denied = this.#denied(read, store);
+        if (denied !== null) {
+          this.#longRanges.cancel(read.connection, read.id);
+          this.#refuse(read, denied, store);
+        } else if (result.kind === 'refused') this.#replies.refused(read, result);
+        else if (result.kind === 'crash') this.#replies.crashed(read, result.error);
+        else this.#replies.part(read, { ...part, result });
+      } catch (error) {
+        this.#crashed(read, error);
+      }
     }
   }
 }

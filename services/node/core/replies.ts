@@ -10,12 +10,13 @@ import {
 } from '../../../core/kv/index.js';
 import {
   emptyReply,
+  NO_BYTES,
   Outcome,
   type Reply,
   type ReplyCode,
   failure,
 } from '../../../core/call/frames.js';
-import type { ConnectionId, PayloadCodec, PayloadResult } from './ports.js';
+import type { ConnectionId, PayloadCodec, PayloadResult, Ports } from './ports.js';
 import { positionOfWatch } from './positions.js';
 import type { WatchMessage } from './watch-feed.js';
 
@@ -48,15 +49,17 @@ interface AnswerPart {
 export class Replies {
   readonly #nodeId: number;
   readonly #codec: PayloadCodec;
+  readonly #ports: Pick<Ports, 'report'>;
   #gathered = new Map<ConnectionId, Reply[]>();
   /** The number of collected replies. */
   count = 0;
   /** The work that they took, in units (`core/kv/work.ts`). */
   units = 0;
 
-  constructor(nodeId: number, codec: PayloadCodec) {
+  constructor(nodeId: number, ports: Pick<Ports, 'codec' | 'report'>) {
     this.#nodeId = nodeId;
-    this.#codec = codec;
+    this.#codec = ports.codec;
+    this.#ports = ports;
   }
 
   /** Adds the reply to an applied write. */
@@ -108,9 +111,11 @@ export class Replies {
 
   /** Adds one part of a long answer. */
   part(to: Reader, { result, number, more, position }: AnswerPart): void {
+    // Everything that may throw comes before the reply is added.
+    const next = position === null ? NO_BYTES : this.#codec.encodePosition(position);
     const reply = this.#payload(to, this.#codec.encodeResult(result), to.linearizable);
     reply.number = number;
-    if (position !== null) reply.position = this.#codec.encodePosition(position);
+    reply.position = next;
     reply.more = more;
   }
 
@@ -145,6 +150,12 @@ export class Replies {
 
   unknown(to: Requester, code: ReplyCode, message: string): void {
     this.#error(to, Outcome.unknown, code, message);
+  }
+
+  /** Ends a request because of an unexpected error. No proxy or client sends it again, so it can't harm the next node. */
+  crashed(to: Requester, error: unknown): void {
+    this.#ports.report({ type: 'request-error', error });
+    this.unknown(to, 'internal', 'the node failed to handle this request; its log has the error.');
   }
 
   /** Passes on the reply of another node. */

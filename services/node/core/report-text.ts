@@ -1,4 +1,5 @@
 /** Turns reports into text for the dashboard, logs and traces. Other nodes appear as `#` and their id. */
+import { loggedRequestId } from '../../../core/call/request-log.js';
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { Report } from './ports.js';
 
@@ -37,9 +38,11 @@ export function describeReport(report: Report): ReportDescription {
       const { session, sequence, outcome, code } = report;
       return {
         kind: 'request',
-        text: `write ${session}:${sequence} is ${outcome}: ${code}`,
+        text: `write ${loggedRequestId(session, sequence) ?? 'without an id'} is ${outcome}: ${code}`,
       };
     }
+    case 'request-error':
+      return { kind: 'request', text: 'a request has ended with an unexpected error' };
     case 'more-requests':
       return { kind: 'request', text: `and ${report.requests} more writes` };
     case 'disk-full':

@@ -170,15 +170,16 @@ test('in a cluster with users, nobody can guess the id of a session', () => {
   }
   const bench = new Bench({}, { role: 'leader', leader: nodeId(1), store });
   bench.secret = 5;
-  bench.ask(RequestKind.openSession, 1);
+  const caller = { certificate: 'root' };
+  bench.ask(RequestKind.openSession, 1, { caller });
   const [opening] = bench.desk.proposals.bodies;
-  const text = `"open-session":{"session":${2 ** 48 + 5}}`;
+  const text = `"open-session":{"session":${2 ** 48 + 5},"owner":"user:root"}`;
   expect(opening).toEqual({ kind: 'command', text });
   // Session 1 is older than the users.
   const payload = Operation.encode({
     kind: { $case: 'compact', value: { revision: 1 } },
   }).finish();
-  bench.ask(RequestKind.write, 2, { payload, session: 1, sequence: 1 });
+  bench.ask(RequestKind.write, 2, { payload, caller, session: 1, sequence: 1 });
   bench.settle(0);
   expect(bench.refused).toEqual([[2, 'session-expired']]);
 });

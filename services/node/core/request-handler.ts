@@ -2,19 +2,17 @@
  * Handles the requests of clients, proxies and other nodes. A write is answered when its entry is applied, a forwarded
  * request when the leader replies; `ReadHandler` answers the reads. Each request gets exactly one answer, unless its
  * connection is closed.
+ *
+ * An unexpected error while a request is read or answered ends only that request (`Replies.crashed`). Nothing here changes
+ * the replicated state. `Applier` does, outside this boundary, and an error there stops the node.
  */
-import {
-  LOGIN_ENDED,
-  sessionEnded,
-  type Applied,
-  type Command,
-  type Grant,
-} from '../../../core/kv/index.js';
+import { LOGIN_ENDED, type Applied, type Command, type Grant } from '../../../core/kv/index.js';
 import { Forwarding } from '../../follower/core/index.js';
 import type { LeaderDuties } from '../../leader/core/index.js';
 import type { EntryBody, NodeId } from '../../../core/raft/index.js';
 import {
   ANONYMOUS,
+  awaitsReply,
   RequestKind,
   timeoutOf,
   type Caller,
@@ -44,7 +42,8 @@ import { Replies } from './replies.js';
 import { RequestLog } from '../../../core/call/request-log.js';
 import type { RequestContext } from './request-context.js';
 import { userOf } from './users.js';
-import { isGuessable, openingIn } from './secret-sessions.js';
+import { accessProblem, sumOf } from './session-access.js';
+import { SessionRequests } from './session-requests.js';
 
 /** Ids that one process may use for forwarded requests. The first is a random 32-bit seed times this, below 2^53. */
 const IDS_PER_INCARNATION = 2 ** 20;
@@ -61,6 +60,7 @@ export class RequestHandler {
   readonly replies: Replies;
   readonly #failedWrites: RequestLog<Extract<Report, { readonly type: 'request' }>>;
   readonly #forwarding: Forwarding<Origin>;
+  readonly #sessionRequests: SessionRequests;
   readonly #postponed = new PostponedWrites();
   /** The sessions of directly connected clients. Proxies count those of their clients themselves. */
   readonly #sessions = new OpenSessions();
@@ -73,9 +73,19 @@ export class RequestHandler {
     this.#rules = config.rules?.node ?? NODE_RULES;
     this.#ports = ports;
     this.#figures = figures;
-    this.replies = new Replies(config.nodeId, ports.codec);
+    this.replies = new Replies(config.nodeId, ports);
     this.reads = new ReadHandler(config, ports, figures, this.replies, this.#rules);
     this.#failedWrites = new RequestLog((report) => ports.report(report));
+    this.#sessionRequests = new SessionRequests({
+      config,
+      rules: this.#rules,
+      ports,
+      replies: this.replies,
+      proposals: this.proposals,
+      propose: (command, origin) => this.#propose(command, origin),
+      postpone: (origin, request) => this.#postpone(origin, request),
+      noteRefused: (origin, code) => this.#noteFailed(origin, 'refused', code),
+    });
     this.#forwarding = new Forwarding((config.seed >>> 0) * IDS_PER_INCARNATION + 1);
   }
 
@@ -103,6 +113,15 @@ export class RequestHandler {
 
   /** `connection`: the negative id of the node that forwarded the request, if one did. */
   request(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
+    try {
+      this.#route(connection, request, context, now);
+    } catch (error) {
+      if (awaitsReply(request.kind)) this.replies.crashed({ connection, id: request.id }, error);
+      else this.#ports.report({ type: 'request-error', error });
+    }
+  }
+
+  #route(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
     const { id, session, sequence } = request;
     if (request.kind === RequestKind.grant) {
       this.reads.grant(connection, id, request.credit);
@@ -139,7 +158,7 @@ export class RequestHandler {
   resume(context: RequestContext, now: number): void {
     if (!context.caughtUp || context.role !== 'leader') return;
     for (const { origin, request } of this.#postponed.take()) {
-      this.#write(origin, request, context, now);
+      this.request(origin.connection, request, context, now);
     }
   }
 
@@ -191,7 +210,11 @@ export class RequestHandler {
     const refused = result.kind === 'refused' ? result : null;
     if (refused !== null) this.#noteFailed(proposed, 'refused', refused.code);
     if (command.kind === 'write') auditWrite(this.#ports, command, proposed.address, refused);
-    this.replies.applied(proposed, result);
+    try {
+      this.replies.applied(proposed, result);
+    } catch (error) {
+      this.replies.crashed(proposed, error);
+    }
   }
 
   tick(now: number): void {
@@ -291,17 +314,12 @@ export class RequestHandler {
   #write(origin: Origin, request: Request, context: RequestContext, now: number): void {
     switch (request.kind) {
       case RequestKind.write:
-        this.#renewSession(request.session, context, now);
-        this.#operation(origin, request, context);
+        this.#operation(origin, request, context, now);
         return;
       case RequestKind.openSession:
-        this.#openSession(origin, context);
-        return;
       case RequestKind.closeSession:
-        this.#propose({ kind: 'close-session', session: request.session }, origin);
-        return;
       case RequestKind.keepAlive:
-        this.#keepAlive(origin, request, context, now);
+        this.#aboutSession(origin, request, context, now);
         return;
       case RequestKind.lease:
         this.reads.leases(origin.connection, request, now);
@@ -316,20 +334,15 @@ export class RequestHandler {
     }
   }
 
-  #openSession(origin: Origin, { store, caughtUp, unapplied }: RequestContext): void {
-    const { sessionsMax } = this.#bounds;
-    // Any entry of an earlier term that is not applied yet may open a session, so all of them count.
-    const opening = this.proposals.opening + (caughtUp ? 0 : unapplied);
-    if (this.#rules.hasRoom(store.sessionCount + opening, sessionsMax)) {
-      this.#propose(openingIn(store, this.#ports), origin);
-      return;
-    }
-    const message = `the cluster has MAX_SESSIONS ${sessionsMax} sessions open; close some, or wait until idle ones end.`;
-    this.#noteFailed(origin, 'refused', 'too-many-sessions');
-    this.replies.notDone(origin, 'too-many-sessions', message);
+  #aboutSession(origin: Origin, request: Request, context: RequestContext, now: number): void {
+    const user = this.#userOf(request.caller ?? ANONYMOUS, context);
+    if (user === null) this.#postpone(origin, request);
+    else if (request.kind !== RequestKind.openSession) {
+      this.#sessionRequests.keepOrClose(origin, request, user, context, now);
+    } else this.#sessionRequests.open(origin, request, user, context);
   }
 
-  #operation(origin: Origin, request: Request, context: RequestContext): void {
+  #operation(origin: Origin, request: Request, context: RequestContext, now: number): void {
     const operation = admitWrite(request.payload, this.#ports.codec, this.#config.limits);
     if (operation.kind === 'inadmissible') {
       this.#noteFailed(origin, 'refused', operation.code);
@@ -340,10 +353,6 @@ export class RequestHandler {
     if (session !== 0 && sequence === 0) {
       const message = 'a write in a session needs a sequence number from 1 on (session.proto).';
       this.replies.refused(origin, { code: 'malformed', message });
-      return;
-    }
-    if (isGuessable(session, context.store, this.#ports)) {
-      this.replies.refused(origin, sessionEnded(session));
       return;
     }
     const user = this.#userOf(caller, context);
@@ -359,10 +368,14 @@ export class RequestHandler {
       sequence: session === 0 ? 0 : sequence,
       lowestAwaited: session === 0 ? 0 : lowestAwaited,
       operation: admitted,
+      sum: session === 0 ? undefined : sumOf(admitted, request.payload),
     } as const;
     const write = user === undefined ? command : Object.assign(command, { user });
+    const { store } = context;
+    const foreign = session === 0 ? null : accessProblem(request, user, store, this.#ports);
+    if (foreign === null) this.#sessionRequests.renew(session, context, now);
     // While entries are left to apply, one of them may change the rights, or be this write itself.
-    const denied = context.unapplied === 0 ? context.store.denialOf(write) : null;
+    const denied = foreign ?? (context.unapplied === 0 ? store.denialOf(write) : null);
     if (denied === null) {
       this.#propose(write, origin, caller.address);
       return;
@@ -386,31 +399,11 @@ export class RequestHandler {
     return { ...grant, ttl: Math.max(ttlMin, grant.ttl) };
   }
 
-  #keepAlive(origin: Origin, request: Request, context: RequestContext, now: number): void {
-    const { session } = request;
-    const known = context.store.sessionOf(session);
-    if (known === undefined && !context.caughtUp) {
-      this.#postpone(origin, request);
-      return;
-    }
-    if (known === undefined) {
-      this.replies.refused(origin, sessionEnded(session));
-      return;
-    }
-    this.#renewSession(session, context, now);
-    this.replies.done(origin);
-  }
-
   #postpone(origin: Origin, request: Request): void {
     if (this.#postponed.add({ origin, request })) return;
     const message = 'the new leader is still applying what was committed before it; send it again.';
     // With this code, proxies and clients send it again by themselves.
     this.replies.notDone(origin, 'leader-changed', message);
-  }
-
-  /** The session was used, by a write or a keep-alive: it gets another full term. */
-  #renewSession(session: number, { duties }: RequestContext, now: number): void {
-    duties?.sessions.renew(session, this.#config.leader.sessionTimeoutMs, now);
   }
 
   get #bounds() {

@@ -1,6 +1,8 @@
 /** Writes the reports of a replica to the log. */
+import { loggedRequestId } from '../../../core/call/request-log.js';
 import type { Report } from '../core/ports.js';
 import { lossWords, named, type Names } from '../core/report-text.js';
+import { requestErrors } from '../../../runtime/rpc/request-errors.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
 const BUG = 'This is a bug, but no data is lost. See docs/runbooks/unreadable-entry.md.';
@@ -29,10 +31,13 @@ export function logReport(
     }
     case 'request': {
       const { outcome, session, sequence, code } = report;
-      const request = session > 0 && sequence > 0 ? `${session}:${sequence}` : undefined;
+      const request = loggedRequestId(session, sequence);
       log(outcome === 'unknown' ? 'warn' : 'info', `request ${outcome}`, { request, code });
       return;
     }
+    case 'request-error':
+      requestErrors.add('node', 'request', report.error);
+      return;
     case 'more-requests':
       log('warn', 'more requests', {
         requests: report.requests,

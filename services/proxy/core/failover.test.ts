@@ -213,6 +213,20 @@ describe('failover', () => {
     expect(bench.takeSent(2)).toHaveLength(1);
   });
 
+  test.each([
+    [undefined, Outcome.unknown],
+    [true, Outcome.refused],
+  ])('an ended login after a lost attempt, with inProxySession %s', (inProxySession, outcome) => {
+    const bench = trio();
+    bench.request(50, write(1, 0, { inProxySession }));
+    bench.handle({ type: 'node-lost', node: 1 });
+    bench.state(2, { role: NodeRole.leader, term: 2, leader: 2 });
+    const [again] = bench.takeSent(2);
+    const ended = { outcome: Outcome.refused, code: 'login-expired' };
+    bench.handle({ type: 'node-replies', node: 2, replies: [reply(again?.id ?? 0, ended)] });
+    expect(bench.takeAnswers(50)).toMatchObject([{ outcome }]);
+  });
+
   test('"session expired" is unknown for a write of which an earlier sending may have been done', () => {
     const bench = trio();
     bench.request(50, write(1), write(2));

@@ -4,6 +4,7 @@
  * ports. README.md is its contract.
  */
 import {
+  hidesEarlierAttempt,
   Outcome,
   RequestKind,
   sizeOf,
@@ -361,6 +362,7 @@ export class Router {
     if (reply.outcome === Outcome.notDone) {
       return this.#rules.notDoneLeavesResentUnknown(request.kind, mayHaveHappened);
     }
+    if (hidesEarlierAttempt(request, reply)) return mayHaveHappened;
     const expired = reply.code === 'session-expired' && reply.outcome === Outcome.refused;
     return expired && this.#rules.expiryLeavesResentUnknown(mayHaveHappened);
   }

@@ -121,6 +121,9 @@ export class NodeObserver implements NodeWatch {
       case 'entries-lost':
         this.world.count('entries lost and sent again');
         return;
+      case 'request-error':
+        // A real node goes on. Here the bug must be found.
+        throw report.error;
       case 'membership':
       case 'recovered':
       case 'request':

@@ -123,6 +123,7 @@ class ReplicaHarness {
       },
       report: (report) => {
         if ('message' in report) checkText(report.message, 4_000);
+        if (report.type === 'request-error') throw report.error;
         if (report.type === 'failed') throw new Error(report.message);
       },
     };

@@ -23,8 +23,8 @@ export const AVAILABILITY: readonly SourceBug[] = [
     file: 'services/node/core/request-handler.ts',
     edits: [
       {
-        text: 'const { session, sequence, lowestAwaited } = request;',
-        replacement: `const { session, sequence, lowestAwaited } = request;
+        text: 'const { session, sequence, lowestAwaited, caller = ANONYMOUS } = request;',
+        replacement: `const { session, sequence, lowestAwaited, caller = ANONYMOUS } = request;
           if (operation.kind === 'grant' && context.store.formatLevel < 2) {
             return this.replies.notDone(origin, 'overloaded', '');
           }`,
@@ -83,11 +83,11 @@ export const AVAILABILITY: readonly SourceBug[] = [
   {
     name: 'unlimited-sessions',
     what: 'The cluster opens any number of sessions.',
-    file: 'services/node/core/request-handler.ts',
+    file: 'services/node/core/session-requests.ts',
     edits: [
       {
-        text: 'store.sessionCount + opening, sessionsMax',
-        replacement: 'store.sessionCount + opening, Infinity',
+        text: 'hasRoom(open, sessionsMax)',
+        replacement: 'hasRoom(open, Infinity)',
       },
     ],
     test: {

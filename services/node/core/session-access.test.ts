@@ -1,0 +1,102 @@
+import { Outcome, RequestKind, type Request } from '../../../core/call/frames.js';
+import { loggedRequestId } from '../../../core/call/request-log.js';
+import { encodeDelete, encodePut } from '../../client/operations.js';
+import { protobufPayloads } from '../wire/payload-codec.js';
+import { LoneLeader } from './testing/leader.js';
+
+const { write, keepAlive, closeSession, openSession } = RequestKind;
+const ADA = { caller: { certificate: 'ada' } };
+const EVE = { caller: { certificate: 'eve' } };
+const PROXY = { inProxySession: true };
+
+function leaderWithUsers(sessionsMax?: number): LoneLeader {
+  const leader = new LoneLeader(protobufPayloads, sessionsMax);
+  leader.addUsers('ada', 'eve');
+  return leader;
+}
+
+function put(session: number, sequence: number, value: string): Partial<Request> {
+  return { session, sequence, lowestAwaited: 1, payload: encodePut('key', value, 0, false, false) };
+}
+
+describe.each([
+  ['a user', ADA],
+  ['a proxy', { ...ADA, ...PROXY }],
+])('the session of %s', (_, owner) => {
+  test('can not be used by another user who knows its id', () => {
+    const leader = leaderWithUsers();
+    const session = leader.open(owner);
+    const codes = [
+      leader.ask(write, { ...put(session, 1, 'eve'), ...EVE, lowestAwaited: 99 }),
+      leader.ask(keepAlive, { session, ...EVE }),
+      leader.ask(closeSession, { session, ...EVE }),
+    ].map(({ code }) => code);
+    expect(codes).toEqual(Array(3).fill('session-expired'));
+    const { revision } = leader.store;
+    expect(leader.ask(write, { ...put(session, 1, 'ada'), ...owner }).outcome).toBe(Outcome.ok);
+    expect(leader.store.revision).toBe(revision + 1);
+  });
+
+  test.each([
+    ['another user', EVE, 'session-expired'],
+    ['an anonymous caller', {}, 'not-authenticated'],
+    ['a caller with a false token', { caller: { token: 'false' } }, 'login-expired'],
+  ])('gives no stored answer to %s', (_who, caller, code) => {
+    const leader = leaderWithUsers();
+    const request = put(leader.open(owner), 1, 'a');
+    leader.ask(write, { ...request, ...owner });
+    expect(leader.ask(write, { ...request, ...caller }).code).toBe(code);
+  });
+
+  test('gives a stored answer only for the same request', () => {
+    const leader = leaderWithUsers();
+    const session = leader.open(owner);
+    const first = leader.ask(write, { ...put(session, 1, 'a'), ...owner });
+    const again = leader.ask(write, { ...put(session, 1, 'a'), ...owner });
+    expect([again.outcome, again.payload]).toEqual([Outcome.ok, first.payload]);
+    const payload = encodeDelete({ key: 'key' });
+    for (const other of [put(session, 1, 'b'), { ...put(session, 1, ''), payload }]) {
+      const { outcome, message } = leader.ask(write, { ...other, ...owner });
+      expect([outcome, message]).toEqual([Outcome.refused, expect.stringContaining('another')]);
+      expect(message).not.toContain(String(session));
+    }
+    expect(leader.audited).toEqual([]);
+  });
+});
+
+test('a proxy gets the answer to a write whose user has lost its login since', () => {
+  const leader = leaderWithUsers();
+  const request = { ...put(leader.open(PROXY), 1, 'a'), ...PROXY };
+  leader.ask(write, { ...request, ...ADA });
+  expect(leader.ask(write, { ...request, caller: { token: 'ended' } }).outcome).toBe(Outcome.ok);
+});
+
+test('without users, only a proxy uses the session of a proxy', () => {
+  const leader = new LoneLeader(protobufPayloads);
+  const session = leader.open(PROXY);
+  expect(leader.ask(write, put(session, 1, 'a')).code).toBe('session-expired');
+  expect(leader.ask(write, { ...put(session, 1, 'a'), ...PROXY }).outcome).toBe(Outcome.ok);
+});
+
+test('an anonymous caller gets no session, and adds nothing to the log', () => {
+  const leader = leaderWithUsers();
+  expect(leader.ask(openSession).code).toBe('not-authenticated');
+  expect(leader.ask(closeSession, { session: 5 }).code).toBe('not-authenticated');
+  expect(leader.log).toEqual([]);
+  expect(leader.audited).toMatchObject([{ act: 'open-session', refusal: 'not-authenticated' }]);
+});
+
+test('no user can take the sessions that others and proxies need', () => {
+  const leader = leaderWithUsers(8);
+  const taken = Array.from({ length: 9 }, () => leader.open(EVE)).filter((id) => id !== 0);
+  expect(taken).toHaveLength(4);
+  expect(leader.open(ADA)).not.toBe(0);
+  const full = new LoneLeader(protobufPayloads, 1);
+  expect([full.open() > 0, full.open() > 0, full.open(PROXY) > 0]).toEqual([true, false, true]);
+});
+
+test('a log does not show the id of a secret session', () => {
+  const session = leaderWithUsers().open(ADA);
+  expect(loggedRequestId(session, 7)).toMatch(/^\.\.\.\d{4}:7$/);
+  expect(loggedRequestId(12, 7)).toBe('12:7');
+});

@@ -1,0 +1,137 @@
+/** A leader without peers and disk: it commits what it proposes at once. */
+import {
+  emptyRequest,
+  RequestKind,
+  type Reply,
+  type Request,
+} from '../../../../core/call/frames.js';
+import { encodeCommand, Store, type AuthChange } from '../../../../core/kv/index.js';
+import { nodeId } from '../../../../core/raft/index.js';
+import { LeaderDuties, type LeaderConfig } from '../../../leader/core/index.js';
+import type { AuditRecord, PayloadCodec, Ports, Report } from '../ports.js';
+import { acceptProposals } from '../proposals.js';
+import { CLIENT_BOUNDS, ReplicaCounters, type ReplicaConfig } from '../replica-config.js';
+import type { RequestContext } from '../request-context.js';
+import { RequestHandler } from '../request-handler.js';
+
+const LEADER = { sessionTimeoutMs: 60_000 } as LeaderConfig;
+const LIMITS = { keyBytesMax: 99, valueBytesMax: 99, requestBytesMax: 999, txnOperationsMax: 9 };
+
+export class LoneLeader {
+  readonly store = new Store();
+  readonly reports: Report[] = [];
+  readonly audited: AuditRecord[] = [];
+  /** The texts of the committed commands. */
+  readonly log: string[] = [];
+  readonly handler: RequestHandler;
+  readonly #context: RequestContext;
+  #replies: Reply[] = [];
+  #lastId = 0;
+  #now = 0;
+
+  constructor(codec: PayloadCodec, sessionsMax = 100) {
+    const ports: Ports = {
+      codec,
+      disk: { submit: () => undefined },
+      secret: () => 1_000_000 + this.#lastId,
+      network: {
+        send: () => true,
+        reply: (_, replies) => void this.#replies.push(...replies),
+        unread: () => 0,
+        publish: () => undefined,
+      },
+      report: (report) => void this.reports.push(report),
+      audit: (record) => void this.audited.push(record),
+    };
+    const config = {
+      nodeId: nodeId(1),
+      name: 'ada',
+      seed: 5,
+      readTimeoutMs: 30_000,
+      electionTimeoutMsMax: 2_000,
+      leader: LEADER,
+      bounds: { ...CLIENT_BOUNDS, sessionsMax },
+      limits: LIMITS,
+      partKeys: 2,
+    };
+    this.handler = new RequestHandler(config as ReplicaConfig, ports, new ReplicaCounters());
+    this.#context = {
+      role: 'leader',
+      leader: nodeId(1),
+      store: this.store,
+      duties: new LeaderDuties(LEADER, 0),
+      caughtUp: true,
+      unapplied: 0,
+      stopping: false,
+      failure: null,
+    };
+  }
+
+  /** Enables authentication. Each of these users may write all keys, and is known by its certificate. */
+  addUsers(...names: string[]): void {
+    this.changeAuth({ change: 'add-role', role: 'root' });
+    for (const user of ['root', ...names]) {
+      this.changeAuth({ change: 'add-user', user });
+      this.changeAuth({ change: 'grant-role', user, role: 'root' });
+    }
+    this.changeAuth({ change: 'enable' });
+  }
+
+  changeAuth(change: Partial<AuthChange>): void {
+    const blank = {
+      kind: 'auth',
+      user: '',
+      role: '',
+      salt: '',
+      verifier: '',
+      login: '',
+      permission: null,
+    };
+    const operation = { ...blank, ...change } as AuthChange;
+    const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
+    const text = encodeCommand({ ...write, operation, user: 'root' });
+    this.store.apply(this.store.appliedIndex + 1, text);
+  }
+
+  /** Handles a request of a proxy, and returns all replies that follow. */
+  askAll(kind: number, more: Partial<Request> = {}): Reply[] {
+    const request = { ...emptyRequest(++this.#lastId, kind), ...more };
+    const connection = { connection: 1, isProxy: true };
+    this.handler.clientRequest(connection, request, this.#context, this.#now);
+    this.#commit();
+    const question = this.handler.reads.question();
+    if (question !== null) this.handler.reads.confirmed(question, this.store.appliedIndex);
+    for (let turn = 0; turn < 10; turn++) {
+      this.#now += 10;
+      this.handler.reads.answer(this.#context, this.#now);
+      this.handler.endEvent(this.#now);
+    }
+    return this.#replies.splice(0);
+  }
+
+  /** The same for a request with one reply. */
+  ask(kind: number, more: Partial<Request> = {}): Reply {
+    const [reply, ...others] = this.askAll(kind, more);
+    if (reply === undefined || others.length > 0) throw new Error('there is not exactly one reply');
+    return reply;
+  }
+
+  /** Opens a session, and returns its id. */
+  open(more: Partial<Request> = {}): number {
+    return this.ask(RequestKind.openSession, more).session;
+  }
+
+  #commit(): void {
+    const { proposals } = this.handler;
+    const { bodies } = proposals;
+    acceptProposals(proposals, this.store.appliedIndex + 1);
+    for (const body of bodies) {
+      const index = this.store.appliedIndex + 1;
+      const proposed = proposals.inLog.get(index);
+      if (body.kind !== 'command' || proposed === undefined)
+        throw new Error('no client proposed it');
+      this.log.push(body.text);
+      this.handler.applied(index, proposed, this.store.apply(index, body.text), null);
+    }
+  }
+}

@@ -1,5 +1,5 @@
 /**
- * `npm run faults -- series|kills|blackout|majority-lost|members|quota|deletion|full-disk|long-life|over-etcd`: real processes on this machine, real signals,
+ * `npm run faults -- series|kills|blackout|majority-lost|members|quota|deletion|full-disk|long-life|over-etcd|etcd-resets`: real processes on this machine, real signals,
  * and a verdict. Ends with one line of figures; exit status 1 if anything was lost, doubled, failed or out of order.
  */
 import { availableParallelism } from 'node:os';
@@ -16,6 +16,7 @@ import { growthOf, liveLong, type Look } from './long-life.js';
 import { hasOwnMounts, runWithOwnMounts } from '../storage/mount-namespace.js';
 import { whyNoPower } from '../storage/power.js';
 import { overEtcd, type OverEtcdOptions } from './over-etcd/index.js';
+import { etcdResets, type ResetOptions } from './over-etcd/resets.js';
 import { randomKills } from './random-kills.js';
 import { FAULTS, KINDS, type Fault } from './kinds.js';
 import { GAP_MS_MAX, passed, runFault, type RunResult } from './series.js';
@@ -116,6 +117,17 @@ program
   .option('--direct', 'for comparison: without proxies. It only reports', false)
   .action(async (options: OverEtcdOptions) => {
     process.exitCode = await overEtcd(options);
+  });
+program
+  .command('etcd-resets')
+  .description('Proxies in front of an etcd whose connections are reset all the time. Needs root.')
+  .option('--operations <n>', 'how many puts, deletes and transactions', count, 100_000)
+  .option('--percent <n>', 'of the packets to etcd that are answered by a reset', count, 3)
+  .option('--callers <n>', 'how many clients write at the same time', count, 50)
+  .option('--seed <n>', 'of the calls', count, 1)
+  .option('--etcd <path>', 'the program', process.env['ETCD'] ?? 'etcd')
+  .action(async (options: ResetOptions) => {
+    process.exitCode = await etcdResets(options);
   });
 await program.parseAsync();
 

@@ -50,7 +50,7 @@ export function missing(more: readonly Needed[]): readonly string[] {
   return found;
 }
 
-function missingPrograms(needed: readonly Needed[]): readonly string[] {
+export function missingPrograms(needed: readonly Needed[]): readonly string[] {
   return needed.flatMap(([program, debianPackage]) => {
     const { error } = spawnSync(program, ['--version'], { stdio: 'ignore' });
     if (error === undefined) return [];

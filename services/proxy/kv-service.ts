@@ -23,7 +23,7 @@ const ANSWERS_KEPT = 100;
 
 export interface KvParts {
   readonly calls: UnaryCalls;
-  readonly sessions: UnarySessions;
+  readonly sessions: Pick<UnarySessions, 'open'>;
   /** How long a session without writes lives. */
   readonly sessionTimeoutMs: () => number;
   readonly nameOf: (node: number) => string;

@@ -51,7 +51,7 @@ import { UnaryCalls } from './unary-calls.js';
 import { UnarySessions } from './unary-sessions.js';
 import { kvService } from './kv-service.js';
 import { Nodes } from './nodes.js';
-import { onlyEtcd, OverEtcd } from './over-etcd/index.js';
+import { NO_SESSIONS, onlyEtcd, OverEtcd } from './over-etcd/index.js';
 import { OwnClient } from './own-client.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { pageServer, type PageServer } from './page/index.js';
@@ -171,7 +171,9 @@ export class RunningProxy {
     this.#server.addService(
       KvService,
       kvService({
-        ...{ calls, sessions: this.#unarySessions, nameOf },
+        calls,
+        nameOf,
+        sessions: config.backend === null ? this.#unarySessions : NO_SESSIONS,
         sessionTimeoutMs: () => this.#nodes.sessionTimeoutMs,
       }),
     );

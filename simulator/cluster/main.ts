@@ -2,6 +2,7 @@
 import { runWorkerPool } from './command/worker-pool.js';
 import { runLife } from './command/life.js';
 import { readOptions, USAGE, type Options } from './command/options.js';
+import { runOverEtcdSeeds } from './command/over-etcd.js';
 import { Progress } from './command/progress.js';
 import { runSingle, tell } from './command/single.js';
 import type { Task } from './command/worker.js';
@@ -84,6 +85,7 @@ async function main(): Promise<number> {
     console.error(`${error instanceof Error ? error.message : String(error)}\n${USAGE}`);
     return 2;
   }
+  if (options.overEtcd) return runOverEtcdSeeds(options);
   if (options.life !== null) return runLife(options.life);
   return options.seed !== null || options.plan !== null ? runSingle(options) : runMany(options);
 }

@@ -3,7 +3,6 @@
  * program. `npm run etcd-check -- --over` and `npm run faults -- over-etcd` use a real etcd.
  */
 import { tmpdir } from 'node:os';
-import { setTimeout as pause } from 'node:timers/promises';
 import { credentials, status } from '@grpc/grpc-js';
 import { NO_BYTES, emptyRequest, RequestKind } from '../../core/call/frames.js';
 import {
@@ -19,7 +18,9 @@ import {
   type RangeStreamResponse,
 } from '../../proto/generated/etcd/rpc.js';
 import { loadProxyConfig } from '../../runtime/config/index.js';
-import { WriteSessions } from '../../services/proxy/over-etcd/write-sessions.js';
+import { notConnected } from '../../services/proxy/over-etcd/failures.js';
+import { recordKey } from '../../services/proxy/over-etcd/records.js';
+import { WriteSessions, WriteTarget } from '../../services/proxy/over-etcd/write-sessions.js';
 import { startProxy, type RunningProxy } from '../../services/proxy/process.js';
 import { EtcdConnection } from '../../tools/bench/etcd-connection.js';
 import { choosePort } from '../../tools/cluster/ports.js';
@@ -59,30 +60,35 @@ describe('a write whose answer is lost', () => {
   const batches = new WriteSessions(true, () => undefined);
   /** All transactions so far, which may come again at any time. */
   const copies: Uint8Array[] = [];
-  let isLosing = false;
-  const ask = async (method: string, message: Uint8Array): Promise<Uint8Array> => {
+  const ask = (method: string, message: Uint8Array): Promise<Uint8Array> => {
     if (method === 'KV/Txn') copies.push(message);
-    const answer = await call(method, message);
-    if (isLosing) throw Object.assign(new Error('lost'), { code: status.UNAVAILABLE });
-    return answer;
+    return call(method, message);
   };
+  /** A member that applies all calls of clients, and loses each answer from the call number `from` on. */
+  function member(from = Infinity): WriteTarget {
+    let calls = 0;
+    return new WriteTarget(async (method, message) => {
+      const answer = await ask(method, message);
+      calls += 1;
+      if (calls >= from) throw Object.assign(new Error('lost'), { code: status.UNAVAILABLE });
+      return answer;
+    }, ask);
+  }
+  const [working, deaf] = [member(), member(1)];
   let sequence = 0;
 
-  /** Sends it twice, and loses the first answer. */
-  async function twice(
-    method: string,
-    message: Uint8Array,
-    of = sessions,
-    session = opened,
-  ): Promise<Uint8Array> {
+  /** Returns a function that sends this write, also again. */
+  function write(method: string, message: Uint8Array, of = sessions, session = opened) {
     sequence += 1;
     const request = { ...emptyRequest(1, RequestKind.write), session, sequence };
-    const send = (node: number): Promise<Uint8Array> =>
-      of.write(request, { method, token: '', message }, { node, ask, asProxy: ask });
-    isLosing = true;
-    await expect(send(1)).rejects.toThrow('lost');
-    isLosing = false;
-    return send(2);
+    return (to: WriteTarget, token = 'alice') => of.write(request, { method, token, message }, to);
+  }
+
+  /** Sends it twice, and loses the first answer. */
+  async function twice(...wanted: Parameters<typeof write>): Promise<Uint8Array> {
+    const send = write(...wanted);
+    await expect(send(deaf)).rejects.toThrow('lost');
+    return send(working);
   }
 
   let opened = 0;
@@ -139,33 +145,52 @@ describe('a write whose answer is lost', () => {
     for (const key of keys) expect(await read(key)).toEqual([[key, 1]]);
   });
 
-  test.each(['one', 'batches'])(
-    'a refusal that comes after the second copy was sent does not repeat the write (%s)',
-    async (name) => {
-      const [of, session] = name === 'one' ? [sessions, opened] : [batches, openedForBatches];
-      sequence += 1;
-      const request = { ...emptyRequest(1, RequestKind.write), session, sequence };
-      const wanted = { method: 'KV/Put', token: '', message: put(`refused/${name}`, 'x') };
-      let refuse: (error: Error) => void = () => undefined;
-      const busy = (): Promise<Uint8Array> =>
-        new Promise((_resolve, reject) => {
-          refuse = reject;
-        });
-      const first = of.write(request, wanted, { node: 1, ask: busy, asProxy: ask });
-      const second = of.write(request, wanted, { node: 2, ask, asProxy: ask });
-      // Puts of a batch are sent in a later turn.
-      await pause(20);
-      refuse(Object.assign(new Error('too many requests'), { code: status.RESOURCE_EXHAUSTED }));
-      await Promise.allSettled([first, second]);
-      expect(await read(`refused/${name}`)).toEqual([['x', 1]]);
-    },
-  );
+  test('a put is applied once if the read that rebuilds its answer is lost too', async () => {
+    const send = write('KV/Put', put('two-breaks', 'x', true));
+    await expect(send(deaf)).rejects.toThrow('lost');
+    await expect(send(member(2))).rejects.toThrow('lost');
+    expect(PutResponse.decode(await send(working)).prevKv).toBeUndefined();
+    expect(await read('two-breaks')).toEqual([['x', 1]]);
+  });
+
+  test('a put with an expired lease does not fail the other puts of its batch', async () => {
+    const expired = PutRequest.encode({ ...PutRequest.decode(put('e', 'v')), lease: 4711 });
+    const [bad, good] = [expired.finish(), put('innocent', 'x')].map((message) =>
+      write('KV/Put', message, batches, openedForBatches),
+    );
+    const unreachable = new WriteTarget(() => Promise.reject(notConnected()), ask);
+    await Promise.allSettled([bad?.(unreachable), good?.(unreachable)]);
+    await Promise.all([expect(bad?.(working)).rejects.toThrow('lease not found'), good?.(working)]);
+    expect(await read('innocent')).toEqual([['x', 1]]);
+  });
+
+  test('the stored answer of a write is not given to another user', async () => {
+    const send = write('KV/Put', put('once', 'secret', true));
+    await send(working);
+    await expect(send(working, 'mallory')).rejects.toThrow('belongs to another write');
+  });
+
+  test('a record with the tag of an earlier write does not drop the next write', async () => {
+    const session = await sessions.open(ask);
+    const key = recordKey(session, 1);
+    await write('KV/Put', put('forged', 'first'), sessions, session)(working);
+    const { kvs } = RangeResponse.decode(await call('KV/Range', range({ key })));
+    const send = write('KV/Put', put('forged', 'second'), sessions, session);
+    await expect(
+      send(new WriteTarget(() => Promise.reject(notConnected()), ask)),
+    ).rejects.toThrow();
+    const replayed = { ...PutRequest.decode(NO_BYTES), key, value: kvs[0]?.value ?? NO_BYTES };
+    await call('KV/Put', PutRequest.encode(replayed).finish());
+    await send(working);
+    expect(await read('forged')).toEqual([['second', 2]]);
+  });
 
   test('a copy that comes late changes nothing', async () => {
     const state = (): Promise<Uint8Array> => call('KV/Range', range(EVERYTHING));
     const before = RangeResponse.decode(await state());
     expect(copies.length).toBeGreaterThan(8);
-    for (const copy of copies) await call('KV/Txn', copy);
+    // Those with an expired lease are refused.
+    await Promise.allSettled(copies.map((copy) => call('KV/Txn', copy)));
     expect(RangeResponse.decode(await state()).kvs).toEqual(before.kvs);
   });
 });
@@ -209,6 +234,12 @@ describe('clients of the proxy', () => {
     };
     await expect(call('KV/Put', PutRequest.encode(ours).finish(), client)).rejects.toThrow(
       'reserved',
+    );
+  });
+
+  test('cannot make the proxy open a session for them', async () => {
+    await expect(client.call('/relevo.v1.Kv/OpenSession', NO_BYTES)).rejects.toThrow(
+      'in front of an etcd cluster',
     );
   });
 

@@ -151,7 +151,7 @@ const PAIRED: readonly Stage[] = [
     'source-mutants',
     'paired',
     'source-mutants',
-    'lost-entries-not-resent unlimited-sessions stop-cancels-watches',
+    'lost-entries-not-resent unlimited-sessions stop-cancels-watches applied-again-after-recall',
   ),
   {
     name: 'etcd-api',
@@ -165,6 +165,7 @@ const PAIRED: readonly Stage[] = [
       run('etcd-check', '--operations 30000 --over --seed $SEED'),
     ),
   },
+  fault('etcd-resets', 'paired', '--operations 8000', '--seed $SEED'),
   script('etcd-move', 'paired', 'etcd-move', ''),
   script('backups', 'paired', 'backup-check', '--cluster 8 --file 32'),
   script('power-cuts', 'paired', 'storage-proof', 'cuts --cycles 10', 'cuts --seed $SEED'),
@@ -186,6 +187,13 @@ const PAIRED: readonly Stage[] = [
 
 const IDLE: readonly Stage[] = [
   quick('verify', 'idle', run('verify')),
+  script(
+    'simulate-over-etcd',
+    'idle',
+    'simulate',
+    '--over-etcd --seeds 1000',
+    '--over-etcd --seeds 20000 --start $SEED',
+  ),
   script(
     'model-check',
     'idle',

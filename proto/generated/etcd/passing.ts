@@ -101,6 +101,7 @@ export interface KeyValue {
   key: Uint8Array;
   createRevision: number;
   modRevision: number;
+  version: number;
   value: Uint8Array;
 }
 
@@ -1106,7 +1107,13 @@ export const DeleteRangeResponse: MessageFns<DeleteRangeResponse> = {
 };
 
 function createBaseKeyValue(): KeyValue {
-  return { key: new Uint8Array(0), createRevision: 0, modRevision: 0, value: new Uint8Array(0) };
+  return {
+    key: new Uint8Array(0),
+    createRevision: 0,
+    modRevision: 0,
+    version: 0,
+    value: new Uint8Array(0),
+  };
 }
 
 export const KeyValue: MessageFns<KeyValue> = {
@@ -1119,6 +1126,9 @@ export const KeyValue: MessageFns<KeyValue> = {
     }
     if (message.modRevision !== 0) {
       writer.uint32(24).int64(message.modRevision);
+    }
+    if (message.version !== 0) {
+      writer.uint32(32).int64(message.version);
     }
     if (message.value.length !== 0) {
       writer.uint32(42).bytes(message.value);
@@ -1161,6 +1171,14 @@ export const KeyValue: MessageFns<KeyValue> = {
             }
 
             message.modRevision = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.version = longToNumber(reader.int64());
             continue;
           }
           case 5: {

@@ -1,17 +1,11 @@
 /** A call of etcd's API as the payload of a request, so that the router can treat it like any other. */
 import type { Request } from '../../../core/call/frames.js';
+import type { EtcdCall } from '../core/once/types.js';
 
 /** Stands for the login of a client that has none. */
 export const NOBODY = 'nobody';
 
-export interface EtcdCall {
-  /** Such as `KV/Put`. */
-  readonly method: string;
-  /** The login of the user who calls, or `NOBODY`. */
-  readonly token: string;
-  /** The encoded request of this method. */
-  readonly message: Uint8Array;
-}
+export type { EtcdCall };
 
 /** Makes a call of etcd's API for the client. Rejects with the error of etcd. */
 export type Ask = (method: string, message: Uint8Array) => Promise<Uint8Array>;

@@ -2,6 +2,7 @@
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { Outcome, type Reply, type Request, failure } from '../../../core/call/frames.js';
 import { ONLY_ETCD } from '../backend.js';
+import type { CallResult, Reason } from '../core/once/types.js';
 import { EtcdError } from '../etcd/errors.js';
 
 /** Codes of replies with an error for the client begin with this, and end with the name of the gRPC status. */
@@ -31,6 +32,19 @@ export function isLost(error: unknown): boolean {
   if (error instanceof EtcdError) return false;
   const { code, details = '' } = error as Partial<ServiceError>;
   return code === status.UNAVAILABLE || ENDING.test(details);
+}
+
+const REASONS: readonly (readonly [Reason, RegExp])[] = [
+  ['no-space', /database space exceeded/],
+  ['lease-not-found', /requested lease not found/],
+  ['compacted', /required revision has been compacted/],
+];
+
+/** What this error of a call says about its effect. */
+export function callResultOf(error: unknown): CallResult {
+  if (!wasRefused(error)) return { type: 'lost', error };
+  const [reason = 'other'] = REASONS.find(([, text]) => text.test(textOf(error))) ?? [];
+  return { type: 'refused', reason, error };
 }
 
 /** Nobody can know whether the write was carried out. */

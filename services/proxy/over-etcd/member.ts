@@ -31,8 +31,7 @@ import { callIn, type Ask, type EtcdCall } from './call.js';
 import { notConnected, onlyEtcd, replyFor, textOf } from './failures.js';
 import { fieldsFor, metadataFor, remedyFor, type OwnLogin } from './login.js';
 import { hasOrderedProgress, MemberWatch } from './member-watch.js';
-import { SESSION_TTL, SessionExpired, type WriteSessions } from './write-sessions.js';
-import { RecordsGone } from './once.js';
+import { SESSION_TTL, SessionExpired, WriteTarget, type WriteSessions } from './write-sessions.js';
 import { ProgressRounds } from './progress-rounds.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
@@ -78,6 +77,7 @@ export class EtcdMember {
   readonly #options: MemberOptions;
   readonly #events: NodeEvents;
   readonly #log: Log;
+  readonly #target: WriteTarget;
   #client: Client | null = null;
   /** For the calls of the KV service, which are nearly all. Opened by the first of them. */
   #fastConnection: ClientConnection | null = null;
@@ -107,6 +107,8 @@ export class EtcdMember {
     this.#options = options;
     this.#events = events;
     this.#log = log;
+    // Without a time limit: it would end a transaction that others wait for too.
+    this.#target = new WriteTarget((...call) => this.ask(...call, 0), this.asProxy(0));
   }
 
   dial(): void {
@@ -218,7 +220,7 @@ export class EtcdMember {
     } catch (error) {
       const isOnce = kind === RequestKind.write && session === 0;
       reply =
-        error instanceof SessionExpired || error instanceof RecordsGone
+        error instanceof SessionExpired
           ? failure(id, Outcome.refused, 'session-expired', 'the lease of the proxy has ended')
           : replyFor(id, error, isOnce);
     }
@@ -244,10 +246,7 @@ export class EtcdMember {
     if (request.kind !== RequestKind.write || request.session === 0) {
       return this.ask(method, message, token, timeoutMs);
     }
-    // Without a time limit: it would end a transaction that others wait for too, and leave its outcome unknown.
-    const ask: Ask = (...wanted) => this.ask(...wanted, token, 0);
-    const asked = { node: this.id, ask, asProxy: this.asProxy(0) };
-    return this.#options.sessions.write(request, call, asked);
+    return this.#options.sessions.write(request, call, this.#target);
   }
 
   /** For calls of the proxy itself. */

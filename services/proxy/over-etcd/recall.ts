@@ -1,7 +1,9 @@
-/** What a transaction answered, whose answer was lost. Its puts and deletions left traces, and its reads can be made again. */
+/** Rebuilds the responses of a transaction whose answer was lost, from etcd's history before and at its revision. */
+import { NO_BYTES } from '../../../core/call/frames.js';
 import { DeleteRangeRequest, RangeRequest } from '../../../proto/generated/etcd/rpc.js';
 import {
   DeleteRangeResponse,
+  Headed,
   Keys,
   PutOptions,
   PutResponse,
@@ -11,85 +13,90 @@ import {
   type RequestOp,
   type ResponseOp,
 } from '../../../proto/generated/etcd/passing.js';
-import type { Ask } from './call.js';
-import { isLost, unknownOutcome } from './failures.js';
 
-type Wanted = NonNullable<RequestOp['request']>;
+type Simple = Exclude<NonNullable<RequestOp['request']>, { $case: 'txn' }>;
 
-/** `revision`: at which the operations were carried out. Rejects if this can't be known any more. */
-export async function recall(
-  ask: Ask,
-  operations: readonly RequestOp[],
-  revision: number,
-): Promise<ResponseOp[]> {
-  const wanted = operations.map(({ request }) => {
-    // Nobody knows which branch a transaction within this one took.
-    if (request === undefined || request.$case === 'txn') throw unknownOutcome();
-    return request;
-  });
-  const ranges = wanted.map((each, at) => rangeFor(each, revision, wanted, at));
-  const success = ranges.flatMap((value): RequestOp[] =>
-    value === null ? [] : [{ request: { $case: 'range', value } }],
-  );
-  const message = TxnRequest.encode({ compare: [], success, failure: [] }).finish();
-  const { responses } =
-    success.length === 0
-      ? { responses: [] }
-      : TxnResponse.decode(
-          // Compacted since then, for example.
-          await ask('KV/Txn', message).catch((error: unknown) =>
-            Promise.reject(isLost(error) ? (error as Error) : unknownOutcome()),
-          ),
-        );
-  const read = responses.map(({ response }) => response?.value as Uint8Array);
-  const header = { clusterId: '0', memberId: '0', revision, raftTerm: 0 };
-  return wanted.map(({ $case }, at): ResponseOp => {
-    const answer = ranges[at] === null ? new Uint8Array(0) : (read.shift() ?? new Uint8Array(0));
-    if ($case === 'range') return { response: { $case, value: answer } };
-    const { kvs, count } = RangeResponse.decode(answer);
-    const value =
-      $case === 'put'
-        ? PutResponse.encode({ header, prevKv: kvs }).finish()
-        : DeleteRangeResponse.encode({ header, deleted: count, prevKvs: kvs }).finish();
-    return { response: { $case, value } };
-  });
+/** What the response of an operation needs: this range, or nothing. `impossible`: the history does not have it. */
+type Need = Uint8Array | 'nothing' | 'impossible';
+
+export interface RecallPlan {
+  /** A transaction of ranges; null: nothing has to be read, or can be. */
+  readonly reads: Uint8Array | null;
+  /** `read`: the response to `reads`, if there is one. A response that can't be rebuilt is empty. */
+  responses(read: Uint8Array | null): ResponseOp[];
 }
 
-/** What to read for the answer to this operation; null: nothing. */
-function rangeFor(
-  { $case, value }: Exclude<Wanted, { $case: 'txn' }>,
-  revision: number,
-  all: readonly Exclude<Wanted, { $case: 'txn' }>[],
-  at: number,
-): Uint8Array | null {
+/** `revision`: at which the operations were carried out. */
+export function planRecall(operations: readonly RequestOp[], revision: number): RecallPlan {
+  const simple = operations.flatMap(({ request }) =>
+    request === undefined || request.$case === 'txn' ? [] : request,
+  );
+  // The record does not say which branch a transaction within this one took.
+  if (simple.length < operations.length) {
+    return { reads: null, responses: () => operations.map(() => ({})) };
+  }
+  const needs = simple.map((each, at) => needOf(each, revision, simple, at));
+  const success = needs.flatMap((value): RequestOp[] =>
+    typeof value === 'string' ? [] : [{ request: { $case: 'range', value } }],
+  );
+  const reads = TxnRequest.encode({ compare: [], success, failure: [] }).finish();
+  return {
+    reads: success.length === 0 ? null : reads,
+    responses: (read) => {
+      const ranges = read === null ? [] : TxnResponse.decode(read).responses;
+      return simple.map(({ $case }, at) => {
+        if (needs[at] === 'impossible') return {};
+        const range = needs[at] === 'nothing' ? NO_BYTES : ranges.shift()?.response?.value;
+        return range instanceof Uint8Array ? responseOf($case, range, revision) : {};
+      });
+    },
+  };
+}
+
+function responseOf($case: Simple['$case'], range: Uint8Array, revision: number): ResponseOp {
+  const header = { clusterId: '0', memberId: '0', revision, raftTerm: 0 };
+  if ($case === 'range') {
+    const value = Buffer.concat([range, Headed.encode({ header }).finish()]);
+    return { response: { $case, value } };
+  }
+  const { kvs, count } = RangeResponse.decode(range);
+  const value =
+    $case === 'put'
+      ? PutResponse.encode({ header, prevKv: kvs }).finish()
+      : DeleteRangeResponse.encode({ header, deleted: count, prevKvs: kvs }).finish();
+  return { response: { $case, value } };
+}
+
+function needOf({ $case, value }: Simple, revision: number, all: Simple[], at: number): Need {
   if ($case === 'put') {
     const { key, prevKv } = PutOptions.decode(value);
-    return prevKv ? rangeOf({ key, revision: revision - 1 }) : null;
+    return prevKv ? rangeOf({ key, revision: revision - 1 }) : 'nothing';
   }
   const touched = Keys.decode(value);
-  const isTouchedBy = (other: Exclude<Wanted, { $case: 'txn' }>): boolean =>
+  const isTouchedBy = (other: Simple): boolean =>
     other.$case !== 'range' && overlap(touched, keysOf(other));
   const isChangedBefore = all.slice(0, at).some(isTouchedBy);
   if ($case === 'deleteRange') {
-    if (isChangedBefore) throw unknownOutcome();
+    if (isChangedBefore) return 'impossible';
     const { prevKv } = DeleteRangeRequest.decode(value);
     return rangeOf({ ...touched, revision: revision - 1, countOnly: !prevKv });
   }
   const range = RangeRequest.decode(value);
-  if (range.revision > 0) return value;
+  if (range.revision > 0) return rangeOf(range);
   if (!isChangedBefore) return rangeOf({ ...range, revision: revision - 1 });
-  if (all.slice(at + 1).some(isTouchedBy)) throw unknownOutcome();
-  return rangeOf({ ...range, revision });
+  return all.slice(at + 1).some(isTouchedBy) ? 'impossible' : rangeOf({ ...range, revision });
 }
 
+/** Never serializable, because the member may not have the revision yet. */
 function rangeOf(range: Partial<RangeRequest>): Uint8Array {
-  return RangeRequest.encode({ ...RangeRequest.decode(new Uint8Array(0)), ...range }).finish();
+  const whole = { ...RangeRequest.decode(NO_BYTES), ...range, serializable: false };
+  return RangeRequest.encode(whole).finish();
 }
 
 /** A put has its value where others have the end of their range. */
-function keysOf({ $case, value }: Exclude<Wanted, { $case: 'txn' }>): Keys {
+function keysOf({ $case, value }: Simple): Keys {
   const keys = Keys.decode(value);
-  return $case === 'put' ? { ...keys, rangeEnd: new Uint8Array(0) } : keys;
+  return $case === 'put' ? { ...keys, rangeEnd: NO_BYTES } : keys;
 }
 
 function overlap(one: Keys, other: Keys): boolean {

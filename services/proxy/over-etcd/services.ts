@@ -37,9 +37,8 @@ import { NOBODY, payloadOf } from './call.js';
 import { statusIn } from './failures.js';
 import type { EtcdMembers } from './members.js';
 import { routingOf } from './methods.js';
-import { cutRecords } from './records.js';
+import { cutRecords, isOurLease } from './records.js';
 import { watchCodec } from './watch-codec.js';
-import { isOurLease } from './write-sessions.js';
 
 const SERVICES: readonly ServiceDefinition[] = [
   KVService,

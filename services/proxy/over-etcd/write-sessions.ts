@@ -1,73 +1,58 @@
 /**
- * The sessions of this proxy in etcd, for writes that take effect once (once.ts). Each session has a lease, and a record for each
- * write that is in flight. So the number of records does not grow, and they disappear when the proxy is gone.
+ * The sessions of this proxy in etcd, for writes that take effect once (../core/once). Each session has a lease, and a record for
+ * each write that is in flight. So the number of records does not grow, and they disappear when the proxy is gone.
  */
-import { randomInt } from 'node:crypto';
+import { createHmac, createSecretKey, randomBytes, randomInt } from 'node:crypto';
+import { status } from '@grpc/grpc-js';
 import type { Request } from '../../../core/call/frames.js';
-import {
-  LeaseKeepAliveRequest,
-  LeaseRevokeRequest,
-  PutRequest,
-} from '../../../proto/generated/etcd/rpc.js';
-import { Headed, LeaseGrantRequest, LeaseResponse } from '../../../proto/generated/etcd/passing.js';
-import { isLost } from './failures.js';
-import type { Ask, EtcdCall } from './call.js';
-import { OnceWrite, ownerKey, wantedBy, type RecordOwner, type WriteRecord } from './once.js';
-import { PutBatches } from './put-batches.js';
-import { Recorded, Repeatable, SentOnce, type Write } from './writes.js';
+import { LeaseKeepAliveRequest, LeaseRevokeRequest } from '../../../proto/generated/etcd/rpc.js';
+import { LeaseGrantRequest, LeaseResponse } from '../../../proto/generated/etcd/passing.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
+import { OnceSession, type SessionResult } from '../core/once/session.js';
+import type { CallResult, EtcdCall, Member, OncePorts, Step } from '../core/once/types.js';
+import { EtcdError } from '../etcd/errors.js';
+import type { Ask } from './call.js';
+import { callResultOf, isLost, notConnected, unknownOutcome } from './failures.js';
+import type { AskAs } from './login.js';
+import { FIRST_LEASE, LEASES } from './records.js';
+import { EtcdWriteCodec } from './write-codec.js';
 
 /** In seconds. As long as the cluster can't be reached for less, no write has an unknown outcome. */
 export const SESSION_TTL = 600;
 
-/** The leases of proxies have ids from this on, so that they can be left out of lists. etcd itself chooses larger ids. */
-const FIRST_LEASE = 0xe1e70 * 2 ** 32;
-const LEASES = 2 ** 32;
+const KEY_BYTES = 32;
+/** Of base64, so 132 bits. */
+const TAG_LENGTH = 22;
 
-export function isOurLease(id: string): boolean {
-  const number = Number(id);
-  return number >= FIRST_LEASE && number < FIRST_LEASE + LEASES;
+export class SessionExpired extends Error {}
+
+/** A member of etcd, for writes. There must be only one such object for each member. */
+export class WriteTarget implements Member {
+  readonly #askAs: AskAs;
+  /** Makes a call as the proxy itself. */
+  readonly asProxy: Ask;
+
+  constructor(askAs: AskAs, asProxy: Ask) {
+    this.#askAs = askAs;
+    this.asProxy = asProxy;
+  }
+
+  call({ method, message, token }: Step, done: (result: CallResult) => void): void {
+    const asked =
+      token === null ? this.asProxy(method, message) : this.#askAs(method, message, token);
+    asked.then(
+      (response) => done({ type: 'response', message: response }),
+      (error: unknown) => done(callResultOf(error)),
+    );
+  }
 }
 
-/** Larger than any that a person would choose, and exact in JavaScript. */
-const CHOSEN_LEASE_MAX = 2 ** 48;
-
-/** The records of one lease. */
-class Session implements RecordOwner {
-  readonly lease: number;
-  readonly key: Uint8Array;
-  readonly createRevision: number;
+interface Session {
+  readonly writes: OnceSession;
   /** False if etcd has users, and the proxy is none of them. Then writes can't be sent again. */
   readonly hasRecords: boolean;
-  /** By sequence number, until the client has the answer. */
-  readonly writes = new Map<number, Write>();
   /** When the lease was last kept alive. */
-  keptAt = performance.now();
-  readonly #free: WriteRecord[] = [];
-  #records = 0;
-
-  /** Null: each put has its own transaction. */
-  readonly batches: PutBatches | null;
-
-  constructor(lease: number, createRevision: number, batchesPuts: boolean) {
-    this.batches = batchesPuts ? new PutBatches(this) : null;
-    this.lease = lease;
-    this.key = ownerKey(lease);
-    this.createRevision = createRevision;
-    this.hasRecords = createRevision > 0;
-  }
-
-  take(): WriteRecord {
-    const free = this.#free.pop();
-    if (free !== undefined) return free;
-    this.#records += 1;
-    const name = Buffer.from(`/${this.#records.toString(36)}`, 'latin1');
-    return { key: Buffer.concat([this.key, name]), modRevision: 0 };
-  }
-
-  release(record: WriteRecord): void {
-    this.#free.push(record);
-  }
+  keptAt: number;
 }
 
 export class WriteSessions {
@@ -84,14 +69,14 @@ export class WriteSessions {
   /** `ask`: as the proxy itself. Returns the id of the session. */
   async open(ask: Ask): Promise<number> {
     const lease = FIRST_LEASE + randomInt(LEASES);
-    let createRevision = 0;
+    const ports = portsFor(lease);
+    let created = 0;
     try {
       const grant = { id: String(lease), ttl: SESSION_TTL };
       await ask('Lease/LeaseGrant', LeaseGrantRequest.encode(grant).finish());
-      const key = ownerKey(lease);
-      const options = { prevKv: false, ignoreValue: false, ignoreLease: false };
-      const put = PutRequest.encode({ key, value: new Uint8Array(0), lease, ...options }).finish();
-      createRevision = Headed.decode(await ask('KV/Put', put)).header?.revision ?? 0;
+      const result = ports.codec.resultOf(await ask('KV/Txn', ports.codec.create(1)));
+      if (!result.held) throw new Error('another client has created the first record');
+      created = result.revision;
     } catch (error) {
       if (isLost(error)) throw error;
       const message =
@@ -99,7 +84,8 @@ export class WriteSessions {
         'gets an error. docs/over-etcd.md shows the rights that BACKEND_USER needs';
       this.#log('warn', 'writes are sent once', { message });
     }
-    this.#sessions.set(lease, new Session(lease, createRevision, this.#batchesPuts));
+    const writes = new OnceSession({ created, batchesPuts: this.#batchesPuts }, ports);
+    this.#sessions.set(lease, { writes, hasRecords: created > 0, keptAt: performance.now() });
     return lease;
   }
 
@@ -108,10 +94,10 @@ export class WriteSessions {
     const session = this.#session(id);
     session.keptAt = performance.now();
     // The next session may have them.
-    if (!session.hasRecords) this.#expire(id);
+    if (!session.hasRecords) throw this.#expire(id);
     const message = LeaseKeepAliveRequest.encode({ ID: id }).finish();
     const { ttl } = LeaseResponse.decode(await ask('Lease/LeaseKeepAlive', message));
-    if (ttl <= 0) this.#expire(id);
+    if (ttl <= 0) throw this.#expire(id);
   }
 
   async close(id: number, ask: Ask): Promise<void> {
@@ -119,33 +105,25 @@ export class WriteSessions {
     await ask('Lease/LeaseRevoke', LeaseRevokeRequest.encode({ ID: id }).finish());
   }
 
-  /** Returns the response of etcd. */
-  write(
-    { session: id, sequence, lowestAwaited }: Request,
-    call: EtcdCall,
-    { ask, asProxy, node }: Asked,
-  ): Promise<Uint8Array> {
-    const session = this.#session(id);
-    // Writes do not keep the lease alive.
-    if (performance.now() - session.keptAt > (SESSION_TTL * 1_000) / 3) {
-      this.keepAlive(id, asProxy).catch(() => undefined);
-    }
-    for (const [number, write] of session.writes) {
-      if (number >= lowestAwaited) break;
-      write.end();
-      session.writes.delete(number);
-    }
-    let write = session.writes.get(sequence);
-    if (write === undefined) {
-      write = writeFor(call, session, String(sequence));
-      session.writes.set(sequence, write);
-    }
-    return write.send(ask, node);
+  /** Resolves with the response of etcd. Rejects with its error, with an unknown outcome, or with a `SessionExpired`. */
+  write(request: Request, call: EtcdCall, target: WriteTarget): Promise<Uint8Array> {
+    const { session: id, sequence, lowestAwaited } = request;
+    return new Promise((resolve, reject) => {
+      const session = this.#session(id);
+      // Writes do not keep the lease alive.
+      if (performance.now() - session.keptAt > (SESSION_TTL * 1_000) / 3) {
+        this.keepAlive(id, target.asProxy).catch(() => undefined);
+      }
+      session.writes.write({ sequence, lowestAwaited, call }, target, (result) => {
+        if (result.type === 'response') resolve(result.message);
+        else reject(result.type === 'expired' ? this.#expire(id) : errorOf(result));
+      });
+    });
   }
 
-  #expire(id: number): never {
+  #expire(id: number): SessionExpired {
     this.#sessions.delete(id);
-    throw new SessionExpired();
+    return new SessionExpired();
   }
 
   #session(id: number): Session {
@@ -155,38 +133,31 @@ export class WriteSessions {
   }
 }
 
-export class SessionExpired extends Error {}
-
-/** The member that gets a request. */
-export interface Asked {
-  /** Its id for the router. */
-  readonly node: number;
-  /** Makes a call as the client. */
-  readonly ask: Ask;
-  /** Makes a call as the proxy itself. */
-  readonly asProxy: Ask;
+/** The key of the tags never leaves this process. */
+function portsFor(lease: number): OncePorts {
+  const key = createSecretKey(randomBytes(KEY_BYTES));
+  return {
+    codec: new EtcdWriteCodec(lease),
+    sign: (text) => createHmac('sha256', key).update(text).digest('base64').slice(0, TAG_LENGTH),
+    random: (bound) => randomInt(bound),
+    later: (task) => void setImmediate(task),
+  };
 }
 
-function writeFor(call: EtcdCall, session: Session, name: string): Write {
-  const { method, message } = call;
-  if (method === 'Lease/LeaseGrant') return grantFor(message);
-  if (method === 'Lease/LeaseRevoke' || method === 'KV/Compact') {
-    return new Repeatable(method, message);
+function errorOf(
+  result: Exclude<SessionResult | CallResult, { type: 'response' | 'expired' }>,
+): Error {
+  switch (result.type) {
+    case 'refused':
+      return result.error as Error;
+    case 'lost':
+      return (result.error as Error | null) ?? notConnected();
+    case 'unknown':
+      // The router would send the write again after an error of a lost member.
+      return result.error === null || isLost(result.error)
+        ? unknownOutcome()
+        : (result.error as Error);
+    case 'number-taken':
+      return new EtcdError(status.INVALID_ARGUMENT, 'the sequence number belongs to another write');
   }
-  const plain = new SentOnce(method, message);
-  if (!session.hasRecords) return plain;
-  if (method === 'KV/Put' && session.batches !== null) {
-    return session.batches.put(call, name, plain);
-  }
-  const wanted = wantedBy(method, message);
-  if (!OnceWrite.isPossible(wanted)) return plain;
-  return new Recorded(method, new OnceWrite(wanted, session, name), plain);
-}
-
-/** If the proxy chooses the id, it recognises its own lease when the answer was lost. */
-function grantFor(message: Uint8Array): Write {
-  const { ttl, id: wanted } = LeaseGrantRequest.decode(message);
-  if (wanted !== '0') return new SentOnce('Lease/LeaseGrant', message);
-  const id = String(randomInt(1, CHOSEN_LEASE_MAX));
-  return new Repeatable('Lease/LeaseGrant', LeaseGrantRequest.encode({ ttl, id }).finish(), id);
 }

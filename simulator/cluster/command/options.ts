@@ -12,6 +12,7 @@ export const USAGE = `npm run simulate -- [options]
   --workers W   so many at a time (default: one for each core)
   --keep-going  after a failure
   --life H      instead: one quiet cluster for H simulated hours, in which nothing may grow
+  --over-etcd   instead: a proxy in front of a model of etcd; with --seeds, --start, --nightly, --seed, --trace
 one run:
   --seed N      this one
   --plan FILE   what --shrink left
@@ -28,6 +29,7 @@ export interface Options {
   readonly minutes: number | null;
   /** The simulated hours of a long life; null: seeds are run. */
   readonly life: number | null;
+  readonly overEtcd: boolean;
   readonly nodes: number | undefined;
   readonly workers: number;
   readonly trace: boolean;
@@ -53,6 +55,7 @@ export function readOptions(args: readonly string[]): Options {
       workers: { type: 'string' },
       plan: { type: 'string' },
       nightly: { type: 'boolean' },
+      'over-etcd': { type: 'boolean' },
       trace: { type: 'boolean' },
       shrink: { type: 'boolean' },
       'keep-going': { type: 'boolean' },
@@ -75,6 +78,7 @@ export function readOptions(args: readonly string[]): Options {
     hours: whole('hours') ?? null,
     minutes: whole('minutes') ?? null,
     life: whole('life') ?? null,
+    overEtcd: values['over-etcd'] ?? false,
     nodes: whole('nodes'),
     workers: Math.max(1, whole('workers') ?? availableParallelism()),
     trace: values.trace ?? false,

@@ -1,0 +1,174 @@
+/**
+ * Applies a transaction at most once, however often it is sent. README.md explains why this is safe.
+ *
+ * Each attempt has a guard: a record, which is a key of this proxy, must still have a known revision. An attempt that changes
+ * anything also changes the record. etcd never uses a revision again, so at most one attempt with the same guard changes anything.
+ * A write gets a new guard only if it is certain that no attempt with the old guard was applied, or can be.
+ */
+import { repeat } from './exchange.js';
+import {
+  UNKNOWN,
+  type Branch,
+  type CallResult,
+  type GuardResult,
+  type OncePorts,
+  type Protocol,
+  type RecordState,
+  type Responses,
+  type Transaction,
+  type Unknown,
+} from './types.js';
+
+/** Without a forger, a write needs two guards at most. */
+const GUARDS_MAX = 4;
+const BRANCHES: readonly Branch[] = ['success', 'failure'];
+const TXN = 'KV/Txn';
+
+/** No attempt was applied, and none can be. The write may be sent in another way. */
+const NOT_APPLIED = { type: 'not-applied' } as const;
+/** The same, because the record had changed. */
+const STALE_GUARD = { type: 'stale-guard' } as const;
+const EXPIRED = { type: 'expired' } as const;
+
+export type Verdict =
+  | { readonly type: 'applied'; readonly responses: Responses }
+  | typeof NOT_APPLIED
+  | typeof EXPIRED
+  | Unknown;
+
+/** One write at a time uses it. */
+interface WriteRecord {
+  readonly number: number;
+  /** The newest state that this proxy knows; null: the record must be created. */
+  state: RecordState | null;
+}
+
+interface GuardedWrite {
+  readonly transaction: Transaction;
+  readonly token: string;
+  readonly record: WriteRecord;
+  readonly tagOf: (branch: Branch) => string;
+}
+
+/** The records of one session. There are as many as writes were in flight at the same time. */
+export class Records {
+  readonly #ports: OncePorts;
+  readonly #free: WriteRecord[];
+  #count = 1;
+  #writes = 0;
+
+  /** `created`: the revision at which record 1 was created. */
+  constructor(ports: OncePorts, created: number) {
+    this.#ports = ports;
+    this.#free = [{ number: 1, state: createdAt(created) }];
+  }
+
+  /** `token`: the login of the client. */
+  *apply(transaction: Transaction, token: string): Protocol<Verdict> {
+    const record = this.#free.pop() ?? { number: ++this.#count, state: null };
+    const name = ++this.#writes;
+    const tagOf = (branch: Branch): string => this.#ports.sign(`${name} ${branch}`);
+    try {
+      for (let guards = 0; guards < GUARDS_MAX; guards++) {
+        const guard = record.state ?? (yield* this.#create(record));
+        if ('type' in guard) return guard;
+        const verdict = yield* this.#attempt({ transaction, token, record, tagOf }, guard);
+        if (verdict.type !== 'stale-guard') return verdict;
+      }
+      return NOT_APPLIED;
+    } finally {
+      this.#free.push(record);
+    }
+  }
+
+  /** A missing record can't be a guard: if somebody deleted the record, the guard would hold a second time. */
+  *#create(record: WriteRecord): Protocol<RecordState | Verdict> {
+    const { codec } = this.#ports;
+    const { result } = yield* repeat({
+      method: TXN,
+      token: null,
+      message: codec.create(record.number),
+    });
+    if (result.type === 'refused') {
+      return result.reason === 'lease-not-found' ? EXPIRED : NOT_APPLIED;
+    }
+    const created = codec.resultOf(result.message);
+    record.state = created.held ? createdAt(created.revision) : created.record;
+    return record.state ?? NOT_APPLIED;
+  }
+
+  *#attempt(write: GuardedWrite, state: RecordState): Protocol<Verdict | typeof STALE_GUARD> {
+    const { transaction, token, record, tagOf } = write;
+    const guard = { record: record.number, modRevision: state.modRevision };
+    let wasLost = false;
+    let result: CallResult;
+    for (;;) {
+      // After a lost attempt the record must change in any case, or that attempt could be applied after the answer.
+      result = yield { method: TXN, token, message: transaction.attempt(guard, tagOf, wasLost) };
+      if (result.type !== 'lost') break;
+      wasLost = true;
+    }
+    if (result.type === 'refused') {
+      const mayBeApplied = wasLost || result.reason === 'no-space';
+      return mayBeApplied ? yield* this.#fence(write, state, wasLost) : NOT_APPLIED;
+    }
+    const attempt = transaction.resultOf(result.message);
+    if (attempt.held) {
+      if (attempt.isTagged) record.state = changedAt(state, attempt.revision);
+      return { type: 'applied', responses: attempt.responses };
+    }
+    record.state = attempt.record;
+    if (!wasLost) return STALE_GUARD;
+    return (yield* this.#judge(write, state, attempt, result.message)) ?? STALE_GUARD;
+  }
+
+  /**
+   * A refusal says nothing about earlier attempts. This finds out whether one was applied, and shuts out those that are still on
+   * their way. The proxy calls as itself, because etcd may have refused the login of the client.
+   */
+  *#fence(write: GuardedWrite, state: RecordState, wasLost: boolean): Protocol<Verdict> {
+    const { codec } = this.#ports;
+    const { record } = write;
+    const message = codec.fence({ record: record.number, modRevision: state.modRevision }, wasLost);
+    const { result } = yield* repeat({ method: TXN, token: null, message });
+    if (result.type === 'refused') return UNKNOWN;
+    const fence = codec.resultOf(result.message);
+    if (fence.held) {
+      if (wasLost) record.state = changedAt(state, fence.revision);
+      return NOT_APPLIED;
+    }
+    record.state = fence.record;
+    return (yield* this.#judge(write, state, fence, result.message)) ?? NOT_APPLIED;
+  }
+
+  /** The guard `state` does not hold any more. Returns null if it is certain that no attempt of this write has changed that. */
+  *#judge(
+    { transaction, token, tagOf }: GuardedWrite,
+    state: RecordState,
+    { record: found }: Extract<GuardResult, { held: false }>,
+    response: Uint8Array,
+  ): Protocol<Verdict | null> {
+    // Only the first change after the guard can be ours. A later change or a deletion hides what the first one was.
+    if (found === null || !isNextChange(state, found)) return UNKNOWN;
+    const branch = BRANCHES.find((each) => tagOf(each) === found.value);
+    if (branch === undefined) return null;
+    const recall = transaction.recall(branch, found.modRevision, response);
+    if (recall.reads === null) return { type: 'applied', responses: recall.responses(null) };
+    // As the client, so that etcd checks its right to read.
+    const { result } = yield* repeat({ method: TXN, token, message: recall.reads });
+    const read = result.type === 'response' ? result.message : null;
+    return { type: 'applied', responses: recall.responses(read) };
+  }
+}
+
+function createdAt(revision: number): RecordState {
+  return { createRevision: revision, modRevision: revision, version: 1 };
+}
+
+function changedAt({ createRevision, version }: RecordState, modRevision: number): RecordState {
+  return { createRevision, modRevision, version: version + 1 };
+}
+
+function isNextChange(before: RecordState, after: RecordState): boolean {
+  return after.createRevision === before.createRevision && after.version === before.version + 1;
+}

@@ -1,0 +1,35 @@
+/** A model of an etcd cluster. Relevo's own store has the same semantics. */
+import { encodeCommand, Store, type Pair, type Refused } from '../../core/kv/index.js';
+import type { EtcdRequest, EtcdResult } from './codecs.js';
+
+/** All keys from here on are records. */
+export const RECORDS = '\xff';
+
+export class ModelEtcd {
+  readonly #store = new Store();
+
+  get revision(): number {
+    return this.#store.revision;
+  }
+
+  get leases(): number[] {
+    return this.#store.leases().map(({ lease }) => lease);
+  }
+
+  get records(): readonly Pair[] {
+    const options = { limit: 0, revision: 0, keysOnly: false, countOnly: false };
+    const found = this.#store.read({ kind: 'range', key: RECORDS, end: '\0', ...options });
+    return found.kind === 'range' ? found.pairs : [];
+  }
+
+  apply(request: EtcdRequest): EtcdResult | Refused {
+    const store = this.#store;
+    if (request.kind === 'time-to-live') {
+      const ttl = store.leaseOf(request.lease)?.ttl ?? -1;
+      return { kind: request.kind, revision: store.revision, lease: request.lease, ttl };
+    }
+    const numbers = { session: 0, sequence: 0, lowestAwaited: 0 };
+    const text = encodeCommand({ kind: 'write', ...numbers, operation: request });
+    return store.apply(store.appliedIndex + 1, text) as EtcdResult | Refused;
+  }
+}

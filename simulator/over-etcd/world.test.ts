@@ -1,0 +1,24 @@
+import { etcdWire } from './wire.js';
+import { EVENTS, runOverEtcd, type WorldEvent } from './world.js';
+
+/** `npm run simulate -- --over-etcd --seeds N` runs more. */
+const SEEDS = 150;
+
+test('no write in front of etcd is applied twice, lost, or answered wrongly', () => {
+  const seen = new Set<WorldEvent>();
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const violation = runOverEtcd(seed, { wire: etcdWire, note: (event) => void seen.add(event) });
+    expect(violation).toBeNull();
+  }
+  expect(EVENTS.filter((event) => !seen.has(event))).toEqual([]);
+});
+
+test('the same seed gives the same run', () => {
+  const [first, second] = [1, 2].map(() => {
+    const lines: string[] = [];
+    runOverEtcd(7, { wire: etcdWire, note: (event, detail) => lines.push(event + detail()) });
+    return lines;
+  });
+  expect(first?.length).toBeGreaterThan(100);
+  expect(second).toEqual(first);
+});

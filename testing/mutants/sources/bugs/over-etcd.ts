@@ -1,0 +1,37 @@
+/** Bugs of writes in front of etcd. The simulator finds them, and prints the line that replays its run. */
+import type { SourceBug } from '../bug.js';
+
+const SIMULATOR = {
+  file: 'simulator/over-etcd/world.test.ts',
+  name: 'no write in front of etcd is applied twice, lost, or answered wrongly',
+};
+
+export const OVER_ETCD: readonly SourceBug[] = [
+  {
+    name: 'applied-again-after-recall',
+    what: 'If the read that rebuilds a lost answer is lost too, the write is sent with a new guard.',
+    file: 'services/proxy/core/once/records.ts',
+    edits: [
+      {
+        text: 'const { result } = yield* repeat({ method: TXN, token, message: recall.reads });',
+        replacement:
+          "const result = yield { method: TXN, token, message: recall.reads }; if (result.type === 'lost') return null;",
+      },
+    ],
+    test: SIMULATOR,
+  },
+  {
+    name: 'forged-record-believed',
+    what: 'A record has only the number of its write, which any writer of etcd can guess.',
+    file: 'services/proxy/core/once/records.ts',
+    edits: [{ text: 'this.#ports.sign(`${name} ${branch}`)', replacement: '`${name} ${branch}`' }],
+    test: SIMULATOR,
+  },
+  {
+    name: 'one-put-fails-its-batch',
+    what: 'If etcd refuses a batch that is sent again, the outcome of all its puts is unknown.',
+    file: 'services/proxy/core/once/records.ts',
+    edits: [{ text: 'yield* this.#fence(write, state, wasLost)', replacement: 'UNKNOWN' }],
+    test: SIMULATOR,
+  },
+];

@@ -1,0 +1,66 @@
+/** A client that uses etcd's API as it is meant. */
+import type { ClientHttp2Session } from 'node:http2';
+import { frame, openCall, openConnection, statusIn, type Origin } from '../grpc.js';
+import type { Schema } from '../inputs/schema.js';
+import { Violation } from './violation.js';
+
+/** The server answered with an error, or not at all. */
+export class CallFailed extends Violation {
+  /** `code`: the gRPC status; null if there was none. */
+  constructor(
+    method: string,
+    readonly code: number | null,
+    text: string,
+  ) {
+    super('not-served', `${method} of a normal client failed: ${text}`);
+  }
+}
+
+export class HonestClient {
+  readonly #schema: Schema;
+  readonly #connect: () => ClientHttp2Session;
+  readonly #patienceMs: number;
+  #connection: ClientHttp2Session | null = null;
+
+  constructor(schema: Schema, port: number, origin: Origin, patienceMs: number) {
+    this.#schema = schema;
+    this.#connect = () => openConnection(port, origin);
+    this.#patienceMs = patienceMs;
+  }
+
+  /**
+   * Sends the request once. `name`: such as `KV/Put`. In the response, bytes are base64, and 64-bit numbers are strings.
+   * Rejects with `CallFailed`.
+   */
+  async call<Response = object>(name: string, request: object, token = ''): Promise<Response> {
+    const { path, request: requestType, response: responseType } = this.#schema.method(name);
+    const body = Buffer.from(requestType.encode(requestType.fromObject(request)).finish());
+    if (this.#connection?.closed !== false || this.#connection.destroyed) {
+      this.#connection = this.#connect();
+    }
+    const connection = this.#connection;
+    let timer: NodeJS.Timeout | undefined;
+    const answer = await new Promise<Buffer>((resolve, reject) => {
+      const fail = (code: number | null, text: string): void =>
+        reject(new CallFailed(name, code, text));
+      timer = setTimeout(fail, this.#patienceMs, null, `no answer in ${this.#patienceMs} ms`);
+      let message: Buffer = Buffer.alloc(0);
+      let status: ReturnType<typeof statusIn> = null;
+      const headers = token === '' ? { ':path': path } : { ':path': path, token };
+      openCall(connection, headers, {
+        message: (received) => (message = received),
+        headers: (received) => (status = statusIn(received)),
+        closed: () => {
+          if (status?.code === 0) resolve(message);
+          else fail(status?.code ?? null, status?.text ?? 'the connection was lost');
+        },
+      })?.end(frame(body));
+    }).finally(() => clearTimeout(timer));
+    const options = { longs: String, bytes: String, arrays: true };
+    return responseType.toObject(responseType.decode(answer), options) as Response;
+  }
+
+  close(): void {
+    this.#connection?.destroy();
+  }
+}

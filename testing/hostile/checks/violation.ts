@@ -1,0 +1,13 @@
+/** The five promises that a run checks. */
+export type Check = 'process-ended' | 'not-served' | 'secret-leaked' | 'rights' | 'restart';
+
+export class Violation extends Error {
+  override readonly name = 'Violation';
+
+  constructor(
+    readonly check: Check,
+    message: string,
+  ) {
+    super(message);
+  }
+}

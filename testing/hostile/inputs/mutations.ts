@@ -1,0 +1,209 @@
+/** General rules that make a plausible message hostile. No rule knows a particular message or field. */
+import type protobuf from 'protobufjs';
+import type { Random } from '../../../simulator/cluster/random.js';
+import { FILLERS, LARGE_SIZES, LIMITS, ODD_STRINGS } from './dictionary.js';
+import type { Generator } from './generator.js';
+import { encode, fieldWith, isMessage, valueOf, WireType, withValues } from './message.js';
+import type { Field, Message, Value } from './message.js';
+import { cycleOf, isChoice, isNumber, isString, messageTypeOf } from './schema.js';
+
+/** The message that a rule changes. */
+interface Site {
+  readonly random: Random;
+  readonly generator: Generator;
+  readonly message: Message;
+  /** The types of the messages around it, the nearest first. */
+  readonly outer: readonly protobuf.Type[];
+}
+
+/** Returns the new fields; null if the rule does not fit this message. */
+type Rule = (site: Site) => readonly Field[] | null;
+
+const SWEEP_DEPTH_MAX = 3;
+
+/** Sets one field of those that `fits` accepts, whether the message has it already or not. */
+function setting(
+  fits: (field: protobuf.Field) => boolean,
+  make: (site: Site, field: protobuf.Field) => Field,
+): Rule {
+  return (site) => {
+    const candidates = site.message.type.fieldsArray.filter(fits);
+    if (candidates.length === 0) return null;
+    const field = site.random.pick(candidates);
+    return [...site.message.fields.filter(({ number }) => number !== field.id), make(site, field)];
+  };
+}
+
+const plausibleValue = setting(
+  (field) => !isChoice(field),
+  ({ generator }, field) => generator.field(field),
+);
+
+const extremeNumber = setting(isNumber, ({ generator }, field) =>
+  fieldWith(field, generator.extreme()),
+);
+
+const oddString = setting(isString, ({ random, generator }, field) => {
+  const start = random.chance(0.5) ? generator.string(field.name) : '';
+  return fieldWith(field, Buffer.from(start + random.pick(ODD_STRINGS), 'latin1'));
+});
+
+const largeString = setting(isString, ({ random }, field) => {
+  const size = Math.min(random.pick(LARGE_SIZES), random.pick(LARGE_SIZES));
+  return fieldWith(field, Buffer.alloc(size, random.pick(FILLERS)));
+});
+
+/** Changes one of the fields that the message has. */
+function changing(change: (site: Site, field: Field) => readonly Field[]): Rule {
+  return (site) => {
+    if (site.message.fields.length === 0) return null;
+    const chosen = site.random.pick(site.message.fields);
+    return site.message.fields.flatMap((field) => (field === chosen ? change(site, field) : field));
+  };
+}
+
+const removedField = changing(() => []);
+
+const repeatedField = changing(({ random }, field) => [
+  { ...field, times: random.pick(random.chance(0.98) ? [2, 3, 128, 129] : [10_000, 1_000_000]) },
+]);
+
+const wrongWireType = changing(({ random }, field) => [{ ...field, wireType: random.below(8) }]);
+
+/** Also a second member of a `oneof`, and a second value of a field that has only one. */
+const furtherField: Rule = ({ random, generator, message: { type, fields } }) => {
+  if (type.fieldsArray.length === 0) return null;
+  return random.shuffle([...fields, generator.field(random.pick(type.fieldsArray))]);
+};
+
+const unknownField: Rule = ({ random, generator, message: { fields } }) => {
+  const number = random.pick([0, random.integer(1, 32), 2_047, 2 ** 29 - 1, 2 ** 29 + 1]);
+  const contents = random.pick<readonly Pick<Field, 'wireType' | 'value'>[]>([
+    [{ wireType: WireType.varint, value: generator.extreme() }],
+    [{ wireType: WireType.len, value: Buffer.from(generator.string(''), 'latin1') }],
+    [{ wireType: random.below(8), value: null }],
+    [
+      { wireType: WireType.startGroup, value: null },
+      { wireType: WireType.endGroup, value: null },
+    ],
+  ]);
+  const added = contents.map(({ wireType, value }) => ({ name: '', number, wireType, value }));
+  return fields.toSpliced(random.below(fields.length + 1), 0, ...added);
+};
+
+/** Fields of an outer message in an inner one. Tags that some decoders take for the end of a message may surround them. */
+const misplacedFields: Rule = ({ random, generator, message, outer }) => {
+  const type = random.chance(0.7) ? outer[0] : outer.at(-1);
+  if (type === undefined || type.fieldsArray.length === 0) return null;
+  const scalars = type.fieldsArray.filter((field) => messageTypeOf(field) === null);
+  const candidates = scalars.length > 0 && random.chance(0.7) ? scalars : type.fieldsArray;
+  const misplaced = Array.from({ length: random.integer(1, 3) }, () =>
+    generator.field(random.pick(candidates)),
+  );
+  const end = (): Field[] => {
+    const [number, wireType] = random.chance(0.6) ? [0, 0] : [1, WireType.endGroup];
+    return random.chance(0.7) ? [{ name: '', number, wireType, value: null }] : [];
+  };
+  return [...message.fields, ...end(), ...misplaced, ...end()];
+};
+
+/** Wraps a message of a recursive type in itself, many times. */
+const deepNesting: Rule = ({ random, message }) => {
+  const [first, ...others] = cycleOf(message.type) ?? [];
+  if (first === undefined) return null;
+  const wrap = (inner: Buffer, field: protobuf.Field): Buffer =>
+    encode({ type: message.type, fields: [fieldWith(field, inner)] }, '');
+  let content = others.reduceRight(wrap, encode(message, ''));
+  for (
+    let left = random.chance(0.95) ? random.pick([0, 2, 15, 63, 127]) : 3_000;
+    left > 0;
+    left -= 1
+  ) {
+    content = others.reduceRight(wrap, wrap(content, first));
+  }
+  const login = message.fields.filter(({ value }) => value === 'own-token');
+  return [fieldWith(first, content), ...login];
+};
+
+/** With their weights. Large inputs are rare, because they take long. */
+const RULES: readonly Rule[] = (
+  [
+    [plausibleValue, 60],
+    [extremeNumber, 90],
+    [oddString, 30],
+    [largeString, 1],
+    [removedField, 18],
+    [repeatedField, 12],
+    [wrongWireType, 6],
+    [furtherField, 18],
+    [unknownField, 15],
+    [misplacedFields, 42],
+    [deepNesting, 6],
+  ] as const
+).flatMap(([rule, weight]) => Array.from({ length: weight }, () => rule));
+
+/** Applies one rule to the message, or to a message in it. */
+export function mutate(random: Random, generator: Generator, message: Message): Message {
+  const sites = messagesIn(message, []);
+  for (;;) {
+    // An error in the outermost message often ends a whole stream, so inner ones are chosen more often.
+    const site = random.pick(sites.length > 1 && random.chance(0.8) ? sites.slice(1) : sites);
+    const fields = random.pick(RULES)({
+      random,
+      generator,
+      message: site.message,
+      outer: site.outer,
+    });
+    if (fields === null) continue;
+    if (site.message === message) return { type: message.type, fields };
+    return withReplaced(message, site.message, { type: site.message.type, fields });
+  }
+}
+
+function messagesIn(
+  message: Message,
+  outer: readonly protobuf.Type[],
+): Pick<Site, 'message' | 'outer'>[] {
+  const inner = message.fields.flatMap(({ value }) =>
+    isMessage(value) ? messagesIn(value, [message.type, ...outer]) : [],
+  );
+  return [{ message, outer }, ...inner];
+}
+
+/** Replaces a value at any depth. It is found by its identity. */
+export function withReplaced(
+  message: Message,
+  old: Message | Buffer,
+  value: Message | Buffer,
+): Message {
+  const fields = message.fields.map((field) => {
+    if (field.value === old) return { ...field, value };
+    if (!isMessage(field.value)) return field;
+    return { ...field, value: withReplaced(field.value, old, value) };
+  });
+  return { type: message.type, fields };
+}
+
+/**
+ * The message with each limit in each of its numbers, one at a time. This includes the numbers of inner messages, also of
+ * optional ones that are absent. It leaves out the numbers of an envelope, because an error there ends the whole stream.
+ */
+export function withEachLimit(generator: Generator, message: Message, depth = 0): Message[] {
+  const { type } = message;
+  const isEnvelope = type.fieldsArray.some((field) => field.bytes && messageTypeOf(field) !== null);
+  const valuesOf = (field: protobuf.Field): readonly Value[] => {
+    const [present, inner] = [valueOf(message, field.name), messageTypeOf(field)];
+    if (inner === null) return isNumber(field) && !isEnvelope ? LIMITS : [];
+    if (depth >= SWEEP_DEPTH_MAX) return [];
+    if (isMessage(present)) return withEachLimit(generator, present, depth + 1);
+    if (isChoice(field)) return [];
+    return inner.fieldsArray
+      .filter(isNumber)
+      .flatMap(({ name }) =>
+        LIMITS.map((limit) => withValues(generator.complete(inner), { [name]: limit })),
+      );
+  };
+  return type.fieldsArray.flatMap((field) =>
+    valuesOf(field).map((value) => withValues(message, { [field.name]: value })),
+  );
+}

@@ -1,0 +1,156 @@
+/** The processes under attack: three nodes and two proxies with TLS. Every second process has `FAST_HTTP2=false`. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { CertificateFolder } from '../../runtime/tls/authority/index.js';
+import { tlsFolder } from '../../tools/cluster/certificates.js';
+import { Cluster, type ClusterProcess } from '../../tools/cluster/index.js';
+import { tailOfLog } from '../../tools/cluster/log-tail.js';
+import { until } from '../cluster/temporary.js';
+
+export interface Port {
+  /** Such as `ada, peer port`. */
+  readonly name: string;
+  readonly kind: 'proxy' | 'proxy-http' | 'node' | 'node-http' | 'peer';
+  readonly number: number;
+}
+
+/** The names of the client certificates. `stranger` is no user. */
+const CLIENTS = ['root', 'guest', 'reader', 'stranger'] as const;
+type ClientName = (typeof CLIENTS)[number];
+
+const START_MS_MAX = 120_000;
+const SETTINGS = {
+  REFLECTION: 'true',
+  CONTROL: 'true',
+  AUDIT_LOG: 'audit.log',
+  // Snapshots are frequent, so that they contain what the attacks leave in the state.
+  SNAPSHOT_ENTRIES: '2000',
+  QUIET_SNAPSHOT: '500ms',
+  SESSION_TIMEOUT: '10s',
+  // A compaction must come from a client, so that the checks can count it as a violation.
+  HISTORY_REVISIONS: '1000000',
+};
+
+export class Target {
+  readonly cluster: Cluster;
+  readonly ports: readonly Port[];
+  readonly #certificates = new Map<ClientName, SecureContext>();
+
+  private constructor(cluster: Cluster) {
+    this.cluster = cluster;
+    const port = (process: ClusterProcess, kind: Port['kind'], number: number): Port => {
+      const path = process.settings.environment['FAST_HTTP2'] === 'true' ? 'fast path' : 'grpc-js';
+      const use = kind.endsWith('http') ? 'HTTP port' : `client port (${path})`;
+      return { name: `${process.name}, ${kind === 'peer' ? 'peer port' : use}`, kind, number };
+    };
+    this.ports = [
+      ...cluster.proxies.flatMap((proxy) => [
+        port(proxy.process, 'proxy', proxy.port),
+        port(proxy.process, 'proxy-http', proxy.httpPort),
+      ]),
+      ...cluster.nodes.flatMap((node) => [
+        port(node.process, 'node', node.port),
+        port(node.process, 'peer', node.peerPort),
+        port(node.process, 'node-http', node.httpPort),
+      ]),
+    ];
+  }
+
+  /** `tree`: the built checkout whose programs run. `seed` decides which processes use the fast path. */
+  static async start(tree: string, seed: number, pageToken: string): Promise<Target> {
+    const cluster = await Cluster.create({
+      dataDirectory: mkdtempSync(join(tmpdir(), 'relevo-hostile-')),
+      proxies: 2,
+      tls: true,
+      ports: 'random',
+      // Long, so that a slow host causes no elections.
+      electionTimeout: '3000-5000ms',
+      environment: { ...SETTINGS, PAGE_TOKEN: pageToken },
+    });
+    for (const [at, { process }] of [...cluster.nodes, ...cluster.proxies].entries()) {
+      const { program, environment } = process.settings;
+      process.settings = {
+        ...process.settings,
+        program: join(tree, 'dist', program.slice(program.lastIndexOf('services'))),
+        environment: {
+          ...environment,
+          FAST_HTTP2: String((at + seed) % 2 === 0),
+          // As on a small host, so that a request that takes too much memory ends the process.
+          NODE_OPTIONS: '--max-old-space-size=512',
+        },
+      };
+    }
+    const target = new Target(cluster);
+    try {
+      await cluster.startAll();
+      const terms = { days: 90, renewDays: 30, authorityDays: 3_650, now: Date.now() };
+      await new CertificateFolder(join(cluster.dataDirectory, 'tls'), terms).ensure(
+        CLIENTS.map((name) => ({ kind: 'client', name, hosts: [] })),
+      );
+      await target.#untilReady();
+    } catch (error) {
+      await target.remove();
+      throw error;
+    }
+    return target;
+  }
+
+  get processes(): readonly ClusterProcess[] {
+    return [...this.cluster.nodes, ...this.cluster.proxies].map(({ process }) => process);
+  }
+
+  certificate(name: ClientName): SecureContext {
+    const read = (file: string): Buffer =>
+      readFileSync(join(tlsFolder(this.cluster.dataDirectory, 'client', name), file));
+    const context =
+      this.#certificates.get(name) ??
+      createSecureContext({ cert: read('client.pem'), key: read('client.key') });
+    this.#certificates.set(name, context);
+    return context;
+  }
+
+  /** Says which process ended by itself, and why; null if none did. */
+  death(): string | null {
+    const dead = this.processes.find(({ died }) => died);
+    if (dead === undefined) return null;
+    const lines = tailOfLog(dead.settings.logFile, 100).split('\n');
+    const line = lines.findLast((each) => /"level":"error"|FATAL|^\w*Error/.test(each));
+    const why = line?.replace(/^.*?"event":/, '').slice(0, 500) ?? lines.at(-1) ?? '';
+    return `a ${dead.settings.kind} ended (${String(dead.exit?.signal ?? dead.exit?.code)}): ${why}`;
+  }
+
+  /** Kills these processes if they run, and starts them again. Rejects if the cluster does not get ready. */
+  async restart(processes: readonly ClusterProcess[]): Promise<void> {
+    await kill(processes);
+    await Promise.all(processes.map((process) => process.start()));
+    await this.#untilReady();
+  }
+
+  /** Ends all processes, and removes their data. */
+  async remove(): Promise<void> {
+    await kill(this.processes);
+    await this.cluster.stopAll();
+    rmSync(this.cluster.dataDirectory, { recursive: true, force: true });
+  }
+
+  async #untilReady(): Promise<void> {
+    for (const { name, kind, number } of this.ports) {
+      if (!kind.endsWith('http')) continue;
+      const isReady = async (): Promise<boolean> => {
+        const death = this.death();
+        if (death !== null) throw new Error(death);
+        const response = await fetch(`http://127.0.0.1:${number}/readyz`).catch(() => null);
+        await response?.body?.cancel();
+        return response?.ok === true;
+      };
+      await until(`${name} is ready`, isReady, START_MS_MAX);
+    }
+  }
+}
+
+async function kill(processes: readonly ClusterProcess[]): Promise<void> {
+  const running = processes.filter(({ state }) => state !== 'stopped');
+  await Promise.all(running.map((process) => process.kill()));
+}

@@ -198,6 +198,16 @@ describe.each([
     await expectServed(served);
   });
 
+  test('a call of an unknown method that is reset in the same packet harms nobody', async () => {
+    const served = await serve(isFast);
+    const connection = raw(served).greet();
+    connection.send(Buffer.concat([headers(1, '/none/None'), reset(1)]));
+    await expectServed(served);
+    connection.send(...Array.from({ length: 2_000 }, ping));
+    await connection.closed;
+    expect(connection.goAway?.text).toBe('too_many_pings');
+  });
+
   test('CONTINUATION frames without end end their connection', async () => {
     const served = await serve(isFast);
     const connection = raw(served).greet();

@@ -10,7 +10,7 @@ import { PREFACE } from './first-bytes.js';
 import { bodyDeadline, explainedErrors, type Explain } from './unary-errors.js';
 import { certificateNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
 import type { X509Certificate } from 'node:crypto';
-import type { Http2Server, ServerHttp2Session } from 'node:http2';
+import type { Http2Server, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import {
   ConnectionGate,
@@ -159,6 +159,7 @@ export class GrpcServer extends Server {
   #grpcJsPath(limits: SessionLimits): Serve {
     const injector = this.createConnectionInjector(ServerCredentials.createInsecure());
     const server = http2ServerOf(this);
+    guardNewStreams(server);
     return (socket, cut) => {
       const guard = (session: ServerHttp2Session) => new SessionGuard(session, socket, limits, cut);
       // grpc-js emits `session` before injectConnection returns.
@@ -210,6 +211,28 @@ export class GrpcServer extends Server {
     for (const connection of this.#fastConnections) connection.destroy('the server stops');
     super.forceShutdown();
   }
+}
+
+/**
+ * grpc-js refuses an unknown method or content type without checking that the stream is still open. If the caller has reset
+ * it in the same packet, that throws, and would end the process. So grpc-js gets only open streams.
+ */
+function guardNewStreams(server: Http2Server): void {
+  const listeners = server.listeners('stream');
+  server.removeAllListeners('stream');
+  server.on('stream', (stream: ServerHttp2Stream, ...rest: unknown[]) => {
+    stream.on('error', () => undefined);
+    if (stream.closed || stream.destroyed) {
+      stream.destroy();
+      return;
+    }
+    try {
+      for (const listener of listeners) Reflect.apply(listener, server, [stream, ...rest]);
+    } catch (error) {
+      requestErrors.add('grpc', 'a new stream', error);
+      stream.destroy();
+    }
+  });
 }
 
 /** The fast path takes these limits from the options of grpc-js, so that both have the same. */

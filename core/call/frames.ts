@@ -16,6 +16,7 @@ export const RequestKind = {
   cancel: 8,
   lease: 9,
   watch: 10,
+  login: 11,
 } as const;
 export type RequestKind = number;
 

@@ -1,5 +1,4 @@
 import fc from 'fast-check';
-import { Auth } from './auth.js';
 import { decodeCommand } from './command-decoding.js';
 import { encodeCommand } from './command-encoding.js';
 import { SnapshotRestorer } from './snapshot-restore.js';
@@ -7,7 +6,7 @@ import { Store } from './store.js';
 import { AUTH_CHANGES } from './types.js';
 import type { Applied, AuthChange, Operation, WriteOperation } from './types.js';
 
-const NOTHING = { user: '', role: '', salt: '', verifier: '', login: '', permission: null };
+const NOTHING = { user: '', role: '', verifier: '', permission: null };
 
 function change(name: AuthChange['change'], details: Partial<AuthChange> = {}): AuthChange {
   return { kind: 'auth', change: name, ...NOTHING, ...details };
@@ -26,6 +25,14 @@ class State {
     return this.store.apply(this.store.appliedIndex + 1, text);
   }
 
+  /** As the leader proposes it after it has checked the present password. */
+  logIn(user: string, digest: string): Applied {
+    const checkedAt = this.store.auth.tables.revision;
+    const command = { kind: 'login', user, digest, checkedAt } as const;
+    expect(decodeCommand(encodeCommand(command))).toEqual(command);
+    return this.store.apply(this.store.appliedIndex + 1, encodeCommand(command));
+  }
+
   /** The code of the refusal, or the kind of the result. */
   told(operation: WriteOperation, user?: string): string {
     const applied = this.write(operation, user);
@@ -37,9 +44,9 @@ class State {
     const state = new State();
     state.store.apply(1, '"open-session":{}');
     for (const each of [
-      change('add-user', { user: 'root', salt: 's', verifier: 'v' }),
+      change('add-user', { user: 'root', verifier: 'v' }),
       change('grant-role', { user: 'root', role: 'root' }),
-      change('add-user', { user: 'ada', salt: 's', verifier: 'w' }),
+      change('add-user', { user: 'ada', verifier: 'w' }),
       change('add-role', { role: 'some' }),
       change('grant-permission', {
         role: 'some',
@@ -111,15 +118,32 @@ test('neighbouring permissions cover a range together', () => {
   expect(state.told(range('a', 'd'), 'ada')).toBe('permission-denied');
 });
 
-test('a login needs the password, and ends when that changes', () => {
-  const users = State.withUsers();
-  const login = (verifier: string) => change('login', { user: 'ada', verifier, login: 'digest' });
-  expect(users.told(login('wrong'))).toBe('login-failed');
-  expect(users.store.auth.userOf('digest')).toBeUndefined();
-  expect(users.told(login('w'))).toBe('auth');
-  expect(users.store.auth.userOf('digest')).toBe('ada');
-  users.write(change('set-password', { user: 'ada', salt: 't', verifier: 'x' }), 'root');
-  expect(users.store.auth.userOf('digest')).toBeUndefined();
+test.each([
+  change('set-password', { user: 'ada', verifier: 'x' }),
+  change('remove-user', { user: 'ada' }),
+  change('disable'),
+])('a login counts for the quota, and ends with $change', (ending) => {
+  const state = State.withUsers();
+  const { memory } = state.store;
+  state.logIn('ada', 'digest');
+  expect(state.store.auth.userOf('digest')).toBe('ada');
+  expect(state.store.memory).toBeGreaterThan(memory);
+  state.write(ending, 'root');
+  expect(state.store.auth.userOf('digest')).toBeUndefined();
+});
+
+test('a snapshot has the logins of its beginning', () => {
+  const state = State.withUsers();
+  state.logIn('ada', 'old');
+  const lines = [...state.store.lines()];
+  const cursor = state.store.beginSnapshot();
+  const login = state.store.appliedIndex;
+  state.store.apply(login + 1, encodeCommand({ kind: 'expire-login', login }));
+  state.logIn('ada', 'new');
+  const written: string[] = [];
+  for (let next = cursor.next(5); next !== null; next = cursor.next(5)) written.push(...next);
+  expect(written).toEqual(lines);
+  expect(state.store.auth.logins.all()).toMatchObject([{ digest: 'new' }]);
 });
 
 test('a write that was carried out is not called refused when its user loses the right', () => {
@@ -154,11 +178,14 @@ test('root keeps its rights while authentication is enabled', () => {
 
 test('what a user sees of the others', () => {
   const { auth } = State.withUsers().store;
-  expect(auth.viewFor('root', '').users.map(({ name }) => name)).toEqual(['ada', 'root']);
-  const own = auth.viewFor('ada', 'root');
-  expect(own).toMatchObject({ all: false, salt: 's', users: [{ name: 'ada', roles: ['some'] }] });
+  expect(auth.viewFor('root').users.map(({ name }) => name)).toEqual(['ada', 'root']);
+  const own = auth.viewFor('ada', true);
+  expect(own).toMatchObject({
+    all: false,
+    users: [{ name: 'ada', roles: ['some'], verifier: '' }],
+  });
   expect(own.roles).toHaveLength(1);
-  expect(auth.viewFor(undefined, '')).toMatchObject({ users: [], roles: [], enabled: true });
+  expect(auth.viewFor(undefined, true)).toMatchObject({ users: [], roles: [], enabled: true });
 });
 
 const name = fc.constantFrom('root', 'ada', 'bob', '');
@@ -167,9 +194,7 @@ const someChange = fc
     change: fc.constantFrom(...AUTH_CHANGES),
     user: name,
     role: name,
-    salt: fc.constantFrom('', 's'),
     verifier: fc.constantFrom('', 'v'),
-    login: fc.constantFrom('d1', 'd2'),
     permission: fc.option(
       fc.record({
         key: fc.constantFrom('', 'a', 'b\xff'),
@@ -183,28 +208,18 @@ const someChange = fc
 test('any users survive a snapshot', () => {
   fc.assert(
     fc.property(fc.array(someChange, { maxLength: 40 }), (changes) => {
-      const state = new State();
-      for (const each of changes) state.write(each, state.store.auth.enabled ? 'root' : undefined);
+      const state = State.withUsers();
+      for (const [at, each] of changes.entries()) {
+        state.write(each, state.store.auth.enabled ? 'root' : undefined);
+        state.logIn(each.role, `digest ${at}`);
+      }
       const lines = [...state.store.lines()];
       const restorer = new SnapshotRestorer();
       for (const line of lines) restorer.add(line);
       const restored = Store.restored(restorer, state.store.appliedIndex);
       expect([...restored.lines()]).toEqual(lines);
-      expect(restored.auth.tables).toEqual(state.store.auth.tables);
+      expect(restored.auth.contents()).toEqual(state.store.auth.contents());
       expect(restored.memory).toBe(state.store.memory);
     }),
   );
-});
-
-test('the number of logins is limited: the oldest one ends', () => {
-  const logins = new Map(Array.from({ length: 10_000 }, (_, n) => [`d${n}`, 'ada']));
-  const { tables } = State.withUsers().store.auth;
-  const full = new Auth({ ...tables, logins });
-  const after = full.changed(change('login', { user: 'ada', verifier: 'w', login: 'new' }));
-  if (!(after instanceof Auth)) throw new Error(after.message);
-  expect([after.userOf('d0'), after.userOf('d1'), after.userOf('new')]).toEqual([
-    undefined,
-    'ada',
-    'ada',
-  ]);
 });

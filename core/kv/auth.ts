@@ -2,37 +2,37 @@
  * Users, roles and permissions, as in etcd. A user has roles, and a role permits to read or write ranges of keys. The user
  * `root` has the role `root`, which permits everything. Nothing is checked until authentication is enabled.
  *
- * The state contains no secrets: a password is stored as a salt and a verifier, and a login as the digest of its token
- * (`services/client/password.ts`).
+ * The state has no password and no token: only the bcrypt hash of each password (`verifier.ts`), and the digest of each token
+ * (`login-table.ts`).
  */
 import { endOf } from './keyspace.js';
+import { LoginTable, type Login } from './login-table.js';
 import * as refusal from './refusal.js';
 import type {
   AuthChange,
   AuthView,
   ByteString,
   KeyRange,
+  LogIn,
   Operation,
   Permission,
   Refused,
   Watch,
   WriteOperation,
 } from './types.js';
+import { BCRYPT_COST, costOf } from './verifier.js';
 
 /** The name of the user and of the role that may do everything. */
 export const ROOT = 'root';
-
-/** Logins beyond these numbers end the oldest ones: of all users, and of the same user. */
-const LOGINS_MAX = 10_000;
-const LOGINS_OF_USER_MAX = 1_000;
 
 /** In place of the user of a write: the login has ended. */
 export const LOGIN_ENDED = '';
 
 export interface User {
   /** Empty: the user has no password. */
-  readonly salt: string;
   readonly verifier: string;
+  /** The revision of the tables at which the password was set; 0: before the cluster was restored. */
+  readonly passwordRevision: number;
   readonly roles: readonly string[];
 }
 
@@ -42,8 +42,12 @@ export interface AuthTables {
   readonly revision: number;
   readonly users: ReadonlyMap<string, User>;
   readonly roles: ReadonlyMap<string, readonly Permission[]>;
-  /** The users that are logged in, by the digest of their token, oldest first. */
-  readonly logins: ReadonlyMap<string, string>;
+}
+
+/** What a snapshot or a backup has about users. It never changes. */
+export interface AuthContents {
+  readonly tables: AuthTables;
+  readonly logins: readonly Login[];
 }
 
 const NOBODY: AuthTables = {
@@ -51,7 +55,6 @@ const NOBODY: AuthTables = {
   revision: 1,
   users: new Map(),
   roles: new Map(),
-  logins: new Map(),
 };
 
 interface Rights {
@@ -61,30 +64,50 @@ interface Rights {
   readonly write: readonly Permission[];
 }
 
-/** Never changes: `changed` returns another object. So a snapshot can read it while writes go on. */
+/** Only its logins change in place: `changed` returns another object. */
 export class Auth {
   readonly tables: AuthTables;
-  /** Approximately how much memory it takes, in bytes. The same on all replicas. */
-  readonly memory: number;
+  readonly logins: LoginTable;
+  readonly #memoryOfTables: number;
   readonly #rights = new Map<string, Rights>();
+  #highestCost: number | undefined;
 
-  constructor(tables: AuthTables = NOBODY) {
+  constructor(tables: AuthTables = NOBODY, logins = new LoginTable()) {
     this.tables = tables;
-    this.memory = memoryOf(tables);
+    this.logins = logins;
+    this.#memoryOfTables = memoryOf(tables);
+  }
+
+  /** Approximately how much memory it takes, in bytes. The same on all replicas. */
+  get memory(): number {
+    return this.#memoryOfTables + this.logins.memory;
+  }
+
+  /** The highest bcrypt cost of all passwords, and at least that of a new one. */
+  get highestCost(): number {
+    return (this.#highestCost ??= [...this.tables.users.values()].reduce(
+      (highest, { verifier }) => Math.max(highest, costOf(verifier) ?? 0),
+      BCRYPT_COST,
+    ));
   }
 
   get enabled(): boolean {
     return this.tables.enabled;
   }
 
-  /** For a backup: whoever restores it has other clients. */
-  withoutLogins(): Auth {
-    return this.tables.logins.size === 0 ? this : new Auth({ ...this.tables, logins: new Map() });
+  /** For a snapshot, which is written while logins begin and end. */
+  contents(): AuthContents {
+    return { tables: this.tables, logins: this.logins.all() };
+  }
+
+  /** For a backup: the restored cluster has other clients. */
+  withoutLogins(): AuthContents {
+    return { tables: this.tables, logins: [] };
   }
 
   /** The user with this login; undefined if there is none. `token`: its digest. */
   userOf(token: string): string | undefined {
-    return this.tables.logins.get(token);
+    return this.logins.withDigest(token)?.user;
   }
 
   /** The user has the role root. */
@@ -92,10 +115,9 @@ export class Auth {
     return this.#rightsOf(user).isRoot;
   }
 
-  /** Why the user may not do this, or null. Nobody needs a right to log in or to grant a lease. */
+  /** Why the user may not do this, or null. Nobody needs a right to grant a lease. */
   problemOf(user: string | undefined, operation: WriteOperation | Watch): Refused | null {
     if (!this.enabled) return null;
-    if (operation.kind === 'auth' && operation.change === 'login') return null;
     if (user === undefined) return refusal.notAuthenticated();
     if (user === LOGIN_ENDED) return refusal.loginExpired();
     const rights = this.#rightsOf(user);
@@ -140,22 +162,24 @@ export class Auth {
     return [...gaps, { key: covered, end: '\0' }];
   }
 
-  /**
-   * What the user may know about users and roles. `asked`: somebody who wants to log in, and needs the salt. `secrets`: with
-   * the salts and verifiers, if the user may see all.
-   */
-  viewFor(user: string | undefined, asked: string, secrets = false): AuthView {
+  /** What the user may know about users and roles. `secrets`: with the verifiers, if the user may see all. */
+  viewFor(user: string | undefined, secrets = false): AuthView {
     const { enabled, revision, users, roles } = this.tables;
     const all = !enabled || (user !== undefined && this.isRoot(user));
     const own = user === undefined ? undefined : users.get(user);
     const isShown = (name: string): boolean => all || own?.roles.includes(name) === true;
     return {
-      ...{ kind: 'auth-view', enabled, revision, all, salt: users.get(asked)?.salt ?? '' },
+      kind: 'auth-view',
+      enabled,
+      revision,
+      all,
       users: [...users]
         .filter(([name]) => all || name === user)
-        .map(([name, { roles: granted, salt, verifier }]) => ({
-          ...{ name, roles: granted, hasPassword: salt !== '' },
-          ...(secrets && all ? { salt, verifier } : { salt: '', verifier: '' }),
+        .map(([name, { roles: granted, verifier }]) => ({
+          name,
+          roles: granted,
+          hasPassword: verifier !== '',
+          verifier: secrets && all ? verifier : '',
         }))
         .sort(byName),
       roles: [...roles]
@@ -167,35 +191,33 @@ export class Auth {
 
   /** Returns the state after the change, or why it is refused. */
   changed(change: AuthChange): Auth | Refused {
-    const next = change.change === 'login' ? this.#login(change) : this.#change(change);
-    return 'kind' in next ? next : new Auth(next);
+    const tables = this.#changedTables(change);
+    if ('kind' in tables) return tables;
+    if (tables === this.tables) return this;
+    return new Auth({ ...tables, revision: tables.revision + 1 }, this.#loginsAfter(change));
   }
 
-  #login({ user, verifier, login }: AuthChange): AuthTables | Refused {
-    const { enabled, users, logins } = this.tables;
-    if (!enabled) return refusal.authDisabled();
-    const known = users.get(user);
-    if (known === undefined || known.verifier === '' || known.verifier !== verifier) {
-      return refusal.loginFailed();
-    }
-    const own = [...logins].filter(([, name]) => name === user);
-    const [oldest] = own.length < LOGINS_OF_USER_MAX ? logins : own;
-    const isFull = own.length >= LOGINS_OF_USER_MAX || logins.size >= LOGINS_MAX;
-    const kept = isFull && oldest !== undefined ? without(logins, oldest[0]) : logins;
-    return { ...this.tables, logins: new Map(kept).set(login, user) };
+  /** Begins the login of the log entry `index`. Returns why it is refused, or null. */
+  logIn({ user, digest, checkedAt }: LogIn, index: number): Refused | null {
+    if (!this.enabled) return refusal.authDisabled();
+    const known = this.tables.users.get(user);
+    if (known === undefined || known.passwordRevision > checkedAt) return refusal.loginFailed();
+    this.logins.add({ index, digest, user });
+    return null;
   }
 
-  #change(change: AuthChange): AuthTables | Refused {
-    const changed = this.#changedTables(change);
-    if ('kind' in changed || changed === this.tables) return changed;
-    return { ...changed, revision: this.tables.revision + 1 };
+  #loginsAfter({ change, user }: AuthChange): LoginTable {
+    if (change === 'disable') return new LoginTable();
+    const endsLogins = change === 'remove-user' || change === 'set-password';
+    return endsLogins ? this.logins.without(user) : this.logins;
   }
 
   /** Returns the present tables if there is nothing to change. */
   #changedTables(change: AuthChange): AuthTables | Refused {
     const { tables } = this;
     const { enabled, users } = tables;
-    const { user, role, salt, verifier } = change;
+    const { user, role, verifier } = change;
+    const passwordRevision = tables.revision + 1;
     const known = users.get(user);
     switch (change.change) {
       case 'enable':
@@ -203,13 +225,11 @@ export class Auth {
         if (!isRoot(users.get(ROOT))) return refusal.noRootRole();
         return enabled ? tables : { ...tables, enabled: true };
       case 'disable':
-        return enabled ? { ...tables, enabled: false, logins: new Map() } : tables;
+        return enabled ? { ...tables, enabled: false } : tables;
       case 'add-user':
         if (user === '') return refusal.emptyName('user');
         if (known !== undefined) return refusal.userExists(user);
-        return this.#withUser(user, { salt, verifier, roles: [] });
-      case 'login':
-        return tables;
+        return this.#withUser(user, { verifier, passwordRevision, roles: [] });
       case 'add-role':
       case 'remove-role':
       case 'grant-permission':
@@ -220,15 +240,11 @@ export class Auth {
     if (known === undefined) return refusal.noUser(user);
     const { roles } = known;
     switch (change.change) {
-      case 'remove-user': {
+      case 'remove-user':
         if (enabled && user === ROOT) return refusal.rootIsNeeded();
-        const logins = withoutLogins(tables.logins, user);
-        return { ...tables, users: without(users, user), logins };
-      }
-      case 'set-password': {
-        const logins = withoutLogins(tables.logins, user);
-        return { ...this.#withUser(user, { salt, verifier, roles }), logins };
-      }
+        return { ...tables, users: without(users, user) };
+      case 'set-password':
+        return this.#withUser(user, { verifier, passwordRevision, roles });
       case 'grant-role':
         if (role !== ROOT && !tables.roles.has(role)) return refusal.noRole(role);
         if (roles.includes(role)) return tables;
@@ -350,17 +366,10 @@ function without<Value>(map: ReadonlyMap<string, Value>, name: string): Readonly
   return rest;
 }
 
-function withoutLogins(
-  logins: ReadonlyMap<string, string>,
-  user: string,
-): ReadonlyMap<string, string> {
-  return new Map([...logins].filter(([, name]) => name !== user));
-}
-
 const MEMORY_OF_ENTRY = 300;
 
-function memoryOf({ users, roles, logins }: AuthTables): number {
-  let entries = users.size + roles.size + logins.size;
+function memoryOf({ users, roles }: AuthTables): number {
+  let entries = users.size + roles.size;
   for (const permissions of roles.values()) entries += permissions.length;
   return entries * MEMORY_OF_ENTRY;
 }

@@ -38,22 +38,22 @@ test('the keys come back as they were, under a revision that is raised', () => {
 
 test('users and roles come back, without their logins', () => {
   const store = new Store();
-  const nothing = { user: '', role: '', salt: '', verifier: '', login: '', permission: null };
+  const nothing = { user: '', role: '', verifier: '', permission: null };
   const changes: readonly Partial<AuthChange>[] = [
-    { change: 'add-user', user: 'root', salt: 's', verifier: 'v' },
+    { change: 'add-user', user: 'root', verifier: 'v' },
     { change: 'grant-role', user: 'root', role: 'root' },
     { change: 'enable' },
-    { change: 'login', user: 'root', verifier: 'v', login: 'digest' },
   ];
   for (const [at, each] of changes.entries()) {
     const operation = { kind: 'auth', ...nothing, ...each } as AuthChange;
     const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
     store.apply(at + 1, encodeCommand({ ...write, operation }));
   }
+  store.apply(4, encodeCommand({ kind: 'login', user: 'root', digest: 'digest', checkedAt: 4 }));
   const { lines } = restoredState([...store.lines()], 10);
   const { auth } = storeFrom(lines, 1);
   expect(store.auth.userOf('digest')).toBe('root');
-  expect(auth.tables).toEqual({ ...store.auth.tables, logins: new Map() });
+  expect(auth.contents()).toEqual({ tables: store.auth.tables, logins: [] });
   expect([auth.enabled, auth.isRoot('root')]).toEqual([true, true]);
 });
 

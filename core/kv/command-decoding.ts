@@ -102,6 +102,13 @@ function commandOf(members: Members): Command {
     const granted = countMember(lease, 'granted');
     return { kind: 'expire-lease', lease: countMember(lease, 'lease'), granted };
   }
+  const login = bodyOf(members, 'login');
+  if (login !== null) {
+    const [user, digest] = [textMember(login, 'user'), textMember(login, 'digest')];
+    return { kind: 'login', user, digest, checkedAt: countMember(login, 'checked') };
+  }
+  const idle = bodyOf(members, 'expire-login');
+  if (idle !== null) return { kind: 'expire-login', login: countMember(idle, 'login') };
   const expire = bodyOf(members, 'expire-session');
   if (expire === null) throw new Malformed('is of no kind that is known here');
   const session = countMember(expire, 'session');
@@ -143,8 +150,11 @@ function authChangeOf(body: Members): AuthChange {
   const text = (name: string): string => (body[name] === undefined ? '' : textMember(body, name));
   const permission = bodyOf(body, 'permission');
   return {
-    ...{ kind: 'auth', change, user: text('user'), role: text('role'), salt: text('salt') },
-    ...{ verifier: text('verifier'), login: text('login') },
+    kind: 'auth',
+    change,
+    user: text('user'),
+    role: text('role'),
+    verifier: text('verifier'),
     permission: permission && permissionOf(permission),
   };
 }

@@ -40,6 +40,12 @@ export function encodeCommand(command: Command): string {
       return `"expire-session":{"session":${command.session},"last":${command.lastActivity}}`;
     case 'expire-lease':
       return `"expire-lease":{"lease":${command.lease},"granted":${command.granted}}`;
+    case 'login': {
+      const [user, digest] = [JSON.stringify(command.user), JSON.stringify(command.digest)];
+      return `"login":{"user":${user},"digest":${digest},"checked":${command.checkedAt}}`;
+    }
+    case 'expire-login':
+      return `"expire-login":{"login":${command.login}}`;
     case 'member': {
       return `"member":{"node":${command.node},${memberTexts(command)}}`;
     }
@@ -92,7 +98,7 @@ function writeText(operation: WriteOperation): string {
 
 function authText({ change, permission, ...texts }: AuthChange): string {
   let text = `"auth":{"change":"${change}"`;
-  for (const name of ['user', 'role', 'salt', 'verifier', 'login'] as const) {
+  for (const name of ['user', 'role', 'verifier'] as const) {
     if (texts[name] !== '') text += `,"${name}":${JSON.stringify(texts[name])}`;
   }
   return permission === null ? `${text}}` : `${text},"permission":${permissionText(permission)}}`;

@@ -8,6 +8,8 @@ export {
   type RestoredHead,
 } from './backup.js';
 export { Auth, LOGIN_ENDED, ROOT, type User } from './auth.js';
+export type { Login, LoginTable } from './login-table.js';
+export * from './verifier.js';
 export { fromBase64, toBase64 } from './base64.js';
 export { fromBytes, fromText, shownKey, toBytes, toText } from './byte-string.js';
 export type { SnapshotCursor } from './snapshot-cursor.js';
@@ -21,7 +23,10 @@ export { RangeMap } from './range-map.js';
 export type { RangeCursor } from './range-cursor.js';
 export { productionRules, type StateRules } from './rules.js';
 export {
+  authDisabled,
   loginExpired,
+  loginFailed,
+  mayNotKeepLease,
   mayNotSeeLease,
   needsRoot,
   noLease,

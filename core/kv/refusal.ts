@@ -167,6 +167,11 @@ export function mayNotAttach(lease: number): Refused {
   return refused('permission-denied', message);
 }
 
+export function mayNotKeepLease(lease: number): Refused {
+  const message = `lease ${lease} has keys that this user may not write; use a user who may.`;
+  return refused('permission-denied', message);
+}
+
 export function mayNotEndLease(lease: number): Refused {
   const message = `lease ${lease} has keys that this user may not delete; use a user who may.`;
   return refused('permission-denied', message);

@@ -2,7 +2,7 @@
  * Reads the state at one moment, the marker, in slices, while writes continue. Keys are read at the revision of the
  * marker, and sessions through a view. The small tables are copied at the marker.
  */
-import type { Auth } from './auth.js';
+import type { AuthContents } from './auth.js';
 import { authLineCount, authLines } from './auth-lines.js';
 import { isTombstone, type Item } from './item.js';
 import { Malformed } from './json-members.js';
@@ -52,7 +52,7 @@ export interface MarkedState {
   readonly keys: number;
   readonly sessions: SessionsView;
   readonly leases: LeasesView;
-  readonly auth: Auth;
+  readonly auth: AuthContents;
   /** Ordered by id. */
   readonly members: readonly (readonly [number, Member])[];
   readonly formatLevel: number;

@@ -125,13 +125,10 @@ export class Store {
    * need not get into the log.
    */
   denialOf(write: Write): Refused | null {
-    const { session, sequence, operation } = write;
-    const { auth, sessions } = this.#state;
+    const { session, sequence } = write;
+    const { sessions } = this.#state;
     const wasAnswered = session !== 0 && sessions.get(session)?.answers.has(sequence) === true;
-    if (wasAnswered) return null;
-    const isLogin = operation.kind === 'auth' && operation.change === 'login';
-    const changed = isLogin ? auth.changed(operation) : null;
-    return changed !== null && 'kind' in changed ? changed : denialOf(this.#state, write);
+    return wasAnswered ? null : denialOf(this.#state, write);
   }
 
   get keyCount(): number {
@@ -239,6 +236,11 @@ export class Store {
         return DONE;
       case 'expire-session':
         return this.#expire(command.session, command.lastActivity);
+      case 'login':
+        return this.auth.logIn(command, index) ?? DONE;
+      case 'expire-login':
+        this.auth.logins.end(command.login);
+        return DONE;
       case 'member':
         return this.#record(command.node, command);
       case 'raise-format':
@@ -441,7 +443,7 @@ export class Store {
     const { revision, compacted, size: keys } = keyspace;
     const marked = {
       ...{ revision, compacted, keys, formatLevel: this.#formatLevel },
-      ...{ sessions: sessions.view(), leases: leases.view(), auth },
+      ...{ sessions: sessions.view(), leases: leases.view(), auth: auth.contents() },
       members: [...this.#members].sort(([a], [b]) => a - b),
     };
     const cursor = new SnapshotCursor(keyspace, marked, this.#forgetCursor);

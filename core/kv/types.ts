@@ -111,21 +111,28 @@ export const AUTH_CHANGES = [
   'remove-role',
   'grant-permission',
   'revoke-permission',
-  'login',
 ] as const;
 
-/** Changes users and roles (`auth.ts`), or logs in. Members that the change does not need are empty. */
+/** Changes users and roles (`auth.ts`). Members that the change does not need are empty. */
 export interface AuthChange {
   readonly kind: 'auth';
   readonly change: (typeof AUTH_CHANGES)[number];
   readonly user: string;
   readonly role: string;
-  readonly salt: string;
+  /** The bcrypt hash of the new password; empty: the user can't log in with one. */
   readonly verifier: string;
-  /** The digest of the token of a login. */
-  readonly login: string;
   /** For `revoke-permission`, only its range counts. */
   readonly permission: Permission | null;
+}
+
+/** Begins a login. Only the leader proposes it, after it has checked the password. */
+export interface LogIn {
+  readonly kind: 'login';
+  readonly user: string;
+  /** The digest of the token. */
+  readonly digest: string;
+  /** The revision of the users when the password was checked. The login is refused if the password is newer. */
+  readonly checkedAt: number;
 }
 
 /** What a write may contain. Only an `Operation` may be part of a transaction. */
@@ -138,14 +145,11 @@ export interface AuthView {
   readonly revision: number;
   /** It contains all users and roles: whoever asks has the role root, or authentication is not enabled. */
   readonly all: boolean;
-  /** That of the user who wants to log in. */
-  readonly salt: string;
   readonly users: readonly {
     readonly name: string;
     readonly roles: readonly string[];
     readonly hasPassword: boolean;
-    /** Empty unless they were asked for, for a backup. */
-    readonly salt: string;
+    /** Empty unless it was asked for, for a backup. */
     readonly verifier: string;
   }[];
   readonly roles: readonly {
@@ -276,6 +280,9 @@ export type Command =
   | { readonly kind: 'expire-session'; readonly session: number; readonly lastActivity: number }
   /** Ignored unless the lease still is the one that was granted by the entry `granted`. */
   | { readonly kind: 'expire-lease'; readonly lease: number; readonly granted: number }
+  | LogIn
+  /** `login`: the index of the entry that began it. */
+  | { readonly kind: 'expire-login'; readonly login: number }
   /** Records what is known of a member, so that an empty disk under a known id is noticed, and others find the node. */
   | ({ readonly kind: 'member'; readonly node: number } & Member)
   /** After this entry, the log and the state may use the forms of this format level. The level never decreases. */

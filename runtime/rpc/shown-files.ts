@@ -5,6 +5,7 @@
 import { constants } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { VERIFIER_CONTEXT_LENGTH, withoutVerifiers } from '../../core/call/hidden-verifiers.js';
 import type { DataFile, ReadFileResponse } from '../../proto/generated/relevo/v1/observe.js';
 
 /** The maximum size of one piece. */
@@ -65,7 +66,10 @@ export async function beginningOf(
   return { text: Buffer.concat(pieces).toString('utf8'), bytes };
 }
 
-/** Reads one piece; null if there is no such file. Follows no links. `length` 0: the largest piece. */
+/**
+ * Reads one piece; null if there is no such file. Follows no links. `length` 0: the largest piece. The hashes of passwords
+ * are replaced by asterisks.
+ */
 export async function readShownFile(
   directory: string,
   path: string,
@@ -81,8 +85,12 @@ export async function readShownFile(
     if (!status.isFile()) return null;
     const most = length === 0 ? PIECE_BYTES_MAX : Math.min(length, PIECE_BYTES_MAX);
     const wanted = Math.max(0, Math.min(most, status.size - offset));
-    const { bytesRead, buffer } = await file.read(Buffer.alloc(wanted), 0, wanted, offset);
-    return { data: buffer.subarray(0, bytesRead), bytes: status.size };
+    // The piece may begin within a hash.
+    const before = Math.min(offset, VERIFIER_CONTEXT_LENGTH);
+    const room = Buffer.alloc(before + wanted);
+    const { bytesRead } = await file.read(room, 0, room.length, offset - before);
+    const shown = withoutVerifiers(room.toString('latin1', 0, bytesRead));
+    return { data: Buffer.from(shown.slice(before), 'latin1'), bytes: status.size };
   } finally {
     await file.close();
   }

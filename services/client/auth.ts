@@ -7,11 +7,10 @@ import {
 } from '../../proto/generated/relevo/v1/kv.js';
 import { PLAIN_CALL, type Calls } from './calls.js';
 import { wireRange } from './operations.js';
-import { newSecret } from './password.js';
 import { decoded } from './results.js';
 import type { Access, Auth, AuthOptions, AuthStatus, KeySelector } from './types.js';
 
-const NOTHING = { user: '', role: '', salt: '', proof: new Uint8Array(), token: '' };
+const NOTHING = { user: '', role: '' };
 /** The user and the role that may do everything. */
 const ROOT = 'root';
 
@@ -49,22 +48,16 @@ export class AuthCalls implements Auth {
     return this.#change('disable', {});
   }
 
-  async addUser(user: string, password: string | null): Promise<void> {
-    return this.#change('add-user', {
-      user,
-      ...(password === null ? {} : await newSecret(password)),
-    });
+  addUser(user: string, password: string | null): Promise<void> {
+    return this.#change('add-user', { user, password: password ?? undefined });
   }
 
   removeUser(user: string): Promise<void> {
     return this.#change('remove-user', { user });
   }
 
-  async setPassword(user: string, password: string | null): Promise<void> {
-    return this.#change('set-password', {
-      user,
-      ...(password === null ? {} : await newSecret(password)),
-    });
+  setPassword(user: string, password: string | null): Promise<void> {
+    return this.#change('set-password', { user, password: password ?? undefined });
   }
 
   grantRole(user: string, role: string): Promise<void> {
@@ -94,7 +87,7 @@ export class AuthCalls implements Auth {
   }
 
   #view(secrets = false, kind: number = RequestKind.read): Promise<AuthViewResult> {
-    const value = { user: '', secrets };
+    const value = { secrets };
     const payload = Operation.encode({ kind: { $case: 'authView', value } }).finish();
     return this.#calls.call(kind, payload, PLAIN_CALL, (done) => decoded(done.payload, 'authView'));
   }

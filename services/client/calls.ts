@@ -3,6 +3,7 @@
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import {
+  ANONYMOUS,
   RequestKind,
   type Caller,
   type Reply,
@@ -47,7 +48,7 @@ interface Waiter {
 /** A caller that gets the messages of a long answer one at a time. */
 class Reader {
   /** Messages that `onMessage` has not got yet. */
-  readonly arrived: { readonly payload: Uint8Array; readonly isFirst: boolean }[] = [];
+  readonly arrived: Parameters<MessageReader>[] = [];
   /** `onMessage` is running. */
   isReading = false;
   /** The result, while messages before it are still being read. */
@@ -58,9 +59,13 @@ class Reader {
 
 /**
  * Takes a message of a long answer. `isFirst`: all earlier messages must be discarded. If it returns a promise, the next
- * message waits for it, and the other side is slowed down.
+ * message waits for it, and the other side is slowed down. `position`: for a call that continues after this message.
  */
-export type MessageReader = (payload: Uint8Array, isFirst: boolean) => unknown;
+export type MessageReader = (
+  payload: Uint8Array,
+  isFirst: boolean,
+  position: Uint8Array,
+) => unknown;
 
 export interface CallSettings {
   /** 0: the client's default timeout. */
@@ -73,6 +78,8 @@ export interface CallSettings {
   readonly onMessage?: MessageReader;
   /** For whom the call is made; absent: the user of this client. */
   readonly caller?: Caller;
+  /** The call continues after the message that had this position. */
+  readonly position?: Uint8Array | undefined;
 }
 
 export interface OpenWatch {
@@ -86,8 +93,14 @@ export interface OpenWatch {
 export interface UserLogin {
   /** Undefined while authentication is not enabled. */
   readonly token: string | undefined;
-  /** Calls `send` with the token. If the login has ended, it logs in again and repeats the call. */
-  with<Result>(send: (token: string | undefined) => Promise<Result>): Promise<Result>;
+  /**
+   * Calls `send` with the token. If the login has ended, it logs in again and repeats the call, at most `loginsMax` times.
+   * `requestId` not null: the write may have happened, and must be repeated under this id.
+   */
+  with<Result>(
+    send: (token: string | undefined, requestId: RequestId | null) => Promise<Result>,
+    loginsMax: number,
+  ): Promise<Result>;
 }
 
 export const PLAIN_CALL: CallSettings = Object.freeze({
@@ -96,6 +109,9 @@ export const PLAIN_CALL: CallSettings = Object.freeze({
   requestId: null,
   signal: undefined,
 });
+
+/** A new login can end at once, because the password is set again. */
+const LOGINS_OF_CALL_MAX = 3;
 
 /** The longest time that setTimeout can wait. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -139,9 +155,9 @@ export class Calls {
       send: (requests: Request[]) => {
         this.#link?.send(requests);
       },
-      message: (callId, number, payload) => {
+      message: (callId, number, payload, position) => {
         const waiter = this.#waiters.get(callId);
-        waiter?.reader?.arrived.push({ payload, isFirst: number === 0 });
+        waiter?.reader?.arrived.push([payload, number === 0, position]);
         if (waiter?.reader?.isReading === false) void this.#read(callId, waiter, waiter.reader);
       },
       settle: (callId, settlement) => this.#settle(callId, settlement),
@@ -164,9 +180,10 @@ export class Calls {
     if (login === null || settings.caller !== undefined) {
       return this.#call(kind, payload, settings, read);
     }
-    return login.with((token) =>
-      this.#call(kind, payload, Object.assign({}, settings, { caller: { token } }), read),
-    );
+    return login.with((token, earlier) => {
+      const own = { caller: { token }, requestId: earlier ?? settings.requestId };
+      return this.#call(kind, payload, Object.assign({}, settings, own), read);
+    }, LOGINS_OF_CALL_MAX);
   }
 
   #call<Result>(
@@ -175,11 +192,21 @@ export class Calls {
     settings: CallSettings,
     read: (done: Done) => Result,
   ): Promise<Result> {
-    const { timeoutMs, minRevision, requestId, signal, onMessage, caller } = settings;
+    const { timeoutMs, minRevision, requestId, signal, onMessage, caller, position } = settings;
     if (signal?.aborted) return Promise.reject(neverSent(requestId));
     const callId = (this.#lastCall += 1);
     const streams = onMessage !== undefined;
-    const call = { callId, kind, payload, caller, timeoutMs, minRevision, requestId, streams };
+    const call = {
+      callId,
+      kind,
+      payload,
+      caller,
+      position,
+      timeoutMs,
+      minRevision,
+      requestId,
+      streams,
+    };
     const reader = streams ? new Reader(onMessage) : null;
     const onAbort = signal ? this.#cancelOn(signal, callId) : null;
     // Last, so that a call is not sent if its settings throw.
@@ -202,17 +229,39 @@ export class Calls {
     this.#handle({ type: 'calls', calls });
   };
 
-  /** Begins a watch. `payload`: an encoded Operation. It ends with its signal, or when its next change is compacted. */
+  /**
+   * Begins a watch. `payload`: an encoded Operation. It ends with its signal, or when its next change is compacted.
+   * `caller` absent: the user of this client. If that login ends, the watch continues with a new one.
+   */
   watch(
     payload: Uint8Array,
     signal: AbortSignal,
     onMessage: MessageReader,
-    caller: Caller = { token: this.login?.token },
+    caller?: Caller,
   ): OpenWatch {
-    const callId = this.#lastCall + 1;
-    const settings = { ...PLAIN_CALL, signal, onMessage, caller };
+    const login = caller === undefined ? this.login : null;
+    let callId = 0;
+    let position: Uint8Array | undefined;
+    const take: MessageReader = (message, isFirst, after) => {
+      position = after;
+      return onMessage(message, isFirst, after);
+    };
+    const open = (by: Caller): Promise<Done> => {
+      callId = this.#lastCall + 1;
+      const settings = {
+        ...PLAIN_CALL,
+        signal,
+        onMessage: login === null ? onMessage : take,
+        caller: by,
+        position,
+      };
+      return this.#call(RequestKind.watch, payload, settings, (done) => done);
+    };
     return {
-      ended: this.#call(RequestKind.watch, payload, settings, (done) => done),
+      ended:
+        login === null
+          ? open(caller ?? ANONYMOUS)
+          : login.with((token) => open({ token }), Infinity),
       askProgress: () => this.#handle({ type: 'ask-progress', callId }),
     };
   }
@@ -289,7 +338,7 @@ export class Calls {
     const { arrived } = reader;
     try {
       for (let message = arrived.shift(); message !== undefined; message = arrived.shift()) {
-        await reader.onMessage(message.payload, message.isFirst);
+        await reader.onMessage(...message);
         this.#handle({ type: 'taken', callId });
       }
     } catch (error) {

@@ -9,7 +9,7 @@ export {
 } from './calls.js';
 export { ONCE } from './core/session-types.js';
 export { RelevoError } from './error.js';
-export { newSecret, newToken, proofOf } from './password.js';
+export { logIn } from './login.js';
 export { parseRequestId, type Done } from './results.js';
 export {
   encodeDelete,

@@ -2,16 +2,34 @@
 import { ANONYMOUS, RequestKind } from '../../core/call/frames.js';
 import { Operation } from '../../proto/generated/relevo/v1/kv.js';
 import { PLAIN_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
+import type { RequestId } from './core/session-types.js';
 import { RelevoError } from './error.js';
-import { newToken, proofOf } from './password.js';
-import { decoded } from './results.js';
+import { decoded, parseRequestId } from './results.js';
 import type { User } from './types.js';
 
 /** Explicitly no login, so that `Calls` adds none. */
 const WITHOUT_LOGIN: CallSettings = { ...PLAIN_CALL, caller: ANONYMOUS };
 
-/** With these errors, nothing has happened yet. */
 const LOGGED_OUT: ReadonlySet<string> = new Set(['not-authenticated', 'login-expired']);
+
+/**
+ * Resolves with the token of a new login; undefined: authentication is not enabled. Rejects with a RelevoError, which has the
+ * code `login-failed` if the name or the password is wrong.
+ */
+export async function logIn(
+  calls: Calls,
+  { name: user, password }: User,
+  settings: CallSettings,
+): Promise<string | undefined> {
+  const login = Operation.encode({ kind: { $case: 'login', value: { user, password } } }).finish();
+  try {
+    const done = await calls.call(RequestKind.login, login, settings, (result) => result);
+    return decoded(done.payload, 'login').token;
+  } catch (error) {
+    if (error instanceof RelevoError && error.code === 'auth-disabled') return undefined;
+    throw error;
+  }
+}
 
 export class Login implements UserLogin {
   readonly #user: User;
@@ -26,39 +44,32 @@ export class Login implements UserLogin {
 
   /** Rejects with the code `login-failed` if the name or the password is wrong. */
   renew(): Promise<void> {
-    this.#renewing ??= this.#logIn().finally(() => (this.#renewing = null));
+    this.#renewing ??= logIn(this.#calls, this.#user, WITHOUT_LOGIN)
+      .then((token) => void (this.token = token))
+      .finally(() => (this.#renewing = null));
     return this.#renewing;
   }
 
-  async with<Result>(send: (token: string | undefined) => Promise<Result>): Promise<Result> {
-    const { token } = this;
-    try {
-      return await send(token);
-    } catch (error) {
-      if (!(error instanceof RelevoError) || !LOGGED_OUT.has(error.code)) throw error;
+  async with<Result>(
+    send: (token: string | undefined, requestId: RequestId | null) => Promise<Result>,
+    loginsMax: number,
+  ): Promise<Result> {
+    let requestId: RequestId | null = null;
+    for (let logins = 0; ; logins++) {
+      const { token } = this;
+      try {
+        return await send(token, requestId);
+      } catch (error) {
+        if (!(error instanceof RelevoError) || !LOGGED_OUT.has(error.code)) throw error;
+        // An earlier attempt may have been carried out. Then only its id keeps the write from happening twice.
+        const isUnknown = error.outcome === 'unknown';
+        if (logins >= loginsMax || (isUnknown && !error.requestId)) throw error;
+        if (isUnknown) requestId = parseRequestId(error.requestId ?? '');
+        if (this.token !== token) continue;
+        await this.renew().catch((failure: unknown) => {
+          throw isUnknown ? error : failure;
+        });
+      }
     }
-    if (this.token === token) await this.renew();
-    return send(this.token);
-  }
-
-  async #logIn(): Promise<void> {
-    const { name: user, password } = this.#user;
-    const question = Operation.encode({
-      kind: { $case: 'authView', value: { user, secrets: false } },
-    }).finish();
-    const { enabled, salt } = await this.#calls.call(
-      RequestKind.read,
-      question,
-      WITHOUT_LOGIN,
-      (done) => decoded(done.payload, 'authView'),
-    );
-    this.token = undefined;
-    if (!enabled) return;
-    const token = newToken();
-    const proof = await proofOf(password, salt);
-    const value = { change: 'login', user, role: '', salt: '', proof, token };
-    const login = Operation.encode({ kind: { $case: 'authChange', value } }).finish();
-    await this.#calls.call(RequestKind.write, login, WITHOUT_LOGIN, () => undefined);
-    this.token = token;
   }
 }

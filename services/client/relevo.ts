@@ -104,7 +104,7 @@ export class Relevo implements RelevoClient {
     const calls = new Calls(endpoints, transport, timeoutMs);
     await calls.connect(timeoutMs, options.signal);
     const { token } = options;
-    if (token !== undefined) calls.login = { token, with: (send) => send(token) };
+    if (token !== undefined) calls.login = { token, with: (send) => send(token, null) };
     if (options.user !== undefined) {
       const login = new Login(options.user, calls);
       try {

@@ -389,8 +389,7 @@ export interface AuthStatus {
     readonly name: string;
     readonly roles: readonly string[];
     readonly hasPassword: boolean;
-    /** What a backup stores of the password; empty unless you ask for `secrets`. */
-    readonly salt: string;
+    /** The bcrypt hash of the password, for a backup; empty unless you ask for `secrets`. */
     readonly verifier: string;
   }[];
   readonly roles: readonly { readonly name: string; readonly permissions: readonly Permission[] }[];
@@ -405,7 +404,7 @@ export interface Auth {
   /** `rootPassword`: for the user root, if there is none yet. */
   enable(rootPassword?: string): Promise<void>;
   disable(): Promise<void>;
-  /** `password` null: the user can't log in with one. */
+  /** `password`: at most 72 bytes; null: the user can't log in with one. */
   addUser(user: string, password: string | null): Promise<void>;
   removeUser(user: string): Promise<void>;
   /** Ends all logins of the user. */

@@ -33,8 +33,8 @@ export interface User {
 
 /** Decides who may see the dashboard. */
 export interface Viewers {
-  /** `user` null: a viewer without a login. Rejects if the cluster does not answer. */
-  admits(user: User | null): Promise<boolean>;
+  /** `user` null: a viewer without a login. `address`: of the viewer. Rejects if the cluster does not answer. */
+  admits(user: User | null, address: string): Promise<boolean>;
 }
 
 export interface Backend {

@@ -187,6 +187,7 @@ export class RunningProxy {
     this.#server.addService(AdminService, adminService(this.#adminParts(askLeader)));
     this.#page = pageServer({
       ...{ config, log: this.#log.line, nameOf, held, transport, viewers: this.#nodes.viewers },
+      calls: this.#ownCalls,
       nodes: () => this.#nodes.list,
       ...{ identity: this.#identities.client, view: () => this.view() },
       cluster,

@@ -55,8 +55,7 @@ test('a user who may only read a prefix is refused everything else, everywhere',
   const ada = await callerFor('ada', 'pw');
   expect(await tried(MAY_READ, ada)).toEqual(all(MAY_READ, 'done'));
   expect(await tried(forbidden, ada)).toEqual(all(forbidden, 'refused'));
-  // The proxy itself refuses the dashboard, after a login.
-  expect(await refusedTo('ada')).toHaveLength(Object.keys(MAY_NOT).length);
+  expect(await refusedTo('ada')).toHaveLength(Object.keys(forbidden).length);
   expect(await refusedTo('ada')).toContain('delete "app/a"');
   expect(await refusedTo(undefined)).toContain('list files');
   const root = await callerFor('root', 'secret');

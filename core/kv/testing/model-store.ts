@@ -114,6 +114,11 @@ export class ModelStore {
       case 'raise-format':
         this.formatLevel = Math.max(this.formatLevel, command.level);
         return { kind: 'done' };
+      // The model has no users.
+      case 'login':
+        throw new Refusal('auth-disabled');
+      case 'expire-login':
+        return { kind: 'done' };
       case 'write':
         return this.#write(command);
     }

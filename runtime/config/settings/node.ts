@@ -157,6 +157,13 @@ export const NODE_SETTINGS = {
       'cannot recognise a repeated write of this client.',
     parser: parsers.duration(1_000, 3_600_000),
   }),
+  loginTimeoutMs: setting('LOGIN_TIMEOUT', {
+    default: '5m',
+    reason:
+      'A login ends when it was not used for this time, as in etcd. An open watch counts as a use. ' +
+      'Clients then log in again by themselves. Set it equally on all nodes.',
+    parser: parsers.duration(1_000, 86_400_000),
+  }),
   sessionsMax: setting('MAX_SESSIONS', {
     unit: 'number of sessions',
     default: '100000',

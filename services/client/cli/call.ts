@@ -64,7 +64,11 @@ export class Call {
 
   /** The token of the user; undefined: the settings name none. */
   async #login(): Promise<string | undefined> {
-    return this.settings.user === null ? undefined : (await this.client()).token;
+    if (this.settings.user === null) return undefined;
+    const client = await this.client();
+    // At the prompt, the login may have expired. Any call then logs in again.
+    await client.auth.status();
+    return client.token;
   }
 
   callOptions(): CallOptions {

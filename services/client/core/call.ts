@@ -49,7 +49,7 @@ export class Call implements OutgoingCall {
   begun = false;
   readonly isWatch: boolean;
   counts = false;
-  position: Uint8Array | undefined = undefined;
+  position: Uint8Array | undefined;
 
   /** It opens or uses the session of a proxy. */
   inProxySession: true | undefined = undefined;
@@ -66,6 +66,7 @@ export class Call implements OutgoingCall {
     this.kind = kind;
     this.payload = payload;
     this.caller = caller;
+    this.position = wanted.position;
     this.bytes = sizeOf(wanted);
     this.isWatch = kind === RequestKind.watch;
     this.minRevision = minRevision;

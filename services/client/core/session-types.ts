@@ -52,6 +52,8 @@ export interface NewCall {
   readonly kind: number;
   readonly payload: Uint8Array;
   readonly caller?: Caller | undefined;
+  /** The call continues after the message that had this position. */
+  readonly position?: Uint8Array | undefined;
   /** 0: the configured timeout. */
   readonly timeoutMs: number;
   readonly minRevision: number;
@@ -103,7 +105,7 @@ export interface SessionPorts {
    * A message of a long answer, but not the last one. Number 0 starts the answer, or starts it again: all earlier
    * messages must be discarded. The event `taken` must follow for each message. Only a few come before it.
    */
-  message?(callId: number, number: number, payload: Uint8Array): void;
+  message?(callId: number, number: number, payload: Uint8Array, position: Uint8Array): void;
   /** Called once for each call. */
   settle(callId: number, settlement: Settlement): void;
   /** Called after `close` or `abort`. No other port is called afterwards. */

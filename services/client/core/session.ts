@@ -265,7 +265,8 @@ export class ClientSession {
       return;
     }
     this.#outgoing.received(call, reply);
-    if (call.streams) this.#ports.message?.(call.callId, reply.number, reply.payload);
+    if (call.streams)
+      this.#ports.message?.(call.callId, reply.number, reply.payload, reply.position);
     else this.#grant(call);
   }
 

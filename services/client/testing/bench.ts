@@ -45,8 +45,8 @@ export class Bench {
       send: (requests) => {
         this.sent.push(...requests);
       },
-      message: (...message) => {
-        this.messages.push(message);
+      message: (callId, number, payload) => {
+        this.messages.push([callId, number, payload]);
       },
       settle: (callId: number, settlement: Settlement) => {
         if (this.settled.has(callId)) throw new Error(`call ${callId} was settled twice`);

@@ -17,6 +17,7 @@ function viewOf(appliedIndex: number, lastIndex: number): LeaderView {
     },
     history: { revision: 1, compactedRevision: 0, bytes: 0, room: Infinity },
     expiring: {
+      auth: { logins: { following: () => [], withIndex: () => undefined } },
       leases: () => [],
       leaseOf: () => undefined,
       sessions: (after) => (after < session.session ? [session] : []),

@@ -2,10 +2,19 @@ import {
   compaction,
   type Command,
   type LeaseView,
+  type Login,
   type SessionView,
 } from '../../../core/kv/index.js';
 import { SnapshotSchedule, type SnapshotLimits, type LogGrowth } from './snapshot-schedule.js';
-import { Expiry, leasesFor, sessionsFor, type LeaseTable, type SessionTable } from './expiry.js';
+import {
+  Expiry,
+  leasesFor,
+  loginsFor,
+  sessionsFor,
+  type LeaseTable,
+  type Logins,
+  type SessionTable,
+} from './expiry.js';
 
 export interface LeaderConfig {
   readonly snapshot: SnapshotLimits;
@@ -21,6 +30,17 @@ export interface LeaderConfig {
     readonly sparedMs: number;
   };
   readonly sessionTimeoutMs: number;
+  /** A login ends when it was not used for this time. Default: five minutes, as in etcd. */
+  readonly loginTimeoutMs?: number;
+}
+
+/**
+ * `reportMs`: how often a node tells the leader that a login is in use. `termMs`: how long the login lives after such a
+ * report. It is longer than the timeout, because the last use may be that much later than the last report.
+ */
+export function loginTimesOf({ loginTimeoutMs = 300_000 }: LeaderConfig) {
+  const reportMs = loginTimeoutMs / 10;
+  return { reportMs, termMs: loginTimeoutMs + reportMs };
 }
 
 /** The facts on which the leader bases its decisions. */
@@ -38,7 +58,7 @@ export interface LeaderView {
     /** Who compacts; undefined while authentication is not enabled. */
     readonly user?: string | undefined;
   };
-  readonly expiring: SessionTable & LeaseTable;
+  readonly expiring: SessionTable & LeaseTable & Logins;
 }
 
 export interface LeaderDecision {
@@ -54,11 +74,12 @@ const MARKS = 10;
 const SLACK = 1.25;
 
 /**
- * The periodic duties of a leader: it ends idle sessions and leases, compacts the history, and starts snapshots.
+ * The periodic duties of a leader: it ends idle sessions, leases and logins, compacts the history, and starts snapshots.
  */
 export class LeaderDuties {
   readonly sessions: Expiry<SessionTable, SessionView>;
   readonly leases: Expiry<LeaseTable, LeaseView>;
+  readonly logins: Expiry<Logins, Login>;
   /** When the next check is due, ms. */
   lookAt: number;
   readonly #config: LeaderConfig;
@@ -67,7 +88,7 @@ export class LeaderDuties {
   #compactingTo = 0;
   /** The newest revision at some times, the oldest first. */
   #marks: { readonly at: number; readonly revision: number }[] = [];
-  /** The last check proposed to end sessions or leases. Then `proposalsAccepted` or `proposalsRefused` must follow. */
+  /** The last check proposed to end sessions, leases or logins. Then `proposalsAccepted` or `proposalsRefused` must follow. */
   isEnding = false;
   /** The log index of the last such proposal, or a later one. */
   #endedAt = 0;
@@ -84,6 +105,7 @@ export class LeaderDuties {
     this.#config = config;
     this.sessions = new Expiry(sessionsFor(config.sessionTimeoutMs));
     this.leases = new Expiry(leasesFor(leaseTermMs));
+    this.logins = new Expiry(loginsFor(loginTimesOf(config).termMs));
     this.#snapshots = new SnapshotSchedule(config.snapshot, now);
     this.lookAt = now + LOOK_EVERY_MS;
   }
@@ -104,6 +126,7 @@ export class LeaderDuties {
   proposalsAccepted(): void {
     this.sessions.proposalsAccepted();
     this.leases.proposalsAccepted();
+    this.logins.proposalsAccepted();
   }
 
   /** The last proposals were rejected, so they will be due again. */
@@ -112,6 +135,7 @@ export class LeaderDuties {
     this.#compactingTo = 0;
     this.sessions.proposalsRefused();
     this.leases.proposalsRefused();
+    this.logins.proposalsRefused();
   }
 
   /**
@@ -123,7 +147,11 @@ export class LeaderDuties {
     this.isEnding = false;
     if (view.growth.appliedIndex < this.#endedAt) return [];
     const { expiring } = view;
-    const commands = [...this.sessions.due(expiring, now), ...this.leases.due(expiring, now)];
+    const commands = [
+      ...this.sessions.due(expiring, now),
+      ...this.leases.due(expiring, now),
+      ...this.logins.due(expiring, now),
+    ];
     this.isEnding = commands.length > 0;
     return commands;
   }

@@ -1,9 +1,9 @@
 /**
- * Finds the sessions and leases that nobody has used for longer than their time. All times come from the leader's own
+ * Finds the sessions, leases and logins that nobody has used for longer than their time. All times come from the leader's own
  * monotonic clock, so a new leader grants each a full term. Renewing is cheap, and the cost of a check does not depend
  * on their number.
  */
-import type { Command, LeaseView, SessionView } from '../../../core/kv/index.js';
+import type { Command, LeaseView, Login, LoginTable, SessionView } from '../../../core/kv/index.js';
 import { Heap, type HeapEntry } from '../../../core/call/heap.js';
 
 /** What expires, and where it is in the replicated state. */
@@ -52,6 +52,19 @@ export const leasesFor = (
     const isSame = table.leaseOf(lease)?.granted === granted;
     return isSame ? { kind: 'expire-lease', lease, granted } : null;
   },
+});
+
+/** The part of the replicated state that contains the logins. */
+export interface Logins {
+  readonly auth: { readonly logins: Pick<LoginTable, 'following' | 'withIndex'> };
+}
+
+export const loginsFor = (termMs: number): Kind<Logins, Login> => ({
+  idOf: ({ index }) => index,
+  termMs: () => termMs,
+  following: ({ auth }, last, max) => auth.logins.following(last?.index ?? 0, max),
+  end: ({ auth }, { index }) =>
+    auth.logins.withIndex(index) === undefined ? null : { kind: 'expire-login', login: index },
 });
 
 interface Term<Item> {

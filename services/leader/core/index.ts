@@ -1,4 +1,4 @@
-export { LeaderDuties } from './duties.js';
+export { LeaderDuties, loginTimesOf } from './duties.js';
 export {
   answerLeaseQuery,
   type LeaseAnswer,

@@ -1,5 +1,10 @@
 /** Validates a request before anything else is done with it. */
 import {
+  BCRYPT_COST_MAX,
+  BCRYPT_COST_MIN,
+  costOf,
+  fromText,
+  PASSWORD_BYTES_MAX,
   problemOf,
   type AuthChange,
   type Operation,
@@ -8,7 +13,14 @@ import {
   type WriteOperation,
 } from '../../../core/kv/index.js';
 import type { LeaseQuery } from '../../leader/core/index.js';
-import { MalformedPayload, type AuthQuery, type Payload, type PayloadCodec } from './ports.js';
+import {
+  MalformedPayload,
+  type AuthQuery,
+  type LoginRequest,
+  type NewPassword,
+  type Payload,
+  type PayloadCodec,
+} from './ports.js';
 
 /** The limits of one request, in bytes; `txnOperationsMax` counts operations. */
 export interface RequestLimits {
@@ -49,10 +61,17 @@ export function admitWrite(
   payload: Uint8Array,
   codec: PayloadCodec,
   limits: RequestLimits,
-): Admitted<WriteOperation> {
+): Admitted<WriteOperation | NewPassword> {
   const operation = decode(payload, codec);
   if (isPlain(operation)) return checked(operation, payload, limits);
   if (operation.kind === 'auth') return checkedAuth(operation, payload, limits);
+  if (operation.kind === 'new-password') {
+    const change = checkedAuth(operation.change, payload, limits);
+    if (change.kind === 'inadmissible') return change;
+    if (fromText(operation.password).length <= PASSWORD_BYTES_MAX) return operation;
+    const text = `the password is longer than the ${PASSWORD_BYTES_MAX} bytes that bcrypt uses; choose a shorter one.`;
+    return inadmissible('invalid', text);
+  }
   if (operation.kind === 'revoke' || operation.kind === 'compact') return operation;
   if (operation.kind !== 'grant') return misplaced(operation);
   const { ttl } = operation;
@@ -75,6 +94,20 @@ export function admitLeaseQuery(payload: Uint8Array, codec: PayloadCodec): Admit
   }
 }
 
+/** The same for a login. */
+export function admitLogin(payload: Uint8Array, codec: PayloadCodec): Admitted<LoginRequest> {
+  if (payload.length > LOGIN_BYTES_MAX) {
+    return tooLarge(
+      'login',
+      payload.length,
+      `${LOGIN_BYTES_MAX}`,
+      'Check the name and the password.',
+    );
+  }
+  const operation = decode(payload, codec);
+  return operation.kind === 'login' ? operation : misplaced(operation);
+}
+
 /** The same for a watch. */
 export function admitWatch(
   payload: Uint8Array,
@@ -93,16 +126,22 @@ export function admitWatch(
   return problem === null ? operation : inadmissible('invalid', problem);
 }
 
-/** Users, roles and salts have short names. */
+/** Users and roles have short names. */
 const NAME_LENGTH_MAX = 256;
+/** Enough for every name and password. */
+const LOGIN_BYTES_MAX = 2_048;
 
 function checkedAuth(
   change: AuthChange,
   payload: Uint8Array,
   { keyBytesMax, requestBytesMax }: RequestLimits,
 ): Admitted<AuthChange> {
-  const { user, role, salt, permission } = change;
-  const length = Math.max(user.length, role.length, salt.length);
+  const { user, role, verifier, permission } = change;
+  if (verifier !== '' && costOf(verifier) === null) {
+    const text = `the hashed password is not a bcrypt hash with a cost from ${BCRYPT_COST_MIN} to ${BCRYPT_COST_MAX} in base64; send one, or the password itself.`;
+    return inadmissible('invalid', text);
+  }
+  const length = Math.max(user.length, role.length);
   if (length > NAME_LENGTH_MAX) {
     const text = `a name has ${length} characters, the limit is ${NAME_LENGTH_MAX}. Use a shorter one.`;
     return inadmissible('too-large', text);

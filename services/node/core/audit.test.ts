@@ -1,5 +1,6 @@
 import { auditRecord } from './audit.js';
-import type { Payload } from './ports.js';
+
+type Payload = Parameters<typeof auditRecord>[0];
 
 const put: Payload = { kind: 'put', key: 'a', value: 'secret', lease: 0, returnPrevious: false };
 const remove = (key: string, end: string | null): Payload & { kind: 'delete' } => ({
@@ -22,7 +23,7 @@ test.each<[string, Payload, string]>([
     'grant-permission',
     {
       ...{ kind: 'auth', change: 'grant-permission', user: '', role: 'app' },
-      ...{ salt: 'salt', verifier: 'secret', login: 'secret' },
+      verifier: 'secret',
       permission: { key: 'a', end: 'b', access: 'read' },
     },
     'role app, read "a" to "b"',
@@ -45,4 +46,13 @@ test('puts and reads are in the log only if the user has no right to them', () =
   const gone = { kind: 'refused', code: 'revision-compacted', message: '' } as const;
   expect(auditRecord(range, 'ada', undefined, gone)).toBeNull();
   expect(auditRecord(put, '', undefined, DENIED)).toMatchObject({ user: undefined });
+});
+
+test('the line of a refused transaction is short, and names the key for which the right is missing', () => {
+  const success = Array.from({ length: 100 }, (_, at) => remove(`${at}`.repeat(999), null));
+  const refused = { ...DENIED, message: 'user "ada" may not write key "secret"' };
+  const txn: Payload = { kind: 'txn', compares: [], success, failure: [] };
+  const subject = auditRecord(txn, 'ada', undefined, refused)?.subject ?? '';
+  expect(subject).toContain('"secret"');
+  expect(subject.length).toBeLessThan(1_000);
 });

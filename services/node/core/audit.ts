@@ -2,9 +2,12 @@
  * What the audit log says about requests: acts of administrators, deletions, logins, and refusals for lack of a right. It has keys, but never
  * values. Without users, only their changes are in it.
  */
-import { LOGIN_ENDED, shownKey } from '../../../core/kv/index.js';
+import { LOGIN_ENDED, shownKey, toBase64, toText } from '../../../core/kv/index.js';
 import type { Command, KeyRange, Refused, WriteOperation } from '../../../core/kv/index.js';
-import type { AuditRecord, Payload, Ports } from './ports.js';
+import type { AuditRecord, LoginRequest, NewPassword, Payload, Ports } from './ports.js';
+
+/** Never has a password. */
+type Audited = Exclude<Payload, LoginRequest | NewPassword>;
 
 /** Refusals for other reasons, such as a compacted revision, are no matter of rights. */
 const ABOUT_RIGHTS: ReadonlySet<string> = new Set([
@@ -13,19 +16,20 @@ const ABOUT_RIGHTS: ReadonlySet<string> = new Set([
 
 export const isAboutRights = (code: string): boolean => ABOUT_RIGHTS.has(code);
 
-const RANGES_MAX = 10;
+/** For a transaction that was refused. One that was done is listed completely, so that no key can hide behind others. */
+const REFUSED_RANGES_MAX = 10;
 
 /** Null: the log says nothing about this request. `refused`: null if it was done. */
 export function auditRecord(
-  operation: Payload,
+  operation: Audited,
   user: string | undefined,
   address: string | undefined,
   refused: Refused | null,
 ): AuditRecord | null {
   if (refused !== null && !isAboutRights(refused.code)) return null;
   if (refused === null && !isAudited(operation)) return null;
-  const act = operation.kind === 'auth' ? operation.change : operation.kind;
-  const subject = subjectOf(operation);
+  const act = actOf(operation);
+  const subject = subjectOf(operation, refused);
   const known = user === LOGIN_ENDED ? undefined : user;
   return { act, subject, user: known, address, refusal: refused?.code };
 }
@@ -42,14 +46,44 @@ export function auditWrite(
   if (record !== null) audit?.(record);
 }
 
-function isAudited(operation: Payload): boolean {
+/** A leader has proposed the command, and will not learn whether it is carried out. */
+export function auditUnknown(
+  { audit }: Pick<Ports, 'audit'>,
+  command: Command,
+  address: string | undefined,
+): void {
+  if (command.kind !== 'write' || audit === undefined) return;
+  auditWrite({ audit: (record) => audit({ ...record, isUnknown: true }) }, command, address, null);
+}
+
+/** `refused`: null if the user has logged in. */
+export function loginRecord(
+  name: string,
+  address: string | undefined,
+  refused: Refused | null,
+): AuditRecord {
+  const user = refused === null ? name : undefined;
+  return { act: 'login', subject: `user ${name}`, user, address, refusal: refused?.code };
+}
+
+function actOf(operation: Audited): string {
+  if (operation.kind === 'auth') return operation.change;
+  if (operation.kind !== 'auth-view') return operation.kind;
+  return operation.purpose ?? (operation.secrets ? 'read password hashes' : operation.kind);
+}
+
+function isAudited(operation: Audited): boolean {
+  if (operation.kind === 'auth-view') return operation.secrets;
   if (operation.kind === 'txn') {
     return [...operation.success, ...operation.failure].some(isAudited);
   }
   return ['delete', 'revoke', 'compact', 'auth'].includes(operation.kind);
 }
 
-function subjectOf(operation: Payload): string {
+function subjectOf(operation: Audited, refused: Refused | null): string {
+  // Everybody can cause refusals, so their lines are short.
+  const rangeText = (range: KeyRange): string =>
+    textOf(range, refused === null ? wholeKey : shownKey);
   switch (operation.kind) {
     case 'auth': {
       const { user, role, permission } = operation;
@@ -65,10 +99,14 @@ function subjectOf(operation: Payload): string {
       return `lease ${operation.lease}`;
     case 'txn': {
       const ranges = changedBy(operation);
-      const more = ranges.length > RANGES_MAX ? `, and ${ranges.length - RANGES_MAX} more` : '';
-      return ranges.slice(0, RANGES_MAX).map(rangeText).join(', ') + more;
+      if (refused === null) return ranges.map(rangeText).join(', ');
+      const rest = ranges.length - REFUSED_RANGES_MAX;
+      const listed = ranges.slice(0, REFUSED_RANGES_MAX).map(rangeText).join(', ');
+      // The message names the key for which the right is missing.
+      return `${listed}${rest > 0 ? `, and ${rest} more` : ''} (${refused.message})`.trim();
     }
     case 'put':
+      return rangeText({ key: operation.key, end: null });
     case 'range':
     case 'delete':
     case 'watch':
@@ -94,13 +132,12 @@ function changedBy(operation: WriteOperation): KeyRange[] {
   }
 }
 
-function rangeText({
-  key,
-  end = null,
-}: {
-  readonly key: string;
-  readonly end?: string | null;
-}): string {
-  if (end === null) return shownKey(key);
-  return `${shownKey(key)} to ${end === '\0' ? 'the end' : shownKey(end)}`;
+function textOf({ key, end }: KeyRange, keyText: (key: string) => string): string {
+  if (end === null) return keyText(key);
+  return `${keyText(key)} to ${end === '\0' ? 'the end' : keyText(end)}`;
+}
+
+function wholeKey(key: string): string {
+  const text = toText(key);
+  return text === null ? `${toBase64(key)} (base64)` : JSON.stringify(text);
 }

@@ -1,5 +1,6 @@
 /** The ports of a replica, and the events that it handles. The node process and the simulator implement them. */
 import type {
+  AuthChange,
   AuthResult,
   AuthView,
   CompactResult,
@@ -13,6 +14,7 @@ import type {
 } from '../../../core/kv/index.js';
 import type { LeaseAnswer, LeaseQuery } from '../../leader/core/index.js';
 import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
+import type { Purpose } from '../../../core/call/purposes.js';
 import type { MoreRequests } from '../../../core/call/request-log.js';
 import type { NodeState, Reply, Request } from '../../../core/call/frames.js';
 import type { Disk, DiskCompletion } from '../../../core/storage/index.js';
@@ -47,16 +49,30 @@ export class MalformedPayload extends Error {
   override readonly name = 'MalformedPayload';
 }
 
-/** Asks for users and roles. `user`: who wants to log in, and needs the salt. */
+/** Asks for users and roles. */
 export interface AuthQuery {
   readonly kind: 'auth-view';
-  readonly user: string;
+  /** Not null: asks only whether the caller has the right for this. */
+  readonly purpose: Purpose | null;
   /** For a backup. */
   readonly secrets: boolean;
 }
 
+export interface LoginRequest {
+  readonly kind: 'login';
+  readonly user: string;
+  readonly password: string;
+}
+
+/** A change with a password that is not hashed yet. It is no `WriteOperation`, so it can't enter the log. */
+export interface NewPassword {
+  readonly kind: 'new-password';
+  readonly change: AuthChange;
+  readonly password: string;
+}
+
 /** What a request may contain. */
-export type Payload = WriteOperation | LeaseQuery | Watch | AuthQuery;
+export type Payload = WriteOperation | LeaseQuery | Watch | AuthQuery | LoginRequest | NewPassword;
 /** How far a long range or a watch was sent (kv.proto, Position). A watch uses only `revision` and `nextKey`. */
 export type Position = RangeProgress;
 export type PayloadResult =
@@ -67,7 +83,8 @@ export type PayloadResult =
   | AuthResult
   | LeaseAnswer
   | WatchResult
-  | AuthView;
+  | AuthView
+  | { readonly kind: 'login'; readonly token: string };
 
 /** Decodes operations and encodes results; in production with protobuf. */
 export interface PayloadCodec {
@@ -79,6 +96,35 @@ export interface PayloadCodec {
   decodePosition(position: Uint8Array): Position;
   /** With this, the state can recognise a token without storing it. */
   digest(token: string): string;
+}
+
+export type PasswordJob = { readonly id: number; readonly password: string } & (
+  | { readonly kind: 'hash' }
+  | {
+      readonly kind: 'check';
+      /** Empty: there is no such user, or it has no password. */
+      readonly verifier: string;
+      /** Every wrong password must take as long as a hash of this cost. So the time does not show which users exist. */
+      readonly failureCost: number;
+    }
+);
+
+export interface PasswordResult {
+  readonly id: number;
+  /** The new hash, or the one that matches; null: the password is wrong, or the job has failed. */
+  readonly verifier: string | null;
+  /** Why the job could not be done; null: it was done. */
+  readonly failure: string | null;
+}
+
+/** Runs bcrypt outside the event loop. */
+export interface Passwords {
+  /** How many jobs may run at the same time. */
+  readonly parallel: number;
+  /** Exactly one event `password` follows. */
+  submit(job: PasswordJob): void;
+  /** A random text that nobody can guess. */
+  newToken(): string;
 }
 
 /** A line of the audit log. */
@@ -93,6 +139,8 @@ export interface AuditRecord {
   readonly address: string | undefined;
   /** Why it was refused; undefined: it was done. */
   readonly refusal: string | undefined;
+  /** The node lost the leadership before it knew the outcome. */
+  readonly isUnknown?: true;
 }
 
 /** An event for logs, metrics and the dashboard. Single requests are not reported unless they fail. */
@@ -147,6 +195,8 @@ export interface Ports {
   readonly codec: PayloadCodec;
   /** A random number below 2^48 that nobody can guess. Absent: the ids of sessions are not secret. */
   secret?(): number;
+  /** Absent: nobody can set a password, or log in. */
+  readonly passwords?: Passwords;
   /** Absent: there is no audit log. */
   audit?(record: AuditRecord): void;
   report(report: Report): void;
@@ -165,6 +215,9 @@ export type ReplicaEvent =
       readonly address?: string;
       readonly requests: readonly Request[];
     }
+  | { readonly type: 'password'; readonly result: PasswordResult }
+  /** A call for operators has this token. */
+  | { readonly type: 'login-used'; readonly token: string }
   | { readonly type: 'connection-closed'; readonly connection: ConnectionId }
   /** A peer has sent its greeting. `hasHistory`: its log is not empty. */
   | {

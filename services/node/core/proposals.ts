@@ -84,7 +84,7 @@ export function takePending(proposals: Proposals): Origin[] {
 }
 
 /** Removes all proposals in the log. Returns their requests, whose outcome is now unknown. */
-export function takeInLog(proposals: Proposals): Origin[] {
+export function takeInLog(proposals: Proposals): Proposed[] {
   const origins = proposals.inLog.values();
   proposals.opening -= origins.filter(opensSession).length;
   proposals.inLog.clear();

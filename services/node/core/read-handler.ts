@@ -3,10 +3,7 @@
  * answers are sent in parts. Each read gets exactly one answer, unless its connection is closed.
  */
 import {
-  loginExpired,
   mayNotSeeLease,
-  notAuthenticated,
-  ROOT,
   unitsOf,
   type OperationResult,
   type RangeResult,
@@ -24,8 +21,9 @@ import {
 import { admitRead, admitLeaseQuery, admitWatch } from './admission.js';
 import { bytesOfPairs, LongRanges, STALLED_MS, type LongRead } from './long-ranges.js';
 import { auditRecord } from './audit.js';
-import type { ConnectionId, Ports } from './ports.js';
+import type { AuthQuery, ConnectionId, Ports } from './ports.js';
 import { resume } from './positions.js';
+import { denialOfRead } from './read-rights.js';
 import { ReadShares } from './read-shares.js';
 import { userOf } from './users.js';
 import { Reads, type WaitingRead } from './reads.js';
@@ -43,8 +41,6 @@ import type { WatchMessage, WatchRead } from './watch-feed.js';
 import { Watches } from './watches.js';
 
 const ASK_AGAIN_MS = 20;
-/** 16 bytes in hexadecimal (AuthChangeRequest.salt in kv.proto). */
-const SALT_LENGTH = 32;
 /** A larger answer is sent in parts, in turn with others. */
 const ANSWER_BYTES_MAX = 256 * 1024;
 /** After this much work for replies in one event, further ranges are also sent in parts. */
@@ -378,21 +374,9 @@ export class ReadHandler {
   }
 
   /** Why the user who sent this may not read it, or null. */
-  #denied({ operation, caller }: WaitingRead, { auth }: Store): Refused | null {
-    if (!auth.enabled) return null;
-    const user = this.#userOf(caller, auth);
-    const nobody = caller.token === undefined ? notAuthenticated : loginExpired;
-    switch (operation.kind) {
-      // Who wants to log in asks for the salt. The answer has only what the user may see.
-      case 'auth-view':
-        return user === undefined && caller.token !== undefined ? loginExpired() : null;
-      case 'keep-alive':
-      case 'list':
-      case 'time-to-live':
-        return user === undefined ? nobody() : null;
-      default:
-        return user === undefined ? nobody() : auth.problemOf(user, operation);
-    }
+  #denied(read: WaitingRead, store: Store): Refused | null {
+    const { auth } = store;
+    return auth.enabled ? denialOfRead(read, this.#userOf(read.caller, auth), store) : null;
   }
 
   /** A lease may be seen by those who may read its keys. */
@@ -432,21 +416,31 @@ export class ReadHandler {
   #answerWhole(read: WaitingRead, store: Store): void {
     const { operation } = read;
     if (operation.kind === 'auth-view') {
-      const { auth } = store;
-      const { user, secrets } = operation;
-      const view = auth.viewFor(this.#userOf(read.caller, auth), user, secrets);
-      const salt = view.salt || this.#saltOfNobody(user, auth);
-      this.#replies.other(read, { ...view, salt });
+      this.#answerAboutUsers(read, operation, store);
     } else if (!isAboutLeases(operation) && operation.kind !== 'watch') {
       this.#reply(read, store.read(operation));
     }
   }
 
-  /** Always the same for a name, so that nobody can find out which users exist. */
-  #saltOfNobody(name: string, { tables }: Store['auth']): string {
-    if (name === '') return '';
-    const secret = tables.users.get(ROOT)?.verifier ?? '';
-    return this.#ports.codec.digest(`${secret} ${name}`).slice(0, SALT_LENGTH);
+  #answerAboutUsers(read: WaitingRead, query: AuthQuery, { auth }: Store): void {
+    if (query.purpose !== null) {
+      const { enabled, revision } = auth.tables;
+      const view = {
+        kind: 'auth-view',
+        enabled,
+        revision,
+        all: false,
+        users: [],
+        roles: [],
+      } as const;
+      this.#replies.other(read, view);
+      return;
+    }
+    const user = this.#userOf(read.caller, auth);
+    const view = auth.viewFor(user, query.secrets);
+    const record = view.all ? auditRecord(query, user, read.caller.address, null) : null;
+    if (record !== null) this.#ports.audit?.(record);
+    this.#replies.other(read, view);
   }
 
   #reply(read: WaitingRead, result: OperationResult | Refused): void {

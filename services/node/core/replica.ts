@@ -237,6 +237,12 @@ export class Replica {
         this.#backlog.delete(event.connection);
         handler.connectionClosed(event.connection);
         return;
+      case 'password':
+        handler.passwords.finished(event.result, this.#requestContext(), this.#now);
+        return;
+      case 'login-used':
+        handler.logins.used(event.token, this.#requestContext(), this.#now);
+        return;
       case 'peer-greeted':
         this.#greeted(event);
         return;
@@ -349,6 +355,9 @@ export class Replica {
     const { raft, requests: handler } = this.#parts;
     if (this.#now >= raft.deadline()) this.#step({ type: 'tick' });
     handler.tick(this.#now);
+    const { passwords, logins } = handler;
+    if (this.#now >= passwords.deadline) passwords.tick(this.store.auth, this.#now);
+    if (this.#now >= logins.deadline) logins.tick(this.#requestContext(), this.#now);
     performDuties(this.#parts, this.#config, this.#now);
   }
 

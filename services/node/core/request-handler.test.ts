@@ -161,7 +161,7 @@ test('R33 a broken stream makes unknown what is with that peer, and nothing else
 
 test('in a cluster with users, nobody can guess the id of a session', () => {
   const store = new Store();
-  const nothing = { user: 'root', role: 'root', salt: 's', verifier: 'v', login: '' };
+  const nothing = { user: 'root', role: 'root', verifier: 'v' };
   store.apply(1, encodeCommand({ kind: 'open-session' }));
   for (const change of ['add-user', 'grant-role', 'enable'] as const) {
     const operation = { kind: 'auth', change, ...nothing, permission: null } as const;

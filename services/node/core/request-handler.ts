@@ -14,16 +14,18 @@ import {
   ANONYMOUS,
   awaitsReply,
   RequestKind,
-  timeoutOf,
   type Caller,
   type Reply,
   type Request,
 } from '../../../core/call/frames.js';
 import { OpenSessions, SessionOwner } from '../../../core/call/open-sessions.js';
 import { admitWrite } from './admission.js';
-import { auditWrite } from './audit.js';
+import { auditUnknown, auditWrite } from './audit.js';
 import type { Burst } from './backlog.js';
 import type { ConnectionId, Ports, Report } from './ports.js';
+import { forward, type ForwardParts } from './forward.js';
+import { LoginUses, USE_REPORT } from './login-uses.js';
+import { PasswordChecks } from './password-checks.js';
 import { PostponedWrites } from './postponed-writes.js';
 import {
   addProposal,
@@ -58,8 +60,11 @@ export class RequestHandler {
   readonly proposals = noProposals();
   readonly reads: ReadHandler;
   readonly replies: Replies;
+  readonly passwords: PasswordChecks;
+  readonly logins: LoginUses;
   readonly #failedWrites: RequestLog<Extract<Report, { readonly type: 'request' }>>;
   readonly #forwarding: Forwarding<Origin>;
+  readonly #forwardParts: ForwardParts;
   readonly #sessionRequests: SessionRequests;
   readonly #postponed = new PostponedWrites();
   /** The sessions of directly connected clients. Proxies count those of their clients themselves. */
@@ -75,6 +80,15 @@ export class RequestHandler {
     this.#figures = figures;
     this.replies = new Replies(config.nodeId, ports);
     this.reads = new ReadHandler(config, ports, figures, this.replies, this.#rules);
+    this.logins = new LoginUses(config.leader, ports, () => this.reads.watches.tokens());
+    this.passwords = new PasswordChecks({
+      ports,
+      replies: this.replies,
+      timeoutMs: config.readTimeoutMs,
+      propose: (login, origin, address) => this.#propose(login, origin, address),
+      request: (...request) => this.request(...request),
+      noteRefused: (origin, code) => this.#noteFailed(origin, 'refused', code),
+    });
     this.#failedWrites = new RequestLog((report) => ports.report(report));
     this.#sessionRequests = new SessionRequests({
       config,
@@ -87,6 +101,7 @@ export class RequestHandler {
       noteRefused: (origin, code) => this.#noteFailed(origin, 'refused', code),
     });
     this.#forwarding = new Forwarding((config.seed >>> 0) * IDS_PER_INCARNATION + 1);
+    this.#forwardParts = { config, ports, replies: this.replies, forwarding: this.#forwarding };
   }
 
   get waiting(): number {
@@ -96,7 +111,8 @@ export class RequestHandler {
   }
 
   get deadline(): number {
-    return this.reads.isActive ? Math.min(this.#expireAt, this.reads.deadline) : this.#expireAt;
+    const own = Math.min(this.#expireAt, this.passwords.deadline, this.logins.deadline);
+    return this.reads.isActive ? Math.min(own, this.reads.deadline) : own;
   }
 
   /** Handles a request from a client or a proxy that is connected to this node. */
@@ -122,7 +138,11 @@ export class RequestHandler {
   }
 
   #route(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
-    const { id, session, sequence } = request;
+    const { id, session, sequence, caller } = request;
+    if (caller?.token !== undefined) {
+      if (request.kind !== RequestKind.login) this.logins.used(caller.token, context, now);
+      if (connection < 0 && id === USE_REPORT) return;
+    }
     if (request.kind === RequestKind.grant) {
       this.reads.grant(connection, id, request.credit);
     } else if (request.kind === RequestKind.cancel) {
@@ -144,8 +164,8 @@ export class RequestHandler {
       this.reads.watch(connection, request, now);
     } else if (context.role === 'leader') {
       this.#write({ connection, id, session, sequence }, request, context, now);
-    } else {
-      this.#forward(connection, request, context.leader, now);
+    } else if (forward(this.#forwardParts, connection, request, context.leader, now)) {
+      this.#figures.forwarded++;
     }
   }
 
@@ -170,6 +190,7 @@ export class RequestHandler {
 
   connectionClosed(connection: ConnectionId): void {
     this.reads.forget(connection);
+    this.passwords.forget(connection);
     this.#owners.delete(connection);
   }
 
@@ -206,6 +227,10 @@ export class RequestHandler {
     endProposal(this.proposals, index);
     if (result === null) return;
     const { command } = proposed;
+    if (command.kind === 'login') {
+      this.passwords.applied(proposed, command, result);
+      return;
+    }
     if (command.kind === 'close-session') duties?.sessions.ended(command.session);
     const refused = result.kind === 'refused' ? result : null;
     if (refused !== null) this.#noteFailed(proposed, 'refused', refused.code);
@@ -242,20 +267,17 @@ export class RequestHandler {
 
   leadershipLost(): void {
     const message = `${this.#config.name} does not lead any more; send it again.`;
-    for (const { origin } of this.#postponed.take()) {
-      this.replies.notDone(origin, 'not-leader', message);
-    }
+    for (const origin of this.#takeWaiting()) this.replies.notDone(origin, 'not-leader', message);
     if (!this.#rules.forgetsProposals()) return;
-    this.#unknown(takeInLog(this.proposals), 'this node lost the leadership meanwhile.');
+    this.#unknown(this.#takeInLog(), 'this node lost the leadership meanwhile.');
   }
 
   /** The storage failed: answers all pending requests. */
   failed(message: string): void {
-    const postponed = this.#postponed.take().map(({ origin }) => origin);
-    for (const origin of [...postponed, ...takePending(this.proposals)]) {
+    for (const origin of [...this.#takeWaiting(), ...takePending(this.proposals)]) {
       this.replies.notDone(origin, 'stopping', message);
     }
-    this.#unknown(takeInLog(this.proposals), message);
+    this.#unknown(this.#takeInLog(), message);
     this.#unknown(this.#forwarding.take(), message);
     this.reads.abandon(message);
   }
@@ -265,6 +287,18 @@ export class RequestHandler {
     if (this.reads.shares.reads + this.#forwarding.pending.size === 0) this.#expireAt = Infinity;
     else if (this.#expireAt === Infinity) this.#expireAt = now + EXPIRE_EVERY_MS;
     if (this.replies.count > 0) this.#sendReplies();
+  }
+
+  /** Removes the requests that are not proposed yet. */
+  #takeWaiting(): Origin[] {
+    return [...this.#postponed.take().map(({ origin }) => origin), ...this.passwords.takeAll()];
+  }
+
+  /** The next leader may still commit these proposals, and it does not know their clients. */
+  #takeInLog(): Origin[] {
+    const proposals = takeInLog(this.proposals);
+    for (const { command, address } of proposals) auditUnknown(this.#ports, command, address);
+    return proposals;
   }
 
   #sendReplies(): void {
@@ -282,34 +316,6 @@ export class RequestHandler {
     }
   }
 
-  /** Forwards the request to the leader. A request that was already forwarded once is rejected instead. */
-  #forward(connection: ConnectionId, request: Request, leader: NodeId | null, now: number): void {
-    if (leader === null) {
-      const message = 'an election is under way; send it again in a moment.';
-      this.replies.notDone({ connection, id: request.id }, 'no-leader', message);
-    } else if (connection < 0) {
-      const message = `${this.#config.name} does not lead any more; node ${leader} does.`;
-      this.replies.notDone({ connection, id: request.id }, 'not-leader', message, leader);
-    } else {
-      const { id, session, sequence } = request;
-      this.#sendOn({ connection, id, session, sequence }, request, leader, now);
-    }
-  }
-
-  #sendOn(origin: Origin, request: Request, leader: NodeId, now: number): void {
-    const id = this.#forwarding.nextId;
-    if (!this.#ports.network.send(leader, { type: 'forward-request', id, request })) {
-      const message =
-        `${this.#config.name} can't reach node ${leader}, which leads, at the moment; send it again, ` +
-        'or to that node.';
-      this.replies.notDone(origin, 'no-leader', message);
-      return;
-    }
-    this.#figures.forwarded++;
-    const dueAt = now + timeoutOf(request, this.#config.readTimeoutMs);
-    this.#forwarding.sent(origin, leader, dueAt);
-  }
-
   /** On the leader: proposes requests that change the state, and renews sessions. */
   #write(origin: Origin, request: Request, context: RequestContext, now: number): void {
     switch (request.kind) {
@@ -324,11 +330,15 @@ export class RequestHandler {
       case RequestKind.lease:
         this.reads.leases(origin.connection, request, now);
         return;
+      case RequestKind.login:
+        if (context.caughtUp) this.passwords.logIn(origin, request, context.store.auth, now);
+        else this.#postpone(origin, request);
+        return;
       default:
         this.replies.refused(origin, {
           code: 'unknown-kind',
           message:
-            `request kind ${request.kind} is not known here (1 to 10 are); ` +
+            `request kind ${request.kind} is not known here (1 to 11 are); ` +
             'is the client newer than this node?',
         });
     }
@@ -360,7 +370,12 @@ export class RequestHandler {
       this.#postpone(origin, request);
       return;
     }
-    const admitted = operation.kind === 'grant' ? this.#longEnough(operation) : operation;
+    const admitted =
+      operation.kind === 'new-password'
+        ? { ...operation.change, verifier: this.passwords.verifierOf(request) ?? '' }
+        : operation.kind === 'grant'
+          ? this.#longEnough(operation)
+          : operation;
     const command = {
       kind: 'write',
       session,
@@ -376,12 +391,15 @@ export class RequestHandler {
     if (foreign === null) this.#sessionRequests.renew(session, context, now);
     // While entries are left to apply, one of them may change the rights, or be this write itself.
     const denied = foreign ?? (context.unapplied === 0 ? store.denialOf(write) : null);
-    if (denied === null) {
-      this.#propose(write, origin, caller.address);
-      return;
-    }
-    auditWrite(this.#ports, write, caller.address, denied);
-    this.replies.refused(origin, denied);
+    if (denied !== null) {
+      auditWrite(this.#ports, write, caller.address, denied);
+      this.replies.refused(origin, denied);
+    } else if (
+      operation.kind === 'new-password' &&
+      this.passwords.verifierOf(request) === undefined
+    ) {
+      this.passwords.hash(origin, request, operation.password, store.auth, now);
+    } else this.#propose(write, origin, caller.address);
   }
 
   /** Who sends the request; undefined: nobody. Null: the entries that are left may have the login, or its end. */

@@ -1,5 +1,6 @@
 /** What a node tells others about itself: its state for proxies, and its complete status for display. */
 import { NodeRole, type NodeState } from '../../../core/call/frames.js';
+import { withoutVerifiers } from '../../../core/call/hidden-verifiers.js';
 import { PROGRAM } from '../../../core/call/versions.js';
 import { logIndex, type Entry, type Raft, type Role } from '../../../core/raft/index.js';
 import type {
@@ -170,7 +171,7 @@ function cellOf({ index, term, body }: Entry): LogCell {
  * entries, and decoding large values each time would be slow.
  */
 function commandText(text: string): string {
-  const start = text.slice(0, TEXT_READ);
+  const start = withoutVerifiers(text.slice(0, TEXT_READ));
   const [, key, value] =
     /^"put":\{"key":"((?:[^"\\]|\\.)*)","value":"((?:[^"\\]|\\.)*)/.exec(start) ?? [];
   if (key !== undefined && value !== undefined) return `put ${key} = ${value}`;

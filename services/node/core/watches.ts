@@ -67,6 +67,15 @@ export class Watches {
     return this.#open.get(connection)?.size ?? 0;
   }
 
+  /** The token of each watch that has one. */
+  *tokens(): Iterable<string> {
+    for (const open of this.#open.values()) {
+      for (const { read } of open.values()) {
+        if (read.caller.token !== undefined) yield read.caller.token;
+      }
+    }
+  }
+
   /** When `next` is due if nothing changes before, ms. */
   get deadline(): number {
     if (this.#size === 0) return Infinity;

@@ -7,14 +7,16 @@ import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import type { AuditRecord } from '../core/ports.js';
 
 const RETRY_MS = 1_000;
-/** If the file can't be written for so long, further lines are lost. */
-const LINES_MAX = 100_000;
+/** If so many characters wait for the file, further lines are lost. */
+const WAITING_MAX = 32 * 1024 * 1024;
 
 export class AuditLog {
   readonly #path: string;
   readonly #node: string;
   readonly #log: Log;
   #lines: string[] = [];
+  /** The characters in these lines, and in those that are being written. */
+  #waiting = 0;
   #lost = 0;
   #writing: Promise<void> | null = null;
   #isClosed = false;
@@ -33,12 +35,12 @@ export class AuditLog {
     this.#log = log;
   }
 
-  add({ act, subject, user, address, refusal }: AuditRecord): void {
-    if (this.#lines.length >= LINES_MAX) {
+  add({ act, subject, user, address, refusal, isUnknown }: AuditRecord): void {
+    if (this.#waiting >= WAITING_MAX) {
       this.#lost += 1;
       return;
     }
-    const outcome = refusal === undefined ? 'done' : 'refused';
+    const outcome = isUnknown ? 'unknown' : refusal === undefined ? 'done' : 'refused';
     const time = new Date().toISOString();
     const line = {
       time,
@@ -50,7 +52,9 @@ export class AuditLog {
       outcome,
       code: refusal,
     };
-    this.#lines.push(`${escapeControl(JSON.stringify(line))}\n`);
+    const text = `${escapeControl(JSON.stringify(line))}\n`;
+    this.#lines.push(text);
+    this.#waiting += text.length;
     this.#writing ??= this.#write().finally(() => (this.#writing = null));
   }
 
@@ -67,8 +71,12 @@ export class AuditLog {
       const lines = this.#lines;
       this.#lines = [];
       try {
-        await appendFile(this.#path, lines.join(''), FILE);
+        const text = lines.join('');
+        await appendFile(this.#path, text, FILE);
+        this.#waiting -= text.length;
         if (hasFailed) this.#log('info', 'audit log written again', { lost: this.#lost });
+        else if (this.#lost > 0) this.#log('warn', 'audit lines lost', { lost: this.#lost });
+        this.#lost = 0;
         hasFailed = false;
       } catch (error) {
         this.#lines = [...lines, ...this.#lines];

@@ -5,7 +5,7 @@ import { CODE_TRAILER, unaryError, type UnaryError } from '../../../runtime/rpc/
 import { callerOf } from '../../../runtime/rpc/login.js';
 import { protobufPayloads } from '../wire/payload-codec.js';
 import { isAboutRights } from '../core/audit.js';
-import type { AuditRecord } from '../core/ports.js';
+import type { AuditRecord, ReplicaEvent } from '../core/ports.js';
 import type { Replica } from '../core/replica.js';
 import { userOf } from '../core/users.js';
 
@@ -15,16 +15,24 @@ type Call = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
 /** Admits operators, and writes to the audit log what they did, or were refused. */
 export class Operators {
   readonly #replica: Rights;
+  readonly #handle: (event: ReplicaEvent) => void;
   readonly #audit: ((record: AuditRecord) => void) | undefined;
 
   /** `audit`: undefined without an audit log. */
-  constructor(replica: Rights, audit?: (record: AuditRecord) => void) {
+  constructor(
+    replica: Rights,
+    handle: (event: ReplicaEvent) => void,
+    audit?: (record: AuditRecord) => void,
+  ) {
     this.#replica = replica;
+    this.#handle = handle;
     this.#audit = audit;
   }
 
   /** Why the caller may not do this, or null. `act`: what it wants, in a few words. */
   checkRights(call: Call, act: string): UnaryError | null {
+    const { token } = callerOf(call);
+    if (token !== undefined) this.#handle({ type: 'login-used', token });
     const refusal = rootProblem(this.#replica, call);
     const code = String(refusal?.metadata.get(CODE_TRAILER)[0]);
     if (isAboutRights(code)) this.#record(call, act, '', code);

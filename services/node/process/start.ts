@@ -42,6 +42,7 @@ import { LeadershipTransfers } from './leadership-transfers.js';
 import { Observation } from './observation.js';
 import { Operators } from './operators.js';
 import { observerService } from './observer-service.js';
+import { PasswordThreads } from './password-threads.js';
 import { Peers } from './peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent, Report } from '../core/ports.js';
 import { formatOfDirectory, Replica, type RecoveredReplica } from '../core/replica.js';
@@ -140,8 +141,11 @@ async function startLocked(
     return { replica, disk, peers, faultInjector };
   });
   const deduplicator = new LogDeduplicator();
+  const passwords = new PasswordThreads((result) => handle({ type: 'password', result }));
   const ports: Ports = {
-    ...{ disk, secret: () => randomInt(2 ** 48 - 1) },
+    disk,
+    passwords,
+    secret: () => randomInt(2 ** 48 - 1),
     codec: protobufPayloads,
     ...(options.audit !== undefined && { audit: options.audit }),
     network: networkOf(() => peers, clients, observation),
@@ -171,15 +175,20 @@ async function startLocked(
   eventLoop.run(replica);
   eventLoop.handle({ type: 'tick' });
   peers.connect();
-  const apis = { clients, servers, observation };
+  const apis = { clients, servers, observation, passwords };
   const running = { replica, disk, peers, eventLoop, lock, log, transfers, ...apis };
+  return runningNode(running);
+}
+
+function runningNode(running: NodeParts): RunningNode {
+  const { replica, disk, clients, peers, eventLoop } = running;
   return {
     replica,
     disk,
     connections: () => clients.size,
     connectedTo: (peer) => peers.connectedTo(peer),
     durations: eventLoop.durations,
-    handle,
+    handle: (event) => eventLoop.handle(event),
     stop: () => stopNode(running),
   };
 }
@@ -203,7 +212,7 @@ function addOperatorServices(
   log: Log,
 ): void {
   const { config, replica, observation, faultInjector, handle } = node;
-  const operators = new Operators(replica, audit);
+  const operators = new Operators(replica, handle, audit);
   server.addService(
     AdminService,
     adminService({ ...node, operators, identity: identities.client }),
@@ -282,6 +291,7 @@ interface NodeParts {
   readonly log: Log;
   readonly transfers: LeadershipTransfers;
   readonly observation: Observation;
+  readonly passwords: PasswordThreads;
 }
 
 async function stopNode(node: NodeParts): Promise<void> {
@@ -293,6 +303,7 @@ async function stopNode(node: NodeParts): Promise<void> {
   node.observation.close();
   node.clients.close();
   node.transfers.close();
+  node.passwords.close();
   eventLoop.close();
   node.peers.close();
   servers.clients.forceShutdown();
@@ -386,6 +397,7 @@ function replicaConfigOf(
         sparedMs: SPARED_MS,
       },
       sessionTimeoutMs: config.sessionTimeoutMs,
+      loginTimeoutMs: config.loginTimeoutMs,
     },
     limits: config,
     bounds: config,

@@ -1,6 +1,6 @@
 /** Converts operations and results between protobuf and the types of the state. */
 import { createHash } from 'node:crypto';
-import { AUTH_CHANGES, KEEP_LEASE } from '../../../core/kv/index.js';
+import { AUTH_CHANGES, fromText, KEEP_LEASE, shownKey } from '../../../core/kv/index.js';
 import type {
   AuthChange,
   ByteString,
@@ -23,6 +23,7 @@ import {
   OperationResult as WireResult,
   Position as WirePosition,
   type AuthChangeRequest,
+  type AuthViewRequest,
   type Change as WireChange,
   type Compare as WireCompare,
   type DeleteRequest,
@@ -34,8 +35,11 @@ import {
   type WatchRequest,
 } from '../../../proto/generated/relevo/v1/kv.js';
 import { NO_BYTES } from '../../../core/call/frames.js';
+import { isPurpose } from '../../../core/call/purposes.js';
 import {
   MalformedPayload,
+  type AuthQuery,
+  type NewPassword,
   type Payload,
   type PayloadCodec,
   type PayloadResult,
@@ -114,33 +118,49 @@ function nonTransactionalOf({ kind }: WireOperation): Exclude<Payload, Operation
     case 'authChange':
       return authChangeOf(kind.value);
     case 'authView':
-      return { kind: 'auth-view', ...kind.value };
+      return authQueryOf(kind.value);
+    case 'login':
+      return { kind: 'login', user: kind.value.user, password: kind.value.password };
     default:
       return null;
   }
 }
 
-/** The state gets no secrets: neither the proof of a password nor the token of a login. */
-function authChangeOf({ proof, token, permission, ...wire }: AuthChangeRequest): AuthChange {
-  const change = AUTH_CHANGES.find((each) => each === wire.change);
-  if (change === undefined) {
+function authChangeOf(wire: AuthChangeRequest): AuthChange | NewPassword {
+  const { user, role, password, hashedPassword, permission } = wire;
+  const name = AUTH_CHANGES.find((each) => each === wire.change);
+  if (name === undefined) {
     throw new MalformedPayload(
-      `the change ${JSON.stringify(wire.change)} is not known (kv.proto).`,
+      `the change ${shownKey(fromText(wire.change))} is not known (kv.proto).`,
     );
   }
-  return {
+  const setsPassword = name === 'add-user' || name === 'set-password';
+  const change: AuthChange = {
     kind: 'auth',
-    change,
-    user: wire.user,
-    role: wire.role,
-    salt: wire.salt,
-    verifier: proof.length === 0 ? '' : digest(proof),
-    login: token === '' ? '' : digest(token),
+    change: name,
+    user,
+    role,
+    verifier: setsPassword && hashedPassword !== undefined ? verifierOf(hashedPassword) : '',
     permission: permission === undefined ? null : permissionOf(permission),
   };
+  return setsPassword && password !== undefined
+    ? { kind: 'new-password', change, password }
+    : change;
 }
 
-function digest(secret: string | Uint8Array): string {
+/** What is not base64 stays as it is, and is refused like any other text that is not a bcrypt hash. */
+function verifierOf(hashedPassword: string): string {
+  return Buffer.from(hashedPassword, 'base64').toString('latin1') || hashedPassword;
+}
+
+function authQueryOf({ purpose, secrets }: AuthViewRequest): AuthQuery {
+  if (purpose === undefined || isPurpose(purpose)) {
+    return { kind: 'auth-view', purpose: purpose ?? null, secrets };
+  }
+  throw new MalformedPayload(`the purpose ${shownKey(fromText(purpose))} is not known (kv.proto).`);
+}
+
+function digest(secret: string): string {
   return createHash('sha256').update(secret).digest('hex');
 }
 
@@ -269,13 +289,15 @@ function wireResult(result: PayloadResult): WireResult {
     }
     case 'auth':
       return { kind: { $case: 'authChange', value: { revision: result.revision } } };
+    case 'login':
+      return { kind: { $case: 'login', value: { token: result.token } } };
     case 'auth-view': {
-      const { enabled, revision, all, salt } = result;
+      const { enabled, revision, all } = result;
       const users = result.users.map((user) => ({ ...user, roles: [...user.roles] }));
       const roles = result.roles.map(({ name, permissions }) => {
         return { name, permissions: permissions.map(wirePermission) };
       });
-      return { kind: { $case: 'authView', value: { enabled, revision, all, salt, users, roles } } };
+      return { kind: { $case: 'authView', value: { enabled, revision, all, users, roles } } };
     }
     case 'watch': {
       const { revision, changes, isPartial: partial, oldest } = result;

@@ -112,8 +112,8 @@ export class ClientCalls {
       client.requests += 1;
       client.bytes += pending.bytes;
     }
-    if (type === 'write') this.shares.accepted(client);
-    else client.reads.set(request.id, pending);
+    if (pending.isPromptWrite) this.shares.accepted(client);
+    else if (type !== 'write') client.reads.set(request.id, pending);
   }
 
   /** Answers a request that was refused on arrival. */
@@ -146,7 +146,7 @@ export class ClientCalls {
       client.bytes -= pending.bytes;
     }
     if (type === 'write') {
-      this.shares.answered(client, now);
+      if (pending.isPromptWrite) this.shares.answered(client, now);
       if (request.kind !== RequestKind.write) this.#sessions.answered(client.sessions, reply);
     } else client.reads.delete(request.id);
     // How long a watch was open says nothing about the cluster.

@@ -1,4 +1,4 @@
-import type { Request } from '../../../core/call/frames.js';
+import { RequestKind, type Request } from '../../../core/call/frames.js';
 import type { Bench } from '../testing/bench.js';
 import { read, sequences, trio, write } from '../testing/bench.js';
 import { FEW_WRITES, SHARE_BYTES, SHARE_WRITES } from './fair-share.js';
@@ -74,4 +74,18 @@ test('reads are not limited', () => {
   bench.request(SMALL, read(2));
   bench.request(BUSY, ...Array.from({ length: ALL }, (_, at) => read(at + 1)));
   expect([2, 3].flatMap((node) => bench.takeSent(node))).toHaveLength(ALL + 1);
+});
+
+test('logins that wait at the leader hold up neither the writes nor the later logins of their client', () => {
+  const bench = twoClients();
+  const logins = many(ALL).map((request) => ({ ...request, kind: RequestKind.login }));
+  bench.request(BUSY, ...logins, write(ALL + 1));
+  expect(bench.sent.get(1)).toHaveLength(ALL + 1);
+});
+
+test('a leader is not passed over because a login waits there', () => {
+  const bench = trio();
+  bench.request(BUSY, { ...write(1), kind: RequestKind.login });
+  for (let ms = 0; ms < 5_000; ms += 50) bench.passHeard(50);
+  expect([1, 2, 3].map((node) => bench.takeSent(node).length)).toEqual([1, 0, 0]);
 });

@@ -30,6 +30,8 @@ export class NodeConnection implements RouterNodeView {
   readonly calls = new OutgoingCalls<PendingRequest>();
   /** How many of them are writes. */
   writesInFlight = 0;
+  /** How many of these it must answer promptly. */
+  #promptWrites = 0;
   /** How many of them are watches that it serves. It owes no answer to them. */
   watches = 0;
   /** How many requests it has answered. */
@@ -68,12 +70,13 @@ export class NodeConnection implements RouterNodeView {
     pending.sentAt = now;
     pending.isServed = false;
     pending.id = this.calls.start(pending, frameFor(pending, now), now, nextId);
-    if (pending.type === 'write') {
-      this.writesInFlight += 1;
+    if (pending.type === 'write') this.writesInFlight += 1;
+    if (pending.isPromptWrite) {
+      this.#promptWrites += 1;
       pending.client.writes.sent += 1;
       pending.client.writes.sentBytes += pending.bytes;
       this.writesOwedSince = Math.min(this.writesOwedSince, now);
-    } else {
+    } else if (pending.type !== 'write') {
       this.readsOwedSince = Math.min(this.readsOwedSince, now);
     }
   }
@@ -87,12 +90,13 @@ export class NodeConnection implements RouterNodeView {
     if (isAnswered) this.calls.end(pending.id, pending);
     else this.calls.withdraw(pending.id, pending);
     pending.node = null;
-    if (pending.type === 'write') {
-      this.writesInFlight -= 1;
+    if (pending.type === 'write') this.writesInFlight -= 1;
+    if (pending.isPromptWrite) {
+      this.#promptWrites -= 1;
       pending.client.writes.sent -= 1;
       pending.client.writes.sentBytes -= pending.bytes;
     }
-    if (this.writesInFlight === 0) this.writesOwedSince = Infinity;
+    if (this.#promptWrites === 0) this.writesOwedSince = Infinity;
     if (pending.isWatch && pending.isServed) this.watches -= 1;
     if (!this.#owesReads) this.readsOwedSince = Infinity;
   }

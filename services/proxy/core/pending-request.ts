@@ -1,5 +1,5 @@
 /** A client's request without a result: it waits in the queue, or is in flight at a node. */
-import { sizeOf, type Reply, type Request } from '../../../core/call/frames.js';
+import { RequestKind, sizeOf, type Reply, type Request } from '../../../core/call/frames.js';
 import { IdMap } from '../../../core/call/id-map.js';
 import { SessionOwner } from '../../../core/call/open-sessions.js';
 import type { OutgoingCall, OutgoingCalls } from '../../../core/call/outgoing-calls.js';
@@ -37,6 +37,11 @@ export interface AskedNode {
 export class PendingRequest implements OutgoingCall {
   readonly bytes: number;
   readonly isWatch: boolean;
+  /**
+   * It goes to the leader, which answers it promptly. A login may wait there for long, so it counts neither for the share of
+   * its client nor as a sign that the leader does not answer.
+   */
+  readonly isPromptWrite: boolean;
   /** When the router must check this request: at its deadline, or at the end of its time in the queue. */
   expires: number;
   /** Since when the node owes a reply: since the request, the last message, or the last grant; Infinity: it owes none. */
@@ -76,6 +81,7 @@ export class PendingRequest implements OutgoingCall {
     this.bytes = sizeOf(request);
     this.position = request.position;
     this.isWatch = type === 'watch';
+    this.isPromptWrite = type === 'write' && request.kind !== RequestKind.login;
     this.expires = deadline;
     this.credit = request.credit;
   }

@@ -7,7 +7,7 @@ import { RequestKind } from '../../../core/call/frames.js';
 export const REQUEST_TYPES = ['write', 'read', 'stale', 'watch'] as const;
 export type RequestType = (typeof REQUEST_TYPES)[number];
 
-/** The type for this kind of request; null if the kind is unknown. Requests about sessions and leases count as writes. */
+/** The type for this kind of request; null if the kind is unknown. Requests about sessions, leases and logins count as writes. */
 export function typeOf(kind: number): RequestType | null {
   switch (kind) {
     case RequestKind.read:
@@ -21,6 +21,7 @@ export function typeOf(kind: number): RequestType | null {
     case RequestKind.keepAlive:
     case RequestKind.closeSession:
     case RequestKind.lease:
+    case RequestKind.login:
       return 'write';
     default:
       return null;
@@ -34,6 +35,7 @@ export function isSafeToRetry(kind: number): boolean {
     case RequestKind.staleRead:
     case RequestKind.keepAlive:
     case RequestKind.lease:
+    case RequestKind.login:
     case RequestKind.watch:
       return true;
     default:

@@ -36,22 +36,20 @@ import type {
   AuthViewResult,
   Permission as OurPermission,
 } from '../../../proto/generated/relevo/v1/kv.js';
-import { newSecret, newToken, proofOf } from '../../client/index.js';
-import { LoginQueue } from '../login-queue.js';
+import { RequestKind } from '../../../core/call/frames.js';
 import { read, write, type Ask, type UnaryCalls } from '../unary-calls.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import {
   emptyUser,
   type EtcdError,
   failureOf,
-  noAuthentication,
   noPermission,
   noSuchRole,
   noSuchUser,
   permissionDenied,
 } from './errors.js';
 
-const NOTHING = { user: '', role: '', salt: '', proof: new Uint8Array(), token: '' };
+const NOTHING = { user: '', role: '' };
 
 interface AuthDependencies {
   readonly calls: UnaryCalls;
@@ -62,9 +60,7 @@ interface AuthDependencies {
     name: string,
     details: Partial<AuthChangeRequest>,
   ) => Promise<{ header: ResponseHeader }>;
-  /** `user`: who wants to log in. */
-  readonly view: (ask: Ask, user?: string) => Promise<AuthViewResult>;
-  readonly queue: LoginQueue;
+  readonly view: (ask: Ask) => Promise<AuthViewResult>;
 }
 
 export function authService(calls: UnaryCalls, facts: ClusterFacts): AuthServer {
@@ -73,13 +69,13 @@ export function authService(calls: UnaryCalls, facts: ClusterFacts): AuthServer 
     const result = await ask(write({ $case: 'authChange', value }), 'authChange');
     return { header: facts.header(result.servedBy, result.revision) };
   };
-  const view: AuthDependencies['view'] = (ask, user = '') =>
-    ask(read({ $case: 'authView', value: { user, secrets: false } }, false), 'authView');
-  const means = { calls, facts, change, view, queue: new LoginQueue() };
+  const view: AuthDependencies['view'] = (ask) =>
+    ask(read({ $case: 'authView', value: { secrets: false } }, false), 'authView');
+  const means = { calls, facts, change, view };
   return { ...loginCalls(means), ...userCalls(means), ...roleCalls(means) };
 }
 
-function loginCalls({ calls, facts, change, view, queue }: AuthDependencies) {
+function loginCalls({ calls, facts, change, view }: AuthDependencies) {
   return {
     authEnable: calls.handler((_request, ask) => change(ask, 'enable', {}), failureOf),
     authDisable: calls.handler((_request, ask) => change(ask, 'disable', {}), failureOf),
@@ -89,23 +85,24 @@ function loginCalls({ calls, facts, change, view, queue }: AuthDependencies) {
     }, failureOf),
     authenticate: calls.handler<AuthenticateRequest, AuthenticateResponse>(
       async ({ name: user, password }, ask) => {
-        const { enabled, salt } = await view(ask, user);
-        if (!enabled) throw noAuthentication();
-        const token = newToken();
-        const proof = await queue.run(() => proofOf(password, salt));
-        return { ...(await change(ask, 'login', { user, proof, token })), token };
+        const operation = { $case: 'login', value: { user, password } } as const;
+        const { token } = await ask(
+          { kind: RequestKind.login, operation, requestId: null },
+          'login',
+        );
+        return { header: facts.ownHeader(), token };
       },
       failureOf,
     ),
   } satisfies Partial<AuthServer>;
 }
 
-function userCalls({ calls, facts, change, view, queue }: AuthDependencies) {
-  const secretOf = (password: string) => queue.run(() => newSecret(password));
+function userCalls({ calls, facts, change, view }: AuthDependencies) {
   return {
     userAdd: calls.handler<AuthUserAddRequest, AuthUserAddResponse>(
-      async ({ name: user, password, options }, ask) => {
-        const secret = options?.noPassword === true ? {} : await secretOf(password);
+      ({ name: user, options, ...given }, ask) => {
+        // As in etcd, a new user may have the empty password.
+        const secret = options?.noPassword === true ? {} : (secretOf(given) ?? { password: '' });
         return change(ask, 'add-user', { user, ...secret });
       },
       failureOf,
@@ -129,9 +126,10 @@ function userCalls({ calls, facts, change, view, queue }: AuthDependencies) {
     userChangePassword: calls.handler<
       AuthUserChangePasswordRequest,
       AuthUserChangePasswordResponse
-    >(async ({ name: user, password }, ask) => {
-      return change(ask, 'set-password', { user, ...(await secretOf(password)) });
-    }, failureOf),
+    >(
+      ({ name: user, ...given }, ask) => change(ask, 'set-password', { user, ...secretOf(given) }),
+      failureOf,
+    ),
     userGrantRole: calls.handler<AuthUserGrantRoleRequest, AuthUserGrantRoleResponse>(
       ({ user, role }, ask) => change(ask, 'grant-role', { user, role }),
       failureOf,
@@ -180,6 +178,15 @@ function roleCalls({ calls, facts, change, view }: AuthDependencies) {
       return change(ask, 'revoke-permission', { role, permission });
     }, failureOf),
   } satisfies Partial<AuthServer>;
+}
+
+/** Null if both are empty. After such a change, no password is right, as in etcd. */
+function secretOf({
+  password,
+  hashedPassword,
+}: Omit<AuthUserChangePasswordRequest, 'name'>): Partial<AuthChangeRequest> | null {
+  if (password !== '') return { password };
+  return hashedPassword === '' ? null : { hashedPassword };
 }
 
 /** Why there are users and roles that the caller does not see; null if all were sent. */

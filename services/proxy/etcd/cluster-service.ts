@@ -14,9 +14,10 @@ import {
 } from '../../../runtime/config/index.js';
 import { AdminFailed, type AdminCall } from '../../../runtime/rpc/admin.js';
 import type { AskLeader } from '../ask-leader.js';
-import type { Call, UnaryCalls } from '../unary-calls.js';
+import type { Ask, Call, UnaryCalls } from '../unary-calls.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import { failureOf, invalidPeerUrl, learnersOnly, noSuchMember } from './errors.js';
+import { checkRights } from './rights.js';
 
 /** A node of the cluster, as this proxy knows it. */
 export interface KnownNode {
@@ -68,7 +69,9 @@ export function clusterService(
       return memberOf({ id, name, peerAddress: endpointText(host, peerPort) }, learner);
     });
   };
-  const changeKnown = async (wanted: MemberChange, call: Call) => {
+  const changeKnown = async (wanted: MemberChange, ask: Ask, call: Call) => {
+    // The leader checks them too, but etcd's clients need etcd's errors to log in again.
+    await checkRights(ask, facts, 'change member');
     try {
       return headed(await change(wanted, call));
     } catch (error) {
@@ -77,11 +80,12 @@ export function clusterService(
     }
   };
   return {
-    memberList: calls.handler(
-      () => headed(nodes().map((node) => memberOf(node, isLearner(node)))),
-      failureOf,
-    ),
-    memberAdd: calls.handler(async ({ peerURLs, isLearner: asLearner }, _ask, call) => {
+    memberList: calls.handler(async (_request, ask) => {
+      await checkRights(ask, facts, 'list members');
+      return headed(nodes().map((node) => memberOf(node, isLearner(node))));
+    }, failureOf),
+    memberAdd: calls.handler(async ({ peerURLs, isLearner: asLearner }, ask, call) => {
+      await checkRights(ask, facts, 'change member');
       if (!asLearner) throw learnersOnly();
       const address = addressOf(peerURLs);
       // This proxy may not know the member that was added last.
@@ -92,16 +96,16 @@ export function clusterService(
       return { ...headed(members), member: members.find(({ ID }) => ID === id) };
     }, failureOf),
     memberRemove: calls.handler(
-      ({ ID: id }, _ask, call) => changeKnown({ type: REMOVE, id, address: '' }, call),
+      ({ ID: id }, ask, call) => changeKnown({ type: REMOVE, id, address: '' }, ask, call),
       failureOf,
     ),
     memberPromote: calls.handler(
-      ({ ID: id }, _ask, call) => changeKnown({ type: PROMOTE, id, address: '' }, call),
+      ({ ID: id }, ask, call) => changeKnown({ type: PROMOTE, id, address: '' }, ask, call),
       failureOf,
     ),
     memberUpdate: calls.handler(
-      ({ ID: id, peerURLs }, _ask, call) =>
-        changeKnown({ type: UPDATE, id, address: addressOf(peerURLs) }, call),
+      ({ ID: id, peerURLs }, ask, call) =>
+        changeKnown({ type: UPDATE, id, address: addressOf(peerURLs) }, ask, call),
       failureOf,
     ),
   };

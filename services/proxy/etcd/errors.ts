@@ -37,7 +37,6 @@ export const compacted = refusal(OUT_OF_RANGE, 'mvcc: required revision has been
 export const leaseTooLong = refusal(OUT_OF_RANGE, 'too large lease TTL');
 export const noSuchMember = refusal(NOT_FOUND, 'member not found');
 export const badTransferee = refusal(FAILED_PRECONDITION, 'bad leader transferee');
-export const noAuthentication = refusal(FAILED_PRECONDITION, 'authentication is not enabled');
 export const emptyUser = refusal(INVALID_ARGUMENT, 'user name is empty');
 export const noSuchUser = refusal(FAILED_PRECONDITION, 'user name not found');
 export const noSuchRole = refusal(FAILED_PRECONDITION, 'role name not found');

@@ -17,6 +17,7 @@ import type { AskLeader } from '../ask-leader.js';
 import { read, type Call, type UnaryCalls } from '../unary-calls.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import { badTransferee, failureOf, notSupported } from './errors.js';
+import { checkRights } from './rights.js';
 
 /** The version of etcd whose API this is. Some clients use newer functions only if it is high enough. */
 export const ETCD_VERSION = '3.7.4';
@@ -28,13 +29,13 @@ export function maintenanceService(
   facts: ClusterFacts,
   askLeader: AskLeader,
 ): MaintenanceServer {
-  const refuse = (text: string) =>
-    calls.handler<unknown, never>(() => {
-      throw notSupported(text);
-    }, failureOf);
   return {
-    status: calls.handler(() => statusOf(facts), failureOf),
-    alarm: calls.handler(({ action, alarm }) => {
+    status: calls.handler(async (_request, ask) => {
+      if (facts.speaker !== null) await checkRights(ask, facts, 'status');
+      return statusOf(facts);
+    }, failureOf),
+    alarm: calls.handler(async ({ action, alarm }, ask) => {
+      await checkRights(ask, facts, action === AlarmAction.GET ? 'list alarms' : 'change alarms');
       if (action === AlarmAction.ACTIVATE) {
         throw notSupported('alarms follow from the state of the cluster, and cannot be activated');
       }
@@ -44,8 +45,12 @@ export function maintenanceService(
       return { header: facts.ownHeader(), alarms };
     }, failureOf),
     // Deleted data leaves the memory and the files by itself.
-    defragment: calls.handler(() => ({ header: facts.ownHeader() }), failureOf),
-    moveLeader: calls.handler(async ({ targetID: to }, _ask, call) => {
+    defragment: calls.handler(async (_request, ask) => {
+      await checkRights(ask, facts, 'defragment');
+      return { header: facts.ownHeader() };
+    }, failureOf),
+    moveLeader: calls.handler(async ({ targetID: to }, ask, call) => {
+      await checkRights(ask, facts, 'move leader');
       // To a node, 0 means any follower.
       if (to === 0 || to > UINT32_MAX) throw badTransferee();
       try {
@@ -60,19 +65,23 @@ export function maintenanceService(
       }
       return { header: facts.ownHeader() };
     }, failureOf),
-    hash: calls.handler(async (_request, _ask, call) => {
+    hash: calls.handler(async (_request, ask, call) => {
+      await checkRights(ask, facts, 'hash');
       const { header, hash } = await hashOf(calls, facts, call, 0);
       return { header, hash };
     }, failureOf),
-    hashKv: calls.handler(
-      ({ revision }, _ask, call) => hashOf(calls, facts, call, revision),
-      failureOf,
-    ),
+    hashKv: calls.handler(async ({ revision }, ask, call) => {
+      await checkRights(ask, facts, 'hash');
+      return hashOf(calls, facts, call, revision);
+    }, failureOf),
     snapshot: (call) => {
       const text = 'there is no database file of etcd here; use `relevo backup`';
       call.emit('error', failureOf(notSupported(text)));
     },
-    downgrade: refuse("this is not etcd; see Relevo's documentation of releases"),
+    downgrade: calls.handler<unknown, never>(async (_request, ask) => {
+      await checkRights(ask, facts, 'downgrade');
+      throw notSupported("this is not etcd; see Relevo's documentation of releases");
+    }, failureOf),
   };
 }
 

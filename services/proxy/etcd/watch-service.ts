@@ -16,6 +16,12 @@ import { failureOf } from './errors.js';
 export const LOGIN_LOST = 'login-lost';
 /** `closed`: this proxy stops. */
 const GOES_ON_ELSEWHERE = new Set([LOGIN_LOST, 'closed']);
+
+/** A watch that has begun is not cancelled because its login has ended, as in etcd. A new watch is refused. */
+const goesOnElsewhere = ({ code }: RelevoError, isCreated: boolean): boolean =>
+  GOES_ON_ELSEWHERE.has(code) ||
+  (isCreated && ['login-expired', 'not-authenticated'].includes(code));
+
 /** For answers that concern no watch, or all of them. */
 const NO_WATCH = -1;
 const PROGRESS_EVERY_MS = 600_000;
@@ -153,7 +159,7 @@ class WatchStream<Event> {
         (error: unknown) => {
           if (this.#watches.get(id) !== watching) return;
           // For etcd's clients, a cancelled watch is over. After an error of the stream, they log in again and go on.
-          if (error instanceof RelevoError && GOES_ON_ELSEWHERE.has(error.code)) {
+          if (error instanceof RelevoError && goesOnElsewhere(error, watching.isCreated)) {
             this.#stream.emit('error', { code: status.UNAVAILABLE, details: error.message });
           } else this.#ended(id, watching, 0, failureOf(error).details);
         },

@@ -11,6 +11,7 @@ import type { EtcdBackend } from '../../../runtime/config/index.js';
 import { HostNames } from '../../../runtime/rpc/session/index.js';
 import type { Backend } from '../backend.js';
 import type { RouterEvent } from '../core/types.js';
+import { LoginQueue } from '../login-queue.js';
 import { OwnLogin } from './login.js';
 import { EtcdMember } from './member.js';
 import { nudge, type Survivor } from './nudge.js';
@@ -39,7 +40,10 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   #lastId = 0;
   /** By the id for the router. */
   readonly #nodes = new Map<number, EtcdMember>();
-  readonly viewers = new EtcdViewers(this.#nodes);
+  readonly logins = new LoginQueue(({ user, address }) => {
+    this.#log('warn', 'wrong password', { user, address });
+  });
+  readonly viewers = new EtcdViewers(this.#nodes, this.logins);
   /** The ids that the members have in etcd. They stay known when a member is lost. */
   readonly #memberIds = new Map<number, string>();
   /** As the cluster lists them. */

@@ -8,6 +8,7 @@ import {
 } from '@grpc/grpc-js';
 import { RequestKind } from '../../../core/call/frames.js';
 import {
+  AuthenticateRequest,
   AuthService,
   ClusterService,
   KVService,
@@ -69,6 +70,13 @@ export function passOnEtcdApi(
   const unary = (method: string) =>
     calls.handler<Uint8Array, Uint8Array>(async (message, _ask, call: Call) => {
       if (method === 'Maintenance/Defragment') return defragment(members, call);
+      if (method === 'Auth/Authenticate') {
+        const attempt = {
+          address: callerOf(call).address,
+          user: AuthenticateRequest.decode(message).name,
+        };
+        return members.logins.run(attempt, () => pass(method, message, call));
+      }
       const response = await pass(method, message, call);
       return forClients(method, response, urls());
     }, failureOf);

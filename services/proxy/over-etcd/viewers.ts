@@ -5,6 +5,7 @@
 import { AuthenticateRequest } from '../../../proto/generated/etcd/rpc.js';
 import { Login } from '../../../proto/generated/etcd/passing.js';
 import type { User, Viewers } from '../backend.js';
+import type { LoginQueue } from '../login-queue.js';
 import { wasRefused } from './failures.js';
 import { NOBODY } from './call.js';
 import type { EtcdMember } from './member.js';
@@ -16,41 +17,51 @@ const NO_ANSWER =
 
 export class EtcdViewers implements Viewers {
   readonly #members: ReadonlyMap<number, EtcdMember>;
+  readonly #logins: LoginQueue;
   /** The last answer for a viewer without a login. It holds while no member answers, so that the page can show an outage. */
   #isOpen: boolean | null = null;
 
-  constructor(members: ReadonlyMap<number, EtcdMember>) {
+  constructor(members: ReadonlyMap<number, EtcdMember>, logins: LoginQueue) {
+    this.#logins = logins;
     this.#members = members;
   }
 
-  async admits(user: User | null): Promise<boolean> {
+  async admits(user: User | null, address: string): Promise<boolean> {
     // Learners refuse most methods, for all users.
     const voters = [...this.#members.values()].filter(({ status }) => status?.isLearner === false);
-    const answer = await Promise.any(voters.map((voter) => admitsAt(voter, user))).catch(() =>
-      user === null ? this.#isOpen : null,
-    );
+    const ask = async (): Promise<boolean> => {
+      const found = await Promise.any(voters.map((voter) => refusalAt(voter, user)));
+      if (found !== null) throw found;
+      return true;
+    };
+    const asked = user === null ? ask() : this.#logins.run({ address, user: user.name }, ask);
+    const answer = await asked.catch((error: unknown) => {
+      if (isRefusal(error)) return false;
+      return user === null ? this.#isOpen : null;
+    });
     if (answer === null) throw new Error(NO_ANSWER);
     if (user === null) this.#isOpen = answer;
     return answer;
   }
 }
 
-/** Rejects if the member does not answer. */
-async function admitsAt(member: EtcdMember, user: User | null): Promise<boolean> {
+/** Resolves with etcd's error if it refuses the user, and otherwise with null. Rejects if the member does not answer. */
+async function refusalAt(member: EtcdMember, user: User | null): Promise<Error | null> {
   try {
     const token = user === null ? NOBODY : await logIn(member, user);
     for (const method of SHOWN_METHODS) {
       await member.ask(method, new Uint8Array(0), token, ASK_MS_MAX);
     }
-    return true;
+    return null;
   } catch (error) {
-    if (wasRefused(error) || isAboutLogin(error)) return false;
+    if (isRefusal(error)) return error as Error;
     throw error;
   }
 }
 
-/** Some releases give these errors the status UNKNOWN. */
-const isAboutLogin = (error: unknown): boolean => String(error).includes('auth: ');
+/** Some releases give the errors about logins the status UNKNOWN. */
+const isRefusal = (error: unknown): boolean =>
+  wasRefused(error) || String(error).includes('auth: ');
 
 async function logIn(member: EtcdMember, user: User): Promise<string> {
   const request = AuthenticateRequest.encode(user).finish();

@@ -1,7 +1,7 @@
 /**
  * The dashboard's part in the proxy. It watches the nodes while a page is open, and carries out the page's commands.
  */
-import { networkTransport, Relevo, type Transport } from '../../client/index.js';
+import { networkTransport, Relevo, type Calls, type Transport } from '../../client/index.js';
 import type { ProxyConfig } from '../../../runtime/config/index.js';
 import { HAND_OVER_MS_MAX, askNode, type ClusterView } from '../../../runtime/rpc/admin.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
@@ -30,6 +30,8 @@ export interface PageOptions {
   /** The proxy's own client, with the limits of `held`. */
   readonly transport: Transport;
   readonly held: UnaryAnswers;
+  /** The proxy's own calls. */
+  readonly calls: Calls;
   /** Our certificate for connections to nodes; null: no TLS. */
   readonly identity: TlsIdentity | null;
   readonly view: () => RouterView;
@@ -48,7 +50,7 @@ export function pageServer(options: PageOptions): PageServer {
         );
   const addressOf = (node: number): string | undefined =>
     nodes().find(({ id }) => id === node)?.address;
-  const login = new PageLogin(transport, viewers);
+  const login = new PageLogin(options.calls, viewers);
   const token = (): string | undefined => login.token;
   const processes = { nodes, identity, token, supervisor, nameOf };
   const watch: ClusterWatch = new ClusterWatch({

@@ -2,62 +2,121 @@
  * With authentication enabled, the dashboard is for users with the role root, because it shows the data and the log of every
  * node. The browser asks for the name and the password (HTTP Basic). In front of etcd, etcd decides instead.
  */
-import { createHash } from 'node:crypto';
-import { Relevo, RelevoError, type Transport } from '../../client/index.js';
-import type { Viewers } from '../backend.js';
-import { LoginQueue } from '../login-queue.js';
+import { createHmac, randomBytes } from 'node:crypto';
+import { RequestKind } from '../../../core/call/frames.js';
+import { Operation } from '../../../proto/generated/relevo/v1/kv.js';
+import { logIn, PLAIN_CALL, RelevoError, type Calls } from '../../client/index.js';
+import type { User, Viewers } from '../backend.js';
 
-const CHECK_AGAIN_MS = 60_000;
+/** How long etcd's answer holds. With Relevo's nodes: how long a viewer stays admitted while no node answers. */
+const ADMITTED_MS = 60_000;
 const LOGIN_MS_MAX = 10_000;
+const CHECK_MS_MAX = 1_000;
+const VIEWERS_MAX = 1_000;
+
+const IS_ROOT = Operation.encode({
+  kind: { $case: 'authView', value: { secrets: false, purpose: 'dashboard' } },
+}).finish();
+
+interface Admitted {
+  readonly token: string | undefined;
+  /** When the cluster last confirmed it. */
+  readonly at: number;
+}
 
 export class PageLogin {
-  readonly #transport: Transport;
+  readonly #calls: Calls;
   readonly #viewers: Viewers | undefined;
-  readonly #queue = new LoginQueue();
-  /** When credentials were last found right, by their digest. */
-  readonly #checkedAt = new Map<string, number>();
+  /** By a keyed digest of the address and the credentials, the oldest first. */
+  readonly #admitted = new Map<string, Admitted>();
+  /**
+   * How many unknown passwords are being checked, by address and name. Meanwhile `#admitted` is not used for them: its quick
+   * answer would show a guesser the right password without the wait for a check.
+   */
+  readonly #guesses = new Map<string, number>();
+  readonly #key = randomBytes(32);
   /** The login of the last user who was admitted. The proxy's own requests for the dashboard use it. */
   token: string | undefined;
 
-  /** `transport`: to this proxy itself. */
-  constructor(transport: Transport, viewers: Viewers | undefined) {
+  /** `calls`: to this proxy itself. */
+  constructor(calls: Calls, viewers: Viewers | undefined) {
     this.#viewers = viewers;
-    this.#transport = transport;
+    this.#calls = calls;
   }
 
-  /** `header`: that with the name `authorization`. Rejects if the cluster does not answer. */
-  async admits(header = ''): Promise<boolean> {
-    if ((await this.#viewers?.admits(null)) === true) return true;
-    const [, encoded] = /^Basic ([A-Za-z0-9+/=]+)$/.exec(header) ?? [];
-    if (encoded === undefined) return false;
-    const digest = createHash('sha256').update(encoded).digest('hex');
-    const checkedAt = this.#checkedAt.get(digest) ?? -Infinity;
-    if (performance.now() < checkedAt + CHECK_AGAIN_MS) return true;
-    this.#checkedAt.delete(digest);
+  /** `address`: of the browser. `header`: that with the name `authorization`. Rejects if the cluster does not answer. */
+  async admits(address: string, header = ''): Promise<boolean> {
+    if ((await this.#viewers?.admits(null, address)) === true) return true;
+    const [, encoded = ''] = /^Basic ([A-Za-z0-9+/=]+)$/.exec(header) ?? [];
     const [, name, password] =
       /^([^:]+):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString('utf8')) ?? [];
     if (name === undefined || password === undefined) return false;
-    const isAdmitted = await this.#queue.run(() => this.#logIn(name, password));
-    if (isAdmitted) this.#checkedAt.set(digest, performance.now());
-    return isAdmitted;
+    const digest = createHmac('sha256', this.#key).update(`${address} ${encoded}`).digest('hex');
+    const known = this.#admitted.get(digest);
+    const [user, source] = [{ name, password }, `${address} ${name}`];
+    const isQuick = known !== undefined && !this.#guesses.has(source);
+    const admitted =
+      known === undefined
+        ? await this.#guess(source, this.#logIn(user, address))
+        : ((isQuick ? await this.#confirm(known, address) : null) ??
+          (await this.#logIn(user, address)));
+    this.#admitted.delete(digest);
+    if (admitted === null) return false;
+    const [oldest = digest] = this.#admitted.set(digest, admitted).keys();
+    if (this.#admitted.size > VIEWERS_MAX) this.#admitted.delete(oldest);
+    this.token = admitted.token;
+    return true;
   }
 
-  async #logIn(name: string, password: string): Promise<boolean> {
-    if (this.#viewers !== undefined) return this.#viewers.admits({ name, password });
-    const options = { timeoutMs: LOGIN_MS_MAX, user: { name, password } };
-    let relevo: Relevo;
+  async #guess(source: string, login: Promise<Admitted | null>): Promise<Admitted | null> {
+    this.#guesses.set(source, (this.#guesses.get(source) ?? 0) + 1);
     try {
-      relevo = await Relevo.over(this.#transport, ['this proxy'], options);
-    } catch (error) {
-      if (error instanceof RelevoError && error.code === 'login-failed') return false;
-      throw error;
-    }
-    try {
-      const { all } = await relevo.auth.status();
-      if (all) this.token = relevo.token;
-      return all;
+      return await login;
     } finally {
-      void relevo.close(0);
+      const left = (this.#guesses.get(source) ?? 1) - 1;
+      if (left === 0) this.#guesses.delete(source);
+      else this.#guesses.set(source, left);
     }
   }
+
+  /** Null: the viewer must log in again. */
+  async #confirm(known: Admitted, address: string): Promise<Admitted | null> {
+    const recent = performance.now() < known.at + ADMITTED_MS ? known : null;
+    if (this.#viewers !== undefined) return recent;
+    try {
+      // Any node can answer this, so the dashboard also shows a cluster without a leader.
+      return await this.#asRoot(known.token, address, RequestKind.staleRead, CHECK_MS_MAX);
+    } catch (error) {
+      return isRefusal(error) ? null : recent;
+    }
+  }
+
+  async #logIn(user: User, address: string): Promise<Admitted | null> {
+    if (this.#viewers !== undefined) {
+      const isAdmitted = await this.#viewers.admits(user, address);
+      return isAdmitted ? { token: undefined, at: performance.now() } : null;
+    }
+    try {
+      const settings = { ...PLAIN_CALL, timeoutMs: LOGIN_MS_MAX, caller: { address } };
+      const token = await logIn(this.#calls, user, settings);
+      return await this.#asRoot(token, address, RequestKind.read, LOGIN_MS_MAX);
+    } catch (error) {
+      if (isRefusal(error)) return null;
+      throw error;
+    }
+  }
+
+  /** Rejects unless the user of this login has the role root. */
+  #asRoot(
+    token: string | undefined,
+    address: string,
+    kind: RequestKind,
+    timeoutMs: number,
+  ): Promise<Admitted> {
+    const settings = { ...PLAIN_CALL, timeoutMs, caller: { token, address } };
+    return this.#calls.call(kind, IS_ROOT, settings, () => ({ token, at: performance.now() }));
+  }
 }
+
+const isRefusal = (error: unknown): boolean =>
+  error instanceof RelevoError && error.outcome === 'refused';

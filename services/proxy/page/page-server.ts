@@ -110,7 +110,7 @@ export class PageServer {
   #answerUser(visit: Visit): void {
     const { request, response } = visit;
     this.#parts.login
-      .admits(request.headers.authorization)
+      .admits(request.socket.remoteAddress ?? '', request.headers.authorization)
       .then(
         (isAdmitted) => {
           if (response.destroyed) return;

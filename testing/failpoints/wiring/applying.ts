@@ -8,13 +8,17 @@ import { Applier } from '../../../services/node/core/applier.js';
 import type { StepName } from '../catalogue.js';
 import type { Trigger } from './trigger.js';
 
-/** The load has no leases. A raise of the format comes once in the life of a cluster, before there is any load. */
-const COMMANDS: Record<Exclude<Command['kind'], 'raise-format' | 'expire-lease'>, StepName> = {
+/** The load has no leases and no users. A raise of the format comes once in the life of a cluster, before there is any load. */
+const COMMANDS: Record<Command['kind'], StepName | null> = {
   write: 'apply-write',
   'open-session': 'apply-open-session',
   'close-session': 'apply-close-session',
   'expire-session': 'apply-expire-session',
   member: 'apply-member',
+  'raise-format': null,
+  'expire-lease': null,
+  login: null,
+  'expire-login': null,
 };
 
 /** As what it is, not as a method of an object that it may be torn from. */
@@ -45,7 +49,7 @@ function stepOf({ body }: Entry, known: Command | null): StepName | null {
       const command = known ?? decodeCommand(body.text);
       const { kind } = command;
       if (kind === 'write' && command.operation.kind === 'compact') return 'apply-compact';
-      return kind === 'raise-format' || kind === 'expire-lease' ? null : COMMANDS[kind];
+      return COMMANDS[kind];
     }
     case 'snapshot':
       return 'apply-marker';

@@ -320,21 +320,22 @@ export interface Permission {
   write: boolean;
 }
 
-/** Changes users and roles, or logs in. Each change uses some of the fields. */
+/** Changes users and roles. Each change uses some of the fields. */
 export interface AuthChangeRequest {
   /**
    * enable, disable, add-user, remove-user, set-password, grant-role, revoke-role, add-role, remove-role,
-   * grant-permission, revoke-permission or login.
+   * grant-permission or revoke-permission.
    */
   change: string;
   user: string;
   role: string;
-  /** For add-user and set-password: 16 random bytes in hexadecimal; empty: the user has no password. */
-  salt: string;
-  /** scrypt(password, salt) with N = 16384, r = 8, p = 1 and 32 bytes. Nodes store only its SHA-256 digest. */
-  proof: Uint8Array;
-  /** For login: 32 random bytes in hexadecimal, with which the user's requests are sent from then on (session.proto, Caller.token). */
-  token: string;
+  /**
+   * For add-user and set-password: at most 72 bytes. Nodes keep only its bcrypt hash. If this and `hashed_password` are
+   * absent, the user can't log in with a password.
+   */
+  password?: string | undefined;
+  /** Instead of `password`, as in etcd: a bcrypt hash with a cost from 4 to 14, in base64. */
+  hashedPassword?: string | undefined;
   permission?: Permission | undefined;
 }
 
@@ -342,10 +343,20 @@ export interface AuthChangeResult {
   revision: number;
 }
 
-export interface AuthViewRequest {
-  /** Who wants to log in, and needs the salt. */
+export interface LoginRequest {
   user: string;
-  /** For a backup: return the salt and the verifier of each password. Only for users with the role root. */
+  password: string;
+}
+
+export interface LoginResult {
+  /** For the requests of this user (session.proto, Caller.token). The login ends when it is not used for LOGIN_TIMEOUT. */
+  token: string;
+}
+
+export interface AuthViewRequest {
+  /** Asks only whether the caller has the right for this (core/call/purposes.ts). The result then has no users and roles. */
+  purpose?: string | undefined;
+  /** For a backup: return the bcrypt hash of each password. Only for users with the role root. */
   secrets: boolean;
 }
 
@@ -354,7 +365,6 @@ export interface AuthViewResult {
   enabled: boolean;
   /** Increased by each change but logins. */
   revision: number;
-  salt: string;
   users: AuthUser[];
   roles: AuthRole[];
   /** It contains all users and roles: whoever asks has the role root, or authentication is not enabled. */
@@ -365,7 +375,6 @@ export interface AuthUser {
   name: string;
   roles: string[];
   hasPassword: boolean;
-  salt: string;
   verifier: string;
 }
 
@@ -394,7 +403,9 @@ export interface Operation {
     /** In requests of the kind WRITE. */
     | { $case: 'authChange'; value: AuthChangeRequest } //
     /** In requests of the kind READ. */
-    | { $case: 'authView'; value: AuthViewRequest }
+    | { $case: 'authView'; value: AuthViewRequest } //
+    /** Only in requests of the kind LOGIN. */
+    | { $case: 'login'; value: LoginRequest }
     | undefined;
 }
 
@@ -432,6 +443,7 @@ export interface OperationResult {
     | { $case: 'watch'; value: WatchResult }
     | { $case: 'authChange'; value: AuthChangeResult }
     | { $case: 'authView'; value: AuthViewResult }
+    | { $case: 'login'; value: LoginResult }
     | undefined;
 }
 
@@ -2735,9 +2747,8 @@ function createBaseAuthChangeRequest(): AuthChangeRequest {
     change: '',
     user: '',
     role: '',
-    salt: '',
-    proof: new Uint8Array(0),
-    token: '',
+    password: undefined,
+    hashedPassword: undefined,
     permission: undefined,
   };
 }
@@ -2753,14 +2764,11 @@ export const AuthChangeRequest: MessageFns<AuthChangeRequest> = {
     if (message.role !== '') {
       writer.uint32(26).string(message.role);
     }
-    if (message.salt !== '') {
-      writer.uint32(34).string(message.salt);
+    if (message.password !== undefined) {
+      writer.uint32(34).string(message.password);
     }
-    if (message.proof.length !== 0) {
-      writer.uint32(42).bytes(message.proof);
-    }
-    if (message.token !== '') {
-      writer.uint32(50).string(message.token);
+    if (message.hashedPassword !== undefined) {
+      writer.uint32(42).string(message.hashedPassword);
     }
     if (message.permission !== undefined) {
       Permission.encode(message.permission, writer.uint32(58).fork()).join();
@@ -2810,7 +2818,7 @@ export const AuthChangeRequest: MessageFns<AuthChangeRequest> = {
               break;
             }
 
-            message.salt = reader.string();
+            message.password = reader.string();
             continue;
           }
           case 5: {
@@ -2818,15 +2826,7 @@ export const AuthChangeRequest: MessageFns<AuthChangeRequest> = {
               break;
             }
 
-            message.proof = reader.bytes();
-            continue;
-          }
-          case 6: {
-            if (tag !== 50) {
-              break;
-            }
-
-            message.token = reader.string();
+            message.hashedPassword = reader.string();
             continue;
           }
           case 7: {
@@ -2896,14 +2896,117 @@ export const AuthChangeResult: MessageFns<AuthChangeResult> = {
   },
 };
 
+function createBaseLoginRequest(): LoginRequest {
+  return { user: '', password: '' };
+}
+
+export const LoginRequest: MessageFns<LoginRequest> = {
+  encode(message: LoginRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.user !== '') {
+      writer.uint32(10).string(message.user);
+    }
+    if (message.password !== '') {
+      writer.uint32(18).string(message.password);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoginRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoginRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.password = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLoginResult(): LoginResult {
+  return { token: '' };
+}
+
+export const LoginResult: MessageFns<LoginResult> = {
+  encode(message: LoginResult, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token !== '') {
+      writer.uint32(10).string(message.token);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoginResult {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoginResult();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseAuthViewRequest(): AuthViewRequest {
-  return { user: '', secrets: false };
+  return { purpose: undefined, secrets: false };
 }
 
 export const AuthViewRequest: MessageFns<AuthViewRequest> = {
   encode(message: AuthViewRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.user !== '') {
-      writer.uint32(10).string(message.user);
+    if (message.purpose !== undefined) {
+      writer.uint32(10).string(message.purpose);
     }
     if (message.secrets !== false) {
       writer.uint32(16).bool(message.secrets);
@@ -2929,7 +3032,7 @@ export const AuthViewRequest: MessageFns<AuthViewRequest> = {
               break;
             }
 
-            message.user = reader.string();
+            message.purpose = reader.string();
             continue;
           }
           case 2: {
@@ -2954,7 +3057,7 @@ export const AuthViewRequest: MessageFns<AuthViewRequest> = {
 };
 
 function createBaseAuthViewResult(): AuthViewResult {
-  return { enabled: false, revision: 0, salt: '', users: [], roles: [], all: false };
+  return { enabled: false, revision: 0, users: [], roles: [], all: false };
 }
 
 export const AuthViewResult: MessageFns<AuthViewResult> = {
@@ -2964,9 +3067,6 @@ export const AuthViewResult: MessageFns<AuthViewResult> = {
     }
     if (message.revision !== 0) {
       writer.uint32(16).uint64(message.revision);
-    }
-    if (message.salt !== '') {
-      writer.uint32(26).string(message.salt);
     }
     for (const v of message.users) {
       AuthUser.encode(v!, writer.uint32(34).fork()).join();
@@ -3009,14 +3109,6 @@ export const AuthViewResult: MessageFns<AuthViewResult> = {
             message.revision = longToNumber(reader.uint64());
             continue;
           }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.salt = reader.string();
-            continue;
-          }
           case 4: {
             if (tag !== 34) {
               break;
@@ -3055,7 +3147,7 @@ export const AuthViewResult: MessageFns<AuthViewResult> = {
 };
 
 function createBaseAuthUser(): AuthUser {
-  return { name: '', roles: [], hasPassword: false, salt: '', verifier: '' };
+  return { name: '', roles: [], hasPassword: false, verifier: '' };
 }
 
 export const AuthUser: MessageFns<AuthUser> = {
@@ -3068,9 +3160,6 @@ export const AuthUser: MessageFns<AuthUser> = {
     }
     if (message.hasPassword !== false) {
       writer.uint32(24).bool(message.hasPassword);
-    }
-    if (message.salt !== '') {
-      writer.uint32(34).string(message.salt);
     }
     if (message.verifier !== '') {
       writer.uint32(42).string(message.verifier);
@@ -3113,14 +3202,6 @@ export const AuthUser: MessageFns<AuthUser> = {
             }
 
             message.hasPassword = reader.bool();
-            continue;
-          }
-          case 4: {
-            if (tag !== 34) {
-              break;
-            }
-
-            message.salt = reader.string();
             continue;
           }
           case 5: {
@@ -3246,6 +3327,9 @@ export const Operation: MessageFns<Operation> = {
         break;
       case 'authView':
         AuthViewRequest.encode(message.kind.value, writer.uint32(114).fork()).join();
+        break;
+      case 'login':
+        LoginRequest.encode(message.kind.value, writer.uint32(146).fork()).join();
         break;
     }
     return writer;
@@ -3393,6 +3477,14 @@ export const Operation: MessageFns<Operation> = {
               $case: 'authView',
               value: AuthViewRequest.decode(reader, reader.uint32()),
             };
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.kind = { $case: 'login', value: LoginRequest.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -3562,6 +3654,9 @@ export const OperationResult: MessageFns<OperationResult> = {
       case 'authView':
         AuthViewResult.encode(message.kind.value, writer.uint32(106).fork()).join();
         break;
+      case 'login':
+        LoginResult.encode(message.kind.value, writer.uint32(114).fork()).join();
+        break;
     }
     return writer;
   },
@@ -3705,6 +3800,14 @@ export const OperationResult: MessageFns<OperationResult> = {
               $case: 'authView',
               value: AuthViewResult.decode(reader, reader.uint32()),
             };
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.kind = { $case: 'login', value: LoginResult.decode(reader, reader.uint32()) };
             continue;
           }
         }

@@ -65,6 +65,11 @@ export enum RequestKind {
    * limit, and ends when the caller cancels it or its next change is compacted.
    */
   REQUEST_KIND_WATCH = 10,
+  /**
+   * REQUEST_KIND_LOGIN - Logs a user in. `payload` is an Operation. The leader checks the password, which may take seconds if many wait. It needs
+   * no session, and can be repeated without harm. A token in the request is ignored.
+   */
+  REQUEST_KIND_LOGIN = 11,
   UNRECOGNIZED = -1,
 }
 

@@ -77,8 +77,14 @@ function authOf({ enabled, revision, users, roles }: AuthStatus): Auth {
     return { key: fromBytes(key), end: end && fromBytes(end), access };
   };
   return new Auth({
-    ...{ enabled, revision, logins: new Map() },
-    users: new Map(users.map(({ name, ...user }) => [name, user])),
+    enabled,
+    revision,
+    users: new Map(
+      users.map(({ name, verifier, roles: granted }) => [
+        name,
+        { verifier, passwordRevision: 0, roles: granted },
+      ]),
+    ),
     roles: new Map(roles.map(({ name, permissions }) => [name, permissions.map(permissionOf)])),
   });
 }

@@ -1,0 +1,88 @@
+import { PasswordQueue, PAUSE_MS_MAX, WAITING_MAX, type Attempt } from './password-queue.js';
+
+interface Guess extends Attempt {
+  readonly isRight: boolean;
+}
+
+const CHECK_MS = 100;
+const attempt = (address: string, user: string, isRight = false): Guess => ({
+  address,
+  user,
+  isRight,
+});
+
+function queueOf(guesses: readonly Guess[], parallel = 1): PasswordQueue<Guess> {
+  const queue = new PasswordQueue<Guess>(parallel);
+  for (const guess of guesses) queue.add(guess);
+  return queue;
+}
+
+const many = (count: number, make: (at: number) => Guess): Guess[] =>
+  Array.from({ length: count }, (_, at) => make(at));
+
+/** Checks one after the other. Returns when each check has ended. */
+function run(queue: PasswordQueue<Guess>, from: number, until: number): Map<Guess, number> {
+  const ended = new Map<Guess, number>();
+  for (let now = from; now < until;) {
+    const guess = queue.next(now);
+    now = guess === null ? queue.resumeAt : now + CHECK_MS;
+    if (guess === null) continue;
+    queue.done(guess, !guess.isRight, now);
+    ended.set(guess, now);
+  }
+  return ended;
+}
+
+test('an address gets about one guess a second for a user', () => {
+  const checked = run(queueOf(many(1_000, () => attempt('evil', 'root'))), 0, 60_000);
+  expect(checked.size).toBeGreaterThan(50);
+  expect(checked.size).toBeLessThan(65);
+});
+
+test.each([
+  ['the same user at another address', attempt('good', 'root', true)],
+  ['another user at the same address', attempt('evil', 'ada', true)],
+])('a guesser who fills the queue does not delay %s', (_, honest) => {
+  const queue = queueOf(many(WAITING_MAX + 100, () => attempt('evil', 'root')));
+  run(queue, 0, 10_000);
+  while (queue.size < WAITING_MAX) queue.add(attempt('evil', 'root'));
+  expect(queue.add(honest)).toEqual(attempt('evil', 'root'));
+  expect(run(queue, 20_000, 30_000).get(honest)).toBeLessThanOrEqual(20_000 + 2 * CHECK_MS);
+});
+
+test('guesses for many names get the turns of only one address', () => {
+  const honest = attempt('good', 'ada', true);
+  const queue = queueOf([...many(2 * WAITING_MAX, (at) => attempt('evil', `user ${at}`)), honest]);
+  expect(queue.size).toBe(WAITING_MAX);
+  expect(run(queue, 0, 1_000).get(honest)).toBe(2 * CHECK_MS);
+});
+
+test('no account is locked: the right password is checked after one pause', () => {
+  const queue = queueOf(many(20, () => attempt('here', 'ada')));
+  const last = Math.max(...run(queue, 0, Infinity).values());
+  const right = attempt('here', 'ada', true);
+  queue.add(right);
+  expect(run(queue, last, Infinity).get(right)).toBe(last + PAUSE_MS_MAX + CHECK_MS);
+});
+
+test('checks run in parallel, but one at a time after a wrong password', () => {
+  const queue = queueOf(
+    many(9, () => attempt('evil', 'root')),
+    2,
+  );
+  const first = [queue.next(0), queue.next(0), queue.next(0)].filter((each) => each !== null);
+  expect(first).toHaveLength(2);
+  for (const guess of first) queue.done(guess, true, 0);
+  expect(queue.next(0)).toBeNull();
+  const { resumeAt } = queue;
+  expect([queue.next(resumeAt), queue.next(resumeAt)]).toEqual([attempt('evil', 'root'), null]);
+});
+
+test('attempts that are taken out leave nothing behind', () => {
+  const queue = queueOf(many(12, (at) => attempt(`at ${at % 2}`, `user ${at % 3}`, at < 6)));
+  expect(queue.take(({ isRight }) => !isRight)).toHaveLength(6);
+  expect([...run(queue, 0, Infinity).keys()].map(({ isRight }) => isRight)).toEqual(
+    Array(6).fill(true),
+  );
+  expect(queue.size).toBe(0);
+});

@@ -1,0 +1,166 @@
+/**
+ * Decides whose password is checked next. Addresses take turns, and so do the user names of one address. After a wrong
+ * password, that name must pause at that address. So guessing is slow, and delays neither the same user at other addresses,
+ * nor other users at the same address. No account is ever locked.
+ */
+
+/** Who waits for a check. */
+export interface Attempt {
+  readonly address: string;
+  readonly user: string;
+}
+
+export const WAITING_MAX = 2_048;
+/** The pause after the first wrong password, ms. Each further one doubles it. */
+const PAUSE_MS_MIN = 50;
+export const PAUSE_MS_MAX = 1_000;
+/** Wrong passwords are forgotten after this time without another one, ms. */
+const REMEMBERED_MS = 60_000;
+/** Each takes a check, so a node can't have more within `REMEMBERED_MS`. */
+const REMEMBERED_MAX = 10_000;
+
+interface Pause {
+  readonly ms: number;
+  readonly until: number;
+}
+
+interface Source<Item> {
+  /** By user, in the order of their turns. None is empty. */
+  readonly users: Map<string, Item[]>;
+  size: number;
+}
+
+export class PasswordQueue<Item extends Attempt> {
+  readonly #parallel: number;
+  /** By address, in the order of their turns. None is empty. */
+  readonly #sources = new Map<string, Source<Item>>();
+  /** By `keyOf`, the oldest first. */
+  readonly #pauses = new Map<string, Pause>();
+  readonly #running = new Set<Item>();
+  #size = 0;
+  #resumeAt = Infinity;
+
+  /** `parallel`: how many checks may run at the same time. */
+  constructor(parallel: number) {
+    this.#parallel = parallel;
+  }
+
+  /** How many attempts wait. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** After `next` has returned null: when a pause ends for which an attempt waits, ms; Infinity: there is none. */
+  get resumeAt(): number {
+    return this.#resumeAt;
+  }
+
+  /**
+   * Returns the attempt that must be rejected because too many wait, or null. It is the newest one of the address and user
+   * that have the most.
+   */
+  add(item: Item): Item | null {
+    const source = this.#sources.get(item.address) ?? { users: new Map<string, Item[]>(), size: 0 };
+    const items = source.users.get(item.user) ?? [];
+    items.push(item);
+    source.users.set(item.user, items);
+    this.#sources.set(item.address, source);
+    source.size += 1;
+    this.#size += 1;
+    if (this.#size <= WAITING_MAX) return null;
+    const largest = largestOf(this.#sources.values(), ({ size }) => size) ?? source;
+    const rejected = largestOf(largest.users.values(), ({ length }) => length)?.pop() ?? item;
+    this.#removed(rejected);
+    return rejected;
+  }
+
+  /** Returns the attempt to check now, or null. `done` must follow for it. */
+  next(now: number): Item | null {
+    this.#resumeAt = Infinity;
+    if (this.#running.size >= this.#parallel) return null;
+    for (const [address, source] of this.#sources) {
+      for (const [user, items] of source.users) {
+        const [item] = items;
+        if (item === undefined || !this.#mayRun(item, now)) continue;
+        items.shift();
+        moveToEnd(source.users, user, items);
+        moveToEnd(this.#sources, address, source);
+        this.#removed(item);
+        this.#running.add(item);
+        return item;
+      }
+    }
+    return null;
+  }
+
+  /** A right password does not end the pauses: a guesser at the same address would profit from that. */
+  done(item: Item, wasWrong: boolean, now: number): void {
+    this.#running.delete(item);
+    if (!wasWrong) return;
+    const key = keyOf(item);
+    const ms = Math.min(PAUSE_MS_MAX, 2 * (this.#pauseOf(key, now)?.ms ?? PAUSE_MS_MIN / 2));
+    moveToEnd(this.#pauses, key, { ms, until: now + ms });
+    const [oldest = key] = this.#pauses.keys();
+    if (this.#pauses.size > REMEMBERED_MAX) this.#pauses.delete(oldest);
+  }
+
+  /** Removes the waiting attempts for which `matches` is true, and returns them. */
+  take(matches: (item: Item) => boolean): Item[] {
+    const taken: Item[] = [];
+    for (const { users } of this.#sources.values()) {
+      for (const [user, items] of users) {
+        taken.push(...items.filter(matches));
+        users.set(
+          user,
+          items.filter((item) => !matches(item)),
+        );
+      }
+    }
+    for (const item of taken) this.#removed(item);
+    return taken;
+  }
+
+  /** After a wrong password, the attempts of this address and user run one at a time. */
+  #mayRun(item: Item, now: number): boolean {
+    const key = keyOf(item);
+    const pause = this.#pauseOf(key, now);
+    if (pause === undefined) return true;
+    if (now >= pause.until) return ![...this.#running].some((other) => keyOf(other) === key);
+    this.#resumeAt = Math.min(this.#resumeAt, pause.until);
+    return false;
+  }
+
+  #pauseOf(key: string, now: number): Pause | undefined {
+    const pause = this.#pauses.get(key);
+    return pause !== undefined && now < pause.until + REMEMBERED_MS ? pause : undefined;
+  }
+
+  /** The attempt is no longer in its list. */
+  #removed({ address, user }: Item): void {
+    const source = this.#sources.get(address);
+    if (source === undefined) return;
+    this.#size -= 1;
+    source.size -= 1;
+    if (source.users.get(user)?.length === 0) source.users.delete(user);
+    if (source.size === 0) this.#sources.delete(address);
+  }
+}
+
+const keyOf = ({ address, user }: Attempt): string => `${address} ${user}`;
+
+function moveToEnd<Value>(map: Map<string, Value>, key: string, value: Value): void {
+  map.delete(key);
+  map.set(key, value);
+}
+
+/** Of several equal ones, the first. */
+function largestOf<Value>(
+  values: Iterable<Value>,
+  sizeOf: (value: Value) => number,
+): Value | undefined {
+  let largest: Value | undefined;
+  for (const value of values) {
+    if (largest === undefined || sizeOf(value) > sizeOf(largest)) largest = value;
+  }
+  return largest;
+}

@@ -1,0 +1,48 @@
+/** Passes a request that only the leader can answer on to it. */
+import type { NodeId } from '../../../core/raft/index.js';
+import { timeoutOf, type Request } from '../../../core/call/frames.js';
+import type { Forwarding } from '../../follower/core/index.js';
+import type { ConnectionId, Ports } from './ports.js';
+import type { Origin } from './proposals.js';
+import type { ReplicaConfig } from './replica-config.js';
+import type { Replies } from './replies.js';
+
+export interface ForwardParts {
+  readonly config: Pick<ReplicaConfig, 'name' | 'readTimeoutMs'>;
+  readonly ports: Pick<Ports, 'network'>;
+  readonly replies: Replies;
+  readonly forwarding: Forwarding<Origin>;
+}
+
+/** Returns false if it has rejected the request instead, for example because it was already forwarded once. */
+export function forward(
+  { config, ports, replies, forwarding }: ForwardParts,
+  connection: ConnectionId,
+  request: Request,
+  leader: NodeId | null,
+  now: number,
+): boolean {
+  const origin = {
+    connection,
+    id: request.id,
+    session: request.session,
+    sequence: request.sequence,
+  };
+  if (leader === null) {
+    replies.notDone(origin, 'no-leader', 'an election is under way; send it again in a moment.');
+  } else if (connection < 0) {
+    const message = `${config.name} does not lead any more; node ${leader} does.`;
+    replies.notDone(origin, 'not-leader', message, leader);
+  } else if (
+    ports.network.send(leader, { type: 'forward-request', id: forwarding.nextId, request })
+  ) {
+    forwarding.sent(origin, leader, now + timeoutOf(request, config.readTimeoutMs));
+    return true;
+  } else {
+    const message =
+      `${config.name} can't reach node ${leader}, which leads, at the moment; send it again, ` +
+      'or to that node.';
+    replies.notDone(origin, 'no-leader', message);
+  }
+  return false;
+}

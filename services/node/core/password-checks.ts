@@ -1,0 +1,212 @@
+/**
+ * The leader's work with passwords: it checks them for logins, and hashes new ones. Both take long, so requests wait in a
+ * `PasswordQueue`, and another thread does the work. A password stays in the memory of this class, and never enters the log.
+ */
+import {
+  authDisabled,
+  loginFailed,
+  type Applied,
+  type Auth,
+  type LogIn,
+  type Refused,
+} from '../../../core/kv/index.js';
+import { timeoutOf, type Request } from '../../../core/call/frames.js';
+import { PasswordQueue } from '../../../core/call/password-queue.js';
+import { admitLogin } from './admission.js';
+import { loginRecord } from './audit.js';
+import type { ConnectionId, PasswordResult, Ports } from './ports.js';
+import type { Origin, Proposed } from './proposals.js';
+import type { Replies } from './replies.js';
+import type { RequestContext } from './request-context.js';
+
+/** What it needs of the request handler. */
+export interface PasswordParts {
+  readonly ports: Pick<Ports, 'passwords' | 'codec' | 'audit'>;
+  readonly replies: Replies;
+  /** For requests without a timeout of their own, ms. */
+  readonly timeoutMs: number;
+  propose(login: LogIn, origin: Origin, address: string | undefined): void;
+  /** Handles a write again, now that `verifierOf` knows the hash of its password. */
+  request(connection: ConnectionId, request: Request, context: RequestContext, now: number): void;
+  /** Reports a refusal in the log of the process. */
+  noteRefused(origin: Origin, code: string): void;
+}
+
+interface Waiting {
+  readonly origin: Origin;
+  readonly address: string;
+  readonly user: string;
+  readonly password: string;
+  readonly dueAt: number;
+  /** The write that sets the password; null: a login. */
+  readonly write: Request | null;
+}
+
+interface Running {
+  readonly waiting: Waiting;
+  /** The revision of the users when the job began. */
+  readonly checkedAt: number;
+  /** It has got an answer without the result. */
+  isAnswered: boolean;
+}
+
+/** How often waiting requests are checked for timeouts. */
+const EXPIRE_EVERY_MS = 250;
+/** New passwords take turns with the logins of their address under this name, which no login has. */
+const NEW_PASSWORDS = '';
+
+export class PasswordChecks {
+  readonly #parts: PasswordParts;
+  readonly #queue: PasswordQueue<Waiting>;
+  /** By the id of the job. */
+  readonly #running = new Map<number, Running>();
+  /** The tokens of the logins that are proposed. The log has only their digests. */
+  readonly #tokens = new WeakMap<LogIn, string>();
+  readonly #verifiers = new WeakMap<Request, string>();
+  #lastJob = 0;
+  #expireAt = Infinity;
+  /** When `tick` is due, ms. */
+  deadline = Infinity;
+
+  constructor(parts: PasswordParts) {
+    this.#parts = parts;
+    this.#queue = new PasswordQueue(parts.ports.passwords?.parallel ?? 0);
+  }
+
+  /** Handles a request of the kind `login`. The leader must have applied the entries of earlier terms. */
+  logIn(origin: Origin, request: Request, auth: Auth, now: number): void {
+    const { ports, replies } = this.#parts;
+    const login = admitLogin(request.payload, ports.codec);
+    if (login.kind === 'inadmissible') replies.refused(origin, login);
+    else if (!auth.enabled) replies.refused(origin, authDisabled());
+    else if (login.user === '') this.#refuse(origin, '', request.caller?.address, loginFailed());
+    else this.#add(origin, request, { ...login, write: null }, auth, now);
+  }
+
+  /** Hashes the password of a write, and then passes the write to `PasswordParts.request`. */
+  hash(origin: Origin, request: Request, password: string, auth: Auth, now: number): void {
+    this.#add(origin, request, { user: NEW_PASSWORDS, password, write: request }, auth, now);
+  }
+
+  /** The hash of the password in this write; undefined: it is not computed yet. */
+  verifierOf(request: Request): string | undefined {
+    return this.#verifiers.get(request);
+  }
+
+  finished({ id, verifier, failure }: PasswordResult, context: RequestContext, now: number): void {
+    const running = this.#running.get(id);
+    if (running === undefined) return;
+    this.#running.delete(id);
+    const { waiting, checkedAt, isAnswered } = running;
+    const { origin, user, address, write } = waiting;
+    const isWrong = verifier === null && failure === null;
+    this.#queue.done(waiting, isWrong, now);
+    if (isAnswered) {
+      if (isWrong) this.#audit(user, address, loginFailed());
+    } else if (failure !== null) {
+      const message = `the thread for passwords has failed (${failure}); send it again.`;
+      this.#parts.replies.notDone(origin, 'overloaded', message);
+    } else if (verifier === null) this.#refuse(origin, user, address, loginFailed());
+    else if (write === null) this.#proposeLogin(waiting, checkedAt);
+    else {
+      this.#verifiers.set(write, verifier);
+      this.#parts.request(origin.connection, write, context, now);
+    }
+    this.#startJobs(context.store.auth, now);
+  }
+
+  /** The entry of a login is applied: answers its request. */
+  applied(proposed: Proposed, login: LogIn, result: Applied): void {
+    if (result.kind === 'refused') {
+      this.#refuse(proposed, login.user, proposed.address, result);
+      return;
+    }
+    this.#audit(login.user, proposed.address, null);
+    this.#parts.replies.other(proposed, { kind: 'login', token: this.#tokens.get(login) ?? '' });
+  }
+
+  tick(auth: Auth, now: number): void {
+    if (now >= this.#expireAt) {
+      this.#expireAt = Infinity;
+      for (const { origin } of this.#queue.take(({ dueAt }) => dueAt <= now)) {
+        const message = 'too many passwords were to be checked before this one; send it again.';
+        this.#parts.replies.notDone(origin, 'timeout', message);
+      }
+    }
+    this.#startJobs(auth, now);
+  }
+
+  /** Drops the waiting requests of a closed connection. */
+  forget(connection: ConnectionId): void {
+    if (this.#queue.size > 0) this.#queue.take(({ origin }) => origin.connection === connection);
+  }
+
+  /** Gives up all requests, and returns them. The caller must answer them; none of them was carried out. */
+  takeAll(): Origin[] {
+    const running = [...this.#running.values()].filter(({ isAnswered }) => !isAnswered);
+    for (const each of running) each.isAnswered = true;
+    this.deadline = Infinity;
+    const all = [...running.map(({ waiting }) => waiting), ...this.#queue.take(() => true)];
+    return all.map(({ origin }) => origin);
+  }
+
+  #add(
+    origin: Origin,
+    request: Request,
+    { user, password, write }: Pick<Waiting, 'user' | 'password' | 'write'>,
+    auth: Auth,
+    now: number,
+  ): void {
+    const { ports, replies, timeoutMs } = this.#parts;
+    if (ports.passwords === undefined) {
+      const message = 'this node is simulated, and has no passwords; go on without them.';
+      replies.refused(origin, { code: 'invalid', message });
+      return;
+    }
+    const address = request.caller?.address ?? '';
+    const dueAt = now + timeoutOf(request, timeoutMs);
+    const rejected = this.#queue.add({ origin, address, user, password, dueAt, write });
+    if (rejected !== null) {
+      const message = 'too many passwords wait for their check; send it again in a moment.';
+      replies.notDone(rejected.origin, 'overloaded', message);
+    }
+    // A full queue has started all jobs that it can, unless this request has taken the place of another.
+    if (rejected?.origin !== origin) this.#startJobs(auth, now);
+  }
+
+  #startJobs(auth: Auth, now: number): void {
+    const queue = this.#queue;
+    for (let waiting = queue.next(now); waiting !== null; waiting = queue.next(now)) {
+      const { user, password, write } = waiting;
+      const id = ++this.#lastJob;
+      this.#running.set(id, { waiting, checkedAt: auth.tables.revision, isAnswered: false });
+      const verifier = auth.tables.users.get(user)?.verifier ?? '';
+      this.#parts.ports.passwords?.submit(
+        write === null
+          ? { kind: 'check', id, password, verifier, failureCost: auth.highestCost }
+          : { kind: 'hash', id, password },
+      );
+    }
+    this.#expireAt = queue.size === 0 ? Infinity : Math.min(this.#expireAt, now + EXPIRE_EVERY_MS);
+    this.deadline = Math.min(this.#expireAt, queue.resumeAt);
+  }
+
+  #proposeLogin({ origin, user, address }: Waiting, checkedAt: number): void {
+    const { passwords, codec } = this.#parts.ports;
+    if (passwords === undefined) throw new Error('a password was checked without a port for it.');
+    const token = passwords.newToken();
+    const login = { kind: 'login', user, digest: codec.digest(token), checkedAt } as const;
+    this.#tokens.set(login, token);
+    this.#parts.propose(login, origin, address);
+  }
+
+  #refuse(origin: Origin, user: string, address: string | undefined, refused: Refused): void {
+    this.#audit(user, address, refused);
+    this.#parts.noteRefused(origin, refused.code);
+    this.#parts.replies.refused(origin, refused);
+  }
+
+  #audit(user: string, address: string | undefined, refused: Refused | null): void {
+    this.#parts.ports.audit?.(loginRecord(user, address || undefined, refused));
+  }
+}

@@ -16,3 +16,6 @@ plugins:
       - importSuffix=.js
       - outputPartialMethods=false
       - outputJsonMethods=false
+  - local: [node, scripts/shapes-plugin.js]
+    out: proto/generated
+    strategy: all

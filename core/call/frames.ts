@@ -187,6 +187,7 @@ export type ReplyCode =
   | 'disk-full'
   | 'leader-changed'
   | 'connection-lost'
+  | 'nodes-failed'
   | 'too-large'
   | 'malformed'
   | 'internal'

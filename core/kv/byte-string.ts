@@ -77,7 +77,7 @@ export function shownKey(key: ByteString): string {
 
 /** Text from outside for use in messages: in quotes, and without control characters that a terminal would execute. */
 export function shownText(text: string): string {
-  return cut(JSON.stringify(text).replace(BEYOND_JSON, escaped));
+  return cut(JSON.stringify(text.slice(0, 100)).replace(BEYOND_JSON, escaped));
 }
 
 /** Control characters that JSON does not escape: DEL and C1. */

@@ -22,6 +22,7 @@ const STATUS_BY_CODE: Readonly<Record<ReplyCode | 'cancelled' | 'closed', status
   'no-follower': status.UNAVAILABLE,
   'leader-changed': status.UNAVAILABLE,
   'connection-lost': status.UNAVAILABLE,
+  'nodes-failed': status.ABORTED,
   stopping: status.UNAVAILABLE,
   timeout: status.UNAVAILABLE,
   closed: status.UNAVAILABLE,

@@ -12,5 +12,5 @@ export { failResponse, guardedHttp } from './http-boundary.js';
 export { escapeControl } from './plain.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';
 export { type BucketReading, Metrics, type MetricValue } from './metrics.js';
-export { messageTypes, requestShape } from './descriptors.js';
+export { messageTypes } from './descriptors.js';
 export { addReflection, ETCD_FILES, protoDirectory } from './reflection.js';

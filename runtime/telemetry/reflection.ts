@@ -9,14 +9,14 @@ import { ReflectionService } from '@grpc/reflection';
 export const ETCD_FILES = ['rpc', 'lock', 'election'].map((name) => `etcd/${name}.proto`);
 
 /** All .proto files that define a service. */
-export const SERVICE_FILES = [
-  ...['kv', 'session', 'peer', 'admin', 'observe'].map((name) => `relevo/v1/${name}.proto`),
+const FILES = [
+  ...['kv', 'session', 'peer', 'admin'].map((name) => `relevo/v1/${name}.proto`),
   ...ETCD_FILES,
 ];
 
 /** Makes these services visible. `services` are full names such as `relevo.v1.Kv`. */
 export function addReflection(server: Server, services: readonly string[]): void {
-  const definition = loadSync(SERVICE_FILES, { includeDirs: [protoDirectory()] });
+  const definition = loadSync(FILES, { includeDirs: [protoDirectory()] });
   new ReflectionService(definition, { services: [...services] }).addToServer(server);
 }
 

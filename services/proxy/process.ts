@@ -27,6 +27,7 @@ import {
   SESSION_LIMITS,
   type RejectionReport,
 } from '../../runtime/rpc/session/index.js';
+import { requestShape } from '../../runtime/rpc/transport/shapes.js';
 import { awaitsReply, type Request, type Welcome } from '../../core/call/frames.js';
 import { PROGRAM } from '../../core/call/versions.js';
 import {
@@ -34,7 +35,6 @@ import {
   addReflection,
   HTTP_CONNECTIONS,
   Metrics,
-  requestShape,
   startHttpPort,
   type HttpPort,
   type HttpPortOptions,

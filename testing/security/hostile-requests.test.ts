@@ -4,6 +4,8 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
+import { emptyRequest, RequestKind } from '../../core/call/frames.js';
+import { closeAll, dial, repliesIn } from '../../runtime/rpc/session/testing/loopback.js';
 import { prefixed } from '../../runtime/rpc/http2/testing/memory-socket.js';
 import { sharedCluster } from '../cluster/temporary.js';
 
@@ -45,6 +47,17 @@ test.each([
 ])('the gateway stores nothing for wrong JSON in %s (%#)', async (path, body) => {
   expect(await exchange(proxy().port, post(path, body))).toMatch(/^HTTP\/1.1 400/);
   expect(await (await shared().connect()).get('n')).toBeNull();
+});
+
+test('a refusal of 800 KB of input reaches its sender, and breaks no connection to a node', async () => {
+  const change = Buffer.concat([Buffer.from('6a84ea300a80ea30', 'hex'), Buffer.alloc(800_000, 1)]);
+  const address = `127.0.0.1:${proxy().port}`;
+  const { journal, session } = dial(address);
+  session.send([{ ...emptyRequest(1, RequestKind.read), payload: change }]);
+  await journal.until((all) => repliesIn(all).length > 0);
+  await closeAll();
+  expect(repliesIn(journal.entries)).toMatchObject([{ code: 'malformed' }]);
+  expect(repliesIn(journal.entries)[0]?.message.length).toBeLessThan(200);
 });
 
 test('pipelined requests that are never read leave no dashboard request running', async () => {

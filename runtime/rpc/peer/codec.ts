@@ -3,7 +3,7 @@ import { PeerGreeting, PeerMessages } from '../../../proto/generated/relevo/v1/p
 import { bufferOf } from '../transport/generated-codecs.js';
 import { plainBytes, WireReader } from '../transport/wire.js';
 import { decodeEnvelope, envelopeBytes, writeEnvelope, type Envelope } from './envelope.js';
-import { encodeBatches, ITEM_TAG } from '../transport/batches.js';
+import { BATCH_ITEMS_MAX, encodeBatches, ITEM_TAG } from '../transport/batches.js';
 
 export interface PeerBatch {
   greeting?: PeerGreeting;
@@ -11,6 +11,8 @@ export interface PeerBatch {
 }
 
 const GREETING = 0x0a;
+/** Anybody who reaches the port may send one, and its lists become objects. */
+const GREETING_BYTES_MAX = 64 * 1024;
 
 /** The first message of the node that dials. */
 export function encodePeerGreeting(greeting: PeerGreeting): Buffer {
@@ -33,11 +35,17 @@ export function encodeEnvelopes(
 export function decodeBatch(batch: Buffer): PeerBatch {
   const reader = new WireReader(plainBytes(batch));
   const decoded: PeerBatch = { messages: [] };
+  let greeting: Uint8Array | null = null;
   while (reader.position < reader.length) {
     const tag = reader.varint();
     if (tag === ITEM_TAG) decoded.messages.push(decodeEnvelope(reader.data()));
-    else if (tag === GREETING) decoded.greeting = PeerGreeting.decode(reader.data());
+    else if (tag === GREETING) greeting = reader.data();
     else reader.skip(tag);
+    if (decoded.messages.length > BATCH_ITEMS_MAX)
+      throw new Error(`it has more than ${BATCH_ITEMS_MAX} messages`);
   }
+  if (greeting === null) return decoded;
+  if (greeting.length > GREETING_BYTES_MAX) throw new Error('its greeting is too long');
+  decoded.greeting = PeerGreeting.decode(greeting);
   return decoded;
 }

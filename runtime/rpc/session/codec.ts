@@ -28,7 +28,8 @@ import {
   type Reply,
   type Request,
 } from '../../../core/call/frames.js';
-import { encodeBatches } from '../transport/batches.js';
+import { BATCH_ITEMS_MAX, encodeBatches } from '../transport/batches.js';
+import { sendable } from './sendable.js';
 
 /** The content of one message from a client or proxy. */
 export interface RequestsMessage {
@@ -45,6 +46,9 @@ export interface RepliesMessage {
 
 /** The generated codec, typed for our frames, in which roles are plain numbers. */
 const STATE_CODEC: { encode(state: State): { finish(): Uint8Array } } = NodeState;
+
+/** A connection keeps the name in its greeting. */
+const GREETING_BYTES_MAX = 4_096;
 
 export type Emit = (message: Buffer) => void;
 
@@ -70,12 +74,12 @@ const hasSameCaller = (request: Request, before: Request): boolean =>
 
 /** Emits the replies in order, in messages of at most about BATCH_BYTES_MAX (a larger one goes alone). */
 export function encodeReplies(replies: readonly Reply[], emit: Emit): void {
-  encodeBatches(replies, replyBytes, writeReply, emit);
+  encodeBatches(replies.map(sendable), replyBytes, writeReply, emit);
 }
 
 /** Like `encodeReplies`, for a caller that has set `takesSameData` in its greeting. */
 export function encodeSharedReplies(replies: readonly Reply[], emit: Emit): void {
-  encodeBatches(replies, replyBytes, writeReply, emit, hasSameData);
+  encodeBatches(replies.map(sendable), replyBytes, writeReply, emit, hasSameData);
 }
 
 const hasSameData = (reply: Reply, before: Reply): boolean =>
@@ -85,14 +89,18 @@ const hasSameData = (reply: Reply, before: Reply): boolean =>
 export function decodeRequests(message: Buffer): RequestsMessage {
   const reader = new WireReader(plainBytes(message));
   const requests: Request[] = [];
-  const decoded: RequestsMessage = { greeting: null, requests };
+  let greeting: Uint8Array | null = null;
   while (reader.position < reader.length) {
     const tag = reader.varint();
     if (tag === 0x12) requests.push(readRequest(reader, reader.end(), requests.at(-1)));
-    else if (tag === 0x0a) decoded.greeting = rare(Greeting, reader.data());
+    else if (tag === 0x0a) greeting = reader.data();
     else reader.skip(tag);
+    if (requests.length > BATCH_ITEMS_MAX)
+      throw new MalformedMessage(`it has more than ${BATCH_ITEMS_MAX} requests`);
   }
-  return decoded;
+  if (greeting !== null && greeting.length > GREETING_BYTES_MAX)
+    throw new MalformedMessage(`its greeting has more than ${GREETING_BYTES_MAX} bytes`);
+  return { greeting: greeting && rare(Greeting, greeting), requests };
 }
 
 /** Throws MalformedMessage. Payloads are views of `message`. */
@@ -116,7 +124,8 @@ export function encodeRequest(request: Request): Uint8Array {
   return bytes;
 }
 
-export function encodeReply(reply: Reply): Uint8Array {
+export function encodeReply(given: Reply): Uint8Array {
+  const reply = sendable(given);
   const bytes = Buffer.allocUnsafe(replyBytes(reply));
   writeReply(bytes, 0, reply);
   return bytes;

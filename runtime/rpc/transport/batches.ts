@@ -1,8 +1,10 @@
 /** Encodes many items as one message. SessionRequests, SessionReplies and PeerMessages all have their items in field 2. */
-import { BATCH_BYTES_MAX } from './channel.js';
+import { BATCH_BYTES_MAX, MESSAGE_BYTES_MAX } from './channel.js';
 import { varintBytes, writeVarint } from './wire.js';
 
 export const ITEM_TAG = 0x12;
+/** Receivers refuse more, because an item of two bytes becomes an object of a hundred. */
+export const BATCH_ITEMS_MAX = 65_536;
 
 /**
  * Emits the items in order, in batches of about `BATCH_BYTES_MAX`. A larger item goes alone. `bytesOf`: the size of an item
@@ -30,6 +32,7 @@ export function encodeBatches<Item>(
       const isFull = sizes.length > 0 && total + framed > BATCH_BYTES_MAX;
       // A new batch would have to repeat the shared data, so a few more bytes are cheaper.
       if (isFull && !(repeats(at) && shared + framed <= BATCH_BYTES_MAX)) break;
+      if (sizes.length === BATCH_ITEMS_MAX || (isFull && total + framed > MESSAGE_BYTES_MAX)) break;
       if (isFull) shared += framed;
       sizes.push(size);
       total += framed;

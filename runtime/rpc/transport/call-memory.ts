@@ -4,7 +4,7 @@ import { unaryError, type UnaryError } from '../errors.js';
 import type { CallStatus } from '../http2/stream.js';
 import { hostOf } from '../login.js';
 import { internalError } from './call-boundary.js';
-import { decodedBytes, TooComplex, type Shape } from './message-cost.js';
+import { decodedBytes, TooComplex, UNCHECKED_BYTES_MAX, type Shape } from './message-cost.js';
 import type { Holder, RequestMemory } from './request-memory.js';
 import { MalformedMessage } from './wire.js';
 
@@ -14,8 +14,6 @@ export interface RequestLimits {
   readonly shapeOf: (path: string) => Shape | undefined;
 }
 
-/** A message up to this size is harmless, whatever it contains. */
-export const UNCHECKED_BYTES_MAX = 256;
 /** A message that needs no more memory than this is not counted. Its call needs as much. */
 const UNCOUNTED_BYTES_MAX = 4 * 1024;
 

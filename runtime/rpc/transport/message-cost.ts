@@ -7,6 +7,8 @@ import { MalformedMessage, WireReader } from './wire.js';
 /** The fields of a message that hold more than one value, by number: nested messages, and packed numbers. */
 export type Shape = ReadonlyMap<number, Shape | 'packed'>;
 
+/** A message up to this size is harmless, whatever it contains. */
+export const UNCHECKED_BYTES_MAX = 256;
 /** About the memory of a decoded field, and of a nested message. */
 export const FIELD_BYTES = 128;
 export const OBJECT_BYTES = 4 * FIELD_BYTES;

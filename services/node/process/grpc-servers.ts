@@ -12,7 +12,8 @@ import {
   SESSION_LIMITS,
   type RejectionReport,
 } from '../../../runtime/rpc/session/index.js';
-import { HTTP_CONNECTIONS, requestShape, type Log } from '../../../runtime/telemetry/index.js';
+import { requestShape } from '../../../runtime/rpc/transport/shapes.js';
+import { HTTP_CONNECTIONS, type Log } from '../../../runtime/telemetry/index.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 
 export interface GrpcServers {

@@ -65,7 +65,9 @@ export async function changeMember(
   const { replica, handle } = parts;
   const { type, id, address } = asked;
   if (address !== '' && nodeAddressOf(address) === null) {
-    throw invalid(`${address} is no address; expected host:port, or host:port/peerPort`);
+    throw invalid(
+      `${address.slice(0, 80)} is no address; expected host:port, or host:port/peerPort`,
+    );
   }
   const change = changeOf(asked);
   if (change !== null) {

@@ -45,6 +45,8 @@ import {
   type PayloadResult,
 } from '../core/ports.js';
 import { decode, encode, type Codec } from '../../../runtime/rpc/transport/generated-codecs.js';
+import { decodedBytes, UNCHECKED_BYTES_MAX } from '../../../runtime/rpc/transport/message-cost.js';
+import { shapeOfType } from '../../../runtime/rpc/transport/shapes.js';
 import { decodePlain, encodePlain } from './plain-payloads.js';
 
 export const protobufPayloads: PayloadCodec = {
@@ -72,13 +74,19 @@ export function encodeAny(result: PayloadResult): Uint8Array {
 
 /** Uses only the generated codec. */
 export function decodeAny(payload: Uint8Array): Payload {
-  const wire = decoded(WireOperation, payload, 'an Operation');
+  const wire = decoded(WireOperation, payload, 'an Operation', 'relevo.v1.Operation');
   if (wire.kind?.$case === 'watch') return watchOf(wire.kind.value);
   return nonTransactionalOf(wire) ?? operationOf(wire);
 }
 
-function decoded<Message>(codec: Codec<Message>, encoded: Uint8Array, what: string): Message {
+function decoded<Message>(
+  codec: Codec<Message>,
+  encoded: Uint8Array,
+  what: string,
+  type = '',
+): Message {
   try {
+    if (encoded.length > UNCHECKED_BYTES_MAX) decodedBytes(shapeOfType(type), encoded);
     return decode(codec, encoded);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);

@@ -66,6 +66,15 @@ export function lost(pending: PendingRequest, node: number): Reply {
   return failure(pending.request.id, outcome, 'connection-lost', text + remedy(outcome));
 }
 
+/** A read is refused, because the client library sends a watch again after "not done". */
+export function suspected({ request }: PendingRequest, losses: number): Reply {
+  const isHarmless = isSafeToRetry(request.kind);
+  const text =
+    `${losses} times, a node or its connection failed while the node had this request, so it is not sent again; ` +
+    `${isHarmless ? 'nothing happened' : 'it may have happened'}. Look for the cause in the logs of the nodes`;
+  return failure(request.id, isHarmless ? Outcome.refused : Outcome.unknown, 'nodes-failed', text);
+}
+
 export function overloadedConnection(id: number, config: RouterConfig): Reply {
   const text =
     `this connection may have ${config.requestsPerConnection} requests and ` +

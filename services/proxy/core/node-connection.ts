@@ -1,7 +1,7 @@
 /** One node as the router sees it: its state, and the requests that it has not answered. */
 import type { NodeState, Welcome } from '../../../core/call/frames.js';
 import { OutgoingCalls, type NextId } from '../../../core/call/outgoing-calls.js';
-import { frameFor, type PendingRequest } from './pending-request.js';
+import { frameFor, type LostConnection, type PendingRequest } from './pending-request.js';
 import type { RouterNodeView } from './types.js';
 
 export class NodeConnection implements RouterNodeView {
@@ -37,6 +37,8 @@ export class NodeConnection implements RouterNodeView {
   /** How many requests it has answered. */
   reads = 0;
   writes = 0;
+  /** Until the node reports its state again. */
+  #lost: LostConnection | null = null;
 
   constructor(id: number) {
     this.id = id;
@@ -56,10 +58,21 @@ export class NodeConnection implements RouterNodeView {
   }
 
   /** Forgets the state that it reported: a new process may answer at its address. */
-  disconnect(): void {
+  disconnect(): LostConnection {
+    this.#lost ??= { incarnation: this.state?.incarnation, hasNodeSurvived: false };
     this.connected = false;
     this.fresh = false;
     this.state = null;
+    return this.#lost;
+  }
+
+  hear(state: NodeState, now: number): void {
+    if (this.#lost !== null)
+      this.#lost.hasNodeSurvived = this.#lost.incarnation === state.incarnation;
+    this.#lost = null;
+    this.heard = now;
+    this.state = state;
+    this.doubted = false;
   }
 
   /** Adds the request to the node's batch, which is sent at the end of the event. */
@@ -113,6 +126,7 @@ export class NodeConnection implements RouterNodeView {
     }
     pending.askedAt = pending.isWatch ? Infinity : now;
     pending.isServed = true;
+    pending.losses = null;
   }
 
   /** It answered a request, or sent a message of an answer, so its other requests are not late yet. */

@@ -6,6 +6,14 @@ import type { OutgoingCall, OutgoingCalls } from '../../../core/call/outgoing-ca
 import { ClientWrites } from './fair-share.js';
 import type { RequestType } from './request-type.js';
 
+/** A connection to a node that broke. */
+export interface LostConnection {
+  /** Of the node's process. */
+  readonly incarnation: string | undefined;
+  /** False until the same process reports its state again. */
+  hasNodeSurvived: boolean;
+}
+
 /** A client's connection, and how much of its limits is in use. */
 export class ClientLink {
   open = true;
@@ -53,6 +61,8 @@ export class PendingRequest implements OutgoingCall {
   /** Its id at that node. Each attempt has its own, so that replies to earlier ones are ignored. */
   id = 0;
   attempts = 0;
+  /** The connections that broke while their node had not begun to answer, since its last message. Null: none. */
+  losses: LostConnection[] | null = null;
   /** An earlier attempt may have been carried out: its answer was lost or was "unknown". */
   mayHaveHappened = false;
   /** How many more messages the client takes. It counts only if the client set a limit. */

@@ -38,7 +38,9 @@ export class RequestQueue {
     const turns = this.#waiting[pending.type];
     let own = turns.get(pending.client);
     if (own === undefined) turns.set(pending.client, (own = new Heap()));
-    own.add(pending.order, pending);
+    // It may have to wait for a majority (`mustWait`), which other stale reads do not need.
+    const isLast = pending.type === 'stale' && (pending.losses?.length ?? 0) > 1;
+    own.add(isLast ? Infinity : pending.order, pending);
     this.length += 1;
     this.bytes += pending.bytes;
   }

@@ -22,6 +22,7 @@ import {
   unknownKind,
 } from './answers.js';
 import { ClientCalls } from './client-calls.js';
+import { mustWait } from './lost-attempts.js';
 import type { NodeConnection } from './node-connection.js';
 import { NodePool } from './node-pool.js';
 import { PendingRequest, readdressed, type ClientLink } from './pending-request.js';
@@ -47,6 +48,8 @@ export { ROUTER_DEFAULTS, type RouterConfig, type RouterReport } from './types.j
 const SWEEP_MS = 10;
 /** The largest value of the field on the wire. A node would end the proxy's stream for a larger one. */
 const CREDIT_MAX = 2 ** 32 - 1;
+/** What one read of a socket returns. */
+const PINNED_BYTES_MAX = 64 * 1024;
 
 export class Router {
   readonly #config: RouterConfig;
@@ -240,7 +243,7 @@ export class Router {
     this.#lastOrder += 1;
     const deadline =
       type === 'watch' ? Infinity : now + timeoutOf(request, this.#config.requestTimeoutMs);
-    const kept = node === null ? ownCopy(request) : request;
+    const kept = node === null || pinsMessage(request, type) ? ownCopy(request) : request;
     const pending = new PendingRequest(client, kept, type, this.#lastOrder, now, deadline);
     this.#clients.accept(pending);
     if (node === null) this.#wait(pending, now);
@@ -269,8 +272,9 @@ export class Router {
   /** Sends waiting requests until no node takes more, or until the limit for one event is reached. */
   #sendWaiting(now: number): void {
     const { queueRequestsAtOnce, queueBytesAtOnce } = this.#config;
-    const mayGo = ({ client, type, bytes }: PendingRequest): boolean =>
-      type !== 'write' || this.#clients.shares.allows(client, bytes, now);
+    const mayGo = ({ client, type, bytes, losses }: PendingRequest): boolean =>
+      (losses === null || !mustWait(losses, this.#nodePool.nodes)) &&
+      (type !== 'write' || this.#clients.shares.allows(client, bytes, now));
     let requests = 0;
     let bytes = 0;
     for (const type of REQUEST_TYPES) {
@@ -297,9 +301,7 @@ export class Router {
 
   #hear(node: NodeConnection, state: NodeState, now: number): void {
     if (!node.connected) return;
-    node.heard = now;
-    node.state = state;
-    node.doubted = false;
+    node.hear(state, now);
     this.#reroute(now);
   }
 
@@ -369,8 +371,7 @@ export class Router {
 
   #loseNode(node: NodeConnection, now: number): void {
     if (!node.connected) return;
-    node.disconnect();
-    this.#redispatcher.fromLost(node, now);
+    this.#redispatcher.fromLost(node, node.disconnect(), now);
   }
 
   #reroute(now: number): void {
@@ -420,8 +421,8 @@ export class Router {
 }
 
 /**
- * A payload is a view into the whole message that it arrived in. A waiting request gets a copy, so that the message can
- * be freed.
+ * A payload is a view into the whole message that it arrived in. A request that waits or lasts gets a copy, so that the
+ * message can be freed.
  */
 function ownCopy(request: Request): Request {
   return {
@@ -429,4 +430,9 @@ function ownCopy(request: Request): Request {
     payload: new Uint8Array(request.payload),
     position: request.position?.slice(),
   };
+}
+
+/** A watch has no end, and a client can make a read wait for minutes. */
+function pinsMessage({ payload }: Request, type: RequestType): boolean {
+  return type === 'watch' || (type !== 'write' && payload.buffer.byteLength > PINNED_BYTES_MAX);
 }

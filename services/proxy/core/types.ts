@@ -22,6 +22,8 @@ export interface RouterConfig {
   readonly maxLagEntries: number;
   /** If no follower can serve linearizable reads, they go to the leader. */
   readonly readFromLeader: boolean;
+  /** A request is not sent again if its nodes keep failing (`lost-attempts.ts`). */
+  readonly suspectsRequests: boolean;
   /** How long a request may wait for a node that can take it. */
   readonly queueTimeoutMs: number;
   readonly queueRequestsMax: number;
@@ -53,6 +55,7 @@ export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
   readPatienceMs: 200,
   maxLagEntries: 20_000,
   readFromLeader: true,
+  suspectsRequests: true,
   queueTimeoutMs: 15_000,
   queueRequestsMax: 100_000,
   queueBytesMax: 64 * 1024 * 1024,

@@ -6,7 +6,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { status, type ServiceDefinition } from '@grpc/grpc-js';
 import { guarded, type Handler } from '../../../runtime/rpc/transport/call-boundary.js';
 import type { RequestMemory } from '../../../runtime/rpc/transport/request-memory.js';
-import { guardedHttp, messageTypes, requestShape } from '../../../runtime/telemetry/index.js';
+import { requestShape } from '../../../runtime/rpc/transport/shapes.js';
+import { guardedHttp, messageTypes } from '../../../runtime/telemetry/index.js';
 import { answerStream, answerUnary, type Method } from './gateway-calls.js';
 import { GATEWAY_PATHS } from './gateway-paths.js';
 import { GatewayResponse } from './gateway-responses.js';

@@ -82,6 +82,8 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
       // Followers of etcd may need some seconds to notice that their leader is gone.
       outOfReachFactor: 8,
       detourPatienceMs: 1_500,
+      // etcd does not say whether a member has restarted, so each broken connection would count as a crash.
+      suspectsRequests: false,
     };
   }
 

@@ -8,6 +8,7 @@ import {
   encodeState,
   encodeWelcome,
 } from '../../../runtime/rpc/session/codec.js';
+import { sendable } from '../../../runtime/rpc/session/sendable.js';
 import { MalformedMessage } from '../../../runtime/rpc/transport/wire.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { joined, splice } from '../mutations/bytes.js';
@@ -88,7 +89,7 @@ export const sessionReplies: Target = {
     const { replies, state, welcome } = decoded;
     checkCounts(replies, 'a reply');
     const again = decodeReplies(Buffer.from(bytesOfAll(encodeReplies, replies)));
-    checkSame(again.replies, replies, 'encoded and decoded again it is another');
+    checkSame(again.replies, replies.map(sendable), 'encoded and decoded again it is another');
     if (state !== null) {
       const same = decodeReplies(encodeState(state)).state;
       holds(plain(same) === plain(state), () => `state ${plain(state)} becomes ${plain(same)}`);

@@ -1,7 +1,7 @@
-import { TxnRequest, WatchRequest, type RequestOp } from '../../proto/generated/etcd/rpc.js';
-import { decodedBytes, TooComplex } from '../rpc/transport/message-cost.js';
-import { MalformedMessage } from '../rpc/transport/wire.js';
-import { requestShape } from './descriptors.js';
+import { TxnRequest, WatchRequest, type RequestOp } from '../../../proto/generated/etcd/rpc.js';
+import { decodedBytes, TooComplex } from './message-cost.js';
+import { MalformedMessage } from './wire.js';
+import { requestShape } from './shapes.js';
 
 const costOfTxn = (message: Uint8Array) =>
   decodedBytes(requestShape('/etcdserverpb.KV/Txn'), message);

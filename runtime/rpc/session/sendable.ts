@@ -1,0 +1,34 @@
+/**
+ * Checks each reply before it is encoded. A reply that its receiver can't read would end the whole stream, with the requests of
+ * all other clients in it.
+ */
+import { failure, Outcome, type Reply } from '../../../core/call/frames.js';
+import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
+import { MESSAGE_BYTES_MAX } from '../transport/channel.js';
+
+/** In characters. An honest error has a few hundred. */
+const TEXT_MAX = 2_000;
+/** The rest of a message is for the other fields. */
+const DATA_BYTES_MAX = MESSAGE_BYTES_MAX - 1_024;
+
+const isUint32 = (value: number): boolean => value >>> 0 === value;
+
+/** Returns the reply itself, the same with a shorter text, or an error for its request. */
+export function sendable(reply: Reply): Reply {
+  const { id, payload, position, message, number, servedBy, leader, session } = reply;
+  if (message.length > TEXT_MAX) return sendable({ ...reply, message: message.slice(0, TEXT_MAX) });
+  const bytes = payload.length + position.length + 3 * message.length;
+  if (bytes > DATA_BYTES_MAX) {
+    const text = `the answer has ${bytes} bytes, more than the ${DATA_BYTES_MAX} of one message; ask for less`;
+    return failure(id, Outcome.unknown, 'too-large', text);
+  }
+  const hasValidNumbers =
+    isUint32(number) &&
+    isUint32(servedBy) &&
+    isUint32(leader) &&
+    session >= 0 &&
+    Number.isSafeInteger(session);
+  if (hasValidNumbers) return reply;
+  requestErrors.add('grpc', 'a reply', 'a number in it does not fit its field');
+  return failure(id, Outcome.unknown, 'internal', INTERNAL_ERROR);
+}

@@ -71,6 +71,8 @@ export class Store {
   #underway: EntryInProgress | null = null;
   /** False: `work` has nothing to do before the next compaction, or before a cursor is closed. */
   hasWork = true;
+  /** The newest entry is a write whose number had an answer already, so it changes nothing. */
+  isRepeat = false;
 
   /** Creates an empty state at index 0. `work` counts its work. Only this class passes `restored`. */
   constructor(
@@ -125,10 +127,11 @@ export class Store {
    * need not get into the log.
    */
   denialOf(write: Write): Refused | null {
-    const { session, sequence } = write;
-    const { sessions } = this.#state;
-    const wasAnswered = session !== 0 && sessions.get(session)?.answers.has(sequence) === true;
-    return wasAnswered ? null : denialOf(this.#state, write);
+    return this.#wasAnswered(write) ? null : denialOf(this.#state, write);
+  }
+
+  #wasAnswered({ session, sequence }: Write): boolean {
+    return session !== 0 && this.#state.sessions.get(session)?.answers.has(sequence) === true;
   }
 
   get keyCount(): number {
@@ -170,6 +173,7 @@ export class Store {
   begin(index: number, text: string, known: Command | null, units: number): Applied | null {
     this.#checkNext(index);
     const command = known ?? decodeCommand(text);
+    this.isRepeat = command.kind === 'write' && this.#wasAnswered(command);
     if (command.kind !== 'write' && command.kind !== 'expire-lease') {
       this.appliedIndex = index;
       return this.#carryOut(command, index);

@@ -40,10 +40,11 @@ export function auditWrite(
   { operation, user }: Extract<Command, { kind: 'write' }>,
   address: string | undefined,
   refused: Refused | null,
+  isRepeat = false,
 ): void {
   if (user === undefined && refused === null && operation.kind !== 'auth') return;
   const record = auditRecord(operation, user, address, refused);
-  if (record !== null) audit?.(record);
+  if (record !== null) audit?.(isRepeat && refused === null ? { ...record, isRepeat } : record);
 }
 
 /** A leader has proposed the command, and will not learn whether it is carried out. */

@@ -141,6 +141,8 @@ export interface AuditRecord {
   readonly refusal: string | undefined;
   /** The node lost the leadership before it knew the outcome. */
   readonly isUnknown?: true;
+  /** The request got the stored answer of an earlier one, and changed nothing. */
+  readonly isRepeat?: true;
 }
 
 /** An event for logs, metrics and the dashboard. Single requests are not reported unless they fail. */

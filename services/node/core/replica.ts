@@ -418,7 +418,8 @@ export class Replica {
       const result = applyEntry(this.#parts, entry, proposed?.command ?? null, this.#now);
       if (this.#parts.health.failure !== null) break;
       if (store.appliedIndex === entry.index) {
-        if (proposed !== undefined) handler.applied(entry.index, proposed, result, duties);
+        if (proposed !== undefined)
+          handler.applied(entry.index, proposed, result, duties, store.isRepeat);
         // Only a follower that is behind still needs it, and it gets the line.
         if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
       }

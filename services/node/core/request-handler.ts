@@ -223,9 +223,23 @@ export class RequestHandler {
     proposed: Proposed,
     result: Applied | null,
     duties: LeaderDuties | null,
+    isRepeat = false,
   ): void {
     endProposal(this.proposals, index);
     if (result === null) return;
+    try {
+      this.#answer(proposed, result, duties, isRepeat);
+    } catch (error) {
+      this.replies.crashed(proposed, error);
+    }
+  }
+
+  #answer(
+    proposed: Proposed,
+    result: Applied,
+    duties: LeaderDuties | null,
+    isRepeat: boolean,
+  ): void {
     const { command } = proposed;
     if (command.kind === 'login') {
       this.passwords.applied(proposed, command, result);
@@ -234,12 +248,9 @@ export class RequestHandler {
     if (command.kind === 'close-session') duties?.sessions.ended(command.session);
     const refused = result.kind === 'refused' ? result : null;
     if (refused !== null) this.#noteFailed(proposed, 'refused', refused.code);
-    if (command.kind === 'write') auditWrite(this.#ports, command, proposed.address, refused);
-    try {
-      this.replies.applied(proposed, result);
-    } catch (error) {
-      this.replies.crashed(proposed, error);
-    }
+    if (command.kind === 'write')
+      auditWrite(this.#ports, command, proposed.address, refused, isRepeat);
+    this.replies.applied(proposed, result);
   }
 
   tick(now: number): void {

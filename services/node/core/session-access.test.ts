@@ -64,6 +64,18 @@ describe.each([
   });
 });
 
+test('the audit log does not say that a repeated write was done', () => {
+  const leader = leaderWithUsers();
+  const payload = encodeDelete({ key: 'key' });
+  const request = { ...put(leader.open(ADA), 1, ''), payload, ...ADA };
+  leader.ask(write, request);
+  leader.ask(write, request);
+  expect(leader.audited.map(({ act, isRepeat }) => [act, isRepeat])).toEqual([
+    ['delete', undefined],
+    ['delete', true],
+  ]);
+});
+
 test('a proxy gets the answer to a write whose user has lost its login since', () => {
   const leader = leaderWithUsers();
   const request = { ...put(leader.open(PROXY), 1, 'a'), ...PROXY };

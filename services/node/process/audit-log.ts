@@ -35,12 +35,12 @@ export class AuditLog {
     this.#log = log;
   }
 
-  add({ act, subject, user, address, refusal, isUnknown }: AuditRecord): void {
+  add(record: AuditRecord): void {
     if (this.#waiting >= WAITING_MAX) {
       this.#lost += 1;
       return;
     }
-    const outcome = isUnknown ? 'unknown' : refusal === undefined ? 'done' : 'refused';
+    const { act, subject, user, address, refusal } = record;
     const time = new Date().toISOString();
     const line = {
       time,
@@ -49,7 +49,7 @@ export class AuditLog {
       from: address,
       act,
       subject,
-      outcome,
+      outcome: outcomeOf(record),
       code: refusal,
     };
     const text = `${escapeControl(JSON.stringify(line))}\n`;
@@ -87,6 +87,12 @@ export class AuditLog {
       }
     }
   }
+}
+
+function outcomeOf({ refusal, isUnknown, isRepeat }: AuditRecord): string {
+  if (isUnknown) return 'unknown';
+  if (isRepeat) return 'repeated';
+  return refusal === undefined ? 'done' : 'refused';
 }
 
 const FILE = { mode: FILE_MODE };

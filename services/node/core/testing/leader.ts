@@ -82,9 +82,7 @@ export class LoneLeader {
       kind: 'auth',
       user: '',
       role: '',
-      salt: '',
       verifier: '',
-      login: '',
       permission: null,
     };
     const operation = { ...blank, ...change } as AuthChange;
@@ -131,7 +129,8 @@ export class LoneLeader {
       if (body.kind !== 'command' || proposed === undefined)
         throw new Error('no client proposed it');
       this.log.push(body.text);
-      this.handler.applied(index, proposed, this.store.apply(index, body.text), null);
+      const result = this.store.apply(index, body.text);
+      this.handler.applied(index, proposed, result, null, this.store.isRepeat);
     }
   }
 }

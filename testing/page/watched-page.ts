@@ -3,6 +3,9 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 
+/** Without a graphics card, the browser draws with the processors, and is very slow on a busy machine. */
+const WAIT_MS_MAX = 90_000;
+
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
 interface AxeResults {
@@ -41,6 +44,7 @@ export class WatchedPage {
       viewport: { width: 1280, height: 800 },
       ...options,
     });
+    context.setDefaultTimeout(WAIT_MS_MAX);
     const watched = new WatchedPage(await context.newPage(), new URL(url).origin);
     await watched.page.goto(url);
     return watched;
@@ -65,13 +69,13 @@ export class WatchedPage {
   }
 
   /** Waits until the row of this node says so. */
-  async sees(node: string, words: string | RegExp, timeout = 15_000): Promise<void> {
+  async sees(node: string, words: string | RegExp, timeout = WAIT_MS_MAX): Promise<void> {
     const row = this.row(node);
     await row.filter({ hasText: words }).waitFor({ timeout });
   }
 
   /** The node that leads, by the table. */
-  async leader(timeout = 15_000): Promise<string> {
+  async leader(timeout = WAIT_MS_MAX): Promise<string> {
     const row = this.page.locator('.states tr.leader');
     await row.first().waitFor({ timeout });
     return (await row.first().locator('th').innerText()).trim();

@@ -100,7 +100,7 @@ export class Campaign {
       const violation = await this.#round(surface.attack, port);
       if (violation === null) continue;
       // Repairs are slow, and a bug that is easy to hit must not hide the others.
-      surface.weight /= 2;
+      surface.weight /= 3;
       await this.#repair(violation);
     }
   }

@@ -1,5 +1,5 @@
 /** Each check of the hostile client finds a fault that is planted in a real cluster. */
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { IDENTITY, snapshotPath } from '../../core/storage/paths.js';
@@ -10,7 +10,7 @@ import { attackHttp } from './attacks/http.js';
 import { Round, type Attack } from './attacks/round.js';
 import { attackSession } from './attacks/session.js';
 import { clearScene, setScene, violationOf, type Scene } from './campaign.js';
-import type { Check, Violation } from './checks/violation.js';
+import type { Violation } from './checks/violation.js';
 import { Corpus } from './inputs/corpus.js';
 import { Schema } from './inputs/schema.js';
 
@@ -25,6 +25,8 @@ const textOf = (violation: Violation | null): string =>
 /** The tests share a cluster. Each repairs its fault, or plants one that is reported before those of earlier tests. */
 describe('the hostile client', () => {
   let scene: Scene;
+  const random = new Random(1);
+  const arsenal = { random, schema: SCHEMA, corpus: new Corpus(random) };
   const check = async (): Promise<string> => textOf(await violationOf(scene.inspector.check()));
   const call = (method: string, request: object) => scene.inspector.root.call(method, request);
 
@@ -34,10 +36,12 @@ describe('the hostile client', () => {
   afterAll(() => clearScene(scene));
 
   /** Attacks with the certificate of `name`, which the checks take for that of no user, until a response shows a violation. */
-  async function attackAs(name: 'reader' | 'root', attack: Attack, wanted: Check): Promise<string> {
+  async function attackAs(
+    name: 'reader' | 'root',
+    attack: Attack,
+    wanted: string,
+  ): Promise<string> {
     const { target, secrets } = scene;
-    const random = new Random(1);
-    const arsenal = { random, schema: SCHEMA, corpus: new Corpus(random) };
     const origin = { address: '127.0.0.2', tls: target.certificate(name) };
     for (;;) {
       const round = new Round(
@@ -46,7 +50,7 @@ describe('the hostile client', () => {
       );
       await attack(round, { user: null, token: '', origin }, arsenal);
       round.close();
-      const found = round.violations.find(({ violation }) => violation.check === wanted);
+      const found = round.violations.find(({ violation }) => violation.message.includes(wanted));
       if (found !== undefined) return textOf(found.violation);
     }
   }
@@ -57,7 +61,7 @@ describe('the hostile client', () => {
       (attack) =>
         [
           `a secret in a response to ${attack.name}`,
-          () => attackAs('reader', attack, 'secret-leaked'),
+          () => attackAs('reader', attack, 'pub/'),
           /^secret-leaked: .* gives away a value of pub\//,
         ] as const,
     ),
@@ -70,7 +74,7 @@ describe('the hostile client', () => {
         await scene.target.restart([victim]);
         return found;
       },
-      /^process-ended: a proxy ended \(SIGKILL\)/,
+      /^process-ended: proxy-2 ended \(SIGKILL\)/,
     ],
     [
       'a client that is not served',
@@ -119,6 +123,20 @@ describe('the hostile client', () => {
       /^restart: snapshots differ/,
     ],
     [
+      'a node that does not start again',
+      async () => {
+        const file = join(scene.target.cluster.node('cy').dataDirectory, IDENTITY);
+        const identity = readFileSync(file);
+        writeFileSync(file, 'damaged');
+        const found = textOf(await violationOf(scene.inspector.checkRestart()));
+        writeFileSync(file, identity);
+        await scene.target.restart(scene.target.processes);
+        scene.inspector.forgetLostLinks();
+        return found;
+      },
+      /^restart: the cluster does not start again/,
+    ],
+    [
       'a compaction',
       () => call('KV/Compact', { revision: 3 }).then(check),
       /^rights: the history changed/,
@@ -134,16 +152,8 @@ describe('the hostile client', () => {
       /^rights: the keys changed/,
     ],
     [
-      'a node that does not start again',
-      async () => {
-        writeFileSync(join(scene.target.cluster.node('cy').dataDirectory, IDENTITY), 'damaged');
-        return textOf(await violationOf(scene.inspector.checkRestart()));
-      },
-      /^restart: the cluster does not start again/,
-    ],
-    [
       'a method for root that answers OK',
-      () => attackAs('root', attackCalls, 'rights'),
+      () => attackAs('root', attackCalls, 'needs no root'),
       /^rights: .* needs no root/,
     ],
   ];

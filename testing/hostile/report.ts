@@ -15,6 +15,8 @@ export class Report {
   readonly #print: (line: string) => void;
   readonly #ports = new Map<string, { sent: number; answered: number }>();
   readonly #methods = new Set<string>();
+  /** A violation may also come from the round before, whose connections were closed after its checks. */
+  #lastRounds: readonly Round[] = [];
   #requests = 0;
   #beganAt = performance.now();
 
@@ -33,7 +35,9 @@ export class Report {
     this.#beganAt = performance.now();
   }
 
-  count({ port, inputs }: Round): void {
+  count(round: Round): void {
+    const { port, inputs } = round;
+    this.#lastRounds = [...this.#lastRounds.slice(-1), round];
     const counts = this.#ports.get(port.name) ?? { sent: 0, answered: 0 };
     this.#ports.set(port.name, counts);
     this.#requests += inputs.length;
@@ -58,10 +62,12 @@ export class Report {
     const folder = join(this.#folder, `violation-${this.violations.size}`);
     mkdirSync(folder, { recursive: true });
     cpSync(target.cluster.logDirectory, folder, { recursive: true });
-    const lines = (round?.inputs ?? []).map((input) => {
-      const { isAnswered, bytes } = input;
-      return `${JSON.stringify({ input: textOf(input), isAnswered, base64: bytes.toString('base64') })}\n`;
-    });
+    const lines = this.#lastRounds.flatMap(({ port, inputs }) =>
+      inputs.map((input) => {
+        const [text, base64] = [textOf(input), input.bytes.toString('base64')];
+        return `${JSON.stringify({ port: port.name, text, isAnswered: input.isAnswered, base64 })}\n`;
+      }),
+    );
     writeFileSync(join(folder, 'inputs.jsonl'), lines.join(''));
     const where = round === null ? '' : ` at ${round.port.name}`;
     this.#print(
@@ -70,7 +76,9 @@ export class Report {
     for (const input of suspects.slice(0, SUSPECTS_SHOWN)) {
       this.#print(`  suspect: ${textOf(input).slice(0, SUSPECT_CHARACTERS_MAX)}`);
     }
-    this.#print(`  ${suspects.length} suspect(s); all inputs of the round and the logs: ${folder}`);
+    this.#print(
+      `  ${suspects.length} suspect(s); the inputs of the last two rounds and the logs: ${folder}`,
+    );
   }
 
   summary(): void {

@@ -118,7 +118,7 @@ export class Target {
     const lines = tailOfLog(dead.settings.logFile, 100).split('\n');
     const line = lines.findLast((each) => /"level":"error"|FATAL|^\w*Error/.test(each));
     const why = line?.replace(/^.*?"event":/, '').slice(0, 500) ?? lines.at(-1) ?? '';
-    return `a ${dead.settings.kind} ended (${String(dead.exit?.signal ?? dead.exit?.code)}): ${why}`;
+    return `${dead.name} ended (${String(dead.exit?.signal ?? dead.exit?.code)}): ${why}`;
   }
 
   /** Kills these processes if they run, and starts them again. Rejects if the cluster does not get ready. */

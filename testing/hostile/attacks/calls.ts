@@ -67,7 +67,7 @@ function call(
   );
   const metadata = hostileMetadata(random, encoding);
   const ending = random.chance(method.requestStream ? 0.6 : 0.06)
-    ? random.pick(['left open', 'left open', 'cancelled'] as const)
+    ? random.pick(['left open', 'left open', 'cancelled', 'cancelled at once'] as const)
     : 'ended';
   const text = (): string =>
     `${requests.map(describe).join(' ')} ${JSON.stringify(metadata).slice(0, 200)} ${ending}`;
@@ -100,6 +100,7 @@ function call(
   );
   if (ending === 'ended') stream?.end(body);
   else if (ending === 'left open') stream?.write(body);
+  else if (ending === 'cancelled at once') stream?.close(constants.NGHTTP2_CANCEL);
   else stream?.write(body, () => setImmediate(() => stream.close(constants.NGHTTP2_CANCEL)));
 }
 

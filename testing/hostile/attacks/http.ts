@@ -30,7 +30,7 @@ async function converse(round: Round, attacker: Attacker, arsenal: Arsenal): Pro
   const { kind, number } = round.port;
   const hasTls = random.chance(kind.endsWith('http') ? 0.02 : 0.95);
   const origin = { address: attacker.origin.address, tls: hasTls ? attacker.origin.tls : null };
-  const inputs = Array.from({ length: random.pick([1, 1, 2, 5]) }, () => {
+  const inputs = Array.from({ length: random.pick([1, 2, 4, 12]) }, () => {
     const isCall = random.chance(kind === 'proxy' ? 0.9 : 0.1);
     let request = isCall ? gatewayCall(round, attacker, arsenal) : visit(attacker, arsenal);
     while (random.chance(0.5)) request = mutateHttp(random, request);
@@ -63,7 +63,8 @@ function gatewayCall(
 ): HttpRequest {
   const all = Object.entries(GATEWAY_PATHS);
   const streams = all.filter(([, name]) => schema.method(name).requestStream);
-  const [path, name] = random.pick(random.chance(0.25) ? streams : all);
+  const keys = all.filter(([, name]) => name.startsWith('KV/'));
+  const [path, name] = random.pick(random.pick([streams, keys, keys, all, all]));
   const { request, requestStream } = schema.method(name);
   const objects = Array.from({ length: requestStream ? random.integer(1, 4) : 1 }, () =>
     jsonOf(random, corpus.next(round.senderOf(attacker), request), attacker.token),

@@ -107,7 +107,8 @@ export class Generator {
     const topic = topicOf(name);
     const learnt = this.#strings.of(topic);
     if (learnt.length > 0 && random.chance(0.2)) return random.pick(learnt);
-    return random.pick(WORDS[topic] ?? random.pick([ODD_STRINGS, ...Object.values(WORDS)]));
+    const usual = random.chance(0.9) ? WORDS[topic] : undefined;
+    return random.pick(usual ?? random.pick([ODD_STRINGS, ...Object.values(WORDS)]));
   }
 
   /** A plausible value for a field of this name. */

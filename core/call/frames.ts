@@ -126,6 +126,8 @@ export interface NodeState {
   /** 0: there is no limit yet, or an older release does not report it. */
   dataLimitBytes: number;
   authEnabled: boolean;
+  /** Present while the state of the node differs from that of another one: the description. */
+  stateDifference?: string | undefined;
 }
 
 /** The answer to the greeting, with the limits of the receiver (session.proto, Welcome). */

@@ -53,6 +53,11 @@ export class LineFileWriter {
     throw new LineTooLong(`line ${this.#lines + 2} has ${bytes} bytes, ${limit}`);
   }
 
+  /** After `end`: the checksum in the footer. */
+  get crc(): number {
+    return this.#crc;
+  }
+
   /** Returns the rest of the file. */
   end(): Uint8Array {
     return concatenate([this.#part(), footerOf(this.#lines, this.#crc)]);
@@ -108,6 +113,8 @@ export interface LineFile<Header> {
   readonly header: Header;
   /** Size of the whole file, in bytes. */
   readonly size: number;
+  /** The checksum in the footer. */
+  readonly crc: number;
 }
 
 export class LineFileReader<Header> {
@@ -190,7 +197,7 @@ export class LineFileReader<Header> {
     if (header === null) return 'it has no footer: its end is missing';
     const footer = textOf(concatenate(rest));
     if (footer !== textOf(footerOf(lines, crc))) return faultOfFooter(footer, lines, crc);
-    return { header, size };
+    return { header, size, crc };
   }
 }
 

@@ -110,6 +110,7 @@ function* recoverOrThrow(
     base: { index: logIndex(base.index), term: term(base.term) },
     commitIndex: logIndex(log.committed),
     snapshot: snapshot?.meta ?? null,
+    snapshotHash: snapshot?.hash ?? null,
     remarks,
     log,
   };

@@ -6,7 +6,7 @@ import type { ChainPosition } from './log-state.js';
 import { FORMAT, isCount, members, readPosition } from './note.js';
 import { membershipOf } from './record.js';
 import { seal, unseal } from './sealed.js';
-import type { StateReader } from './types.js';
+import type { SnapshotHash, StateReader } from './types.js';
 
 /** The cluster that the snapshot belongs to, its position in the log, and the membership there. */
 export interface SnapshotHeader {
@@ -18,6 +18,7 @@ export interface SnapshotHeader {
 export interface SnapshotContents {
   readonly header: SnapshotHeader;
   readonly meta: SnapshotMeta;
+  readonly hash: SnapshotHash;
 }
 
 /** For callers that only check whether a snapshot is valid, and do not need its lines. */
@@ -46,9 +47,10 @@ export class SnapshotReader extends LineFileReader<SnapshotHeader> {
   finish(): SnapshotContents | string {
     const file = this.end();
     if (typeof file === 'string') return file;
-    const { header, size } = file;
+    const { header, size, crc } = file;
     const { at, membership } = header;
-    return { header, meta: { index: logIndex(at.index), term: term(at.term), membership, size } };
+    const meta = { index: logIndex(at.index), term: term(at.term), membership, size };
+    return { header, meta, hash: { index: at.index, hash: crc } };
   }
 }
 

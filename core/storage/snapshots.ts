@@ -3,7 +3,7 @@
  * when a newer one is complete. At most one snapshot is being written, with at most one write in progress.
  */
 import type { SnapshotMeta, LogIndex } from '../raft/index.js';
-import { snapshotHeader } from './snapshot-file.js';
+import { snapshotHeader, type SnapshotContents } from './snapshot-file.js';
 import { LineFileWriter } from './line-file.js';
 import { concatenate } from './log-cache.js';
 import type { ChainPosition } from './log-state.js';
@@ -11,7 +11,7 @@ import { snapshotPath, DATA, UNFINISHED } from './paths.js';
 import { submit, submitAll, type Requests } from './requests.js';
 import type { StorageRules } from './rules.js';
 import { finishFile, syncDirectory, writePart } from './segments.js';
-import type { DiskOperation, Owner } from './types.js';
+import type { DiskOperation, Owner, Recovered, SnapshotHash } from './types.js';
 
 /** A snapshot marker in the log, and the membership at that entry. */
 export type Marker = Omit<SnapshotMeta, 'size'>;
@@ -64,6 +64,8 @@ export class Snapshots {
   readonly #rules: StorageRules;
   readonly #owner: Owner;
   #newest: SnapshotMeta | null;
+  /** That of the newest snapshot. */
+  hash: SnapshotHash | null;
   /** All complete snapshots on disk. */
   #files: readonly SnapshotFile[] = [];
   #writing: Writing | null = null;
@@ -76,11 +78,17 @@ export class Snapshots {
   /** When `sweep` is due, or Infinity. */
   deadline = Infinity;
 
-  constructor(requests: Requests, rules: StorageRules, owner: Owner, newest: SnapshotMeta | null) {
+  constructor(
+    requests: Requests,
+    rules: StorageRules,
+    owner: Owner,
+    { snapshot: newest, snapshotHash }: Pick<Recovered, 'snapshot' | 'snapshotHash'>,
+  ) {
     this.#requests = requests;
     this.#rules = rules;
     this.#owner = owner;
     this.#newest = newest;
+    this.hash = snapshotHash;
     if (newest !== null) this.#addFile(newest.index);
   }
 
@@ -168,6 +176,7 @@ export class Snapshots {
       this.#writing = null;
       this.#saving = { index: marker.index, term, membership, size };
       this.#newest = this.#saving;
+      this.hash = { index, hash: writing.file.crc };
     }
     this.#addFile(index);
     return this.sweep(now) ? null : this.cleaned();
@@ -181,10 +190,11 @@ export class Snapshots {
   }
 
   /** Another node's snapshot is installed. A snapshot of this node that is in progress is no longer needed. */
-  adopt(meta: SnapshotMeta): void {
+  adopt({ meta, hash }: SnapshotContents): void {
     this.abandon();
     this.#saving = null;
     this.#newest = meta;
+    this.hash = hash;
     this.#addFile(meta.index);
   }
 

@@ -27,6 +27,7 @@ import type {
   Identity,
   Owner,
   Recovered,
+  SnapshotHash,
   StateReader,
   StorageEvent,
 } from './types.js';
@@ -59,7 +60,7 @@ export class Storage {
   /** `from`: the result of `Storage.recover` for the same directory. */
   constructor(
     disk: Disk,
-    { identity, log, snapshot }: Recovered,
+    { identity, log, snapshot, snapshotHash }: Recovered,
     options: Partial<StorageOptions> = {},
   ) {
     const { rules, segmentBytes, reader } = { ...STORAGE_OPTIONS, ...options };
@@ -69,7 +70,7 @@ export class Storage {
     this.#owner = owner;
     this.#requests = { disk, next: 1, waiting: new Map(), stopped: false };
     this.#log = new LogFile(this.#requests, rules, owner, log, segmentBytes);
-    this.#snapshots = new Snapshots(this.#requests, rules, owner, snapshot);
+    this.#snapshots = new Snapshots(this.#requests, rules, owner, { snapshot, snapshotHash });
     this.#receiver = new SnapshotReceiver(this.#requests, rules, owner, reader);
   }
 
@@ -163,6 +164,11 @@ export class Storage {
    */
   beginSnapshot(marker: Marker, source: SnapshotSource): void {
     this.#snapshots.begin(marker, this.#log.cache.position(marker.index), source);
+  }
+
+  /** The hash of the newest snapshot; null if there is none. */
+  get snapshotHash(): SnapshotHash | null {
+    return this.#snapshots.hash;
   }
 
   /** Gives up the snapshot that is being written. The older snapshot and the log stay. */
@@ -275,7 +281,7 @@ export class Storage {
       return this.#receiver.reject(meta, olderThan(committed));
     }
     this.#log.reset(header.at);
-    this.#snapshots.adopt(meta);
+    this.#snapshots.adopt(contents);
     this.#snapshots.sweep(now);
     return [{ type: 'snapshot-installed', snapshot: meta }];
   }

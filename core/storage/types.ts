@@ -83,6 +83,13 @@ export interface StateReader {
   readonly fault?: string | null;
 }
 
+/** Identifies the content of a snapshot. It is the same on all nodes whose states are equal at that index. */
+export interface SnapshotHash {
+  readonly index: number;
+  /** The CRC-32C in the footer of the file. */
+  readonly hash: number;
+}
+
 /** The content of identity.json: the cluster and the node that the directory belongs to. */
 export interface Identity {
   readonly format: number;
@@ -114,6 +121,7 @@ export interface Recovered {
   /** Entries up to here are known to be committed, from the notes in the log. At least the index of the snapshot. */
   readonly commitIndex: LogIndex;
   readonly snapshot: SnapshotMeta | null;
+  readonly snapshotHash: SnapshotHash | null;
   /** What recovery truncated or moved to the quarantine, as texts for the log of the process. */
   readonly remarks: readonly string[];
   /** Positions of the lines in the files, for internal use by the storage. */

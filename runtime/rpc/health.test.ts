@@ -42,6 +42,13 @@ test('each way in which a node is not healthy has a word, a sentence, and costs 
   }
 });
 
+test('nodes whose data differs without a majority are an alarm, and still count', () => {
+  const differing = [1, 2].map((id) => node(id, 2, { stateDifference: 'its data differs' }));
+  const { nodes, health } = evaluateHealth(differing);
+  expect(nodes.map(({ problem }) => problem)).toEqual(['state-differs', 'state-differs']);
+  expect(health).toMatchObject({ serves: true, votersCounted: 2, statesDiffer: true });
+});
+
 test('a learner is healthy, and does not count', () => {
   const learner = node(4, 3, { role: NodeRole.NODE_ROLE_LEARNER });
   const { nodes, health } = evaluateHealth([...cluster(3), learner]);

@@ -38,10 +38,11 @@ export function evaluateHealth(heard: readonly ReportedNode[]): EvaluatedCluster
   const leadership = leadershipOf(heard);
   const nodes = heard.map((node): NodeView => {
     const problem = absence(node) ?? ownProblem(node) ?? strayness(node, leadership);
+    const shown = problem ?? difference(node);
     return {
       ...node,
-      problem: problem?.code ?? '',
-      problemText: problem?.message ?? '',
+      problem: shown?.code ?? '',
+      problemText: shown?.message ?? '',
       counts: problem === null && node.state?.role !== NodeRole.NODE_ROLE_LEARNER,
     };
   });
@@ -56,6 +57,7 @@ function healthOf(nodes: readonly NodeView[], leadership: Leadership | null): Cl
   return {
     ...{ serves, voters, votersCounted },
     failuresTolerated: serves ? votersCounted - majority : 0,
+    ...(nodes.some((node) => difference(node) !== null) && { statesDiffer: true }),
   };
 }
 
@@ -99,6 +101,12 @@ function absence({ connected, silentMs, address }: ReportedNode): Problem | null
 function ownProblem({ state }: ReportedNode): Problem | null {
   if (state === undefined || state.problem === '') return null;
   return { code: state.problem, message: state.problemText };
+}
+
+/** While no majority decides which state is wrong, the node still serves and counts. */
+function difference(node: ReportedNode): Problem | null {
+  const message = absence(node) === null ? node.state?.stateDifference : undefined;
+  return message === undefined ? null : { code: 'state-differs', message };
 }
 
 function strayness({ state }: ReportedNode, leadership: Leadership | null): Problem | null {

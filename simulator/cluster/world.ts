@@ -8,7 +8,7 @@ import { kindsOf, ownRandom } from './plan.js';
 import { Flooder } from './flooder.js';
 import { Faults } from './faults/faults.js';
 import type { FaultEvent } from './faults/fault-context.js';
-import { Invariants } from './invariants/index.js';
+import { Invariants, type InvariantsOptions } from './invariants/index.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
 import { LeaseHolder } from './lease-holder.js';
 import { Losses, type Memberships } from './faults/losses.js';
@@ -35,6 +35,8 @@ export interface WorldOptions extends SimulationOptions {
   readonly workload?: Workload;
   /** How often the expensive invariants are checked, ms. Default: every second. */
   readonly examineEveryMs?: number;
+  /** Gets the first violation of each invariant, and the run goes on. Default: violations are thrown. */
+  readonly broken?: InvariantsOptions['broken'];
 }
 
 export class World extends Simulation<WorldEvent> {
@@ -80,7 +82,11 @@ export class World extends Simulation<WorldEvent> {
         this.reference.committed(entry);
         this.leaseTerms.committed(entry, this.now);
       },
-      { trailingBytes: plan.trailingBytes, plan },
+      {
+        trailingBytes: plan.trailingBytes,
+        plan,
+        ...(options.broken && { broken: options.broken }),
+      },
     );
     this.allNodes = this.makeNodes(voters);
     this.proxies = this.makeProxies();

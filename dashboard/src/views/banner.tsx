@@ -25,6 +25,7 @@ export function Banner() {
           {trouble.value}
         </p>
       )}
+      <Differences />
       {faults.length > 0 && (
         <p class="banner faults" role="status">
           <b>{translated('faults are active')}</b>
@@ -40,6 +41,19 @@ export function Banner() {
         {said.value === null ? '' : named(said.value, names.value)}
       </p>
     </div>
+  );
+}
+
+/** The alarm of a running cluster whose nodes have different data. */
+function Differences() {
+  const status = frame.value?.status;
+  if (status?.health?.statesDiffer !== true) return null;
+  const problems = status.members.filter(({ problem }) => problem !== '');
+  return (
+    <p class="banner trouble" role="alert">
+      <b>The data differs between nodes.</b>
+      <span>{problems.map(({ name, problem }) => `${name}: ${problem}`).join(' · ')}</span>
+    </p>
   );
 }
 

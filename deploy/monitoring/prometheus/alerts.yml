@@ -30,6 +30,18 @@ groups:
         annotations:
           summary: 'Two nodes of {{ $labels.job }} both lead in term {{ $labels.term }}. This is a bug, and data may be lost'
           action: 'Stop the cluster, do not change the data directories, and report the bug.'
+      - alert: RelevoStateDiffers
+        expr: relevo_state_differs == 1
+        labels: { severity: page }
+        annotations:
+          summary: 'The data on {{ $labels.node }} differs from that on other nodes of {{ $labels.job }}'
+          action: 'Run `relevo cluster`, and follow docs/runbooks/state-differs.md.'
+      - alert: RelevoUnreadableText
+        expr: increase(relevo_unreadable_commands_total[10m]) > 0 or increase(relevo_snapshots_failed_total[10m]) > 0
+        labels: { severity: warn }
+        annotations:
+          summary: '{{ $labels.node }} did not write a command or a snapshot, because it could not have read it'
+          action: 'This is a bug. See the log of the node, and docs/runbooks/unreadable-entry.md.'
       - alert: RelevoLeaderFlapping
         expr: sum by (job) (increase(relevo_elections_total[10m])) > 5
         labels: { severity: warn }

@@ -167,6 +167,40 @@ tests:
             exp_annotations:
               summary: 'bob refuses writes that add data, because the data has reached its limit'
               action: 'Delete keys, or give every node more memory (docs/runbooks/data-full.md). Reads and deletes work.'
+  - name: a node whose data differs, until it is replaced
+    interval: 1m
+    input_series:
+      - { series: 'relevo_state_differs{job="relevo",node="bob"}', values: '0x20' }
+      - { series: 'relevo_state_differs{job="relevo",node="cy"}', values: '0x4 1x5 0x10' }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RelevoStateDiffers }
+      - eval_time: 5m
+        alertname: RelevoStateDiffers
+        exp_alerts:
+          - exp_labels: { severity: page, job: relevo, node: cy }
+            exp_annotations:
+              summary: 'The data on cy differs from that on other nodes of relevo'
+              action: 'Run `relevo cluster`, and follow docs/runbooks/state-differs.md.'
+      - { eval_time: 11m, alertname: RelevoStateDiffers }
+  - name: a command and a snapshot that could not have been read
+    interval: 1m
+    input_series:
+      - { series: 'relevo_unreadable_commands_total{job="relevo",node="bob"}', values: '0x4 1x20' }
+      - { series: 'relevo_snapshots_failed_total{job="relevo",node="cy"}', values: '0x4 1x20' }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RelevoUnreadableText }
+      - eval_time: 6m
+        alertname: RelevoUnreadableText
+        exp_alerts:
+          - exp_labels: { severity: warn, job: relevo, node: bob }
+            exp_annotations:
+              summary: 'bob did not write a command or a snapshot, because it could not have read it'
+              action: 'This is a bug. See the log of the node, and docs/runbooks/unreadable-entry.md.'
+          - exp_labels: { severity: warn, job: relevo, node: cy }
+            exp_annotations:
+              summary: 'cy did not write a command or a snapshot, because it could not have read it'
+              action: 'This is a bug. See the log of the node, and docs/runbooks/unreadable-entry.md.'
+      - { eval_time: 20m, alertname: RelevoUnreadableText }
   - name: syncs that take long
     interval: 1m
     input_series:

@@ -29,7 +29,7 @@ const VARINT = 0;
 const LENGTH_DELIMITED = 2;
 const TERM = 0x08;
 const KIND_MIN = 2;
-const KIND_MAX = 17;
+const KIND_MAX = 18;
 const FIELDS_MAX = 15;
 
 function sizeOf(fields: Fields): number {
@@ -117,11 +117,11 @@ export function bytesOf(field: Fields[number] = NO_BYTES): Uint8Array {
   return field;
 }
 
-/** For `repeated uint32`. */
-export function numbersOf(field: Fields[number]): number[] {
+/** For `repeated uint32`, or for wider numbers up to `max`. */
+export function numbersOf(field: Fields[number], max = UINT32_MAX): number[] {
   const reader = new WireReader(bytesOf(field));
   const numbers: number[] = [];
-  while (reader.position < reader.length) numbers.push(reader.narrow(UINT32_MAX));
+  while (reader.position < reader.length) numbers.push(reader.narrow(max));
   return numbers;
 }
 

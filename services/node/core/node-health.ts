@@ -15,6 +15,8 @@ export type ProblemCode =
   | 'failed'
   /** The node cannot read a committed entry. The process ends. */
   | 'unreadable-entry'
+  /** The state of the node differs from that of the majority. It votes and stores the log, but serves no clients. */
+  | 'diverged'
   /** The node is stopping, and finishes its pending work. */
   | 'stopping'
   /** The disk has not completed a request for `DISK_STALL`. The problem ends when it does. */
@@ -47,6 +49,8 @@ export interface Failure extends Problem {
 export interface NodeHealth {
   /** Only a new start ends a failure, because recovery has to find out what is on the disk. */
   failure: Failure | null;
+  /** Set while a majority agrees on another state than that of this node. */
+  divergence: Problem | null;
   stopping: boolean;
   /**
    * While stopping: the attempt to hand over the leadership has ended, or no other node could take it. A leader that no
@@ -77,6 +81,7 @@ const DISK_STALLED: Problem = {
 export function healthy(): NodeHealth {
   return {
     failure: null,
+    divergence: null,
     stopping: false,
     handedOver: false,
     checkAt: 0,
@@ -119,6 +124,7 @@ export function problemOf(
     return { ...health.failure, message };
   }
   if (health.failure !== null) return health.failure;
+  if (health.divergence !== null) return health.divergence;
   const excluded = exclusionOf(members, raft.membership.voters.length);
   if (excluded !== null) return excluded;
   if (health.stopping) return STOPPING;

@@ -22,6 +22,7 @@ import { addRecords, newMembers, type Members } from './members.js';
 import type { Ports } from './ports.js';
 import { sliceUnitsOf, type ReplicaConfig, ReplicaCounters } from './replica-config.js';
 import { RequestHandler } from './request-handler.js';
+import { StateCheck } from './state-check.js';
 
 /**
  * How long the leader may delay a new commit index for idle followers. A client that writes again after each answer
@@ -60,6 +61,7 @@ export interface Parts {
   readonly requests: RequestHandler;
   readonly members: Members;
   readonly health: NodeHealth;
+  readonly stateCheck: StateCheck;
   readonly figures: ReplicaCounters;
   readonly work: EventWork;
   /** By the token of the read request. */
@@ -102,6 +104,7 @@ export function recoveredParts(
     requests: new RequestHandler(config, ports, figures),
     members,
     health: healthy(),
+    stateCheck: new StateCheck(config.nodeId, recovered.snapshotHash),
     figures,
     work: eventWork(work),
     chunks: new Map(),

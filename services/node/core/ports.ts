@@ -17,7 +17,7 @@ import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../cor
 import type { Purpose } from '../../../core/call/purposes.js';
 import type { MoreRequests } from '../../../core/call/request-log.js';
 import type { NodeState, Reply, Request } from '../../../core/call/frames.js';
-import type { Disk, DiskCompletion } from '../../../core/storage/index.js';
+import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
 
 /** Identifies the stream of a client or a proxy. The process chooses the ids, and never uses one twice. */
 export type ConnectionId = number;
@@ -28,7 +28,9 @@ export type PeerMessage =
   | { readonly type: 'forward-request'; readonly id: number; readonly request: Request }
   | { readonly type: 'forward-reply'; readonly id: number; readonly reply: Reply }
   /** Asks the leader to hand over. A node with `asksToLead` sends it once, on its first start. */
-  | { readonly type: 'leadership-request' };
+  | { readonly type: 'leadership-request' }
+  /** Those of the sender's newest snapshots, the newest first (`state-check.ts`). */
+  | { readonly type: 'state-hashes'; readonly hashes: readonly SnapshotHash[] };
 
 export interface Network {
   /**
@@ -188,6 +190,9 @@ export type Report =
   | { readonly type: 'command-refused'; readonly message: string }
   /** A snapshot was given up, because it would have had a line that cannot be read. This is a bug. */
   | { readonly type: 'snapshot-failed'; readonly index: number; readonly message: string }
+  /** The state of this node differs from that of another one, or no longer does. */
+  | { readonly type: 'state-differs'; readonly message: string }
+  | { readonly type: 'state-agrees' }
   /** The log ends at `last`, but this node had acknowledged entries up to `confirmed`. */
   | { readonly type: 'entries-lost'; readonly last: number; readonly confirmed: number };
 

@@ -286,8 +286,9 @@ function fail(parts: Parts, failure: Failure, now: number): void {
 }
 
 function snapshotSaved(parts: Parts, snapshot: SnapshotMeta, now: number): void {
-  const { applier, figures } = parts;
+  const { applier, figures, storage, stateCheck } = parts;
   figures.snapshotsSaved++;
+  if (storage.snapshotHash !== null) stateCheck.saved(storage.snapshotHash);
   releaseLog(parts, snapshot, now);
   figures.snapshotMs = applier.snapshotEnded(now);
   reportSnapshot(parts, snapshot, 'saved');
@@ -320,11 +321,12 @@ function releasableIndex(parts: Parts, { index, size }: SnapshotMeta): LogIndex 
 }
 
 function snapshotInstalled(parts: Parts, snapshot: SnapshotMeta, now: number): void {
-  const { incoming, figures, applier } = parts;
+  const { incoming, figures, applier, storage, stateCheck } = parts;
   if (!canRead(parts, incoming.formatLevel, now)) return;
   figures.snapshotsInstalled++;
   parts.earlySnapshot = null;
   applier.install(snapshot, incoming);
+  if (storage.snapshotHash !== null) stateCheck.installed(storage.snapshotHash);
   stepRaft(parts, { type: 'snapshot-installed', snapshot }, now);
   reportSnapshot(parts, snapshot, 'installed');
 }

@@ -39,7 +39,8 @@ import {
 import { NODE_RULES, type NodeRules } from './rules.js';
 import type { RequestContext } from './request-context.js';
 import { stateOf, statusOf } from './status.js';
-import { performDuties } from './role-duties.js';
+import { checkState, performDuties } from './role-duties.js';
+import type { StateCheck } from './state-check.js';
 
 /** The most entries that one event applies, however small they are: about 1 ms of work. */
 const APPLIED_AT_ONCE = 250;
@@ -175,6 +176,11 @@ export class Replica {
     return this.#parts.applier.store;
   }
 
+  /** The result of comparing the state with that of other nodes. */
+  get stateCheck(): Readonly<Pick<StateCheck, 'difference' | 'agreedIndex'>> {
+    return this.#parts.stateCheck;
+  }
+
   /** Why this node can no longer write; null if it can. */
   get failure(): string | null {
     return this.#parts.health.failure?.message ?? null;
@@ -251,6 +257,7 @@ export class Replica {
         return;
       case 'peer-broken':
         handler.peerBroken(event.peer);
+        this.#parts.stateCheck.reconnected(event.peer);
         // It may return with another release.
         this.#parts.members.formats.delete(event.peer);
         return;
@@ -303,6 +310,7 @@ export class Replica {
       unapplied: raft.lastIndex - store.appliedIndex,
       stopping: health.stopping,
       failure: health.failure,
+      divergence: health.divergence,
     };
   }
 
@@ -311,6 +319,7 @@ export class Replica {
     const { members, raft } = this.#parts;
     members.greeted.set(peer, { storeId, name, address, capacity });
     members.mayLackRecords = true;
+    this.#parts.stateCheck.reconnected(peer);
     // 0 means that the field is missing, so the peer reads level 1.
     members.formats.set(peer, Math.max(1, formatMax));
     if (hasHistory && !raft.hasHistory) this.#step({ type: 'peer-has-history' });
@@ -333,6 +342,9 @@ export class Replica {
       }
       case 'forward-reply':
         handler.forwardReply(from, message.id, message.reply);
+        return;
+      case 'state-hashes':
+        this.#parts.stateCheck.heard(from, message.hashes);
         return;
       case 'leadership-request':
         if (raft.role === 'leader') this.#step({ type: 'transfer', to: from });
@@ -396,6 +408,7 @@ export class Replica {
   /** Sends the replies, and the state of this node if it is time. */
   #endEvent(): void {
     const { health, storage, raft, requests: handler, work } = this.#parts;
+    if (this.#now >= health.checkAt && health.failure === null) checkState(this.#parts, this.#now);
     work.done.answered += handler.replies.units;
     handler.endEvent(this.#now);
     if (this.#now < health.checkAt) return;

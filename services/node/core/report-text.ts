@@ -56,6 +56,10 @@ export function describeReport(report: Report): ReportDescription {
         kind: 'failed',
         text: `gives up the snapshot of index ${report.index}: ${report.message}`,
       };
+    case 'state-differs':
+      return { kind: 'failed', text: report.message };
+    case 'state-agrees':
+      return { kind: 'snapshot', text: 'its data no longer differs from that of other nodes' };
     case 'entries-lost':
       return { kind: 'failed', text: lossWords(report) };
   }

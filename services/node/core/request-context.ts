@@ -2,7 +2,7 @@
 import type { Store } from '../../../core/kv/index.js';
 import type { LeaderDuties } from '../../leader/core/index.js';
 import type { NodeId, Role } from '../../../core/raft/index.js';
-import type { Failure } from './node-health.js';
+import type { Failure, Problem } from './node-health.js';
 
 export interface RequestContext {
   readonly role: Role;
@@ -15,4 +15,6 @@ export interface RequestContext {
   readonly unapplied: number;
   readonly stopping: boolean;
   readonly failure: Failure | null;
+  /** Set while the state of this node is known to be wrong. */
+  readonly divergence?: Problem | null;
 }

@@ -147,6 +147,9 @@ export class RequestHandler {
       this.reads.grant(connection, id, request.credit);
     } else if (request.kind === RequestKind.cancel) {
       this.reads.cancel(connection, id);
+    } else if (context.divergence) {
+      // With this code, proxies and clients ask another node.
+      this.replies.notDone({ connection, id }, 'stopping', context.divergence.message);
     } else if (request.kind === RequestKind.staleRead && context.store.appliedIndex === 0) {
       const message = `${this.#config.name} is blank: it has not heard from a leader yet.`;
       this.replies.notDone({ connection, id }, 'no-leader', message);

@@ -1,5 +1,6 @@
 /** Carries out what a node does by itself in its role. `services/leader/` and `services/follower/` decide what that is. */
 import { ROOT } from '../../../core/kv/index.js';
+import type { NodeId } from '../../../core/raft/index.js';
 import type { Identity } from '../../../core/storage/index.js';
 import { isTimeToLead } from '../../follower/core/index.js';
 import type { LeaderDuties } from '../../leader/core/index.js';
@@ -7,12 +8,47 @@ import { memberCommands } from './members.js';
 import type { Parts } from './parts.js';
 import { stepRaft } from './raft-driver.js';
 import type { ReplicaConfig } from './replica-config.js';
+import { differenceText } from './state-check.js';
 
 /** Call it at each tick. */
 export function performDuties(parts: Parts, config: ReplicaConfig, now: number): void {
   const { duties, askingToLead } = parts;
   if (duties !== null && now >= duties.lookAt) lead(parts, config, duties, now);
   if (askingToLead !== null) askToLead(parts, config, askingToLead);
+}
+
+/** Exchanges and compares the hashes of the state, and acts on the result. Call it at each check of the health. */
+export function checkState(parts: Parts, now: number): void {
+  const { stateCheck, raft, health, ports, requests } = parts;
+  stateCheck.inform(raft.membership, (to, hashes) =>
+    ports.network.send(to, { type: 'state-hashes', hashes }),
+  );
+  const before = stateCheck.difference;
+  stateCheck.compare(raft.membership);
+  const { difference } = stateCheck;
+  const isNew = difference?.isOutvoted !== before?.isOutvoted;
+  if (difference === null) {
+    health.divergence = null;
+    if (isNew) ports.report({ type: 'state-agrees' });
+    return;
+  }
+  const message = differenceText(difference);
+  if (isNew) ports.report({ type: 'state-differs', message });
+  health.divergence = difference.isOutvoted ? { code: 'diverged', message } : null;
+  if (!difference.isOutvoted) return;
+  if (isNew) requests.reads.abandon(message);
+  if (raft.role === 'leader' && raft.transferTarget === null)
+    handOver(parts, difference.others, now);
+}
+
+/** A leader answers writes from its state, and sends it to other nodes. So one of the majority must lead. */
+function handOver(parts: Parts, majority: readonly NodeId[], now: number): void {
+  const { voters } = parts.raft.membership;
+  const [newest] = parts.raft
+    .progress()
+    .filter(({ node }) => majority.includes(node) && voters.includes(node))
+    .sort((one, other) => other.lastHeard - one.lastHeard);
+  stepRaft(parts, { type: 'transfer', to: newest?.node ?? null }, now);
 }
 
 /** Performs the periodic duties of a leader. */

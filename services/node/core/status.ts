@@ -13,6 +13,7 @@ import { addressesOf, allMembers } from './members.js';
 import { problemOf } from './node-health.js';
 import type { Parts } from './parts.js';
 import type { ReplicaConfig } from './replica-config.js';
+import { differenceText } from './state-check.js';
 
 /** How many characters of a command are parsed, and how many are shown. */
 const TEXT_READ = 200;
@@ -33,6 +34,7 @@ export function stateOf(config: ReplicaConfig, parts: Parts): NodeState {
   const { release, protocolMin, protocolMax, formatMax } = config.program ?? PROGRAM;
   const { voters, learners } = raft.membership;
   const problem = problemOf(health, config, members, raft);
+  const { difference } = parts.stateCheck;
   return {
     nodeId,
     name,
@@ -60,6 +62,7 @@ export function stateOf(config: ReplicaConfig, parts: Parts): NodeState {
     dataBytes: store.memory,
     authEnabled: store.auth.enabled,
     dataLimitBytes: Number.isFinite(store.quota) ? store.quota : 0,
+    ...(difference && { stateDifference: differenceText(difference) }),
   };
 }
 

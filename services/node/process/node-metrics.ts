@@ -43,6 +43,16 @@ function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
     '1 if this node is healthy, 0 if it has a problem. `relevo cluster` shows which.',
     () => (replica.state().problem === '' ? 1 : 0),
   );
+  metrics.gauge(
+    'relevo_state_differs',
+    '1 while the data of this node differs from that of another one, and no majority agrees with this node.',
+    () => (replica.stateCheck.difference === null ? 0 : 1),
+  );
+  metrics.gauge(
+    'relevo_state_agreed_index',
+    'The newest snapshot at which a majority had the same data as this node.',
+    () => replica.stateCheck.agreedIndex,
+  );
   metrics.gauge('relevo_raft_term', 'The current term.', () => raft.term);
   metrics.gauge('relevo_raft_is_leader', '1 while this node leads.', () =>
     raft.role === 'leader' ? 1 : 0,

@@ -44,6 +44,14 @@ export function logReport(
         why: 'refused or of unknown outcome, and not told of one by one',
       });
       return;
+    default:
+      logFailure(report, log, tell);
+  }
+}
+
+/** The reports about failures of this node, its disk or its data. */
+function logFailure(report: Report, log: Log, tell: (text: string) => string | null): void {
+  switch (report.type) {
     case 'disk-full':
       log('error', 'disk full', {
         message: report.message,
@@ -69,6 +77,12 @@ export function logReport(
         message: report.message,
         remedy: BUG,
       });
+      return;
+    case 'state-differs':
+      log('error', 'state differs', { message: report.message });
+      return;
+    case 'state-agrees':
+      log('info', 'state no longer differs', {});
       return;
     case 'entries-lost':
       log('warn', 'entries lost', {

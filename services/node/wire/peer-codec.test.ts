@@ -119,6 +119,19 @@ const CASES: readonly Case[] = [
     { term: 0, kind: { $case: 'forwardReply', value: { id: 4, reply: encodeReply(reply) } } },
   ],
   [{ type: 'leadership-request' }, { term: 0, kind: { $case: 'leadershipRequest', value: {} } }],
+  [
+    {
+      type: 'state-hashes',
+      hashes: [
+        { index: 2 ** 40, hash: 2 ** 32 - 1 },
+        { index: 7, hash: 0 },
+      ],
+    },
+    {
+      term: 0,
+      kind: { $case: 'stateHashes', value: { indexes: [2 ** 40, 7], hashes: [2 ** 32 - 1, 0] } },
+    },
+  ],
 ];
 
 test.each(CASES.map(([ours, theirs]) => [theirs.kind?.$case, ours, theirs] as const))(

@@ -14,7 +14,7 @@ import {
   encodeRequest,
 } from '../../../runtime/rpc/session/codec.js';
 import { byteStringOf, MalformedMessage } from '../../../runtime/rpc/transport/wire.js';
-import { decodeLines, type Storage } from '../../../core/storage/index.js';
+import { decodeLines, type SnapshotHash, type Storage } from '../../../core/storage/index.js';
 import type { PeerMessage } from '../core/ports.js';
 import {
   bytesOf,
@@ -47,6 +47,7 @@ const KINDS = {
   'forward-request': 15,
   'forward-reply': 16,
   'leadership-request': 17,
+  'state-hashes': 18,
 } as const;
 
 /** By the number of the field. */
@@ -74,6 +75,11 @@ export function toWire(message: PeerMessage, lines: LineSource): Envelope {
       };
     case 'leadership-request':
       return { term: 0, kind: KINDS[message.type], fields: [] };
+    case 'state-hashes': {
+      const indexes = packed(message.hashes.map(({ index }) => index));
+      const hashes = packed(message.hashes.map(({ hash }) => hash));
+      return { term: 0, kind: KINDS[message.type], fields: [indexes, hashes] };
+    }
   }
 }
 
@@ -133,9 +139,19 @@ export function fromWire({ term, kind, fields }: Envelope): PeerMessage {
       return { type, id: numberOf(fields[0]), reply: decodeReply(bytesOf(fields[1])) };
     case 'leadership-request':
       return { type };
+    case 'state-hashes':
+      return { type, hashes: hashesOf(fields) };
     default:
       return { type: 'raft', message: messageOf(type, termOf(term), fields) };
   }
+}
+
+function hashesOf(fields: Fields): SnapshotHash[] {
+  const indexes = numbersOf(fields[0], Number.MAX_SAFE_INTEGER);
+  const hashes = numbersOf(fields[1]);
+  if (indexes.length !== hashes.length)
+    throw new MalformedMessage('it has not one hash for each index');
+  return indexes.map((index, at) => ({ index, hash: hashes[at] as number }));
 }
 
 const indexOf = (field: Fields[number]) => logIndex(numberOf(field));

@@ -24,6 +24,7 @@ const UNFIT_TO_LEAD: ReadonlySet<string> = new Set([
   'disk-full',
   'failed',
   'unreadable-entry',
+  'diverged',
   'stopping',
   'disk-stalled',
 ]);

@@ -39,7 +39,7 @@ export function maintenanceService(
       if (action === AlarmAction.ACTIVATE) {
         throw notSupported('alarms follow from the state of the cluster, and cannot be activated');
       }
-      // An alarm ends by itself when there is room again, so there is nothing to deactivate.
+      // An alarm ends by itself with its cause, so there is nothing to deactivate.
       const active = alarmsOf(facts);
       const alarms = active.filter((each) => alarm === AlarmType.NONE || each.alarm === alarm);
       return { header: facts.ownHeader(), alarms };
@@ -115,7 +115,10 @@ function statusOf(facts: ClusterFacts): StatusResponse {
   if (speaker === null) {
     throw new RelevoError('no-leader', 'not-done', 'no node is connected to this proxy');
   }
-  const alarms = alarmsOf(facts).map(({ memberID }) => `memberID:${memberID} alarm:NOSPACE `);
+  const alarms = alarmsOf(facts).map(
+    ({ memberID, alarm }) =>
+      `memberID:${memberID} alarm:${alarm === AlarmType.CORRUPT ? 'CORRUPT' : 'NOSPACE'} `,
+  );
   return {
     header: facts.ownHeader(),
     version: ETCD_VERSION,
@@ -134,8 +137,15 @@ function statusOf(facts: ClusterFacts): StatusResponse {
   };
 }
 
+function alarmsOf(facts: ClusterFacts): AlarmMember[] {
+  const corrupt = facts.states
+    .filter(({ stateDifference }) => stateDifference !== undefined)
+    .map(({ nodeId }) => ({ memberID: nodeId, alarm: AlarmType.CORRUPT }));
+  return [...corrupt, ...spaceAlarmsOf(facts)];
+}
+
 /** All nodes have the same data, so one alarm is enough. */
-function alarmsOf({ speaker }: ClusterFacts): AlarmMember[] {
+function spaceAlarmsOf({ speaker }: ClusterFacts): AlarmMember[] {
   if (speaker === null || speaker.dataLimitBytes === 0) return [];
   if (speaker.dataBytes < speaker.dataLimitBytes) return [];
   return [{ memberID: speaker.nodeId, alarm: AlarmType.NOSPACE }];

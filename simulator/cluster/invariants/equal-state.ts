@@ -23,6 +23,12 @@ export class EqualState implements Property {
   }
 
   stepped(node: NodeView): void {
+    // The nodes compare hashes too. Either their states differ, or the alarm is false.
+    const { difference } = node.replica.stateCheck;
+    if (difference !== null) {
+      const what = `${node.name} reports that its snapshot of index ${String(difference.index)} differs`;
+      throw new PropertyBroken('equal state', what);
+    }
     const { appliedIndex } = node.replica.store;
     if (this.seen.get(node.id) === appliedIndex) return;
     this.seen.set(node.id, appliedIndex);

@@ -124,6 +124,8 @@ export class NodeObserver implements NodeWatch {
       case 'request-error':
         // A real node goes on. Here the bug must be found.
         throw report.error;
+      case 'state-differs':
+      case 'state-agrees':
       case 'membership':
       case 'recovered':
       case 'request':

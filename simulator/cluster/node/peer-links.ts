@@ -132,6 +132,12 @@ export class PeerLinks {
     if (link === undefined || link.stream === null || !link.open) return;
     if (message.type === 'raft' && this.goesAstray(link, link.stream, travelling)) return;
     const { network, now } = this.world;
+    if (message.type === 'state-hashes') {
+      // Their order and delay do not matter. Beside the stream they need no random draw, which would change all later ones.
+      const stray = { type: 'stray', from: this.owner.id, message: travelling } as const;
+      if (!network.isCut(this.owner.number, to)) this.world.schedule(link.peer, 1, stray);
+      return;
+    }
     const wait = this.slownessOf(message);
     if (wait > 0) network.hold(link.stream, wait, now);
     network.send(link.stream, 0, { type: 'peer', message: travelling }, now);

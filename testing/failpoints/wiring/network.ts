@@ -86,6 +86,7 @@ export class FailpointNetwork implements Network {
       case 'forward-reply':
         return 'send-forwarded-reply';
       case 'leadership-request':
+      case 'state-hashes':
         return null;
     }
   }

@@ -92,6 +92,8 @@ export function somePeerMessage(random: Random): PeerMessage {
       return { type: 'forward-reply', id: random.below(9), reply: someReply(random) };
     case 2:
       return { type: 'leadership-request' };
+    case 3:
+      return { type: 'state-hashes', hashes: [{ index: random.below(9), hash: random.below(9) }] };
     default:
       return { type: 'raft', message: someMessage(random) };
   }

@@ -92,6 +92,7 @@ export interface PeerMessage {
     | { $case: 'forwardRequest'; value: ForwardRequest }
     | { $case: 'forwardReply'; value: ForwardReply }
     | { $case: 'leadershipRequest'; value: LeadershipRequest }
+    | { $case: 'stateHashes'; value: StateHashes }
     | undefined;
 }
 
@@ -193,6 +194,16 @@ export interface TimeoutNow {}
 
 /** A node that was first started with the program `leader` sends this once, to ask for the leadership. */
 export interface LeadershipRequest {}
+
+/**
+ * The hashes of the sender's newest snapshots, the newest first. A node sends them to all members after each
+ * snapshot, and after each new connection.
+ */
+export interface StateHashes {
+  indexes: number[];
+  /** For each index: the CRC-32C in the footer of that snapshot. */
+  hashes: number[];
+}
 
 /**
  * A client's request that a follower forwards to the leader, and the answer of the leader. They contain an
@@ -563,6 +574,9 @@ export const PeerMessage: MessageFns<PeerMessage> = {
       case 'leadershipRequest':
         LeadershipRequest.encode(message.kind.value, writer.uint32(138).fork()).join();
         break;
+      case 'stateHashes':
+        StateHashes.encode(message.kind.value, writer.uint32(146).fork()).join();
+        break;
     }
     return writer;
   },
@@ -758,6 +772,17 @@ export const PeerMessage: MessageFns<PeerMessage> = {
             message.kind = {
               $case: 'leadershipRequest',
               value: LeadershipRequest.decode(reader, reader.uint32()),
+            };
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.kind = {
+              $case: 'stateHashes',
+              value: StateHashes.decode(reader, reader.uint32()),
             };
             continue;
           }
@@ -1723,6 +1748,91 @@ export const LeadershipRequest: MessageFns<LeadershipRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStateHashes(): StateHashes {
+  return { indexes: [], hashes: [] };
+}
+
+export const StateHashes: MessageFns<StateHashes> = {
+  encode(message: StateHashes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.indexes.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.indexes) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.hashes.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.hashes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StateHashes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStateHashes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.indexes.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.indexes.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.hashes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.hashes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;

@@ -286,6 +286,11 @@ export interface NodeState {
   dataLimitBytes: number;
   /** Requests need a user (kv.proto, AuthChangeRequest). */
   authEnabled: boolean;
+  /**
+   * Present while the state of this node differs from that of another one, and no majority agrees with this node.
+   * Describes the difference. If a majority agrees on another state, `problem` is `diverged` as well.
+   */
+  stateDifference?: string | undefined;
 }
 
 function createBaseSessionRequests(): SessionRequests {
@@ -1145,6 +1150,7 @@ function createBaseNodeState(): NodeState {
     dataBytes: 0,
     dataLimitBytes: 0,
     authEnabled: false,
+    stateDifference: undefined,
   };
 }
 
@@ -1227,6 +1233,9 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.authEnabled !== false) {
       writer.uint32(208).bool(message.authEnabled);
+    }
+    if (message.stateDifference !== undefined) {
+      writer.uint32(218).string(message.stateDifference);
     }
     return writer;
   },
@@ -1450,6 +1459,14 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.authEnabled = reader.bool();
+            continue;
+          }
+          case 27: {
+            if (tag !== 218) {
+              break;
+            }
+
+            message.stateDifference = reader.string();
             continue;
           }
         }

@@ -202,6 +202,8 @@ export interface ClusterHealth {
   votersCounted: number;
   /** How many more voters can fail before writes stop; 0 if they have already stopped. */
   failuresTolerated: number;
+  /** True while a node reports that its data differs from that of another one. */
+  statesDiffer?: boolean | undefined;
 }
 
 export interface MemberStatus {
@@ -1723,7 +1725,13 @@ export const SimulatedConditions: MessageFns<SimulatedConditions> = {
 };
 
 function createBaseClusterHealth(): ClusterHealth {
-  return { serves: false, voters: 0, votersCounted: 0, failuresTolerated: 0 };
+  return {
+    serves: false,
+    voters: 0,
+    votersCounted: 0,
+    failuresTolerated: 0,
+    statesDiffer: undefined,
+  };
 }
 
 export const ClusterHealth: MessageFns<ClusterHealth> = {
@@ -1739,6 +1747,9 @@ export const ClusterHealth: MessageFns<ClusterHealth> = {
     }
     if (message.failuresTolerated !== 0) {
       writer.uint32(32).uint32(message.failuresTolerated);
+    }
+    if (message.statesDiffer !== undefined) {
+      writer.uint32(40).bool(message.statesDiffer);
     }
     return writer;
   },
@@ -1786,6 +1797,14 @@ export const ClusterHealth: MessageFns<ClusterHealth> = {
             }
 
             message.failuresTolerated = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.statesDiffer = reader.bool();
             continue;
           }
         }

@@ -105,7 +105,8 @@ export function identityFindings(
 export function healthFindings(view: ClusterView): Finding[] {
   const { nodes, health } = view;
   const exit = exitCodeOfHealth(view);
-  const grade = exit === ExitCode.ok || exit === ExitCode.impaired ? poor : bad;
+  const isTolerable = exit === ExitCode.ok || exit === ExitCode.impaired;
+  const grade = isTolerable && health.statesDiffer !== true ? poor : bad;
   const sick = nodes
     .filter(({ problem }) => problem !== '')
     .map(({ state, address, problem, problemText }) =>

@@ -333,3 +333,10 @@ describe('a disk that stalls', () => {
     expect(node.effects).toEqual([]);
   });
 });
+
+test('the number of members has a limit', () => {
+  const withLearners = (count: number) => members([1], Array.from({ length: count }, (_, at) => at + 2));
+  const addition = { type: 'add-learner', node: nodeId(999) } as const;
+  expect(changed(withLearners(254), addition)).toMatchObject({ learners: { length: 255 } });
+  expect(changed(withLearners(255), addition)).toContain('256 members');
+});

@@ -2,6 +2,9 @@
 import type { Membership, MembershipChange, NodeId } from './types.js';
 import { mark } from './words.js';
 
+/** The header of a snapshot names all members, and its reader has a limit. */
+const MEMBERS_MAX = 256;
+
 export function isVoter(membership: Membership, node: NodeId): boolean {
   return membership.voters.includes(node);
 }
@@ -22,6 +25,9 @@ export function changed(before: Membership, change: MembershipChange): Membershi
   switch (change.type) {
     case 'add-learner':
       if (isMember(before, node)) return `${name} is a member already`;
+      if (before.voters.length + before.learners.length >= MEMBERS_MAX) {
+        return `the cluster has ${MEMBERS_MAX} members, which is the limit: remove one first`;
+      }
       return { voters: before.voters, learners: withNode(before.learners, node) };
     case 'promote':
       if (isVoter(before, node)) return `${name} is a voter already`;

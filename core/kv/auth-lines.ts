@@ -22,6 +22,17 @@ export type AuthLine =
   | { readonly kind: 'role'; readonly name: string; readonly permissions: readonly Permission[] }
   | { readonly kind: 'login'; readonly login: Login };
 
+/** A user with more roles, or a role with more permissions, has several lines. So no line grows without a bound. */
+const ITEMS_PER_LINE = 16;
+
+const partCount = (list: readonly unknown[]): number => Math.ceil(list.length / ITEMS_PER_LINE) || 1;
+
+function* partsOf<Item>(list: readonly Item[]): Iterable<readonly Item[]> {
+  for (let part = 0; part < partCount(list); part++) {
+    yield list.slice(part * ITEMS_PER_LINE, (part + 1) * ITEMS_PER_LINE);
+  }
+}
+
 /** All lines about users and roles; none if there never was a change. */
 export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
   const { enabled, revision, users, roles } = tables;
@@ -30,10 +41,14 @@ export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
   for (const [name, user] of users) {
     const since = user.passwordRevision === 0 ? '' : `,"since":${user.passwordRevision}`;
     const password = `"verifier":${JSON.stringify(user.verifier)}${since}`;
-    yield `{"user":${JSON.stringify(name)},${password},"roles":${JSON.stringify(user.roles)}}`;
+    for (const part of partsOf(user.roles)) {
+      yield `{"user":${JSON.stringify(name)},${password},"roles":${JSON.stringify(part)}}`;
+    }
   }
   for (const [name, permissions] of roles) {
-    yield `{"role":${JSON.stringify(name)},"permissions":[${permissions.map(permissionText).join()}]}`;
+    for (const part of partsOf(permissions)) {
+      yield `{"role":${JSON.stringify(name)},"permissions":[${part.map(permissionText).join()}]}`;
+    }
   }
   for (const { digest, user, index } of logins) {
     yield `{"login":${JSON.stringify(digest)},"of":${JSON.stringify(user)},"at":${index}}`;
@@ -42,7 +57,11 @@ export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
 
 export function authLineCount({ tables, logins }: AuthContents): number {
   const { revision, users, roles } = tables;
-  return revision === 1 ? 0 : 1 + users.size + roles.size + logins.length;
+  if (revision === 1) return 0;
+  let lines = 1 + logins.length;
+  for (const user of users.values()) lines += partCount(user.roles);
+  for (const permissions of roles.values()) lines += partCount(permissions);
+  return lines;
 }
 
 /** Returns null if the line is about something else. Throws `Malformed`. */
@@ -77,8 +96,8 @@ export function authLineOf(members: Members): AuthLine | null {
 export class AuthReader {
   lines = 0;
   #settings = { enabled: false, revision: 1 };
-  readonly #users = new Map<string, User>();
-  readonly #roles = new Map<string, readonly Permission[]>();
+  readonly #users = new Map<string, User & { readonly roles: string[] }>();
+  readonly #roles = new Map<string, Permission[]>();
   readonly #logins: Login[] = [];
 
   /** Throws `Malformed` if the settings are not the first line, or a login is not newer than the one before. */
@@ -90,10 +109,12 @@ export class AuthReader {
         this.#settings = { enabled: line.enabled, revision: line.revision };
         return;
       case 'user':
-        this.#users.set(line.name, line.user);
+        if (!this.#users.has(line.name)) this.#users.set(line.name, { ...line.user, roles: [] });
+        for (const role of line.user.roles) this.#users.get(line.name)?.roles.push(role);
         return;
       case 'role':
-        this.#roles.set(line.name, line.permissions);
+        if (!this.#roles.has(line.name)) this.#roles.set(line.name, []);
+        for (const each of line.permissions) this.#roles.get(line.name)?.push(each);
         return;
       case 'login':
         if (line.login.index <= (this.#logins.at(-1)?.index ?? 0)) {

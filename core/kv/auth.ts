@@ -366,10 +366,21 @@ function without<Value>(map: ReadonlyMap<string, Value>, name: string): Readonly
   return rest;
 }
 
+/** What a user, a role or a permission takes besides its texts. */
 const MEMORY_OF_ENTRY = 300;
 
+/** A name may need two bytes for each character. */
+const memoryOfName = (name: string): number => 32 + 2 * name.length;
+
 function memoryOf({ users, roles }: AuthTables): number {
-  let entries = users.size + roles.size;
-  for (const permissions of roles.values()) entries += permissions.length;
-  return entries * MEMORY_OF_ENTRY;
+  let bytes = 0;
+  for (const [name, user] of users) {
+    bytes += MEMORY_OF_ENTRY + memoryOfName(name) + user.verifier.length;
+    for (const role of user.roles) bytes += memoryOfName(role);
+  }
+  for (const [name, permissions] of roles) {
+    bytes += MEMORY_OF_ENTRY + memoryOfName(name);
+    for (const { key, end } of permissions) bytes += MEMORY_OF_ENTRY + key.length + (end?.length ?? 0);
+  }
+  return bytes;
 }

@@ -1,6 +1,6 @@
 /** Everything that a client can make the state hold counts for the quota, and no line of a snapshot grows without bound. */
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';
-import type { Applied, Operation } from './types.js';
+import type { Applied, AuthChange, Operation } from './types.js';
 
 const MIB = 1024 * 1024;
 
@@ -83,4 +83,47 @@ test('at the quota a client can still open a session, but not any number of them
   const answers = Array.from({ length: 5_000 }, () => driver.apply({ kind: 'open-session' }));
   expect(answers[1_000]).toMatchObject({ kind: 'session-opened' });
   expect(answers.at(-1)).toMatchObject({ code: 'no-space' });
+});
+
+describe('users and roles', () => {
+  const change = (driver: Driver, name: AuthChange['change'], more: Partial<AuthChange>): Applied => {
+    const nothing = { user: '', role: '', verifier: '', permission: null };
+    const operation = { kind: 'auth', change: name, ...nothing, ...more } as const;
+    return driver.apply({ kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation });
+  };
+  const nameOf = (at: number): string => String(at).padStart(250, 'n');
+
+  /** The user ada has `count` roles, and the first of them has as many permissions. */
+  function withMany(count: number, driver = new Driver()): Driver {
+    change(driver, 'add-user', { user: 'ada', verifier: 'secret' });
+    for (let at = 0; at < count; at++) {
+      change(driver, 'add-role', { role: nameOf(at) });
+      change(driver, 'grant-role', { user: 'ada', role: nameOf(at) });
+      const permission = { key: nameOf(at).repeat(16), end: null, access: 'read' } as const;
+      change(driver, 'grant-permission', { role: nameOf(0), permission });
+    }
+    return driver;
+  }
+
+  test('count at least as much as their names and keys', () => {
+    expect(withMany(20).store.memory).toBeGreaterThan(20 * (250 + 250 + 4_000));
+  });
+
+  test('have lines that do not grow with the number of roles and permissions', () => {
+    const longest = (driver: Driver, start: string): number =>
+      Math.max(...driver.lines().map((line) => (line.startsWith(start) ? line.length : 0)));
+    const [few, many] = [withMany(32), withMany(100)];
+    for (const start of ['{"user"', '{"role"']) expect(longest(many, start)).toBe(longest(few, start));
+    const restored = storeFrom(many.lines(), 0);
+    expect(restored.auth.tables).toEqual(many.store.auth.tables);
+    expect(restored.memory).toBe(many.store.memory);
+  });
+
+  test('do not grow at the quota, but can shrink, and a password can be changed', () => {
+    const driver = withMany(1, withQuota(MIB));
+    fillQuota(driver);
+    expect(change(driver, 'grant-role', { user: 'ada', role: 'root' })).toMatchObject({ code: 'no-space' });
+    expect(change(driver, 'set-password', { user: 'ada', verifier: 'other' }).kind).toBe('auth');
+    expect(change(driver, 'remove-role', { role: nameOf(0) }).kind).toBe('auth');
+  });
 });

@@ -265,7 +265,7 @@ function compact({ keyspace }: WrittenState, { revision }: Compact): readonly [A
 }
 
 function changeAuth(state: WrittenState, change: AuthChange): readonly [Applied, Answer] {
-  const isLarger = change.change.startsWith('add') || change.change === 'grant-permission';
+  const isLarger = change.change.startsWith('add') || change.change.startsWith('grant');
   const changed = (isLarger ? quotaProblem(state) : null) ?? state.auth.changed(change);
   if (!(changed instanceof Auth)) return [changed, changed.code];
   state.auth = changed;

@@ -25,7 +25,8 @@ export type AuthLine =
 /** A user with more roles, or a role with more permissions, has several lines. So no line grows without a bound. */
 const ITEMS_PER_LINE = 16;
 
-const partCount = (list: readonly unknown[]): number => Math.ceil(list.length / ITEMS_PER_LINE) || 1;
+const partCount = (list: readonly unknown[]): number =>
+  Math.ceil(list.length / ITEMS_PER_LINE) || 1;
 
 function* partsOf<Item>(list: readonly Item[]): Iterable<readonly Item[]> {
   for (let part = 0; part < partCount(list); part++) {

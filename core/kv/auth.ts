@@ -380,7 +380,8 @@ function memoryOf({ users, roles }: AuthTables): number {
   }
   for (const [name, permissions] of roles) {
     bytes += MEMORY_OF_ENTRY + memoryOfName(name);
-    for (const { key, end } of permissions) bytes += MEMORY_OF_ENTRY + key.length + (end?.length ?? 0);
+    for (const { key, end } of permissions)
+      bytes += MEMORY_OF_ENTRY + key.length + (end?.length ?? 0);
   }
   return bytes;
 }

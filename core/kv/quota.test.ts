@@ -86,7 +86,11 @@ test('at the quota a client can still open a session, but not any number of them
 });
 
 describe('users and roles', () => {
-  const change = (driver: Driver, name: AuthChange['change'], more: Partial<AuthChange>): Applied => {
+  const change = (
+    driver: Driver,
+    name: AuthChange['change'],
+    more: Partial<AuthChange>,
+  ): Applied => {
     const nothing = { user: '', role: '', verifier: '', permission: null };
     const operation = { kind: 'auth', change: name, ...nothing, ...more } as const;
     return driver.apply({ kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation });
@@ -113,7 +117,8 @@ describe('users and roles', () => {
     const longest = (driver: Driver, start: string): number =>
       Math.max(...driver.lines().map((line) => (line.startsWith(start) ? line.length : 0)));
     const [few, many] = [withMany(32), withMany(100)];
-    for (const start of ['{"user"', '{"role"']) expect(longest(many, start)).toBe(longest(few, start));
+    for (const start of ['{"user"', '{"role"'])
+      expect(longest(many, start)).toBe(longest(few, start));
     const restored = storeFrom(many.lines(), 0);
     expect(restored.auth.tables).toEqual(many.store.auth.tables);
     expect(restored.memory).toBe(many.store.memory);
@@ -122,7 +127,9 @@ describe('users and roles', () => {
   test('do not grow at the quota, but can shrink, and a password can be changed', () => {
     const driver = withMany(1, withQuota(MIB));
     fillQuota(driver);
-    expect(change(driver, 'grant-role', { user: 'ada', role: 'root' })).toMatchObject({ code: 'no-space' });
+    expect(change(driver, 'grant-role', { user: 'ada', role: 'root' })).toMatchObject({
+      code: 'no-space',
+    });
     expect(change(driver, 'set-password', { user: 'ada', verifier: 'other' }).kind).toBe('auth');
     expect(change(driver, 'remove-role', { role: nameOf(0) }).kind).toBe('auth');
   });

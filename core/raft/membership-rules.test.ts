@@ -335,7 +335,11 @@ describe('a disk that stalls', () => {
 });
 
 test('the number of members has a limit', () => {
-  const withLearners = (count: number) => members([1], Array.from({ length: count }, (_, at) => at + 2));
+  const withLearners = (count: number) =>
+    members(
+      [1],
+      Array.from({ length: count }, (_, at) => at + 2),
+    );
   const addition = { type: 'add-learner', node: nodeId(999) } as const;
   expect(changed(withLearners(254), addition)).toMatchObject({ learners: { length: 255 } });
   expect(changed(withLearners(255), addition)).toContain('256 members');

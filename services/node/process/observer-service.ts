@@ -28,11 +28,8 @@ export function observerService(parts: ObserverParts): ObserverServer {
     observe: (call) => {
       const refusal = operators.checkRights(call, 'observe');
       if (refusal !== null) call.emit('error', refusal);
-      else if (observation.watchers.size >= WATCHERS_MAX) call.emit('error', tooManyWatchers());
-      else {
-        observation.add(call);
-        endWithRights(call, operators);
-      }
+      else if (observation.watchers.size < WATCHERS_MAX) observation.add(call);
+      else call.emit('error', tooManyWatchers());
     },
     listFiles: (call, callback) => {
       const refusal = operators.checkRights(call, 'list files');
@@ -64,20 +61,6 @@ export function observerService(parts: ObserverParts): ObserverServer {
       callback(null, { faults: [...faultInjector.active()] });
     },
   };
-}
-
-const RIGHTS_EVERY_MS = 1_000;
-
-/** The reports show keys and values, so the stream must end when its caller loses the right, or authentication is enabled. */
-function endWithRights(call: Parameters<ObserverServer['observe']>[0], operators: Operators): void {
-  const timer = setInterval(() => {
-    const refusal = operators.checkRights(call, 'observe');
-    // A new leader can't judge for a moment.
-    if (refusal === null || refusal.code === status.UNAVAILABLE) return;
-    clearInterval(timer);
-    call.emit('error', refusal);
-  }, RIGHTS_EVERY_MS).unref();
-  for (const end of ['cancelled', 'close']) call.once(end, () => clearInterval(timer));
 }
 
 async function readFile(directory: string, { path, offset, bytesMax }: ReadFileRequest) {

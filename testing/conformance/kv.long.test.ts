@@ -67,7 +67,8 @@ describe('relevo.v1.Kv', () => {
         check(Object.fromEntries(names.map((name, position) => [name, answers[position] ?? {}])));
       });
     },
-    60_000,
+    // The client in Go starts a large program for each call.
+    300_000,
   );
 });
 

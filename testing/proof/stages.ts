@@ -21,7 +21,6 @@ const SOME_LONG_TESTS = [
   'testing/cluster/artefact',
   'testing/cluster/grpc-js',
   'testing/cluster/restart',
-  'testing/conformance/kv',
 ].map((name) => `${name}.long.test.ts`);
 
 const run = (script: string, options = ''): string =>

@@ -55,7 +55,7 @@ test('a refusal of 800 KB of input reaches its sender, and breaks no connection 
   const { journal, session } = dial(address);
   session.send([{ ...emptyRequest(1, RequestKind.read), payload: change }]);
   await journal.until((all) => repliesIn(all).length > 0);
-  await closeAll();
+  closeAll();
   expect(repliesIn(journal.entries)).toMatchObject([{ code: 'malformed' }]);
   expect(repliesIn(journal.entries)[0]?.message.length).toBeLessThan(200);
 });

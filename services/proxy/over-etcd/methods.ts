@@ -1,9 +1,12 @@
 /** Where each method of etcd's API goes, and whether it may be sent again. */
+import { status } from '@grpc/grpc-js';
 import { RequestKind } from '../../../core/call/frames.js';
 import { RangeRequest } from '../../../proto/generated/etcd/rpc.js';
 import { TxnRequest } from '../../../proto/generated/etcd/passing.js';
 import { ONCE } from '../../client/index.js';
+import { EtcdError } from '../etcd/errors.js';
 import type { UnaryRequest } from '../unary-calls.js';
+import { cutRecords } from './records.js';
 
 /** To the leader, and again if it gives no answer. */
 const REPEATED = { kind: RequestKind.lease, requestId: null };
@@ -50,4 +53,20 @@ function isReadOnly({ success, failure }: TxnRequest): boolean {
 export function routingOf(method: string, message: Uint8Array): Routing {
   const way = ROUTINGS[method] ?? SENT_ONCE;
   return typeof way === 'function' ? way(message) : way;
+}
+
+/** The message that etcd gets, and its way there. Throws an EtcdError if the client may not send it, or if it is malformed. */
+export function readRequest(
+  method: string,
+  given: Uint8Array,
+): { readonly message: Uint8Array; readonly way: Routing } {
+  try {
+    const message = cutRecords(method, given);
+    return { message, way: routingOf(method, message) };
+  } catch (error) {
+    if (error instanceof EtcdError) throw error;
+    const text =
+      'the request is not a valid message for this method, or has a number above 2^53 - 1';
+    throw new EtcdError(status.INVALID_ARGUMENT, text);
+  }
 }

@@ -37,8 +37,8 @@ import type { Call, CallEnd } from '../unary-calls.js';
 import { NOBODY, payloadOf } from './call.js';
 import { statusIn } from './failures.js';
 import type { EtcdMembers } from './members.js';
-import { routingOf } from './methods.js';
-import { cutRecords, isOurLease } from './records.js';
+import { readRequest } from './methods.js';
+import { isOurLease } from './records.js';
 import { watchCodec } from './watch-codec.js';
 
 const SERVICES: readonly ServiceDefinition[] = [
@@ -59,9 +59,8 @@ export function passOnEtcdApi(
   const { calls, watches, held, endpoints, isSecure } = parts;
   const words = watchCodec(members);
   const pass = async (method: string, given: Uint8Array, call: CallEnd): Promise<Uint8Array> => {
-    const message = cutRecords(method, given);
+    const { message, way } = readRequest(method, given);
     const payload = payloadOf({ method, message });
-    const way = routingOf(method, message);
     const response = await calls.pass(call, way, payload);
     if (way.kind === RequestKind.write) members.saw(Headed.decode(response).header);
     return response;

@@ -126,9 +126,14 @@ export const NESTED_FIELDS: Readonly<Record<string, Readonly<Record<number, stri
     '15': 'relevo.v1.ForwardRequest',
     '16': 'relevo.v1.ForwardReply',
     '17': 'relevo.v1.LeadershipRequest',
+    '18': 'relevo.v1.StateHashes',
   },
   'relevo.v1.SnapshotChunk': {
     '6': 'packed',
     '7': 'packed',
+  },
+  'relevo.v1.StateHashes': {
+    '1': 'packed',
+    '2': 'packed',
   },
 };

@@ -27,6 +27,7 @@ const SEEDS: readonly (readonly [number, string])[] = [
     78550,
     'the longest log was that of a node whose removal was not committed, and it did not campaign',
   ],
+  [15578169, 'a node whose disk had failed answered a long range in one event'],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

@@ -1,9 +1,16 @@
 /** A leader whose disk and whose follower are played by the test. */
 import { SnapshotRestorer } from '../../../core/kv/index.js';
-import { NO_BYTES, RequestKind } from '../../../core/call/frames.js';
+import {
+  emptyRequest,
+  NO_BYTES,
+  RequestKind,
+  type Reply,
+  type Request,
+} from '../../../core/call/frames.js';
 import { logIndex, nodeId, term, type EntryBody, type Message } from '../../../core/raft/index.js';
 import type { DiskRequest } from '../../../core/storage/index.js';
 import { commandBody, StorageHarness } from '../../../simulator/cluster/index.js';
+import { Operation, RangeRequest } from '../../../proto/generated/relevo/v1/kv.js';
 import { protobufPayloads } from '../wire/payload-codec.js';
 import type { ReplicaEvent, Report } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';
@@ -17,6 +24,7 @@ const config = {
   ...{ electionTimeoutMsMin: 1_000, electionTimeoutMsMax: 1_000, heartbeatMs: 100 },
   ...{ clusterIsNew: true, asksToLead: false, readTimeoutMs: 1_000, diskStallMs: 1_000 },
   ...{ trailingEntries: 0, trailingBytes: 0 },
+  limits: { keyBytesMax: 100, valueBytesMax: 100, requestBytesMax: 1_000, txnOperationsMax: 1 },
   leader: {
     snapshot: { entriesMax: 100, bytesMax: 1 << 20, quietMs: 1_000_000 },
     history: { revisions: 100, bytesMax: 1 << 20, sparedMs: 0 },
@@ -27,6 +35,7 @@ const config = {
 class Leader {
   readonly replica: Replica;
   readonly reports: Report[] = [];
+  readonly replies: Reply[] = [];
   #writes: DiskRequest[] = [];
   #sent: Message[] = [];
 
@@ -41,7 +50,7 @@ class Leader {
           if (message.type === 'raft') this.#sent.push(message.message);
           return true;
         },
-        reply: () => undefined,
+        reply: (_, replies) => this.replies.push(...replies),
         unread: () => 0,
         publish: () => undefined,
       },
@@ -241,4 +250,55 @@ test('a snapshot with a line that no node could read is given up, and the log st
   expect(figures.snapshotsFailed).toBe(1);
   const failure = node.reports.find(({ type }) => type === 'snapshot-failed');
   expect(failure).toMatchObject({ index: first + 1 });
+});
+
+describe('a node whose disk has failed', () => {
+  const VALUE = 'v'.repeat(100_000);
+  const KEYS = 20;
+
+  /** It gets a request for all keys, which have 2 MB. */
+  function askedForAll(change: Partial<Request>): Leader {
+    const [node] = followerWith(Array.from({ length: KEYS }, (_, at) => putOf(`k${at}`, VALUE)));
+    const { lastIndex: index, term: now, commitIndex } = node.replica.raft;
+    const entries = [{ index: logIndex(index + 1), term: now, body: putOf('lost') }];
+    const previous = { index, term: now };
+    node.hear({ type: 'append-request', term: now, previous, entries, commitIndex }, 100);
+    node.fillDisk(100);
+    expect(node.replica.failure).not.toBeNull();
+    const value = {
+      ...RangeRequest.decode(NO_BYTES),
+      key: Buffer.from('k'),
+      rangeEnd: Buffer.from('l'),
+    };
+    const payload = Operation.encode({ kind: { $case: 'range', value } }).finish();
+    const requests = [{ ...emptyRequest(1, RequestKind.staleRead), payload, ...change }];
+    node.handle({ type: 'requests', connection: 7, requests }, 100);
+    return node;
+  }
+
+  const bytesOf = (replies: readonly Reply[]): number =>
+    replies.reduce((sum, { payload }) => sum + payload.length, 0);
+
+  /** Returns the replies of each event, until the answer ends. */
+  function repliesByEvent({ replica, replies }: Leader): Reply[][] {
+    const events = [replies.splice(0)];
+    while (events.flat().at(-1)?.more !== false) {
+      replica.handle({ type: 'tick' }, replica.deadline());
+      events.push(replies.splice(0));
+    }
+    return events;
+  }
+
+  test('answers a long range in parts, one in each event', () => {
+    const events = repliesByEvent(askedForAll({}));
+    expect(bytesOf(events.flat())).toBeGreaterThan(KEYS * VALUE.length);
+    expect(Math.max(...events.map(bytesOf))).toBeLessThan(5 * VALUE.length);
+  });
+
+  test('sends no more parts than the client allows, and ends a range that stalls', () => {
+    expect(repliesByEvent(askedForAll({ credit: 1 })).flat()).toMatchObject([
+      { number: 0, more: true },
+      { code: 'timeout' },
+    ]);
+  });
 });

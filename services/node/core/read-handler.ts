@@ -126,13 +126,12 @@ export class ReadHandler {
     const isUnknown = auth.enabled && this.#userOf(read.caller, auth) === undefined;
     const denied = linearizable || isUnknown ? null : this.#denied(read, store);
     if (denied !== null) this.#refuse(read, denied, store);
-    else if (this.#rules.asksLeader(linearizable) || isUnknown) this.#reads.collect(read);
-    else if (failure !== null && isNew) this.#answerWhole(read, store);
-    else if (isNew) this.#answer(read, store);
-    else if (failure !== null) {
+    else if (failure !== null && (isUnknown || !isNew)) {
       const message = `this node is at revision ${store.revision} and takes no more; ask another.`;
       this.#replies.notDone({ connection, id: request.id }, 'no-follower', message);
-    } else this.#reads.awaitRevision(read);
+    } else if (this.#rules.asksLeader(linearizable) || isUnknown) this.#reads.collect(read);
+    else if (isNew) this.#answer(read, store);
+    else this.#reads.awaitRevision(read);
   }
 
   /**

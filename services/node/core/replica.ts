@@ -111,6 +111,7 @@ export class Replica {
     if (this.#backlog.size > 0) this.#workOffBacklog();
     countAs(work, 'received');
     if (health.failure === null) this.#settle();
+    else this.#continueStaleRanges();
     this.#endEvent();
     storage.uncork();
     figures.workOfEventMax = Math.max(figures.workOfEventMax, totalOf(work.done));
@@ -120,7 +121,7 @@ export class Replica {
   deadline(): number {
     const { raft, storage, duties, requests: handler, applier, health } = this.#parts;
     if (this.#backlog.size > 0) return this.#now;
-    if (health.failure !== null) return health.checkAt;
+    if (health.failure !== null) return Math.min(health.checkAt, handler.deadline);
     if (this.#moreWork) return this.#now;
     return Math.min(
       raft.deadline(),
@@ -390,6 +391,13 @@ export class Replica {
     const isApplying = raft.commitIndex > store.appliedIndex;
     const isProposing = handler.proposals.bodies.length > 0;
     this.#moreWork = isCompacting || isReading || isApplying || isProposing;
+  }
+
+  /** After a storage failure, long ranges are still sent in parts, and end if they stall. */
+  #continueStaleRanges(): void {
+    const { requests: handler } = this.#parts;
+    handler.tick(this.#now);
+    if (handler.reads.isActive) this.#answerReads();
   }
 
   /** Returns whether more reads may be ready. */

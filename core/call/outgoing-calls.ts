@@ -10,6 +10,10 @@ export interface OutgoingCall {
   readonly bytes: number;
   /** It got at least one message. */
   begun: boolean;
+  /** It got a message since it was last sent. Before that, the other side may ignore GRANT and CANCEL. */
+  isServed: boolean;
+  /** Credit that waits until it is served. Only for OutgoingCalls. */
+  heldCredit: number;
   /** With this, any node continues the call after its last message; undefined: from the start. */
   position: Uint8Array | undefined;
   /** It has no end, so it is answered with its first message. */
@@ -17,6 +21,9 @@ export interface OutgoingCall {
   /** It counts for the limits of unanswered requests. Only for OutgoingCalls. */
   counts: boolean;
 }
+
+/** The largest value of the field on the wire. The other side would end the stream for a larger one. */
+export const CREDIT_MAX = 2 ** 32 - 1;
 
 export class OutgoingCalls<Call extends OutgoingCall> {
   /** The open calls by id. A reply with an id that is not here is late, and is ignored. */
@@ -60,6 +67,8 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     request.id = id;
     this.open.set(id, call);
     call.counts = true;
+    call.isServed = false;
+    call.heldCredit = 0;
     this.unanswered += 1;
     this.bytes += call.bytes;
     this.batch.push(request);
@@ -67,8 +76,11 @@ export class OutgoingCalls<Call extends OutgoingCall> {
   }
 
   /** The call continues after this message if it has to be opened again. */
-  received(call: Call, { position }: Reply): void {
+  received(call: Call, { id, position }: Reply): void {
     call.begun = true;
+    call.isServed = true;
+    if (call.heldCredit > 0) this.grant(id, call.heldCredit);
+    call.heldCredit = 0;
     // A copy, because the reply is a view of a received message with much more in it.
     call.position = position.length === 0 ? undefined : position.slice();
     if (call.isWatch) this.#answered(call);
@@ -97,9 +109,17 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     this.bytes -= call.bytes;
   }
 
-  /** Allows `credit` more messages of the call. */
-  grant(id: number, credit: number): void {
-    this.batch.push({ ...emptyRequest(id, RequestKind.grant), credit });
+  /**
+   * Allows `credit` more messages of an open call; 0 asks a watch for one. A node ignores a grant while the call waits there,
+   * for example for ReadIndex. So the credit is held back until the first message, which also answers a grant of 0.
+   * `mayGrant`: tests replace it.
+   */
+  grant(id: number, credit: number, mayGrant = onlyIfServed): void {
+    const call = this.open.get(id);
+    if (call === undefined) return;
+    if (mayGrant(call.isServed))
+      this.batch.push({ ...emptyRequest(id, RequestKind.grant), credit });
+    else call.heldCredit = Math.min(CREDIT_MAX, call.heldCredit + credit);
   }
 
   cancel(id: number): void {
@@ -125,6 +145,8 @@ export class OutgoingCalls<Call extends OutgoingCall> {
 
 /** Each request has its own id, so that answers to earlier ones are never taken for its own. */
 const after: NextId = (last) => last + 1;
+
+const onlyIfServed = (isServed: boolean): boolean => isServed;
 
 /** `isFree`: no open call has this id. */
 export type NextId = (last: number, isFree: (id: number) => boolean) => number;

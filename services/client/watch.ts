@@ -57,7 +57,7 @@ export class Watch implements AsyncIterableIterator<Changes> {
     return { done: true, value: undefined };
   }
 
-  /** Asks for a message, even if nothing has changed. There is none while the watch reads the past. */
+  /** Asks for a message, even if nothing has changed. It comes when the watch has caught up. */
   askProgress(): void {
     this.#open.askProgress();
   }

@@ -111,6 +111,8 @@ export interface Environment {
   /** Sends an event to a process later. It is dropped if the process has restarted by then. */
   schedule(process: Addressee, delayMs: number, signal: Signal): void;
   count(what: string): void;
+  /** A proxy has taken requests back from a node, and sends them to another. */
+  requestsMove?(): void;
 }
 
 /** The minimum time before a process is woken again, ms. */

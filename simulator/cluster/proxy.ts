@@ -243,6 +243,7 @@ export class SimulatedProxy extends Process {
         return;
       case 'taken-back':
         this.world.count(`taken back: ${report.reason}`);
+        this.world.requestsMove?.();
         this.say(
           `takes ${String(report.requests)} back from ${String(report.node)}: ${report.reason}`,
         );

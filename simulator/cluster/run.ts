@@ -152,17 +152,24 @@ function live(world: World): void {
   world.operator.paused = false;
   const { clients, leaseHolders, watchers } = world;
   for (const client of [...clients, ...leaseHolders, ...watchers]) client.calling = false;
+  for (const watcher of watchers) watcher.readNow();
   let looks = 0;
   const done = runUntil(world, () => ++looks % 16 === 0 && isSettled(world));
   world.examine();
   if (!done) throw new NotConverged(standing(world));
+  mustDeliver(world, AFTER_FAULTS_MS);
   mustExpire(world);
   for (const client of world.clients) client.calling = true;
   mustServe(world);
+  if (world.watchers.length > 0) {
+    world.workload.endWithCrowd();
+    runUntil(world, () => world.workload.isOver);
+  }
   for (const client of world.clients) client.calling = false;
   const settled = runUntil(world, () => isSettled(world));
   world.examine();
   if (!settled) throw new NotConverged(standing(world));
+  mustDeliver(world, DELIVERED_WITHIN_MS);
   mustEndWatches(world);
 }
 
@@ -219,6 +226,25 @@ function mustExpire(world: World): void {
   );
 }
 
+/**
+ * How long a watch may take to get all changes, when all nodes have applied them. It is shorter than the interval of the messages
+ * about progress, which would hide a change that is held back.
+ */
+const DELIVERED_WITHIN_MS = 3_000;
+/** The same right after the faults: a watcher or a proxy may first have to notice a dead connection, and connect again. */
+const AFTER_FAULTS_MS = 20_000;
+
+/** Watches are live: each gets each change, and the end of each revision, without a further write. */
+function mustDeliver(world: World, withinMs: number): void {
+  const behind = (): string[] => world.watchers.flatMap(({ busy, name }) => (busy ? name : []));
+  let looks = 0;
+  if (behind().length === 0) return;
+  world.run(world.now + withinMs, () => ++looks % 16 === 0 && behind().length === 0);
+  if (behind().length === 0) return;
+  const text = `${String(withinMs)} ms after all nodes had applied the last write, ${behind().join(', ')} still waited for it`;
+  throw new PropertyBroken('live watch', text);
+}
+
 /** How long it may take until no node has a watch whose client has ended it. */
 const ENDED_WITHIN_MS = 10_000;
 
@@ -236,7 +262,6 @@ function mustEndWatches(world: World): void {
 function isSettled(world: World): boolean {
   if (!world.operator.idle || world.clients.some(({ busy }) => busy)) return false;
   if (world.leaseHolders.some(({ busy }) => busy)) return false;
-  if (world.watchers.some(({ busy }) => busy)) return false;
   const replicas = world.soundMembers.map(({ replica }) => replica);
   const [first] = replicas;
   if (first === null || first === undefined) return false;

@@ -58,6 +58,7 @@ export const SOMETIMES: readonly string[] = [
   'watch: compacted',
   'watch: large deletion',
   'watch: resumed on another node',
+  'watch: revision ended without further changes',
   'watch: revision in several messages',
   'wiped node knows that it is refused',
   'wiped node refused',

@@ -1,6 +1,7 @@
 /**
  * A client that watches some of the keys that others write. It has one watch at a time, ends it now and then, and begins
- * another: at the next change, or at a revision that it knows. Some watches are read slowly.
+ * another: at the next change, or at a revision that it knows. Some watches are read slowly, and some not at all for a while,
+ * so that they run out of credit.
  */
 import type { Watch } from '../../core/kv/index.js';
 import type { Settlement } from '../../services/client/core/session.js';
@@ -16,24 +17,31 @@ interface OpenWatch {
   readonly changes: WatchedChanges;
   /** The mean time for one message, ms. */
   readonly readingMs: number;
+  /** It reads all messages at once after a pause, as a process that was stopped. */
+  readonly readsInBursts: boolean;
   /** Messages that the client has not finished with. */
   unread: number;
+  wasPartial: boolean;
 }
 
+const ALL_KEYS = { key: '\0', end: '\0' };
 /** All keys, or those of some subjects of the workload. */
 const RANGES: readonly Pick<Watch, 'key' | 'end'>[] = [
-  { key: '\0', end: '\0' },
+  ALL_KEYS,
   { key: 'crowd-', end: 'crowd.' },
   { key: 'counter-', end: 'pair-2' },
   { key: 'register-1', end: null },
   { key: 'p', end: '\0' },
 ];
 const READING_MS = [0, 0, 20, 500] as const;
+const BURST_EVERY_MS = 2_000;
 /** The client session allows this many unread messages. */
 const UNREAD_MAX = 8;
 /** More keys than one caller deletes by other means than a large deletion. */
 const MANY_KEYS = 10;
 const PAUSE_MS = 1_000;
+/** It looks at this many of the newest revisions for one with many keys. */
+const RECENT_REVISIONS = 10;
 
 export class Watcher extends ClientProcess {
   /** While this is true, it ends watches and begins others. */
@@ -60,6 +68,11 @@ export class Watcher extends ClientProcess {
     return this.watch?.changes.isBehind === true;
   }
 
+  /** Reads the next message now, or all of them if it reads in bursts. */
+  readNow(): void {
+    if (this.watch !== null && this.watch.unread > 0) this.readAfter(0, this.watch.callId);
+  }
+
   /** Ends the watch for good. */
   leave(): void {
     this.calling = false;
@@ -81,24 +94,54 @@ export class Watcher extends ClientProcess {
     if (timer.kind !== 'call') return;
     if (!this.calling) return;
     if (this.watch === null) this.begin();
-    else if (this.random.chance(0.2)) this.cancel(this.watch.callId);
+    else if (this.random.chance(this.mayBeStalled(this.watch) ? 0.02 : 0.2)) {
+      this.cancel(this.watch.callId);
+    }
     this.wait();
+  }
+
+  /** Such a watch is seldom ended, because that would hide the stall. */
+  private mayBeStalled({ changes, unread }: OpenWatch): boolean {
+    return changes.hasBegun && unread === 0 && changes.isBehind;
   }
 
   private begin(): void {
     const { random, known } = this;
     const isNext = known === 0 || random.chance(0.4);
     const revision = Math.max(1, known + random.pick([1, 1, 3, -10, -200]));
+    const readsInBursts = random.chance(0.3);
+    const range = readsInBursts ? ALL_KEYS : this.drawRange();
     const wants: Watch = {
-      ...{ kind: 'watch', ...random.pick(RANGES), isResumed: false },
+      ...{ kind: 'watch', ...range, isResumed: false },
       from: isNext ? null : { revision, key: '' },
       ...{ puts: random.chance(0.9), deletes: true, previous: random.chance(0.2) },
     };
     const changes = new WatchedChanges(this.reference, wants, this.name);
-    const readingMs = random.pick(READING_MS);
-    this.watch = { callId: this.nextId, changes, readingMs, unread: 0 };
+    const readingMs = readsInBursts ? BURST_EVERY_MS : random.pick(READING_MS);
+    this.watch = {
+      callId: this.nextId,
+      changes,
+      readingMs,
+      readsInBursts,
+      unread: 0,
+      wasPartial: false,
+    };
     this.servedBy = 0;
     this.askForChanges(wants);
+  }
+
+  /** Often the first, a middle or the last key of the largest recent revision: only one of its parts has that key. */
+  private drawRange(): Pick<Watch, 'key' | 'end'> {
+    const { random, reference } = this;
+    if (random.chance(0.4)) return random.pick(RANGES);
+    let keys: string[] = [];
+    const oldest = Math.max(1, reference.revision - RECENT_REVISIONS);
+    for (let revision = reference.revision; revision > oldest; revision -= 1) {
+      const changes = reference.changes({ revision, key: '' }, revision);
+      if (changes.length > keys.length) keys = changes.map(({ pair }) => pair.key);
+    }
+    const key = keys[random.pick([0, keys.length >> 1, keys.length - 1])];
+    return key === undefined ? random.pick(RANGES) : { key, end: null };
   }
 
   protected override message(callId: number, number: number, payload: Uint8Array): void {
@@ -111,6 +154,10 @@ export class Watcher extends ClientProcess {
     else watch.changes.took(result);
     this.known = Math.max(this.known, result.revision - (result.isPartial ? 1 : 0));
     if (result.isPartial) this.world.count('watch: revision in several messages');
+    if (watch.wasPartial && !result.isPartial && result.changes.length === 0) {
+      this.world.count('watch: revision ended without further changes');
+    }
+    watch.wasPartial = result.isPartial;
     const deleted = result.changes.filter(({ pair }) => pair.version === 0);
     const [first, later] = [deleted[0], deleted[MANY_KEYS]];
     if (later !== undefined && later.pair.modRevision === first?.pair.modRevision) {
@@ -122,15 +169,20 @@ export class Watcher extends ClientProcess {
   }
 
   private readNext({ callId, readingMs }: OpenWatch): void {
-    const ms = this.calling ? this.random.exponential(readingMs) : 0;
+    this.readAfter(this.calling ? this.random.exponential(readingMs) : 0, callId);
+  }
+
+  private readAfter(ms: number, callId: number): void {
     this.world.schedule(this, ms, { type: 'timer', timer: { kind: 'read', callId } });
   }
 
   private read(callId: number): void {
     const { watch } = this;
-    if (watch?.callId !== callId) return;
-    watch.unread -= 1;
-    this.taken(callId);
+    if (watch?.callId !== callId || watch.unread === 0) return;
+    for (let count = watch.readsInBursts ? watch.unread : 1; count > 0; count -= 1) {
+      watch.unread -= 1;
+      this.taken(callId);
+    }
     if (watch.unread > 0) this.readNext(watch);
   }
 

@@ -29,6 +29,8 @@ export class Workload {
   private values = 0;
   private onces = 0;
   private asked = 0;
+  /** `last`: only one more action is drawn, a write of a crowd. */
+  private phase: 'random' | 'last' | 'over' = 'random';
   /** The numbers of all drawn calls. Calls that could not be made at that time also count. */
   readonly drawn: number[] = [];
   private readonly kept: ReadonlySet<number> | null;
@@ -54,7 +56,25 @@ export class Workload {
     this.asked += 1;
     if (this.kept?.has(this.asked) === false) return null;
     this.drawn.push(this.asked);
-    return this.draw(revision, onlyReads);
+    if (this.phase === 'random') return this.draw(revision, onlyReads);
+    return this.phase === 'last' && !onlyReads ? this.drawLast() : null;
+  }
+
+  /** Ends with one revision of many keys, if a crowd is in use. */
+  endWithCrowd(): void {
+    this.phase = this.active.some(({ kind }) => kind === 'crowd') ? 'last' : 'over';
+  }
+
+  get isOver(): boolean {
+    return this.phase === 'over';
+  }
+
+  private drawLast(): Action | null {
+    this.phase = 'over';
+    const crowd = this.active.find(({ kind }) => kind === 'crowd');
+    if (crowd === undefined) return null;
+    crowd.inFlight += 1;
+    return this.write(crowd);
   }
 
   /** Null: the key already has the maximum number of callers that the check can handle. */

@@ -275,6 +275,11 @@ export class World extends Simulation<WorldEvent> {
     });
   }
 
+  /** Stopped watchers go on now, so that their credit arrives while their watches wait at the next node. */
+  requestsMove(): void {
+    for (const watcher of this.watchers) watcher.readNow();
+  }
+
   /** They have their own random numbers, so that they do not change what the others do. */
   private makeWatchers(): Watcher[] {
     const { allNodes, proxies, clients, leaseHolders, reference } = this;

@@ -47,6 +47,8 @@ export class Call implements OutgoingCall {
   /** Messages that the caller has not finished with. */
   unread = 0;
   begun = false;
+  isServed = false;
+  heldCredit = 0;
   readonly isWatch: boolean;
   counts = false;
   position: Uint8Array | undefined;

@@ -42,6 +42,20 @@ describe('watches', () => {
     expect(resumed).toMatchObject([{ position: new Uint8Array([101]), credit: 7 }]);
   });
 
+  test('that are sent again get more credit when the other side has begun them', () => {
+    const bench = new Bench().open();
+    const sent = watch(bench, 1);
+    for (let at = 0; at < 8; at += 1) bench.reply(sent, message(1, at));
+    bench.lost();
+    bench.pass(1_000);
+    bench.connected();
+    const [resumed] = bench.take().filter(({ kind }) => kind === RequestKind.watch);
+    for (let at = 0; at < 8; at += 1) bench.handle({ type: 'taken', callId: 1 });
+    expect(bench.take()).toEqual([]);
+    bench.reply(resumed, message(1, 7));
+    expect(bench.take()).toMatchObject([{ id: resumed?.id, kind: RequestKind.grant, credit: 4 }]);
+  });
+
   test('go on if their node stops; a limit refuses only new ones', () => {
     const bench = new Bench().open();
     const first = watch(bench, 1);
@@ -108,4 +122,18 @@ describe('watches', () => {
     bench.reply(bench.take()[0]);
     expect(bench.closed).toBe(1);
   });
+});
+
+test('a long range that is cancelled while it moves ends when the other side has begun it', () => {
+  const bench = new Bench().open();
+  bench.read(1, RequestKind.read, true);
+  bench.reply(bench.take()[0], message(0, 100));
+  bench.lost();
+  bench.pass(1_000);
+  bench.connected();
+  const [resumed] = bench.take().filter(({ kind }) => kind === RequestKind.read);
+  bench.handle({ type: 'cancel', callId: 1 });
+  bench.take();
+  bench.reply(resumed, message(1, 101));
+  expect(bench.take()).toMatchObject([{ id: resumed?.id, kind: RequestKind.cancel }]);
 });

@@ -232,8 +232,8 @@ export class ClientSession {
     if (reply.more) {
       if (call.settled) {
         // It was given up before it had a message, and could not be cancelled then.
-        if (call.isWatch || !call.begun) this.#outgoing.cancel(reply.id);
-        call.begun = true;
+        if (call.isWatch || !call.isServed) this.#outgoing.cancel(reply.id);
+        call.isServed = true;
       } else if (call.purpose === 'call') {
         // The session's own requests have no messages.
         this.#takeMessage(call, reply);

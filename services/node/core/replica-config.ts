@@ -84,6 +84,8 @@ export interface ReplicaConfig {
   readonly sliceUnits?: number;
   /** The number of keys in one part of a long answer. Default: that of the state. */
   readonly partKeys?: number;
+  /** The work to read the changes for one message of a watch, in units. Default: 500. */
+  readonly watchUnits?: number;
   readonly rules?: ReplicaRules;
   /** The protocol versions and format levels of this node. Default: those of this release. */
   readonly program?: Program;

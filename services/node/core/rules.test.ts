@@ -53,6 +53,7 @@ test('a watch asks the leader first, and goes on where it was left', () => {
     { revision: 6, key: '' },
   ];
   expect(NODE_RULES.watchAsksLeader()).toBe(true);
+  expect(NODE_RULES.endsPartialRevision()).toBe(true);
   expect(NODE_RULES.resumesWatchAt(left)).toBe(left);
   expect(NODE_RULES.servesSlowWatchFrom(left, later)).toBe(left);
 });

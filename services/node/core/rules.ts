@@ -33,6 +33,8 @@ export interface NodeRules {
   readonly resumesWatchAt: (served: HistoryPosition) => HistoryPosition;
   /** A watch whose client is slow goes on with the changes that were not sent, and not after all that were read. */
   readonly servesSlowWatchFrom: (unsent: HistoryPosition, read: HistoryPosition) => HistoryPosition;
+  /** A watch that got a part of a revision gets a message at the end of that revision, even without further changes. */
+  readonly endsPartialRevision: () => boolean;
   /**
    * The format level that the leader may write: this release writes it, and all members can read it. `read`: the
    * highest level of each other member; 0 for one that is not connected, because it may run any release.
@@ -53,5 +55,6 @@ export const NODE_RULES: NodeRules = Object.freeze<NodeRules>({
   watchAsksLeader: () => true,
   resumesWatchAt: (served) => served,
   servesSlowWatchFrom: (unsent) => unsent,
+  endsPartialRevision: () => true,
   formatToWrite: (written, read) => Math.min(written, ...read),
 });

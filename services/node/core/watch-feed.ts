@@ -33,6 +33,8 @@ export interface OpenWatch {
   readonly name: string;
   /** How many more messages the client allows. It counts only if `read.credit` sets a limit. */
   credit: number;
+  /** Its client has asked how far it is, and it could not answer yet. */
+  owesProgress: boolean;
   /** Null while no feed serves it. */
   topic: Topic | null;
   /** Where to go on. It counts only while no feed serves it. */
@@ -72,6 +74,8 @@ export class WatchFeed {
   /** Changes from `at` on that wait for more. */
   #gathered: ChangesRead | null = null;
   #sending: Topic[] = [];
+  /** Topics whose last message said that more of a revision may follow, with that revision. Their clients wait for its end. */
+  readonly #partial = new Map<Topic, number>();
 
   constructor(at: HistoryPosition, rules: NodeRules) {
     this.at = at;
@@ -99,6 +103,7 @@ export class WatchFeed {
     if (known?.waiting === null) {
       known.watches.add(watch);
       watch.topic = known;
+      this.#notePlace(known, watch.next);
       return;
     }
     const topic: Topic = {
@@ -115,6 +120,20 @@ export class WatchFeed {
     watch.topic = this.#newest = topic;
     this.#ahead.add(topic);
     this.#topics.add(wants, topic);
+    this.#notePlace(topic, watch.next);
+  }
+
+  /** The clients of the topic know all changes before this place. */
+  #notePlace(topic: Topic, { revision, key }: HistoryPosition): void {
+    if (key !== '' && topic.watches.size > 0) this.#partial.set(topic, revision);
+  }
+
+  /** A message without changes that tells a watch of this feed how far it is. */
+  progressOf(watch: OpenWatch, topic: Topic): WatchMessage {
+    // It may begin with a revision that does not exist yet.
+    const at = isBefore(this.at, topic.from) ? topic.from : this.at;
+    this.#notePlace(topic, at);
+    return messageOf([watch.read], topic.wants, [], at);
   }
 
   #topicFor({ name, next }: OpenWatch): Topic | undefined {
@@ -173,6 +192,10 @@ export class WatchFeed {
         changes.push(wants.previous ? change : { pair: change.pair, previous: null });
       }
     }
+    for (const [topic, revision] of this.#partial) {
+      const isComplete = revision < this.at.revision && this.#rules.endsPartialRevision();
+      if (isComplete && topic.changes.length === 0) touched.push(topic);
+    }
     this.#send(touched);
   }
 
@@ -225,6 +248,8 @@ export class WatchFeed {
       topic.changes = [];
       topic.waiting = null;
       topic.told = this.at.revision - 1;
+      this.#partial.delete(topic);
+      this.#notePlace(topic, this.at);
     }
     return messages;
   }
@@ -264,10 +289,14 @@ export class WatchFeed {
         watch.topic = known;
       }
       this.#topics.delete(topic.wants, topic);
+      const partial = this.#partial.get(topic);
+      this.#partial.delete(topic);
+      if (partial !== undefined) this.#partial.set(known, partial);
     }
   }
 
   #forget(topic: Topic): void {
+    this.#partial.delete(topic);
     this.#topics.delete(topic.wants, topic);
     const { name } = topic;
     if (this.#reached.get(name) === topic) this.#reached.delete(name);

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { inRange } from '../../../core/kv/keyspace.js';
 import type { Change, HistoryPosition, Store, Watch } from '../../../core/kv/index.js';
 import { Driver, put, remove, txn } from '../../../core/kv/testing/driver.js';
+import { NODE_RULES } from './rules.js';
 import type { WatchMessage, WatchRead } from './watch-feed.js';
 import { PROGRESS_EVERY_MS, Watches } from './watches.js';
 
@@ -26,8 +27,9 @@ class Client {
   readonly seen: string[] = [];
   position: Watch;
   isOver = false;
+  /** The last message said that more of its revision follows. */
+  isPartial = false;
   #revision = 0;
-  #isPartial = false;
 
   constructor(readonly wants: Watch) {
     this.position = wants;
@@ -39,12 +41,12 @@ class Client {
     else {
       // A revision comes in one message, unless the one before said that there is more.
       const [first] = changes;
-      if (first !== undefined && !this.#isPartial) {
+      if (first !== undefined && !this.isPartial) {
         expect(first.pair.modRevision).toBeGreaterThan(this.#revision);
       }
       expect(revision).toBeGreaterThanOrEqual(this.#revision);
       this.#revision = revision;
-      this.#isPartial = isPartial;
+      this.isPartial = isPartial;
     }
     this.seen.push(...changes.map(shown));
     if (position === null) return;
@@ -64,6 +66,15 @@ function expected(store: Store, wants: Watch, from: HistoryPosition): string[] {
     .map(shown);
 }
 
+/** It is read in four parts, if each has this many units. */
+const largeRevision = (units: number) =>
+  txn(
+    [],
+    ['a', 'a/1', 'a/2', 'b', 'c'].map((key) => put(key, 'v'.repeat(key === 'a' ? 1 : 256 * units))),
+  );
+const LARGE_REVISION = largeRevision(500);
+const SMALL_READ_UNITS = 30;
+
 const key = fc.constantFrom('a', 'a/1', 'a/2', 'b');
 const range = fc.constantFrom<Partial<Watch>>(
   { key: 'a', end: null },
@@ -78,6 +89,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('clear' as const) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('many' as const) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('crowd' as const) }) },
+  { weight: 1, arbitrary: fc.record({ do: fc.constant('large' as const) }) },
+  { weight: 1, arbitrary: fc.record({ do: fc.constant('ask' as const), who: fc.nat(9) }) },
   { weight: 5, arbitrary: fc.record({ do: fc.constant('event' as const) }) },
   { weight: 3, arbitrary: fc.record({ do: fc.constant('grant' as const), who: fc.nat(9) }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('fail-over' as const) }) },
@@ -95,7 +108,7 @@ test('each watch gets each change once and in order, over slow clients, full con
       const driver = new Driver();
       const { store } = driver;
       let unread = 0;
-      let watches = new Watches(() => unread);
+      let watches = new Watches(() => unread, NODE_RULES, SMALL_READ_UNITS);
       const clients: Client[] = [];
       const first: HistoryPosition[] = [];
       let now = 0;
@@ -114,7 +127,13 @@ test('each watch gets each change once and in order, over slow clients, full con
             driver.do(txn([], [put('b', '1'), remove('a', 'b')]));
             break;
           case 'many':
-            for (let at = 0; at < 40; at += 1) driver.do(put(`a/${at}`, 'v'.repeat(9_000)));
+            for (let at = 0; at < 40; at += 1) driver.do(put(`a/${at}`, 'v'.repeat(100)));
+            break;
+          case 'large':
+            driver.do(largeRevision(SMALL_READ_UNITS));
+            break;
+          case 'ask':
+            watches.grant(1, each.who, 0);
             break;
           case 'crowd':
             // So that changes are gathered. Nobody reads these.
@@ -132,7 +151,7 @@ test('each watch gets each change once and in order, over slow clients, full con
             unread = each.bytes * 5 * 1024 * 1024;
             break;
           case 'fail-over':
-            watches = new Watches(() => unread);
+            watches = new Watches(() => unread, NODE_RULES, SMALL_READ_UNITS);
             clients.forEach(({ position }, id) => {
               deliver([watches.add(read(id, position, CREDIT), store, now)]);
               resumed += 1;
@@ -150,11 +169,13 @@ test('each watch gets each change once and in order, over slow clients, full con
       }
       unread = 0;
       for (let more = 0; more < 200; more += 1) {
-        now += 20;
+        // Too short for the periodic message about progress.
+        now += 10;
         event();
         clients.forEach((_, id) => watches.grant(1, id, 1));
       }
-      clients.forEach(({ seen, wants }, id) => {
+      clients.forEach(({ seen, wants, isPartial }, id) => {
+        expect(isPartial).toBe(false);
         expect(seen).toEqual(expected(store, wants, first[id] as HistoryPosition));
       });
     }),
@@ -292,5 +313,67 @@ describe('many watches on one key', () => {
     const { driver, sent } = crowd(20, { revision: 3, key: '' });
     for (const value of ['2', '3']) driver.do(put('x', value));
     expect(sent(0)).toEqual([[20, 1]]);
+  });
+});
+
+/** The results of all events that are due at once. */
+function resultsOf(watches: Watches, store: Store): WatchMessage['result'][] {
+  const messages = watches.next(store, 0);
+  while (watches.deadline <= 0) messages.push(...watches.next(store, 0));
+  return messages.map(({ result }) => result);
+}
+
+describe('a revision that is read in parts', () => {
+  test.each([
+    ['the first key', 'a', null],
+    ['a key in the middle', 'a/2', null],
+    ['the last key', 'c', null],
+    ['the first key, from the past', 'a', { revision: 2, key: '' }],
+  ])('ends at once for a watch of %s', (_, key, from) => {
+    const driver = new Driver();
+    const watches = new Watches(() => 0);
+    const add = () => watches.add(read(1, wanting({ key, end: null, from })), driver.store, 0);
+    if (from === null) add();
+    driver.do(LARGE_REVISION);
+    if (from !== null) add();
+    const results = resultsOf(watches, driver.store);
+    expect(results.flatMap(({ changes }) => changes.map(shown))).toEqual([`+${key}@2`]);
+    expect(results.at(-1)).toMatchObject({ revision: 2, isPartial: false });
+  });
+
+  test('ends at once for a watch that has moved here after its last change', () => {
+    const driver = new Driver();
+    driver.do(LARGE_REVISION);
+    const watches = new Watches(() => 0);
+    const moved = wanting({
+      key: 'a',
+      end: null,
+      from: { revision: 2, key: 'a/2' },
+      isResumed: true,
+    });
+    watches.add(read(1, moved), driver.store, 0);
+    expect(resultsOf(watches, driver.store)).toMatchObject([{ isPartial: false, changes: [] }]);
+  });
+});
+
+describe('a request for progress is answered later', () => {
+  test('if the watch reads the past, and finds no change there', () => {
+    const driver = new Driver();
+    for (let at = 0; at < 3; at += 1) driver.do(LARGE_REVISION);
+    const watches = new Watches(() => 0);
+    const from = { revision: 2, key: '' };
+    watches.add(read(1, wanting({ key: 'idle', end: null, from })), driver.store, 0);
+    watches.grant(1, 1, 0);
+    expect(resultsOf(watches, driver.store)).toMatchObject([{ revision: 4, isPartial: false }]);
+  });
+
+  test('if the watch has no credit', () => {
+    const { store } = new Driver();
+    const watches = new Watches(() => 0);
+    watches.add(read(1, wanting(), 1), store, 0);
+    watches.grant(1, 1, 0);
+    expect(resultsOf(watches, store)).toEqual([]);
+    watches.grant(1, 1, 5);
+    expect(resultsOf(watches, store)).toHaveLength(1);
   });
 });

@@ -35,6 +35,7 @@ const GATHER_MS_PER_MESSAGE = 0.06;
 export class Watches {
   readonly #unread: (connection: ConnectionId) => number;
   readonly #rules: NodeRules;
+  readonly #readUnits: number;
   readonly #open = new Map<ConnectionId, Map<number, OpenWatch>>();
   #size = 0;
   #live: WatchFeed;
@@ -53,7 +54,12 @@ export class Watches {
   #moreAt = Infinity;
 
   /** `unread`: returns the bytes of replies in the send buffer of a connection. */
-  constructor(unread: (connection: ConnectionId) => number, rules: NodeRules = NODE_RULES) {
+  constructor(
+    unread: (connection: ConnectionId) => number,
+    rules: NodeRules = NODE_RULES,
+    readUnits = READ_UNITS,
+  ) {
+    this.#readUnits = readUnits;
     this.#unread = unread;
     this.#rules = rules;
     this.#live = new WatchFeed(START, rules);
@@ -96,6 +102,7 @@ export class Watches {
       read,
       name: nameOf(read),
       credit: credit - 1,
+      owesProgress: false,
       topic: null,
       next,
     };
@@ -110,11 +117,12 @@ export class Watches {
   grant(connection: ConnectionId, id: number, credit: number): void {
     const watch = this.#open.get(connection)?.get(id);
     if (watch === undefined) return;
-    if (credit === 0) {
+    watch.owesProgress ||= credit === 0;
+    if (watch.owesProgress) {
       this.#asked.add(watch);
       this.#moreAt = -Infinity;
-      return;
     }
+    if (credit === 0) return;
     const isPaused = watch.topic === null && !this.#waiting.has(watch) && !this.#blocked.has(watch);
     watch.credit += credit;
     if (isPaused) this.#serve(watch);
@@ -151,7 +159,7 @@ export class Watches {
   next(store: Store, now: number): WatchMessage[] {
     if (this.#size === 0) return [];
     this.#lookAgain(now);
-    this.#live.read(store, READ_UNITS, now < this.#gatherUntil && this.#asked.size === 0);
+    this.#live.read(store, this.#readUnits, now < this.#gatherUntil && this.#asked.size === 0);
     this.#readLate(store);
     if (now >= this.#progressAt) {
       this.#progressAt = now + PROGRESS_EVERY_MS;
@@ -180,20 +188,18 @@ export class Watches {
     return this.#live.isGathering ? this.#gatherUntil : -Infinity;
   }
 
-  /** Watches that are behind get other messages soon. */
+  /** A watch that is behind, or has no credit, comes here again through `#serve` or `grant`. */
   #progressOfAsked(): WatchMessage[] {
-    const { at, isSending } = this.#live;
-    if (isSending) return [];
-    const asked = [...this.#asked].slice(0, MESSAGES_AT_ONCE);
-    for (const watch of asked) this.#asked.delete(watch);
-    return asked
-      .filter((watch) => watch.topic?.feed === this.#live && hasCredit(watch))
-      .map((watch) => {
-        watch.credit -= 1;
-        const from = watch.topic?.from ?? at;
-        // It may begin with a revision that does not exist yet.
-        return messageOf([watch.read], watch.read.operation, [], isBefore(at, from) ? from : at);
-      });
+    if (this.#live.isSending) return [];
+    const messages: WatchMessage[] = [];
+    for (const watch of [...this.#asked].slice(0, MESSAGES_AT_ONCE)) {
+      this.#asked.delete(watch);
+      if (watch.topic?.feed !== this.#live || !hasCredit(watch)) continue;
+      watch.credit -= 1;
+      watch.owesProgress = false;
+      messages.push(this.#live.progressOf(watch, watch.topic));
+    }
+    return messages;
   }
 
   /** Serves those that are behind. */
@@ -205,7 +211,7 @@ export class Watches {
     }
     const late = this.#late;
     if (late === null) return;
-    if (isBefore(late.at, this.#live.at)) late.read(store, READ_UNITS);
+    if (isBefore(late.at, this.#live.at)) late.read(store, this.#readUnits);
     if (late.isSending || isBefore(late.at, this.#live.at)) return;
     // They have caught up.
     this.#late = null;
@@ -216,6 +222,7 @@ export class Watches {
     if (!isBefore(watch.next, this.#live.at)) this.#live.add(watch);
     else if (this.#late !== null && !isBefore(watch.next, this.#late.at)) this.#late.add(watch);
     else this.#waiting.add(watch);
+    if (watch.owesProgress) this.#asked.add(watch);
     this.#moreAt = -Infinity;
   }
 

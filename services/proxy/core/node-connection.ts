@@ -81,7 +81,6 @@ export class NodeConnection implements RouterNodeView {
     pending.attempts += 1;
     pending.askedAt = now;
     pending.sentAt = now;
-    pending.isServed = false;
     pending.id = this.calls.start(pending, frameFor(pending, now), now, nextId);
     if (pending.type === 'write') this.writesInFlight += 1;
     if (pending.isPromptWrite) {

@@ -71,6 +71,7 @@ export class PendingRequest implements OutgoingCall {
   begun = false;
   /** The node has sent a message in this attempt. Before that, it can't cancel the rest. */
   isServed = false;
+  heldCredit = 0;
   /** The client has its result, or does not want it any more. */
   isSettled = false;
   counts = false;

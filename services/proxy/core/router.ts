@@ -13,6 +13,7 @@ import {
   type Reply,
   type Request,
 } from '../../../core/call/frames.js';
+import { CREDIT_MAX } from '../../../core/call/outgoing-calls.js';
 import {
   cancelled,
   shouldRedispatch,
@@ -46,8 +47,6 @@ export { ROUTER_DEFAULTS, type RouterConfig, type RouterReport } from './types.j
 
 /** Timeouts may come late by this time, so that one sweep finds many of them. */
 const SWEEP_MS = 10;
-/** The largest value of the field on the wire. A node would end the proxy's stream for a larger one. */
-const CREDIT_MAX = 2 ** 32 - 1;
 /** What one read of a socket returns. */
 const PINNED_BYTES_MAX = 64 * 1024;
 
@@ -212,7 +211,7 @@ export class Router {
     if (pending === undefined) return;
     if (pending.credit <= 0 && !pending.isWatch) pending.askedAt = now;
     pending.credit = Math.min(CREDIT_MAX, pending.credit + credit);
-    pending.node?.calls.grant(pending.id, credit);
+    pending.node?.calls.grant(pending.id, credit, this.#rules.grantsOnlyIfServed);
   }
 
   /** The client does not want the rest of a long answer, or ends a watch. */

@@ -93,6 +93,14 @@ const notDone: Scenario = (bench) => {
   return outcomes(bench);
 };
 
+/** The client grants credit while the node has not begun the watch. */
+const earlyCredit: Scenario = (bench) => {
+  bench.request(50, read(1, { kind: RequestKind.watch, credit: 1 }));
+  bench.takeSent(2);
+  bench.request(50, read(1, { kind: RequestKind.grant, credit: 4 }));
+  return bench.takeSent(2).length;
+};
+
 const CASES: readonly {
   readonly rule: keyof RouterRules;
   readonly scenario: Scenario;
@@ -155,6 +163,13 @@ const CASES: readonly {
     kept: [{ id: 1, outcome: Outcome.unknown, code: 'overloaded' }],
     planted: { notDoneLeavesResentUnknown: () => false },
     broken: [{ id: 1, outcome: Outcome.notDone, code: 'overloaded' }],
+  },
+  {
+    rule: 'grantsOnlyIfServed',
+    scenario: earlyCredit,
+    kept: 0,
+    planted: { grantsOnlyIfServed: () => true },
+    broken: 1,
   },
 ];
 

@@ -51,6 +51,8 @@ export interface RouterRules {
   readonly expiryLeavesResentUnknown: (mayHaveHappened: boolean) => boolean;
   /** The same holds for every other "not done", because it is only about the last attempt. */
   readonly notDoneLeavesResentUnknown: (kind: number, mayHaveHappened: boolean) => boolean;
+  /** A node gets more credit for a watch or a long range only after its first message. It would ignore earlier credit. */
+  readonly grantsOnlyIfServed: (isServed: boolean) => boolean;
 }
 
 /** It is connected, sends messages, reports no problem, and has this role. */
@@ -86,4 +88,5 @@ export const ROUTER_RULES: RouterRules = Object.freeze({
   expiryLeavesResentUnknown: (mayHaveHappened: boolean) => mayHaveHappened,
   notDoneLeavesResentUnknown: (kind: number, mayHaveHappened: boolean) =>
     mayHaveHappened && kind === RequestKind.write,
+  grantsOnlyIfServed: (isServed: boolean) => isServed,
 });

@@ -55,6 +55,18 @@ describe('watches', () => {
     expect(bench.takeAnswers(50)).toMatchObject([{ id: 1, number: 1, more: true }]);
   });
 
+  test('that have moved get the credit of their client when the new node has begun them', () => {
+    const bench = trio();
+    begun(bench);
+    bench.handle({ type: 'node-lost', node: 2 });
+    const { id } = asked(bench, 3);
+    const grant = { ...watch(1), kind: RequestKind.grant, credit: 4 };
+    bench.request(50, grant, grant);
+    expect(bench.takeSent(3)).toEqual([]);
+    bench.handle({ type: 'node-replies', node: 3, replies: [message(id, 1, 100)] });
+    expect(bench.takeSent(3)).toMatchObject([{ id, kind: RequestKind.grant, credit: 8 }]);
+  });
+
   test('that a node begins too late, when another has them, end there', () => {
     const bench = trio();
     bench.request(50, watch(1));

@@ -57,6 +57,7 @@ export function watchCodec(facts: ClusterFacts): WatchCodec<EncodedEvent> {
       return news;
     },
     revisionOf: ({ revision }) => revision,
+    bytesOf: ({ bytes }) => bytes.length,
     responseFor: (answer, revision) => {
       const { events, watchId, fragment } = answer;
       if (events.length === 0 || watchId < 0 || fragment) return encoded(answer, revision);

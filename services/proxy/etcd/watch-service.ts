@@ -11,6 +11,7 @@ import { callerOf } from '../../../runtime/rpc/login.js';
 import { failStream } from '../../../runtime/rpc/transport/call-boundary.js';
 import { addressOf } from '../unary-calls.js';
 import { failureOf } from './errors.js';
+import { completeEvents, fragmentsOf } from './watch-events.js';
 
 /** The code of an error: the node at which a watch goes on does not know the login of the client. */
 export const LOGIN_LOST = 'login-lost';
@@ -51,6 +52,7 @@ export interface WatchCodec<Event> {
   payloadFor(request: WatchCreateRequest): Uint8Array;
   decodeUpdate(payload: Uint8Array): WatchUpdate<Event>;
   revisionOf(event: Event): number;
+  bytesOf(event: Event): number;
   responseFor(answer: WatchAnswer<Event>, revision: number): unknown;
   /** The newest revision that this proxy knows. */
   readonly revision: number;
@@ -73,8 +75,8 @@ interface Watching<Event> {
   isCreated: boolean;
   /** All events up to this revision were sent. */
   revision: number;
-  /** Events of a revision that is not complete yet. A revision is never split, unless the client allows it. */
-  kept: readonly Event[];
+  /** Events of a revision that is not complete yet. */
+  readonly kept: Event[];
   /** When the client last heard of this watch. */
   toldAt: number;
 }
@@ -262,17 +264,17 @@ class WatchStream<Event> {
       const known = request.startRevision === 0 ? revision : this.#words.revision;
       this.#send({ watchId: id, created: true }, known);
     }
-    const events = watching.kept.length === 0 ? news.events : [...watching.kept, ...news.events];
-    const isAllDue = request.fragment || !partial;
-    const isHeld = (event: Event): boolean => this.#words.revisionOf(event) === revision;
-    watching.kept = isAllDue ? [] : events.filter(isHeld);
-    const due = isAllDue ? events : events.filter((event) => !isHeld(event));
+    const due = completeEvents(watching.kept, news, this.#words);
     watching.revision = partial ? revision - 1 : revision;
     const now = performance.now();
     const isProgress = request.progressNotify && now - watching.toldAt >= PROGRESS_EVERY_MS;
     if (due.length > 0 || (isProgress && !isFirst)) {
       watching.toldAt = now;
-      this.#send({ watchId: id, events: due, fragment: partial && request.fragment }, revision);
+      const fragments = request.fragment ? fragmentsOf(due, this.#words) : [due];
+      for (const events of fragments) {
+        const fragment = events !== fragments.at(-1);
+        this.#send({ watchId: id, events, fragment }, watching.revision);
+      }
     }
     this.#tellProgress(watching);
   }

@@ -86,8 +86,9 @@ export class MemberWatch {
     }
   }
 
+  /** Ends the watch. The router keeps its call until it gets this result. */
   cancel(): void {
-    this.#isOver = true;
+    this.#end(failure(this.#id, Outcome.notDone, 'cancelled', 'the watch was cancelled'));
     this.#stream.cancel();
   }
 

@@ -13,12 +13,15 @@ class EtcdStream extends EventEmitter {
   progressRequests = 0;
   /** The revision from which another member would continue. */
   next = 0;
+  /** The codes of the results that the router got. */
+  readonly results: string[] = [];
 
   constructor(version: string) {
     super();
     const call = { method: 'Watch/Watch', token: '', message: NO_BYTES };
     const stream = this as unknown as ClientDuplexStream<Uint8Array, Uint8Array>;
-    const reply = ({ position }: Reply): void => {
+    const reply = ({ position, more, code }: Reply): void => {
+      if (!more) this.results.push(code);
       this.next = WatchCreateRequest.decode(
         callIn({ payload: position })?.message ?? NO_BYTES,
       ).startRevision;
@@ -32,6 +35,10 @@ class EtcdStream extends EventEmitter {
     if (WatchRequest.decode(message).requestUnion?.$case === 'progressRequest') {
       this.progressRequests += 1;
     }
+  }
+
+  cancel(): void {
+    this.emit('error', new Error('cancelled'));
   }
 
   respond(revision: number, fields: Partial<WatchResponse>): void {
@@ -80,4 +87,10 @@ test('many watches take turns, once in each round', () => {
   });
   expect(totals).toEqual([20, 40, 50, 50, 70, 90, 100]);
   expect(streams.every(({ progressRequests }) => progressRequests === 2)).toBe(true);
+});
+
+test('a cancelled watch has one result, so that the router forgets it', () => {
+  const stream = new EtcdStream('3.7.4');
+  stream.watch.cancel();
+  expect(stream.results).toEqual(['cancelled']);
 });

@@ -24,6 +24,7 @@ export function watchCodec(members: EtcdMembers): WatchCodec<Uint8Array> {
       return { revision, partial: false, events, oldest: compactRevision, reason: cancelReason };
     },
     revisionOf: (event) => Event.decode(event).kv?.modRevision ?? 0,
+    bytesOf: (event) => event.length,
     responseFor: ({ events, ...answer }, revision) => {
       const header = members.header(revision);
       return WatchResponse.encode({ ...answer, header, events: [...events] }).finish();

@@ -82,6 +82,8 @@ export function replicaConfigOf(
     readTimeoutMs: plan.callTimeoutMs,
     // Small parts, so that a range that the flooder does not read stays open.
     ...(kindsOf(plan).has('flood') && { partKeys: 1 }),
+    // A revision with a hundred keys is then sent in several messages.
+    ...(plan.sliceUnits < 100 && { watchUnits: 40 }),
     trailingEntries: plan.trailingEntries,
     trailingBytes: plan.trailingBytes,
     chunkBytes: plan.chunkBytes,

@@ -10,6 +10,8 @@ import type { ReferenceStore } from './reference-store.js';
 export class WatchedChanges {
   /** Before the first change that the watch has not sent; null: the watch has not begun. */
   private next: HistoryPosition | null = null;
+  /** The last message said that more of its revision may follow. A client can't use that revision yet. */
+  private isPartial = false;
   /** A watch of the next changes begins after this revision, because it was committed before the request. */
   private readonly committed: number;
 
@@ -25,9 +27,9 @@ export class WatchedChanges {
     return this.next !== null;
   }
 
-  /** Whether there are changes that the watch has not sent yet. */
+  /** Whether there are changes that the watch has not sent yet, or a revision that it has not ended. */
   get isBehind(): boolean {
-    return this.next === null || this.due(this.next, Infinity).length > 0;
+    return this.next === null || this.isPartial || this.due(this.next, Infinity).length > 0;
   }
 
   /** The first message. */
@@ -56,6 +58,7 @@ export class WatchedChanges {
       const text = `got ${shown(changes[place])} instead of ${shown(due[place])}`;
       this.broken(`${text}, in a message up to revision ${String(revision)}`);
     }
+    this.isPartial = isPartial;
     const last = changes.at(-1)?.pair;
     if (!isPartial) this.next = { revision: Math.max(next.revision, revision + 1), key: '' };
     else if (last?.modRevision === revision) this.next = { revision, key: `${last.key}\0` };

@@ -69,6 +69,29 @@ export const WATCHES_BEHIND: PlanOverrides = {
   },
 };
 
+/** Slow clients watch, and their watches move to nodes that need long to begin them. */
+export const WATCHES_MOVED: PlanOverrides = {
+  nodes: 3,
+  kinds: ['crash-node', 'break-streams'],
+  fixed: {
+    ...WATCHES.fixed,
+    conditions: { delayMin: 10, delayMean: 5, spikeChance: 0, spikeMs: 20, keepAliveMs: 3_000 },
+    ...{ watchers: 20, clients: 1, callersPerClient: 3, faultsMs: 3_000 },
+    ...{ spares: 0, capacity: 0, historyRevisions: 10_000 },
+  },
+};
+
+/** Many watches of single keys, and revisions that are sent in several messages. */
+export const WATCHES_IN_PARTS: PlanOverrides = {
+  nodes: 3,
+  kinds: [],
+  fixed: {
+    ...WATCHES.fixed,
+    ...{ watchers: 12, large: true, sliceUnits: 10, clients: 1, thinkMs: 100, faultsMs: 1_000 },
+    ...{ capacity: 0, spares: 0 },
+  },
+};
+
 /** An isolated leader keeps entries that no other node has, and returns. */
 export const CUT_OFF: PlanOverrides = {
   nodes: 3,

@@ -1,6 +1,6 @@
 /** Mutants of watches: docs/rules.md has no numbers for them. */
 import type { Mutant } from '../bug.js';
-import { WATCHES, WATCHES_BEHIND } from './courses.js';
+import { WATCHES, WATCHES_BEHIND, WATCHES_IN_PARTS, WATCHES_MOVED } from './courses.js';
 import { worldRules } from './wrong.js';
 
 export const WATCH_BUGS: readonly Mutant[] = [
@@ -37,6 +37,28 @@ export const WATCH_BUGS: readonly Mutant[] = [
       by: 'simulator',
       rules: worldRules({ node: { watchAsksLeader: () => false } }),
       course: WATCHES_BEHIND,
+    },
+  },
+  {
+    name: 'early-credit-lost',
+    what: 'The proxy passes credit on while a moved watch still waits at its new node, which ignores it.',
+    rule: 'router grantsOnlyIfServed',
+    source: 'Relevo had this bug: the watch stayed open, and got no more changes',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ router: { grantsOnlyIfServed: () => true } }),
+      course: WATCHES_MOVED,
+    },
+  },
+  {
+    name: 'partial-revision-left-open',
+    what: 'A watch does not learn that a large revision has ended, unless its last part has a change for it.',
+    rule: 'node endsPartialRevision',
+    source: 'Relevo had this bug: the proxy held the first changes of the revision back',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ node: { endsPartialRevision: () => false } }),
+      course: WATCHES_IN_PARTS,
     },
   },
 ];

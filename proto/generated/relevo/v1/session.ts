@@ -50,7 +50,7 @@ export enum RequestKind {
   REQUEST_KIND_CLOSE_SESSION = 6,
   /**
    * REQUEST_KIND_GRANT - Grants request `id` `credit` further messages. It has no reply of its own. `credit` 0 asks a watch for a message that
-   * tells how far it is, unless others follow anyway.
+   * tells how far it is, unless others follow anyway. A node ignores GRANT and CANCEL until it has sent a message for `id`.
    */
   REQUEST_KIND_GRANT = 7,
   /** REQUEST_KIND_CANCEL - Ends request `id` early. If its result is not sent yet, that is `cancelled`. There is no other reply. */

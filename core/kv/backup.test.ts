@@ -2,8 +2,8 @@ import { BackupCheck, backupHead, restoredLine, tableLines } from './backup.js';
 import { encodeCommand } from './command-encoding.js';
 import { keyLine } from './state-lines.js';
 import { Store } from './store.js';
-import type { AuthChange, Pair } from './types.js';
-import { storeFrom } from './testing/driver.js';
+import type { AuthChange, Command, Pair } from './types.js';
+import { Driver, put, storeFrom } from './testing/driver.js';
 
 const PAIRS = [
   { key: 'a', value: '1', createRevision: 2, modRevision: 4, version: 2, lease: 0 },
@@ -15,23 +15,23 @@ const backupLines = (revision: number, pairs: readonly Pair[]): string[] => [
   ...pairs.map(keyLine),
 ];
 
-function restoredState(lines: readonly string[], raise: number) {
+function restoredState(lines: readonly string[]) {
   const check = new BackupCheck();
   for (const line of lines) check.add(line);
-  const head = check.restored(raise);
+  const head = check.restored();
   const kept = lines.map((line) => restoredLine(line, head)).filter((line) => line !== null);
   return { ...head, lines: [head.line, ...kept, ...tableLines(head)] };
 }
 
-test('the keys come back as they were, under a revision that is raised', () => {
-  const state = restoredState(backupLines(6, PAIRS), 1_000);
-  expect(state).toMatchObject({ keys: 2, backedUp: 6, revision: 1_006 });
+test('the keys come back as they were, without their history', () => {
+  const state = restoredState(backupLines(6, PAIRS));
+  expect(state).toMatchObject({ keys: 2, revision: 6 });
   const store = storeFrom(state.lines, 1);
-  expect([store.revision, store.compactedRevision, store.keyCount]).toEqual([1_006, 1_006, 2]);
+  expect([store.revision, store.compactedRevision, store.keyCount]).toEqual([6, 6, 2]);
   const all = { kind: 'range', key: '\0', end: '\0', limit: 0, revision: 0 } as const;
   const read = store.read({ ...all, keysOnly: false, countOnly: false });
   expect(read).toMatchObject({ kind: 'range', pairs: PAIRS });
-  expect(store.read({ ...all, revision: 6, keysOnly: false, countOnly: false })).toMatchObject({
+  expect(store.read({ ...all, revision: 5, keysOnly: false, countOnly: false })).toMatchObject({
     code: 'revision-compacted',
   });
 });
@@ -50,7 +50,7 @@ test('users and roles come back, without their logins', () => {
     store.apply(at + 1, encodeCommand({ ...write, operation }));
   }
   store.apply(4, encodeCommand({ kind: 'login', user: 'root', digest: 'digest', checkedAt: 4 }));
-  const { lines } = restoredState([...store.lines()], 10);
+  const { lines } = restoredState([...store.lines()]);
   const { auth } = storeFrom(lines, 1);
   expect(store.auth.userOf('digest')).toBe('root');
   expect(auth.contents()).toEqual({ tables: store.auth.tables, logins: [] });
@@ -59,12 +59,12 @@ test('users and roles come back, without their logins', () => {
 
 test('of a whole state, history, sessions and members stay behind', () => {
   const store = new Store();
-  const put = (value: string) =>
+  const putOf = (value: string) =>
     ({ kind: 'put', key: 'a', value, lease: 0, returnPrevious: false }) as const;
   store.apply(1, encodeCommand({ kind: 'open-session' }));
   const write = { kind: 'write', session: 1, lowestAwaited: 1 } as const;
-  store.apply(2, encodeCommand({ ...write, sequence: 1, operation: put('1') }));
-  store.apply(3, encodeCommand({ ...write, sequence: 2, operation: put('2') }));
+  store.apply(2, encodeCommand({ ...write, sequence: 1, operation: putOf('1') }));
+  store.apply(3, encodeCommand({ ...write, sequence: 2, operation: putOf('2') }));
   store.apply(
     4,
     encodeCommand({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity: 0 }),
@@ -73,9 +73,9 @@ test('of a whole state, history, sessions and members stay behind', () => {
   const lines: string[] = [];
   for (let next = cursor.next(9); next !== null; next = cursor.next(9)) lines.push(...next);
   expect(lines.length).toBeGreaterThan(4);
-  const state = restoredState(lines, 10);
+  const state = restoredState(lines);
   expect(state.lines).toEqual([
-    '{"state":{"revision":13,"compacted":13,"keys":1,"sessions":0,"members":0}}',
+    '{"state":{"revision":3,"compacted":3,"keys":1,"sessions":0,"members":0,"epoch":null}}',
     '{"key":"a","value":"2","create":2,"mod":3,"version":2}',
   ]);
 });
@@ -87,10 +87,74 @@ test.each([
   [backupLines(6, [...PAIRS].reverse()), /line 3 .*out of order/],
   [backupLines(3, PAIRS), /newer than the state/],
 ])('what is no state is refused: %j', (lines, why) => {
-  expect(() => restoredState(lines, 1)).toThrow(why);
+  expect(() => restoredState(lines)).toThrow(why);
 });
 
-test('a revision at the end of numbers can not be raised, and is said to be there', () => {
+test('a revision at the end of numbers is refused', () => {
   const lines = backupLines(Number.MAX_SAFE_INTEGER, []);
-  expect(() => restoredState(lines, 1)).toThrow(/can't be raised by 1/);
+  expect(() => restoredState(lines)).toThrow(/can't go on from one above/);
+});
+
+describe('the epoch of a restored cluster', () => {
+  const NOW_US = 1_800_000_000_000_000;
+  const SECOND_US = 1_000_000;
+  const apply = (store: Store, command: Command) =>
+    store.apply(store.appliedIndex + 1, encodeCommand(command));
+
+  function life(backup: readonly string[], clockUs: number): Store {
+    const store = storeFrom(restoredState(backup).lines, 1);
+    expect(store.awaitsEpoch).toBe(true);
+    apply(store, { kind: 'begin-epoch', clockUs });
+    return store;
+  }
+
+  /** Makes a session, a lease and a revision, and returns their numbers. */
+  function numbersOf(store: Store): number[] {
+    const opened = apply(store, { kind: 'open-session' });
+    const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
+    const granted = apply(store, { ...write, operation: { kind: 'grant', lease: 0, ttl: 9 } });
+    new Driver(store).do(put('a', 'v'));
+    if (opened.kind !== 'session-opened' || granted.kind !== 'grant') throw new Error('refused');
+    return [opened.session, granted.lease, store.revision];
+  }
+
+  test('makes all ids and revisions higher than those of earlier lives, also of the same backup', () => {
+    const first = new Store();
+    const earlier = numbersOf(first);
+    const backup = [...first.lines()];
+    const expectNew = (store: Store): void => {
+      const numbers = numbersOf(store);
+      expect(Math.min(...numbers)).toBeGreaterThan(Math.max(...earlier));
+      earlier.push(...numbers);
+    };
+    const second = life(backup, NOW_US);
+    expectNew(second);
+    expectNew(life(backup, NOW_US + SECOND_US));
+    const later = [...second.lines()];
+    expectNew(life(later, NOW_US + 2 * SECOND_US));
+    expectNew(life(later, NOW_US + 3 * SECOND_US));
+  });
+
+  test('ends a watch of an earlier life, wherever it is', () => {
+    const store = life(backupLines(6, PAIRS), NOW_US);
+    for (const revision of [7, NOW_US - SECOND_US]) {
+      expect(store.changesFrom({ revision, key: '' }, 9)).toMatchObject({
+        code: 'revision-compacted',
+      });
+    }
+  });
+
+  test('begins once, and is part of a snapshot', () => {
+    const waiting = storeFrom(restoredState(backupLines(6, PAIRS)).lines, 1);
+    expect(storeFrom([...waiting.lines()], 1).awaitsEpoch).toBe(true);
+    const store = life(backupLines(6, PAIRS), NOW_US);
+    const copy = storeFrom([...store.lines()], store.appliedIndex);
+    for (const each of [store, copy]) apply(each, { kind: 'begin-epoch', clockUs: NOW_US + 5 });
+    expect(numbersOf(store)).toEqual([NOW_US + 4, NOW_US + 5, NOW_US + 1]);
+    expect(numbersOf(copy)).toEqual([NOW_US + 4, NOW_US + 5, NOW_US + 1]);
+  });
+
+  test.each([0, 5, Number.MAX_SAFE_INTEGER])('does not trust a clock that shows %i', (clockUs) => {
+    expect(life(backupLines(6, PAIRS), clockUs).revision).toBe(1_000_000_006);
+  });
 });

@@ -2,6 +2,7 @@
 import { Auth } from './auth.js';
 import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
 import { SnapshotMalformed } from './snapshot-restore.js';
+import { EPOCH_MAX } from './epoch.js';
 import { FIRST_FORMAT, FIRST_RELEASE_FORMAT } from './format-level.js';
 import { Malformed } from './json-members.js';
 import {
@@ -30,10 +31,19 @@ const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
  * read after the keys.
  */
 export function backupHead(revision: number, keys: number, tables = NO_TABLES): string {
+  return headLine({ ...headOf(revision, keys, tables), epoch: 0 });
+}
+
+/** The same for the first state of a new cluster, whose leader then begins an epoch (`epoch.ts`). */
+export function restoredHead(revision: number, keys: number, tables: BackupTables): string {
+  return headLine({ ...headOf(revision, keys, tables), epoch: null });
+}
+
+function headOf(revision: number, keys: number, tables: BackupTables): Omit<StateHead, 'epoch'> {
   const [leases, auth] = [tables.leases.size, authLineCount(tables.auth.withoutLogins())];
   const formatLevel = leases + auth === 0 ? FIRST_FORMAT : FIRST_RELEASE_FORMAT;
   const others = { sessions: 0, members: 0, leases, auth, formatLevel };
-  return headLine({ revision, compacted: revision, keys, ...others });
+  return { revision, compacted: revision, keys, ...others };
 }
 
 /** The log index before the first entry of a new cluster. All leases of a backup count as granted there. */
@@ -53,15 +63,13 @@ export interface RestoredHead extends BackupTables {
   readonly line: string;
   readonly keys: number;
   /** The revision of the backup. */
-  readonly backedUp: number;
   readonly revision: number;
 }
 
 /**
  * Checks the lines of a backup or of a snapshot, without storing them, and computes the head of the new state.
  *
- * The new cluster gets the current keys. Its revision is increased and counts as compacted, so that no cache or watch
- * takes a new revision for one that it has seen. Older versions, sessions and members of the old cluster are left out.
+ * The new cluster gets the current keys. Older versions, sessions and members of the old cluster are left out.
  * Its users and roles are kept. Its leases are kept, and get a full term. A key whose lease is missing is left out: the
  * lease ended, and the key was deleted with it, while the backup was taken.
  */
@@ -88,11 +96,8 @@ export class BackupCheck {
     }
   }
 
-  /**
-   * The head of the new state, with the revision increased by `raise`. Call it after the last line. Throws
-   * SnapshotMalformed.
-   */
-  restored(raise: number): RestoredHead {
+  /** The head of the new state. Call it after the last line. Throws SnapshotMalformed. */
+  restored(): RestoredHead {
     if (this.#fault !== null) throw new SnapshotMalformed(this.#lines, this.#fault);
     const head = this.#head;
     if (head === null) throw new SnapshotMalformed(1, 'is missing: the head comes first');
@@ -100,9 +105,9 @@ export class BackupCheck {
       const problem = `is missing: the head tells of ${head.keys} keys, not ${this.#keys}`;
       throw new SnapshotMalformed(this.#lines + 1, problem);
     }
-    const revision = head.revision + raise;
-    if (!Number.isSafeInteger(revision)) {
-      const problem = `has revision ${head.revision}, which can't be raised by ${raise}: 2^53 is the end of numbers`;
+    const { revision } = head;
+    if (revision > EPOCH_MAX) {
+      const problem = `has revision ${revision}; a cluster can't go on from one above ${EPOCH_MAX}`;
       throw new SnapshotMalformed(1, problem);
     }
     if (head.leases !== 0 && head.leases !== this.#leases.size) {
@@ -112,8 +117,8 @@ export class BackupCheck {
     let keys = this.#keys;
     for (const [lease, count] of this.#keysOf) if (!this.#leases.has(lease)) keys -= count;
     const tables = { leases: this.#leases, auth: this.#auth.auth };
-    const line = backupHead(revision, keys, tables);
-    return { line, keys, ...tables, backedUp: head.revision, revision };
+    const line = restoredHead(revision, keys, tables);
+    return { line, keys, ...tables, revision };
   }
 
   #look(text: string): void {

@@ -95,6 +95,8 @@ function commandOf(members: Members): Command {
   if (member !== null) return memberOf(member);
   const format = bodyOf(members, 'format');
   if (format !== null) return { kind: 'raise-format', level: countMember(format, 'level') };
+  const epoch = bodyOf(members, 'begin-epoch');
+  if (epoch !== null) return { kind: 'begin-epoch', clockUs: countMember(epoch, 'clock') };
   const close = bodyOf(members, 'close-session');
   if (close !== null) return { kind: 'close-session', session: countMember(close, 'session') };
   const lease = bodyOf(members, 'expire-lease');

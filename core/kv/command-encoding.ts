@@ -49,6 +49,8 @@ export function encodeCommand(command: Command): string {
     case 'member': {
       return `"member":{"node":${command.node},${memberTexts(command)}}`;
     }
+    case 'begin-epoch':
+      return `"begin-epoch":{"clock":${command.clockUs}}`;
     case 'raise-format':
       return `"format":{"level":${command.level}}`;
   }

@@ -2,6 +2,7 @@
 export {
   BackupCheck,
   backupHead,
+  restoredHead,
   tableLines,
   restoredLine,
   type BackupTables,

@@ -240,6 +240,12 @@ export class Keyspace {
     this.#changes.compact(revision);
   }
 
+  /** Goes on at a higher revision. All earlier ones count as compacted, so that no watch takes the gap for a quiet time. */
+  skipTo(revision: number): void {
+    this.#revision = revision;
+    this.compact(revision);
+  }
+
   /**
    * Removes compacted versions from memory, in at most `steps` short steps, but none that is visible at revision
    * `floor`. Returns true if there is more to remove.

@@ -74,9 +74,9 @@ export class LeaseTable {
     return this.#attached.walk(range.key, endOf(range)).key !== undefined;
   }
 
-  /** An id that no lease has: the log index of the entry, if possible. */
-  freeId(index: number): number {
-    let id = index;
+  /** An id that no lease has: `wanted`, if possible. */
+  freeId(wanted: number): number {
+    let id = wanted;
     while (this.#leases.has(id)) id += ID_STEP;
     return id;
   }

@@ -243,7 +243,7 @@ describe('leases in files', () => {
     for (const lines of [backup, driver.lines()]) {
       const check = new BackupCheck();
       for (const line of lines) check.add(line);
-      const head = check.restored(10);
+      const head = check.restored();
       const kept = lines.map((line) => restoredLine(line, head)).filter((line) => line !== null);
       const restored = new Driver(storeFrom([head.line, ...kept, ...tableLines(head)], 1));
       expect(restored.pairs()).toEqual(lines === backup ? ['b=1'] : ['a=1', 'b=1']);

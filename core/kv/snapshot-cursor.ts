@@ -56,6 +56,7 @@ export interface MarkedState {
   /** Ordered by id. */
   readonly members: readonly (readonly [number, Member])[];
   readonly formatLevel: number;
+  readonly epoch: number | null;
 }
 
 function* tableLines({ sessions, leases, auth, members }: MarkedState): Generator<string, void> {

@@ -34,6 +34,7 @@ export interface Restored {
   readonly auth: Auth;
   readonly members: Members;
   readonly formatLevel: number;
+  readonly epoch: number | null;
 }
 
 /** What was read so far. */
@@ -193,8 +194,8 @@ export class SnapshotRestorer {
         throw new Malformed(`is missing: that of lease ${lease}`);
     }
     const keyspace = yield* Keyspace.restored(live, dead, { ...head, bytes }, this.work);
-    const { formatLevel } = head;
-    return { keyspace, leases, sessions, auth: auth.auth, members, formatLevel };
+    const { formatLevel, epoch } = head;
+    return { keyspace, leases, sessions, auth: auth.auth, members, formatLevel, epoch };
   }
 
   #headRead(): StateHead {

@@ -39,6 +39,8 @@ export interface StateHead {
   readonly auth: number;
   /** Left out if it is 1, so that older releases, which know no format level, can read the text. */
   readonly formatLevel: number;
+  /** See `epoch.ts`. Left out if it is 0. Null: the state was restored, and its epoch has not begun. */
+  readonly epoch: number | null;
 }
 
 /** A lease as in a snapshot. `session` is left out if it is 0. */
@@ -58,9 +60,10 @@ export function headLine(head: StateHead): string {
   const leasesText = leases === 0 ? '' : `,"leases":${leases}`;
   const authText = auth === 0 ? '' : `,"auth":${auth}`;
   const format = formatLevel === 1 ? '' : `,"format":${formatLevel}`;
+  const epoch = head.epoch === 0 ? '' : `,"epoch":${String(head.epoch)}`;
   return (
     `{"state":{"revision":${revision},"compacted":${compacted},` +
-    `"keys":${keys},"sessions":${sessions},"members":${members}${leasesText}${authText}${format}}}`
+    `"keys":${keys},"sessions":${sessions},"members":${members}${leasesText}${authText}${format}${epoch}}}`
   );
 }
 
@@ -174,6 +177,7 @@ function headOf(members: JsonMembers): StateHead {
     leases: optionalCount(members, 'leases', 0),
     auth: optionalCount(members, 'auth', 0),
     formatLevel: optionalCount(members, 'format', 1),
+    epoch: members['epoch'] === null ? null : optionalCount(members, 'epoch', 0),
   };
   if (head.revision < 1) throw new Malformed('has "revision" 0; revisions begin at 1');
   if (head.compacted > head.revision) throw new Malformed('has "compacted" after "revision"');

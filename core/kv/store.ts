@@ -7,6 +7,7 @@ import { SnapshotCursor } from './snapshot-cursor.js';
 import type { SnapshotRestorer, Restored } from './snapshot-restore.js';
 import { decodeCommand } from './command-decoding.js';
 import { branchesOf, Execution, perform, rangeResult, checkSteps, stepsOf } from './execution.js';
+import { epochAfter } from './epoch.js';
 import { FIRST_FORMAT } from './format-level.js';
 import { Keyspace } from './keyspace.js';
 import { LeaseTable } from './lease-table.js';
@@ -86,7 +87,8 @@ export class Store {
     const sessions = restored?.sessions ?? new SessionTable();
     const leases = restored?.leases ?? new LeaseTable();
     const auth = restored?.auth ?? new Auth();
-    this.#state = { rules, keyspace, leases, sessions, auth, quota: quotaOf(this.#members) };
+    const epoch = restored === undefined ? 0 : restored.epoch;
+    this.#state = { rules, keyspace, leases, sessions, auth, epoch, quota: quotaOf(this.#members) };
     this.#formatLevel = restored?.formatLevel ?? FIRST_FORMAT;
     this.appliedIndex = appliedIndex;
   }
@@ -115,6 +117,11 @@ export class Store {
   /** The highest format level that the log up to here, and a snapshot of this state, may use. */
   get formatLevel(): number {
     return this.#formatLevel;
+  }
+
+  /** The state was restored from a backup, and a `begin-epoch` must come before any other command. */
+  get awaitsEpoch(): boolean {
+    return this.#state.epoch === null;
   }
 
   /** Users and roles. */
@@ -233,7 +240,11 @@ export class Store {
         if (!this.#state.sessions.mayOpen(spaceOf(this.#state))) return refusal.noSpace(this.quota);
         return {
           kind: 'session-opened',
-          session: this.#state.sessions.open(index, command.session, command.owner),
+          session: this.#state.sessions.open(
+            index,
+            command.session ?? (this.#state.epoch ?? 0) + index,
+            command.owner,
+          ),
         };
       case 'close-session':
         this.#state.sessions.end(command.session);
@@ -247,6 +258,11 @@ export class Store {
         return DONE;
       case 'member':
         return this.#record(command.node, command);
+      case 'begin-epoch':
+        if (!this.awaitsEpoch) return DONE;
+        this.#state.epoch = epochAfter(this.revision, command.clockUs);
+        this.#state.keyspace.skipTo(this.#state.epoch);
+        return DONE;
       case 'raise-format':
         this.#formatLevel = Math.max(this.#formatLevel, command.level);
         return DONE;
@@ -443,9 +459,10 @@ export class Store {
 
   /** Starts to read the present state in slices, while writes continue. Close the cursor when you stop early. */
   beginSnapshot(): SnapshotCursor {
-    const { keyspace, leases, sessions, auth } = this.#state;
+    const { keyspace, leases, sessions, auth, epoch } = this.#state;
     const { revision, compacted, size: keys } = keyspace;
     const marked = {
+      epoch,
       ...{ revision, compacted, keys, formatLevel: this.#formatLevel },
       ...{ sessions: sessions.view(), leases: leases.view(), auth: auth.contents() },
       members: [...this.#members].sort(([a], [b]) => a - b),

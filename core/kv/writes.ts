@@ -39,6 +39,8 @@ export interface WrittenState extends Contents {
   /** Writes that add data are refused while the state takes so much memory, in bytes. */
   quota: number;
   auth: Auth;
+  /** See `epoch.ts`; null: it has not begun. */
+  epoch: number | null;
 }
 
 /** A fast path for the most frequent write: a single put, in one step. */
@@ -246,7 +248,7 @@ function grant(
       : refusal.tooManyLeasesOfHolder(LEASES_OF_HOLDER_MAX)) ??
     quotaProblem(state);
   if (refused !== null) return [refused, refused.code];
-  const lease = asked === 0 ? leases.freeId(index) : asked;
+  const lease = asked === 0 ? leases.freeId((state.epoch ?? 0) + index) : asked;
   leases.add({ lease, ttl, granted: index, session, user });
   return [{ kind: 'grant', revision: keyspace.revision, lease, ttl }, lease];
 }

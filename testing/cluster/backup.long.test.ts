@@ -71,10 +71,9 @@ test('what a backup taken under load holds is there again, under a higher revisi
       ...['restore', file, '--nodes', nodes, '--cluster-name', 'new', '--node-id', String(id)],
       // As an argument, or as an option.
       ...(id % 2 === 0 ? [dataDirectory] : ['--data-dir', dataDirectory]),
-      ...['--raise', '5000'],
     ),
   );
-  for (const told of await Promise.all(made)) expect(told['revision']).toBe(revision + 5_000);
+  for (const told of await Promise.all(made)) expect(told['revision']).toBe(revision);
   await fresh.startAll();
   await fresh.waitUntilReady();
   const again = await fresh.connect();
@@ -82,8 +81,8 @@ test('what a backup taken under load holds is there again, under a higher revisi
   expect(
     after.pairs.map((pair) => [pair.keyText, pair.text, pair.modRevision, pair.version]),
   ).toEqual(before.pairs.map((pair) => [pair.keyText, pair.text, pair.modRevision, pair.version]));
-  expect(after.revision).toBe(revision + 5_000);
-  expect((await again.put('before-1', 'new')).revision).toBe(revision + 5_001);
+  expect(after.revision).toBeGreaterThan(revision + 1_000_000);
+  expect((await again.put('before-1', 'new')).revision).toBe(after.revision + 1);
   expect(await again.lease.timeToLive(lease, { keys: true })).toMatchObject({
     ...{ grantedTtl: 3_600, keyCount: 1 },
   });
@@ -175,3 +174,42 @@ test('a backup is not restored over a directory, nor into the cluster that it wa
   const same = ['--nodes', nodes, '--cluster-name', 'old', '--data-dir', join(directory, 'x')];
   await expect(into(...same)).rejects.toThrow(/set another CLUSTER_NAME/);
 });
+
+test('a second restore of one backup repeats no lease, session or revision, and ends a watch with an error', async () => {
+  const cluster = await started({
+    dataDirectory: join(directory, 'twice'),
+    clusterName: 'twice',
+    nodes: 1,
+  });
+  await cluster.startAll();
+  await cluster.waitUntilReady();
+  const file = join(directory, 'used-twice');
+  await relevo('backup', file, '--endpoints', cluster.endpoints.join(','));
+  let last = { lease: 0, session: 0, revision: 0 };
+  let running = cluster;
+  for (const next of ['second', 'third', null]) {
+    const client = await running.connect();
+    const { lease } = await client.lease.grant(600);
+    const { revision, requestId } = await client.put('k', 'v');
+    const session = Number(requestId.split(':')[0]);
+    expect(lease).toBeGreaterThan(last.lease);
+    expect(session).toBeGreaterThan(last.session);
+    expect(revision).toBeGreaterThan(last.revision);
+    if (running !== cluster) {
+      const watch = client.watch({ all: true }, { from: last.revision + 1 });
+      await watch.next();
+      await expect(watch.next()).rejects.toMatchObject({ code: 'revision-compacted' });
+    }
+    last = { lease, session, revision };
+    await client.close();
+    await running.stopAll();
+    if (next === null) break;
+    running = await started({ dataDirectory: join(directory, next), clusterName: next, nodes: 1 });
+    for (const { id, port, dataDirectory } of running.nodes) {
+      const whose = ['--nodes', `${id}=127.0.0.1:${port}`, '--cluster-name', next];
+      await relevo('restore', file, ...whose, '--node-id', String(id), dataDirectory);
+    }
+    await running.startAll();
+    await running.waitUntilReady();
+  }
+}, 90_000);

@@ -111,6 +111,9 @@ export class ModelStore {
         this.members.set(command.node, known);
         return { kind: 'done' };
       }
+      case 'begin-epoch':
+        // The model is never restored.
+        return { kind: 'done' };
       case 'raise-format':
         this.formatLevel = Math.max(this.formatLevel, command.level);
         return { kind: 'done' };

@@ -30,13 +30,13 @@ export class BackupSource {
   }
 
   /** Throws a UsageError if the file is incomplete, or if its state is not valid. */
-  check(raise: number): { readonly header: BackupHeader; readonly head: RestoredHead } {
+  check(): { readonly header: BackupHeader; readonly head: RestoredHead } {
     const check = new BackupCheck();
     const reader = backupReader(check);
     for (const part of this.#parts('checked')) reader.feed(part);
     const header = this.#headerOf(reader);
     try {
-      return { header, head: check.restored(raise) };
+      return { header, head: check.restored() };
     } catch (error) {
       if (error instanceof SnapshotMalformed) {
         // The file has one more line than the state: the header.

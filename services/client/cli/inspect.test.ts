@@ -85,7 +85,7 @@ test('what is restored into a directory is recovered from it, and in a new clust
   const whose = ['--node-id', '1', '--nodes', '1=127.0.0.1:1', '--cluster-name', 'new'];
   expect(await world.run('restore', first, directory, ...whose)).toMatchObject({ exit: 0 });
   const { out } = await world.run('recover', directory, second);
-  expect(out).toContain('3 keys at revision 1000000009');
+  expect(out).toContain('3 keys at revision 9');
   expect(out).toContain('ends with entry 1 of term 1');
   expect(keysIn(second)).toEqual(keysIn(first));
 

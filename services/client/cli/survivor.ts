@@ -95,7 +95,7 @@ function commandOf({ index, text }: Inspection['entries'][number]): Command {
 /** Reads the file in parts, so its size does not matter. */
 function stateOfFile(path: string, progress: Progress): State {
   const source = new BackupSource(path, progress);
-  const { head } = source.check(0);
+  const { head } = source.check();
   const { keys, revision, leases, auth } = head;
   return { keys, revision, leases, auth, keyLines: () => source.keyLines(head) };
 }

@@ -204,6 +204,8 @@ export interface Ports {
   secret?(): number;
   /** Absent: nobody can set a password, or log in. */
   readonly passwords?: Passwords;
+  /** Milliseconds since 1970. Only a restored cluster needs it, once (`core/kv/epoch.ts`). Absent: there is no such clock. */
+  wallClockMs?(): number;
   /** Absent: there is no audit log. */
   audit?(record: AuditRecord): void;
   report(report: Report): void;

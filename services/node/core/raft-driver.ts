@@ -14,6 +14,7 @@ import {
   type Term,
 } from '../../../core/raft/index.js';
 import { CommandMalformed, type Applied, type Command } from '../../../core/kv/index.js';
+import { encodeCommand } from '../../../core/kv/index.js';
 import { formatProblem, PROGRAM } from '../../../core/call/versions.js';
 import type { StorageEvent } from '../../../core/storage/index.js';
 import { LeaderDuties } from '../../leader/core/index.js';
@@ -44,6 +45,7 @@ export function stepRaft(parts: Parts, event: RaftEvent, now: number): void {
 export function propose(parts: Parts, now: number): void {
   const { raft, requests: handler, figures, duties } = parts;
   const { proposals } = handler;
+  if (parts.applier.store.awaitsEpoch) proposeEpochFirst(parts);
   const { bodies } = proposals;
   figures.proposed += bodies.length;
   parts.work.step = 0;
@@ -57,6 +59,21 @@ export function propose(parts: Parts, now: number): void {
   }
   for (const effect of effects) carryOut(parts, effect, now);
   if (parts.timedEntry !== null) measureCommit(parts, parts.timedEntry, now);
+}
+
+/**
+ * In a restored cluster no command may come before the epoch. Raft may refuse or lose a proposal, so each one begins with the
+ * epoch until that is applied. Only the first has an effect.
+ */
+function proposeEpochFirst({ requests: { proposals }, ports }: Parts): void {
+  const [first] = proposals.bodies;
+  if (first?.kind === 'command' && first.text.startsWith('"begin-epoch"')) return;
+  const clockUs = Math.max(0, ports.wallClockMs?.() ?? 0) * 1_000;
+  proposals.bodies.unshift({
+    kind: 'command',
+    text: encodeCommand({ kind: 'begin-epoch', clockUs }),
+  });
+  proposals.origins.unshift(null);
 }
 
 /** Ends the measurement of the commit time if the entry is committed. */
@@ -151,6 +168,7 @@ function roleChanged(
       leaseTermMs(ttlMs, granted <= lastIndex),
     );
     proposeAgain(parts.members);
+    if (parts.applier.store.awaitsEpoch) proposeEpochFirst(parts);
   } else if (role !== 'leader' && parts.duties !== null) {
     parts.duties = null;
     // Another leader may replace the entry.

@@ -232,7 +232,9 @@ export class ReadHandler {
   answer(context: Answering, now: number): boolean {
     const { store } = context;
     const unitsEnd = store.workDone + this.#unitsMax;
-    let read = this.#reads.next(store.appliedIndex, store.revision);
+    // Before the epoch of a restored cluster, a new watch would begin at a revision that is compacted a moment later.
+    const applied = store.awaitsEpoch ? 0 : store.appliedIndex;
+    let read = this.#reads.next(applied, store.revision);
     while (read !== null) {
       try {
         this.#answerAny(read, context, now);
@@ -240,7 +242,7 @@ export class ReadHandler {
         this.#crashed(read, error);
       }
       if (store.workDone + this.#replies.units >= unitsEnd) break;
-      read = this.#reads.next(store.appliedIndex, store.revision);
+      read = this.#reads.next(applied, store.revision);
     }
     this.#answerParts(store, now);
     for (const message of this.watches.next(store, now)) {

@@ -173,7 +173,7 @@ test('in a cluster with users, nobody can guess the id of a session', () => {
   const caller = { certificate: 'root' };
   bench.ask(RequestKind.openSession, 1, { caller });
   const [opening] = bench.desk.proposals.bodies;
-  const text = `"open-session":{"session":${2 ** 48 + 5},"owner":"user:root"}`;
+  const text = `"open-session":{"session":${2 ** 52 + 5},"owner":"user:root"}`;
   expect(opening).toEqual({ kind: 'command', text });
   // Session 1 is older than the users.
   const payload = Operation.encode({

@@ -146,6 +146,7 @@ async function startLocked(
     disk,
     passwords,
     secret: () => randomInt(2 ** 48 - 1),
+    wallClockMs: Date.now,
     codec: protobufPayloads,
     ...(options.audit !== undefined && { audit: options.audit }),
     network: networkOf(() => peers, clients, observation),

@@ -8,8 +8,9 @@ import { Applier } from '../../../services/node/core/applier.js';
 import type { StepName } from '../catalogue.js';
 import type { Trigger } from './trigger.js';
 
-/** The load has no leases and no users. A raise of the format comes once in the life of a cluster, before there is any load. */
+/** The load has no leases and no users. A raise of the format, or an epoch, comes once in the life of a cluster, before there is any load. */
 const COMMANDS: Record<Command['kind'], StepName | null> = {
+  'begin-epoch': null,
   write: 'apply-write',
   'open-session': 'apply-open-session',
   'close-session': 'apply-close-session',

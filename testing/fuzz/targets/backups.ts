@@ -50,7 +50,7 @@ function read(bytes: Uint8Array, partBytes: number): Read {
 function headOf(lines: readonly string[]): RestoredHead | null {
   const check = new BackupCheck();
   for (const line of lines) check.add(line);
-  return unlessRefused(() => check.restored(1_000), SnapshotMalformed);
+  return unlessRefused(() => check.restored(), SnapshotMalformed);
 }
 
 export const backups: Target = {

@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
 import type { Command } from 'commander';
 import { clusterNameOf } from '../../../../core/call/cluster-id.js';
-import { backupHead, tableLines } from '../../../../core/kv/index.js';
+import { restoredHead, tableLines } from '../../../../core/kv/index.js';
 import { restoreDirectory } from '../../../../core/storage/index.js';
 import {
   DirectoryHeld,
@@ -18,7 +18,6 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { Progress } from '../progress.js';
 import { survivorIn, type Survivor } from '../survivor.js';
 import { optional, refuseExisting, required, type Verb } from '../verb.js';
-import { RAISE } from './restore.js';
 
 export const recover: Verb = {
   name: 'recover',
@@ -83,7 +82,7 @@ async function renew(call: Call, directory: string, survivor: Survivor): Promise
   const { print, cli } = call;
   if (print.isJson) return;
   print.line(
-    `${directory}: now the only member of the new cluster ${clusterId}, at revision ${revision + RAISE}. The ` +
+    `${directory}: now the only member of the new cluster ${clusterId}, with the keys of revision ${revision}. The ` +
       `old directory is ${kept}`,
   );
   print.line(
@@ -111,7 +110,7 @@ async function whileLocked(
 }
 
 function* newLines(survivor: Survivor): Iterable<string> {
-  yield backupHead(survivor.revision + RAISE, survivor.keys, survivor);
+  yield restoredHead(survivor.revision, survivor.keys, survivor);
   yield* survivor.keyLines();
   yield* tableLines(survivor);
 }

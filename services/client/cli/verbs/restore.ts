@@ -12,11 +12,8 @@ import { BackupSource } from '../backup-reader.js';
 import { makeDirectory } from '../directory.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { Progress } from '../progress.js';
-import { argvOf, wholeNumber } from '../settings.js';
-import { numberOption, optional, required, type Verb } from '../verb.js';
-
-/** More revisions than any cluster writes between its backup and the restore. */
-export const RAISE = 1_000_000_000;
+import { argvOf } from '../settings.js';
+import { optional, required, type Verb } from '../verb.js';
 
 /** The settings of a node that determine its directory, by the names of this verb's options. */
 const NODE_FLAGS = {
@@ -42,12 +39,6 @@ export const restore: Verb = {
       .option(
         '--data-dir <path>',
         'the directory to create, instead of the second argument (DATA_DIR)',
-      )
-      .option(
-        '--raise <count>',
-        'how much higher the revisions start, so that no revision is used twice',
-        wholeNumber,
-        RAISE,
       );
   },
   async run(call, args, options) {
@@ -60,7 +51,7 @@ export const restore: Verb = {
     const config = loadNodeConfig(argv, call.cli.environment, call.cli.directory);
     refuseFilled(config.dataDirectory);
     const source = new BackupSource(file, new Progress(call));
-    const { header, head } = source.check(numberOption(options, 'raise') ?? RAISE);
+    const { header, head } = source.check();
     refuseOldCluster(config, header, file);
     await make(config, source.lines(head));
     const { print } = call;
@@ -69,7 +60,7 @@ export const restore: Verb = {
     else {
       print.line(
         `${result.directory}: created for ${config.name} (node ${config.nodeId}) of cluster ${config.clusterId}, with ` +
-          `${head.keys} keys of revision ${head.backedUp}; the new revision is ${head.revision}`,
+          `${head.keys} keys of revision ${head.revision}; new revisions will be much higher`,
       );
       print.line('run the same command for each other node, on its host. Then start all nodes');
     }

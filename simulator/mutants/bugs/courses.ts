@@ -69,15 +69,16 @@ export const WATCHES_BEHIND: PlanOverrides = {
   },
 };
 
-/** Slow clients watch, and their watches move to nodes that need long to begin them. */
+/** Slow clients watch. Their watches move once, when a node is kept down at the end of the faults: a second move would mend them. */
 export const WATCHES_MOVED: PlanOverrides = {
   nodes: 3,
-  kinds: ['crash-node', 'break-streams'],
+  kinds: [],
   fixed: {
     ...WATCHES.fixed,
     conditions: { delayMin: 10, delayMean: 5, spikeChance: 0, spikeMs: 20, keepAliveMs: 3_000 },
-    ...{ watchers: 20, clients: 1, callersPerClient: 3, faultsMs: 3_000 },
-    ...{ spares: 0, capacity: 0, historyRevisions: 10_000 },
+    ...{ watchers: 20, proxies: 1, clients: 1, callersPerClient: 2, thinkMs: 2, faultsMs: 2_500 },
+    ...{ spares: 0, capacity: 0, historyRevisions: 10_000, snapshotEntries: 1_000 },
+    ...{ sliceUnits: 1_000, largeValueBytes: 0, transcode: false, requestsMax: 8_192 },
   },
 };
 

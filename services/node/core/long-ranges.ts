@@ -239,3 +239,7 @@ export function bytesOfPairs({ pairs }: RangeResult): number {
   for (const { key, value } of pairs) bytes += key.length + value.length;
   return bytes;
 }
+
+export function isRange(read: WaitingRead): read is LongRead {
+  return read.operation.kind === 'range';
+}

@@ -19,14 +19,14 @@ import {
   type Request,
 } from '../../../core/call/frames.js';
 import { admitRead, admitLeaseQuery, admitWatch } from './admission.js';
-import { bytesOfPairs, LongRanges, STALLED_MS, type LongRead } from './long-ranges.js';
+import { bytesOfPairs, isRange, LongRanges, STALLED_MS, type LongRead } from './long-ranges.js';
 import { auditRecord } from './audit.js';
 import type { AuthQuery, ConnectionId, Ports } from './ports.js';
 import { resume } from './positions.js';
 import { denialOfRead } from './read-rights.js';
 import { ReadShares } from './read-shares.js';
 import { userOf } from './users.js';
-import { Reads, type WaitingRead } from './reads.js';
+import { isAboutLeases, Reads, type WaitingRead } from './reads.js';
 import {
   CLIENT_BOUNDS,
   clientUnitsOf,
@@ -473,17 +473,8 @@ export class ReadHandler {
   }
 }
 
-function isAboutLeases(operation: WaitingRead['operation']): operation is LeaseQuery {
-  const { kind } = operation;
-  return kind === 'keep-alive' || kind === 'time-to-live' || kind === 'list';
-}
-
 function isWatch(read: WaitingRead): read is WatchRead {
   return read.operation.kind === 'watch';
-}
-
-function isRange(read: WaitingRead): read is LongRead {
-  return read.operation.kind === 'range';
 }
 
 /** A single pair can't be split, so it never counts as large. */

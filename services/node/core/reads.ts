@@ -204,3 +204,8 @@ export const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 export function hasCredit(open: { readonly read: WaitingRead; readonly credit: number }): boolean {
   return open.read.credit === 0 || open.credit > 0;
 }
+
+export function isAboutLeases(operation: WaitingRead['operation']): operation is LeaseQuery {
+  const { kind } = operation;
+  return kind === 'keep-alive' || kind === 'time-to-live' || kind === 'list';
+}

@@ -86,3 +86,28 @@ test('attempts that are taken out leave nothing behind', () => {
   );
   expect(queue.size).toBe(0);
 });
+
+describe('the real user at the address of a guesser', () => {
+  const guess = (): Attempt => ({ address: '10.0.0.1', certificate: 'eve', user: 'root' });
+
+  /** A thousand guesses wait, and the first one was wrong. */
+  function guessed(): PasswordQueue<Attempt> {
+    const queue = new PasswordQueue<Attempt>(1);
+    for (let count = 0; count < 1_000; count++) queue.add(guess());
+    queue.done(queue.next(0) ?? guess(), true, 0);
+    return queue;
+  }
+
+  test('does not pause if it has another certificate', () => {
+    const [queue, real] = [guessed(), { ...guess(), certificate: 'laptop' }];
+    queue.add(real);
+    expect(queue.next(0)).toBe(real);
+  });
+
+  test('waits for one pause, and not for all guesses before it', () => {
+    const [queue, real] = [guessed(), guess()];
+    queue.add(real);
+    expect(queue.next(0)).toBeNull();
+    expect(queue.next(PAUSE_MS_MAX)).toBe(real);
+  });
+});

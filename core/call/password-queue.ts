@@ -1,12 +1,15 @@
 /**
  * Decides whose password is checked next. Addresses take turns, and so do the user names of one address. After a wrong
  * password, that name must pause at that address. So guessing is slow, and delays neither the same user at other addresses,
- * nor other users at the same address. No account is ever locked.
+ * nor other users at the same address. No account is ever locked. Clients with different certificates count as different
+ * addresses, because a load balancer is one address.
  */
 
 /** Who waits for a check. */
 export interface Attempt {
   readonly address: string;
+  /** The name in the certificate of the client; undefined: it has none. */
+  readonly certificate?: string | undefined;
   readonly user: string;
 }
 
@@ -56,20 +59,23 @@ export class PasswordQueue<Item extends Attempt> {
   }
 
   /**
-   * Returns the attempt that must be rejected because too many wait, or null. It is the newest one of the address and user
+   * Returns the attempt that must be rejected because too many wait, or null. It is the oldest one of the address and user
    * that have the most.
    */
   add(item: Item): Item | null {
-    const source = this.#sources.get(item.address) ?? { users: new Map<string, Item[]>(), size: 0 };
+    const source = this.#sources.get(sourceOf(item)) ?? {
+      users: new Map<string, Item[]>(),
+      size: 0,
+    };
     const items = source.users.get(item.user) ?? [];
     items.push(item);
     source.users.set(item.user, items);
-    this.#sources.set(item.address, source);
+    this.#sources.set(sourceOf(item), source);
     source.size += 1;
     this.#size += 1;
     if (this.#size <= WAITING_MAX) return null;
     const largest = largestOf(this.#sources.values(), ({ size }) => size) ?? source;
-    const rejected = largestOf(largest.users.values(), ({ length }) => length)?.pop() ?? item;
+    const rejected = largestOf(largest.users.values(), ({ length }) => length)?.shift() ?? item;
     this.#removed(rejected);
     return rejected;
   }
@@ -80,9 +86,11 @@ export class PasswordQueue<Item extends Attempt> {
     if (this.#running.size >= this.#parallel) return null;
     for (const [address, source] of this.#sources) {
       for (const [user, items] of source.users) {
-        const [item] = items;
-        if (item === undefined || !this.#mayRun(item, now)) continue;
-        items.shift();
+        const [oldest] = items;
+        if (oldest === undefined || !this.#mayRun(oldest, now)) continue;
+        // After a wrong password the newest goes first, so that the real user does not wait behind all guesses.
+        const isGuessed = this.#pauseOf(keyOf(oldest), now) !== undefined;
+        const item = (isGuessed ? items.pop() : items.shift()) ?? oldest;
         moveToEnd(source.users, user, items);
         moveToEnd(this.#sources, address, source);
         this.#removed(item);
@@ -136,7 +144,8 @@ export class PasswordQueue<Item extends Attempt> {
   }
 
   /** The attempt is no longer in its list. */
-  #removed({ address, user }: Item): void {
+  #removed(item: Item): void {
+    const [address, { user }] = [sourceOf(item), item];
     const source = this.#sources.get(address);
     if (source === undefined) return;
     this.#size -= 1;
@@ -146,7 +155,9 @@ export class PasswordQueue<Item extends Attempt> {
   }
 }
 
-const keyOf = ({ address, user }: Attempt): string => `${address} ${user}`;
+const sourceOf = ({ address, certificate }: Attempt): string =>
+  JSON.stringify([address, certificate]);
+const keyOf = (attempt: Attempt): string => sourceOf(attempt) + attempt.user;
 
 function moveToEnd<Value>(map: Map<string, Value>, key: string, value: Value): void {
   map.delete(key);

@@ -27,12 +27,18 @@ export class LoginQueue {
 
   /** Calls `check`, which asks etcd, when it is its turn. Rejects with its error, or with a RelevoError if too many others wait. */
   async run<Result>(
-    { address, user: name }: Attempt,
+    { address, certificate, user: name }: Attempt,
     check: () => Promise<Result>,
   ): Promise<Result> {
     const user = name.slice(0, NAME_LENGTH_MAX);
     const turn = await new Promise<Waiting>((resolve, reject) => {
-      const waiting: Waiting = { address, user, reject, start: () => resolve(waiting) };
+      const waiting: Waiting = {
+        address,
+        certificate,
+        user,
+        reject,
+        start: () => resolve(waiting),
+      };
       const message = 'too many passwords wait for their check; send it again in a moment.';
       this.#queue.add(waiting)?.reject(new RelevoError('overloaded', 'not-done', message));
       this.#start();

@@ -35,6 +35,7 @@ export interface PasswordParts {
 interface Waiting {
   readonly origin: Origin;
   readonly address: string;
+  readonly certificate: string | undefined;
   readonly user: string;
   readonly password: string;
   readonly dueAt: number;
@@ -163,9 +164,17 @@ export class PasswordChecks {
       replies.refused(origin, { code: 'invalid', message });
       return;
     }
-    const address = request.caller?.address ?? '';
+    const { address = '', certificate } = request.caller ?? {};
     const dueAt = now + timeoutOf(request, timeoutMs);
-    const rejected = this.#queue.add({ origin, address, user, password, dueAt, write });
+    const rejected = this.#queue.add({
+      origin,
+      address,
+      certificate,
+      user,
+      password,
+      dueAt,
+      write,
+    });
     if (rejected !== null) {
       const message = 'too many passwords wait for their check; send it again in a moment.';
       replies.notDone(rejected.origin, 'overloaded', message);

@@ -70,10 +70,8 @@ export function passOnEtcdApi(
     calls.handler<Uint8Array, Uint8Array>(async (message, _ask, call: Call) => {
       if (method === 'Maintenance/Defragment') return defragment(members, call);
       if (method === 'Auth/Authenticate') {
-        const attempt = {
-          address: callerOf(call).address,
-          user: AuthenticateRequest.decode(message).name,
-        };
+        const { address, certificate } = callerOf(call);
+        const attempt = { address, certificate, user: AuthenticateRequest.decode(message).name };
         return members.logins.run(attempt, () => pass(method, message, call));
       }
       const response = await pass(method, message, call);

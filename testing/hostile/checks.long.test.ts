@@ -15,6 +15,7 @@ import { Corpus } from './inputs/corpus.js';
 import { Schema } from './inputs/schema.js';
 
 const TEST_MS = 300_000;
+const ROUNDS_MAX = 100;
 const SCHEMA = new Schema(REPOSITORY);
 const OPTIONS = { tree: REPOSITORY, seed: 1, patienceMs: 30_000 };
 
@@ -43,7 +44,7 @@ describe('the hostile client', () => {
   ): Promise<string> {
     const { target, secrets } = scene;
     const origin = { address: '127.0.0.2', tls: target.certificate(name) };
-    for (;;) {
+    for (let left = ROUNDS_MAX; left > 0; left -= 1) {
       const round = new Round(
         random.pick(target.ports.filter(({ kind }) => kind === 'proxy')),
         secrets,
@@ -53,6 +54,7 @@ describe('the hostile client', () => {
       const found = round.violations.find(({ violation }) => violation.message.includes(wanted));
       if (found !== undefined) return textOf(found.violation);
     }
+    return textOf(null);
   }
 
   const steps: readonly (readonly [string, () => Promise<string>, RegExp])[] = [

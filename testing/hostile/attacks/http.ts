@@ -7,6 +7,7 @@ import { quote } from '../inputs/message.js';
 import { firstOf, type Arsenal, type Attack, type Round } from './round.js';
 
 const CONNECTIONS = 8;
+const RESPONSE_MS_MAX = 500;
 const SHOWN_BYTES_MAX = 400;
 /** A secret may begin in one piece of a response and end in the next. */
 const OVERLAP_BYTES = 256;
@@ -21,7 +22,6 @@ const ACT = '{"type":"set","key":"secret/a","value":"1"}';
 
 export const attackHttp: Attack = async (round, attacker, arsenal) => {
   await Promise.all(Array.from({ length: CONNECTIONS }, () => converse(round, attacker, arsenal)));
-  await round.settle();
 };
 
 /** Sends some requests on one connection, without waiting for the responses. */
@@ -30,7 +30,7 @@ async function converse(round: Round, attacker: Attacker, arsenal: Arsenal): Pro
   const { kind, number } = round.port;
   const hasTls = random.chance(kind.endsWith('http') ? 0.02 : 0.95);
   const origin = { address: attacker.origin.address, tls: hasTls ? attacker.origin.tls : null };
-  const inputs = Array.from({ length: random.pick([1, 2, 4, 12]) }, () => {
+  const inputs = Array.from({ length: random.pick([1, 2, 4, 6]) }, () => {
     const isCall = random.chance(kind === 'proxy' ? 0.9 : 0.1);
     let request = isCall ? gatewayCall(round, attacker, arsenal) : visit(attacker, arsenal);
     while (random.chance(0.5)) request = mutateHttp(random, request);
@@ -54,6 +54,11 @@ async function converse(round: Round, attacker: Attacker, arsenal: Arsenal): Pro
   socket.write(Buffer.concat(inputs.map(({ bytes }) => bytes)), () => {
     if (leaves) socket.destroy();
   });
+  // Some requests rightly get no response.
+  for (let seen = -1; seen < responses && responses < inputs.length && !socket.destroyed;) {
+    seen = responses;
+    await firstOf(socket, 'data', RESPONSE_MS_MAX);
+  }
 }
 
 function gatewayCall(

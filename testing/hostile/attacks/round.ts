@@ -86,9 +86,11 @@ export class Round {
     corpus.generator.learn(response, (bytes) => this.#secrets.findIn(bytes, null) === null);
   }
 
-  /** Waits until no more responses come. */
+  /** Waits for a response, and then until no more come. */
   async settle(): Promise<void> {
     const end = performance.now() + SETTLE_MS_MAX;
+    const before = this.#responses;
+    while (this.#responses === before && performance.now() < end) await pause(QUIET_MS);
     for (let seen = -1; seen < this.#responses && performance.now() < end;) {
       seen = this.#responses;
       await pause(QUIET_MS);

@@ -41,7 +41,6 @@ export const attackSession: Attack = async (round, attacker, arsenal) => {
   };
   await open().openSession();
   await Promise.all(Array.from({ length: STREAMS }, converse));
-  await round.settle();
 };
 
 class SessionStream {

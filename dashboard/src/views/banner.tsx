@@ -120,14 +120,16 @@ export function Lamp() {
       </span>
     );
   }
-  const isBroken = status.broken !== '';
+  const differs = status.health?.statesDiffer === true ? 'the data differs between nodes' : '';
+  const broken = status.broken || differs;
+  const isBroken = broken !== '';
   return (
     <span
       class={`lamp ${isBroken ? 'broken' : 'holds'}`}
       role="status"
-      title={isBroken ? status.broken : `checked ${String(status.examined)} times`}
+      title={isBroken ? broken : `checked ${String(status.examined)} times`}
     >
-      {isBroken ? `broken: ${status.broken.slice(0, 90)}` : 'all properties hold'}
+      {isBroken ? `broken: ${broken.slice(0, 90)}` : 'all properties hold'}
     </span>
   );
 }

@@ -48,7 +48,10 @@ export function commandBody(
   if (code === 'too-large') return { code, message };
   counters.commandsRefused++;
   ports.report({ type: 'command-refused', message });
-  return { code: 'invalid', message: `${message}. Nothing was written; please report this bug.` };
+  return {
+    code: 'invalid',
+    message: `nothing was written because of a bug; please report it: ${message}`,
+  };
 }
 
 export function addProposal(proposals: Proposals, body: EntryBody, origin: Proposed | null): void {

@@ -49,7 +49,14 @@ class Bench {
       requestBytesMax: 2 * MEBIBYTE,
       txnOperationsMax: 128,
     };
-    const config = { nodeId: nodeId(1), name: 'ada', seed: 5, readTimeoutMs: 30_000, limits };
+    const config = {
+      nodeId: nodeId(1),
+      name: 'ada',
+      seed: 5,
+      readTimeoutMs: 30_000,
+      limits,
+      leader: {},
+    };
     this.desk = new RequestHandler(config as ReplicaConfig, ports, new ReplicaCounters());
     this.#standing = {
       ...{ role: 'follower', leader: nodeId(2), store, duties: null },

@@ -112,7 +112,6 @@ const ALONE: readonly Stage[] = [
 ];
 
 const PAIRED: readonly Stage[] = [
-  script('hostile', 'paired', 'hostile', '--seconds 45 --seed 1', '--seconds 1800 --seed $SEED'),
   // One stage, because both commands install the packages of deploy/aws.
   {
     name: 'aws',

@@ -67,10 +67,10 @@ export function lost(pending: PendingRequest, node: number): Reply {
 }
 
 /** A read is refused, because the client library sends a watch again after "not done". */
-export function suspected({ request }: PendingRequest, losses: number): Reply {
+export function suspected({ request, losses }: PendingRequest): Reply {
   const isHarmless = isSafeToRetry(request.kind);
   const text =
-    `${losses} times, a node or its connection failed while the node had this request, so it is not sent again; ` +
+    `${losses?.length} times, a node or its connection failed while the node had this request, so it is not sent again; ` +
     `${isHarmless ? 'nothing happened' : 'it may have happened'}. Look for the cause in the logs of the nodes`;
   return failure(request.id, isHarmless ? Outcome.refused : Outcome.unknown, 'nodes-failed', text);
 }

@@ -9,6 +9,13 @@ const REQUESTS: [string, Request, number][] = [
   ['a write', write(1), Outcome.unknown],
 ];
 
+function five(): Bench {
+  const bench = new Bench([1, 2, 3, 4, 5]);
+  bench.elect(1);
+  bench.handle({ type: 'client-opened', connection: 50 });
+  return bench;
+}
+
 /** Drives one request through nodes that fail. */
 function follow(request: Request, bench = trio()) {
   let term = 1;
@@ -64,11 +71,17 @@ describe.each(REQUESTS)('%s', (_, request, outcome) => {
     expect(codes(bench.takeAnswers(50))).toEqual(answered);
   });
 
+  test('is answered if the proxy was only cut off from three of five nodes', () => {
+    const { bench, holder, loseHolder, comeBack } = follow(request, five());
+    loseHolder();
+    loseHolder();
+    comeBack(loseHolder(), 'reconnected');
+    bench.answerAll(holder() ?? 0);
+    expect(codes(bench.takeAnswers(50))).toEqual(answered);
+  });
+
   test('is answered if two of five nodes are killed together', () => {
-    const five = new Bench([1, 2, 3, 4, 5]);
-    five.elect(1);
-    five.handle({ type: 'client-opened', connection: 50 });
-    const { bench, holder, loseHolder } = follow(request, five);
+    const { bench, holder, loseHolder } = follow(request, five());
     loseHolder();
     loseHolder();
     bench.answerAll(holder() ?? 0);

@@ -5,15 +5,19 @@
  */
 import { NodeRole } from '../../../core/call/frames.js';
 import type { NodeConnection } from './node-connection.js';
-import type { LostConnection } from './pending-request.js';
+import type { LostConnection, PendingRequest } from './pending-request.js';
 
 /** After this many dead nodes, a request waits for a majority. One more ends it, unless it is a watch. */
 const DEATHS_MAX = 2;
 /** Including connections that broke while their node lived on. */
 const LOSSES_MAX = 8;
 
-/** Whether a request must fail now. A watch has no deadline, so an honest one may meet more deaths than other requests. */
-export function hasLostTooOften(losses: readonly LostConnection[], isWatch: boolean): boolean {
+/**
+ * Whether a request must fail instead of being sent again. Ask only when it need not wait any more, because a node that was
+ * only cut off counts as dead until it is back. A watch has no deadline, so an honest one may meet more deaths than other requests.
+ */
+export function hasLostTooOften({ losses, isWatch }: PendingRequest): boolean {
+  if (losses === null) return false;
   return losses.length >= LOSSES_MAX || (!isWatch && deathsIn(losses) > DEATHS_MAX);
 }
 

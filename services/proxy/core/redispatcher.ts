@@ -1,7 +1,6 @@
 /** Takes requests back from a node that will not answer them. They go back into the queue, or fail. */
-import { lost, suspected } from './answers.js';
+import { lost } from './answers.js';
 import type { ClientCalls } from './client-calls.js';
-import { hasLostTooOften } from './lost-attempts.js';
 import type { NodeConnection } from './node-connection.js';
 import type { NodePool } from './node-pool.js';
 import { isOwed, type LostConnection, type PendingRequest } from './pending-request.js';
@@ -32,12 +31,9 @@ export class Redispatcher {
   }
 
   fromLost(node: NodeConnection, connection: LostConnection, now: number): void {
-    const { config, clients } = this.#of;
-    for (const [, pending] of config.suspectsRequests ? node.calls.open : []) {
+    for (const [, pending] of this.#of.config.suspectsRequests ? node.calls.open : []) {
       if (pending.isServed || pending.isSettled) continue;
       (pending.losses ??= []).push(connection);
-      if (!hasLostTooOften(pending.losses, pending.isWatch)) continue;
-      clients.settle(pending, suspected(pending, pending.losses.length), now);
     }
     this.#takeBack(node, 'lost', now, () => true);
   }

@@ -19,11 +19,12 @@ import {
   shouldRedispatch,
   overloadedQueue,
   stopping,
+  suspected,
   timedOut,
   unknownKind,
 } from './answers.js';
 import { ClientCalls } from './client-calls.js';
-import { mustWait } from './lost-attempts.js';
+import { hasLostTooOften, mustWait } from './lost-attempts.js';
 import type { NodeConnection } from './node-connection.js';
 import { NodePool } from './node-pool.js';
 import { PendingRequest, readdressed, type ClientLink } from './pending-request.js';
@@ -284,7 +285,8 @@ export class Router {
         this.#queue.take(next);
         requests += 1;
         bytes += next.bytes;
-        this.#send(next, node, now);
+        if (hasLostTooOften(next)) this.#clients.settle(next, suspected(next), now);
+        else this.#send(next, node, now);
         next = this.#queue.next(type, mayGo);
       }
     }

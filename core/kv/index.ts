@@ -34,6 +34,7 @@ export {
   notAuthenticated,
   sessionEnded,
 } from './refusal.js';
+export { PROXY_OWNER } from './session-table.js';
 export { keyLine } from './state-lines.js';
 export { Store } from './store.js';
 export * from './types.js';

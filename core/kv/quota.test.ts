@@ -1,4 +1,5 @@
 /** Everything that a client can make the state hold counts for the quota, and no line of a snapshot grows without bound. */
+import { PROXY_OWNER } from './session-table.js';
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';
 import type { Applied, AuthChange, Operation } from './types.js';
 
@@ -62,6 +63,14 @@ describe('stored answers', () => {
     expect(driver.store.memory).toBeLessThan(4 * MIB);
     expect(driver.lines().join().length).toBeLessThan(4 * MIB);
     expect(fill(driver, honest, put('a', '1'), 100)).toBe(100);
+  });
+
+  test('of a proxy keep their room, however many sessions others open', () => {
+    const driver = withQuota(16 * MIB);
+    driver.apply({ kind: 'open-session', owner: PROXY_OWNER });
+    const ofProxy = driver.store.appliedIndex;
+    for (let each = 0; each < 3_000; each++) driver.open();
+    expect(fill(driver, ofProxy, put('a', '1'), 1_000)).toBe(1_000);
   });
 
   test('are refused at the quota, but each session can still delete', () => {

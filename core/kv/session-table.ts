@@ -14,9 +14,13 @@ const SESSION_BYTES_MAX = 4 * MIB;
 /** What a session may always keep, also at the quota: enough for a transaction of 128 deletes, which frees space. */
 const SESSION_BYTES_MIN = 2 * 1024;
 
+/** The owner of the sessions in which proxies write for many clients. */
+export const PROXY_OWNER = 'proxy';
+
 /**
  * Until the sessions take this much memory together, each one may use its maximum. Above it, each one gets an equal share.
- * A session keeps what it got while there were fewer, so n sessions can reach about ln(n) times the budget.
+ * A session keeps what it got while there were fewer, so n sessions can reach about ln(n) times the budget. The sessions of
+ * proxies share a second budget, so that a client with many sessions can't take the room of all clients of etcd's API.
  */
 function budgetOf(quota: number): number {
   return Math.max(MIB, Math.min(32 * MIB, quota / 16));
@@ -174,7 +178,7 @@ export class SessionTable {
 
   /** Whether the session may store another answer of `bytes`, after it has removed those below `lowest`. */
   hasRoom(session: Session, lowest: number, bytes: number, space: Space): boolean {
-    const room = this.#allowance(bytes, space) - bytes;
+    const room = this.#allowance(session, bytes, space) - bytes;
     if (session.answers.size < OUTSTANDING_MAX && session.bytes <= room) return true;
     if (lowest <= session.lowestAwaited) return false;
     const outstanding = outstandingFrom(session, lowest);
@@ -182,10 +186,11 @@ export class SessionTable {
   }
 
   /** How much memory the answers of a session may take, if it adds one of `bytes`. */
-  #allowance(bytes: number, { memory, quota }: Space): number {
+  #allowance({ owner }: Session, bytes: number, { memory, quota }: Space): number {
     const budget = budgetOf(quota);
     if (this.memory + bytes <= budget) return SESSION_BYTES_MAX;
-    const share = memory < quota ? budget / this.#sessions.size : 0;
+    const sharers = owner === PROXY_OWNER ? this.countOf(owner) : this.#sessions.size;
+    const share = memory < quota ? budget / sharers : 0;
     return Math.max(SESSION_BYTES_MIN, Math.min(SESSION_BYTES_MAX, share));
   }
 

@@ -9,6 +9,7 @@ import {
   LOGIN_ENDED,
   loginExpired,
   notAuthenticated,
+  PROXY_OWNER,
   sessionEnded,
   type Command,
   type Refused,
@@ -20,15 +21,13 @@ import { SECRET_SESSIONS_FROM } from '../../../core/call/request-log.js';
 import { crc32c } from '../../../core/storage/index.js';
 import type { Ports } from './ports.js';
 
-const PROXY = 'proxy';
-
 type Secrets = Pick<Ports, 'secret'>;
 /** Undefined: nobody. `LOGIN_ENDED`: somebody whose login has ended. */
 type User = string | undefined;
 
 /** The owner of the sessions that this request may open and use; undefined: it has no user. */
 export function ownerOf({ inProxySession }: Request, user: User): string | undefined {
-  if (inProxySession === true) return PROXY;
+  if (inProxySession === true) return PROXY_OWNER;
   return user === undefined || user === LOGIN_ENDED ? undefined : `user:${user}`;
 }
 
@@ -51,7 +50,9 @@ export function accessProblem(
 ): Refused | null {
   const session = store.sessionOf(request.session);
   if (!store.auth.enabled) {
-    return session?.owner === PROXY && request.inProxySession !== true ? sessionEnded() : null;
+    return session?.owner === PROXY_OWNER && request.inProxySession !== true
+      ? sessionEnded()
+      : null;
   }
   const isGuessable = secret !== undefined && request.session < SECRET_SESSIONS_FROM;
   const isOwn = session !== undefined && !isGuessable && session.owner === ownerOf(request, user);

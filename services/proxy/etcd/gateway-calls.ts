@@ -12,6 +12,7 @@ import { TooComplex } from '../../../runtime/rpc/transport/message-cost.js';
 import { certificateNames } from '../../../runtime/tls/index.js';
 import { encodeJson, InvalidJson, ObjectSplitter } from './gateway-json.js';
 import type { Failure, GatewayResponse } from './gateway-responses.js';
+import { CollectedText } from './gateway-text.js';
 
 export interface Method {
   readonly definition: MethodDefinition<unknown, unknown>;
@@ -105,7 +106,7 @@ class RequestReader {
   readonly #memory: CallMemory;
   readonly #refuse: (failure: Failure) => void;
   readonly #splitter = new ObjectSplitter();
-  #body = '';
+  readonly #body = new CollectedText();
   #isStopped = false;
 
   /** After `refuse`, no message follows. */
@@ -123,17 +124,19 @@ class RequestReader {
   /** The rest of the body is dropped. */
   stop(): void {
     this.#isStopped = true;
-    this.#body = this.#splitter.rest = '';
+    this.#body.clear();
+    this.#splitter.rest.clear();
     this.#memory.release();
   }
 
   readOne(take: (message: unknown) => void): void {
     this.#request.on('data', (part: string) => {
-      if (!this.#isStopped) this.#hold((this.#body += part).length);
+      if (this.#isStopped) return;
+      this.#body.add(part);
+      this.#hold(this.#body.length);
     });
     this.#request.on('end', () => {
-      const text = this.#body;
-      this.#body = '';
+      const text = this.#body.take();
       this.#hold(0);
       this.#read([text], (message) => {
         this.#memory.isUnfinished = false;
@@ -150,7 +153,7 @@ class RequestReader {
       this.#hold(splitter.rest.length);
     });
     this.#request.on('end', () => {
-      if (splitter.rest !== '') this.#read([splitter.rest], take);
+      if (splitter.rest.length > 0) this.#read([splitter.rest.take()], take);
       if (!this.#isStopped) take(null);
     });
   }

@@ -1,4 +1,6 @@
 /** The tables of accepted and refused texts are the answers of etcd 3.7.4. */
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { TooComplex } from '../../../runtime/rpc/transport/message-cost.js';
@@ -109,4 +111,19 @@ test('a stream is cut into its objects, wherever its parts end', () => {
       expect(parts.flatMap((part) => [...splitter.add(part)])).toEqual(texts);
     }),
   );
+});
+
+test('an object that arrives byte by byte does not fill the heap', () => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  const liveBytes = (): number => {
+    collect();
+    return getHeapStatistics().used_heap_size;
+  };
+  const bytes = 300_000;
+  const splitter = new ObjectSplitter();
+  const before = liveBytes();
+  for (const part of '{'.padEnd(bytes)) splitter.add(part).next();
+  expect(liveBytes() - before).toBeLessThan(10 * bytes);
+  expect([...splitter.add('}')]).toEqual([`${'{'.padEnd(bytes)}}`]);
 });

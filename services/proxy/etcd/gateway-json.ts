@@ -12,6 +12,7 @@ import {
   FIELD_BYTES,
   TooComplex,
 } from '../../../runtime/rpc/transport/message-cost.js';
+import { CollectedText } from './gateway-text.js';
 
 /** The text is not a message of the wanted type. The error names the field, and never its value, which may be a secret. */
 export class InvalidJson extends Error {
@@ -234,7 +235,7 @@ function integerOf(text: string, type: string): bigint | null {
 /** Cuts a stream of JSON objects into the texts of single objects. It looks at each character once. */
 export class ObjectSplitter {
   /** The beginning of the next object. */
-  rest = '';
+  readonly rest = new CollectedText();
   #depth = 0;
   #isInString = false;
   #isEscaped = false;
@@ -252,11 +253,11 @@ export class ObjectSplitter {
       else if (this.#isInString) this.#isEscaped = character === '\\';
       else if (character === '{') this.#depth += 1;
       else if (character === '}' && --this.#depth === 0) {
-        const text = this.rest + part.slice(start, at + 1);
-        [this.rest, start] = ['', at + 1];
+        const text = this.rest.take() + part.slice(start, at + 1);
+        start = at + 1;
         yield text;
       }
     }
-    this.rest += part.slice(start);
+    this.rest.add(part.slice(start));
   }
 }

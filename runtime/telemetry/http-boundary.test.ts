@@ -61,3 +61,17 @@ test('a pipelined request begins only after the response before it, so that each
   await once(held[1] as ServerResponse, 'close');
   expect(held).toHaveLength(2);
 });
+
+test.each([
+  [
+    'chunks of one byte',
+    `transfer-encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(1_000)}0\r\n\r\n`,
+  ],
+  ['many headers', `${'a: b\r\n'.repeat(1_000)}\r\n`],
+])('pipelined requests with %s can hold only so much memory', async (_, rest) => {
+  const socket = connect(port, '127.0.0.1').on('error', () => undefined);
+  socket.resume().write(`POST /holds HTTP/1.1\r\nhost: a\r\n${rest}`.repeat(1_000));
+  await once(server, 'held');
+  await once(held.at(-1) as ServerResponse, 'close');
+  expect(await post('/ok')).toBe('200 ok');
+});

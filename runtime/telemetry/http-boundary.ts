@@ -6,9 +6,16 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import type { Socket } from 'node:net';
 import process from 'node:process';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../rpc/request-errors.js';
+import { RequestMemory } from '../rpc/transport/request-memory.js';
 
 /** How many requests of one connection may wait for the answers to earlier ones. */
 const PIPELINED_MAX = 1_024;
+/** How much memory the waiting requests of one port may hold together. */
+const PIPELINED_BYTES_MAX = 32 * 1024 * 1024;
+/** About the memory of a request with its response, of a chunk of its body, and of a name or value of a header; without their bytes. */
+const REQUEST_BYTES = 4_096;
+const CHUNK_BYTES = 256;
+const TEXT_BYTES = 48;
 
 /** `during` names the port in the log. `answer` may return a promise. */
 export function guardedHttp(
@@ -16,6 +23,7 @@ export function guardedHttp(
   answer: (request: IncomingMessage, response: ServerResponse) => unknown,
 ): RequestListener {
   const waiting = new WeakMap<Socket, number>();
+  const memory = new RequestMemory(PIPELINED_BYTES_MAX);
   return (request, response) => {
     const fail = failResponse(response, during);
     const begin = (): void => {
@@ -37,13 +45,43 @@ export function guardedHttp(
     const count = (waiting.get(socket) ?? 0) + 1;
     waiting.set(socket, count);
     if (count > PIPELINED_MAX) socket.destroy();
+    const release = countWaiting(request, memory);
     response.once('socket', () => {
+      release();
       waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
       process.nextTick(() => {
         if (!socket.destroyed) begin();
       });
     });
   };
+}
+
+/** Node goes on reading while a request waits, and keeps an object for each chunk. Returns a function that ends the count. */
+function countWaiting(request: IncomingMessage, memory: RequestMemory): () => void {
+  const { socket } = request;
+  const evict = (): void => void socket.destroy();
+  const holder = { address: socket.remoteAddress ?? '', isUnfinished: true, evict };
+  let bytes = 0;
+  let isWaiting = true;
+  const add = (more: number): void => {
+    if (isWaiting && !socket.destroyed) memory.set(holder, (bytes += more));
+  };
+  const release = (): void => {
+    isWaiting = false;
+    memory.set(holder, 0);
+  };
+  const push = request.push.bind(request);
+  request.push = (chunk: Buffer | null): boolean => {
+    add(chunk === null ? bytesOf(request.rawTrailers) : CHUNK_BYTES + chunk.length);
+    return push(chunk);
+  };
+  request.once('close', release);
+  add(REQUEST_BYTES + bytesOf([request.url ?? '', ...request.rawHeaders]));
+  return release;
+}
+
+function bytesOf(texts: readonly string[]): number {
+  return texts.reduce((bytes, { length }) => bytes + TEXT_BYTES + length, 0);
 }
 
 /** For the `catch` of a promise that belongs to this response, and that its handler does not return. */

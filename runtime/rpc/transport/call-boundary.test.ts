@@ -188,4 +188,16 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
     expect((await ended).code).toBe(status.UNIMPLEMENTED);
     await once(stream.end(), 'close');
   });
+
+  test('a message in frames of one byte counts at the memory that it takes', async () => {
+    await until(() => memory.bytes === 0);
+    const bytes = 200;
+    const { stream, ended } = begin('/echo', prefixed('a'.repeat(bytes + 1)).subarray(0, 5));
+    for (let sent = 0; sent < bytes; sent++) await new Promise((next) => stream.write('a', next));
+    await call('/echo');
+    // The fast path joins the frames, and grpc-js keeps an object for each.
+    expect(memory.bytes).toBeGreaterThan(fastHttp2 ? bytes : 100 * bytes);
+    stream.end('a').resume();
+    expect((await ended).code).toBe(status.OK);
+  });
 });

@@ -18,6 +18,10 @@ interface BaseCall {
 }
 
 const PREFIX_BYTES = 5;
+/** grpc-js keeps each frame until its message is complete. This counts for its objects, with a margin because they are on the heap. */
+const FRAME_BYTES = 1_024;
+/** A frame is a view of a whole read of the socket. A smaller one is copied, so that the rest can be freed. */
+const VIEW_BYTES_MIN = 16 * 1024 - PREFIX_BYTES;
 
 /** It must be the first interceptor, which gets the call of grpc-js itself. */
 export function limitedCalls(limits: RequestLimits, messageBytesMax: number): ServerInterceptor {
@@ -27,6 +31,8 @@ export function limitedCalls(limits: RequestLimits, messageBytesMax: number): Se
     const isRaw = method.requestDeserialize === passThrough;
     const memory = new CallMemory(limits, method.path, peer, (error) => call.sendStatus(error));
     let bufferedBytes = 0;
+    /** The frames of the incomplete message after its first one. */
+    let frames = 0;
     let isEnded = false;
     const release = (): void => {
       isEnded = true;
@@ -40,8 +46,11 @@ export function limitedCalls(limits: RequestLimits, messageBytesMax: number): Se
     };
     const handleDataFrame = base.handleDataFrame.bind(base);
     base.handleDataFrame = (data) => {
-      memory.buffered((bufferedBytes += data.length));
-      if (!isEnded) handleDataFrame(data);
+      if (bufferedBytes > 0) frames += 1;
+      memory.buffered((bufferedBytes += data.length) + frames * FRAME_BYTES);
+      if (isEnded) return;
+      const isCopied = frames > 0 && data.length < VIEW_BYTES_MIN;
+      handleDataFrame(isCopied ? Buffer.from(new Uint8Array(data).buffer) : data);
     };
     const handleEndEvent = base.handleEndEvent.bind(base);
     base.handleEndEvent = () => {
@@ -50,9 +59,10 @@ export function limitedCalls(limits: RequestLimits, messageBytesMax: number): Se
     };
     base.decompressMessage = (framed, encoding) =>
       new Promise((resolve, reject) => {
+        frames = 0;
         const failed = (problem: CallStatus): void => reject(Object.assign(new Error(), problem));
         const done = (plain: Buffer): void => {
-          memory.buffered((bufferedBytes -= framed.length));
+          memory.buffered((bufferedBytes -= framed.length) + frames * FRAME_BYTES);
           const problem = isRaw ? null : memory.admit(plain);
           if (problem !== null) failed(problem);
           else if (!isEnded) resolve(plain);

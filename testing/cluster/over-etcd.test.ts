@@ -3,9 +3,10 @@
  * program. `npm run etcd-check -- --over` and `npm run faults -- over-etcd` use a real etcd.
  */
 import { tmpdir } from 'node:os';
-import { credentials, status } from '@grpc/grpc-js';
+import { credentials, Metadata, status } from '@grpc/grpc-js';
 import { NO_BYTES, emptyRequest, RequestKind } from '../../core/call/frames.js';
 import {
+  AuthClient,
   DeleteRangeRequest,
   DeleteRangeResponse,
   KVClient,
@@ -24,7 +25,7 @@ import { WriteSessions, WriteTarget } from '../../services/proxy/over-etcd/write
 import { startProxy, type RunningProxy } from '../../services/proxy/process.js';
 import { EtcdConnection } from '../../tools/bench/etcd-connection.js';
 import { choosePort } from '../../tools/cluster/ports.js';
-import { sharedCluster } from './temporary.js';
+import { sharedCluster, until } from './temporary.js';
 
 const shared = sharedCluster({ nodes: 1 });
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -198,6 +199,7 @@ describe('a write whose answer is lost', () => {
 describe('clients of the proxy', () => {
   let proxy: RunningProxy;
   let client: EtcdConnection;
+  const logged: string[] = [];
   beforeAll(async () => {
     const port = await choosePort(0, 'random', new Set());
     const httpPort = await choosePort(0, 'random', new Set([port]));
@@ -210,7 +212,10 @@ describe('clients of the proxy', () => {
       '--proxy-http-port',
       `${httpPort}`,
     ];
-    proxy = await startProxy(loadProxyConfig(words, {}, tmpdir()), () => undefined);
+    proxy = await startProxy(
+      loadProxyConfig(words, { BACKEND_USER: 'root:pw' }, tmpdir()),
+      (_level, event) => void logged.push(event),
+    );
     client = await EtcdConnection.open(`127.0.0.1:${port}`);
   });
   afterAll(async () => {
@@ -267,4 +272,23 @@ describe('clients of the proxy', () => {
       'etcdserver: key is not provided',
     );
   });
+
+  // It enables authentication, so it is the last one.
+  test('cannot hide a wrong password by ending the call before its answer', async () => {
+    await (await shared().connect()).auth.enable('pw');
+    const auth = new AuthClient(`127.0.0.1:${proxy.port}`, credentials.createInsecure());
+    const guess = { name: 'root', password: 'guess' };
+    const isLogged = (): boolean => logged.includes('wrong password');
+    await until(
+      'a guess is logged',
+      async () => {
+        // bcrypt takes longer.
+        const options = { deadline: Date.now() + 30 };
+        await new Promise((resolve) => auth.authenticate(guess, new Metadata(), options, resolve));
+        return isLogged();
+      },
+      30_000,
+    ).finally(() => auth.close());
+    expect(isLogged()).toBe(true);
+  }, 60_000);
 });

@@ -14,6 +14,7 @@ import type { RouterEvent } from '../core/types.js';
 import { LoginQueue } from '../login-queue.js';
 import { OwnLogin } from './login.js';
 import { EtcdMember } from './member.js';
+import { checksRightsWithinTransactions } from './methods.js';
 import { nudge, type Survivor } from './nudge.js';
 import { BackendSecurity } from './security.js';
 import { EtcdViewers } from './viewers.js';
@@ -125,6 +126,12 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
 
   addressOf(node: number): string {
     return this.#nodes.get(node)?.address ?? '';
+  }
+
+  /** Whether all members check all rights within transactions. False while the version of none is known. */
+  get checksRightsWithinTransactions(): boolean {
+    const versions = [...this.#nodes.values()].flatMap(({ status }) => status?.version ?? []);
+    return versions.length > 0 && versions.every(checksRightsWithinTransactions);
   }
 
   /** The members that are connected. */

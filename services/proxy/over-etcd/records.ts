@@ -93,7 +93,7 @@ function txnWithoutRecords({ compare, success, failure }: TxnRequest): TxnReques
  * Throws unless etcd finds the same fields in this message as the generated decoder. That one drops the high bits of a long tag, and
  * stops at a tag 0. A client could so show one key to the proxy, and another to etcd. `tag` refuses both.
  */
-function unambiguous(message: Uint8Array): Uint8Array {
+export function unambiguous(message: Uint8Array): Uint8Array {
   const reader = new BinaryReader(message);
   try {
     while (reader.pos < reader.len) {

@@ -59,7 +59,8 @@ export function passOnEtcdApi(
   const { calls, watches, held, endpoints, isSecure } = parts;
   const words = watchCodec(members);
   const pass = async (method: string, given: Uint8Array, call: CallEnd): Promise<Uint8Array> => {
-    const { message, way } = readRequest(method, given);
+    const isLax = callerOf(call).token !== undefined && !members.checksRightsWithinTransactions;
+    const { message, way } = readRequest(method, given, isLax);
     const payload = payloadOf({ method, message });
     const response = await calls.pass(call, way, payload);
     if (way.kind === RequestKind.write) members.saw(Headed.decode(response).header);
@@ -72,7 +73,9 @@ export function passOnEtcdApi(
       if (method === 'Auth/Authenticate') {
         const { address, certificate } = callerOf(call);
         const attempt = { address, certificate, user: AuthenticateRequest.decode(message).name };
-        return members.logins.run(attempt, () => pass(method, message, call));
+        return members.logins.run(attempt, () =>
+          untilAnswered(call, (own) => pass(method, message, own)),
+        );
       }
       const response = await pass(method, message, call);
       return forClients(method, response, urls());
@@ -149,6 +152,23 @@ async function withOwnEnd<Answer>(
     signal.removeEventListener('abort', end);
     end();
   }
+}
+
+/**
+ * For a login that has its turn. If it ended with the call, a guesser could cancel each guess before it counts as wrong, and see the
+ * right one in the commit index.
+ */
+function untilAnswered<Answer>(
+  call: CallEnd,
+  answer: (own: CallEnd) => Promise<Answer>,
+): Promise<Answer> {
+  if (call.cancelled) return answer(call);
+  const steady = {
+    metadata: call.metadata,
+    getPeer: () => call.getPeer(),
+    getDeadline: () => Infinity,
+  };
+  return withOwnEnd(steady, new AbortController().signal, answer);
 }
 
 type Download = ServerWritableStream<Uint8Array, Uint8Array>;

@@ -58,3 +58,17 @@ test('a file that cannot be written is an error at the start, and later a line i
   await log.close();
   expect(said).toEqual(['audit log not written']);
 });
+
+test.each([undefined, 'permission-denied'])(
+  'a flood of long lines with the refusal %s does not hide a deletion',
+  async (refusal) => {
+    const path = join(directory, 'audit.jsonl');
+    const log = await AuditLog.open(path, 'bob', () => undefined);
+    const subject = 'x'.repeat(1024 * 1024);
+    for (let each = 0; each < 40; each++) log.add({ ...RECORD, subject, refusal });
+    log.add(RECORD);
+    await log.close();
+    const last = (await readFile(path, 'utf8')).trimEnd().split('\n').at(-1) ?? '';
+    expect(last.slice(0, 200)).toContain('"subject":"\\"a\\"","outcome":"done"');
+  },
+);

@@ -1,5 +1,5 @@
 /** The file of the audit log: one JSON object in each line (docs/operate.md). */
-import { appendFile } from 'node:fs/promises';
+import { appendFile, open } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { FILE_MODE } from '../../../runtime/config/index.js';
 import { escapeControl, type Log } from '../../../runtime/telemetry/index.js';
@@ -9,6 +9,9 @@ import type { AuditRecord } from '../core/ports.js';
 const RETRY_MS = 1_000;
 /** If so many characters wait for the file, further lines are lost. */
 const WAITING_MAX = 32 * 1024 * 1024;
+/** From here on, refusals are lost and long subjects are cut. So a flood of either does not hide who did what. */
+const CROWDED = WAITING_MAX / 2;
+const CROWDED_SUBJECT_MAX = 1_024;
 
 export class AuditLog {
   readonly #path: string;
@@ -36,11 +39,12 @@ export class AuditLog {
   }
 
   add(record: AuditRecord): void {
-    if (this.#waiting >= WAITING_MAX) {
+    const { act, subject, user, address, refusal } = record;
+    if (this.#waiting >= (refusal === undefined ? WAITING_MAX : CROWDED)) {
       this.#lost += 1;
       return;
     }
-    const { act, subject, user, address, refusal } = record;
+    const isCut = this.#waiting >= CROWDED && subject.length > CROWDED_SUBJECT_MAX;
     const time = new Date().toISOString();
     const line = {
       time,
@@ -48,7 +52,8 @@ export class AuditLog {
       user,
       from: address,
       act,
-      subject,
+      subject: isCut ? subject.slice(0, CROWDED_SUBJECT_MAX) : subject,
+      cut: isCut || undefined,
       outcome: outcomeOf(record),
       code: refusal,
     };
@@ -72,7 +77,7 @@ export class AuditLog {
       this.#lines = [];
       try {
         const text = lines.join('');
-        await appendFile(this.#path, text, FILE);
+        await append(this.#path, text);
         this.#waiting -= text.length;
         if (hasFailed) this.#log('info', 'audit log written again', { lost: this.#lost });
         else if (this.#lost > 0) this.#log('warn', 'audit lines lost', { lost: this.#lost });
@@ -86,6 +91,17 @@ export class AuditLog {
         await pause(RETRY_MS);
       }
     }
+  }
+}
+
+/** `appendFile` writes only 512 KiB in each turn of the event loop, which is less than a busy node can add. */
+async function append(path: string, text: string): Promise<void> {
+  const bytes = Buffer.from(text);
+  const file = await open(path, 'a', FILE_MODE);
+  try {
+    for (let at = 0; at < bytes.length;) at += (await file.write(bytes, at)).bytesWritten;
+  } finally {
+    await file.close();
   }
 }
 

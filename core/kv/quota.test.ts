@@ -73,6 +73,17 @@ describe('stored answers', () => {
     expect(fill(driver, ofProxy, put('a', '1'), 1_000)).toBe(1_000);
   });
 
+  test('of some users leave room for the small writes of the other users of a proxy', () => {
+    const driver = withQuota(16 * MIB);
+    driver.apply({ kind: 'open-session', owner: PROXY_OWNER });
+    const proxy = driver.store.appliedIndex;
+    const done = fill(driver, proxy, NESTED, 200);
+    expect(driver.write(proxy, done + 1, NESTED, 1)).toMatchObject({ code: 'session-full' });
+    for (let sequence = done + 2; sequence < done + 1_000; sequence++) {
+      expect(driver.write(proxy, sequence, put('a', '1'), 1).kind).toBe('put');
+    }
+  });
+
   test('are refused at the quota, but each session can still delete', () => {
     const driver = withQuota(MIB);
     const [greedy, other, honest] = [driver.open(), driver.open(), driver.open()];

@@ -178,7 +178,10 @@ export class SessionTable {
 
   /** Whether the session may store another answer of `bytes`, after it has removed those below `lowest`. */
   hasRoom(session: Session, lowest: number, bytes: number, space: Space): boolean {
-    const room = this.#allowance(session, bytes, space) - bytes;
+    // Else one user could take the room of all users of a proxy. `OUTSTANDING_MAX` limits these answers to 8 MiB.
+    const isAssured =
+      session.owner === PROXY_OWNER && bytes <= SESSION_BYTES_MIN && space.memory < space.quota;
+    const room = isAssured ? Infinity : this.#allowance(session, bytes, space) - bytes;
     if (session.answers.size < OUTSTANDING_MAX && session.bytes <= room) return true;
     if (lowest <= session.lowestAwaited) return false;
     const outstanding = outstandingFrom(session, lowest);

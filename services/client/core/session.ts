@@ -307,7 +307,8 @@ export class ClientSession {
   #fail(call: Call, outcome: FailureOutcome, code: string, message: string): void {
     const unknown = outcome === 'unknown';
     this.#settle(call, { outcome, code, message, requestId: unknown ? requestIdOf(call) : null });
-    if (unknown) this.#writes.abandon(call);
+    // Nobody can repeat a write of a proxy's session, so its number must not hold back the answers of other users.
+    if (unknown && call.inProxySession !== true) this.#writes.abandon(call);
     else this.#writes.release(call, false);
   }
 

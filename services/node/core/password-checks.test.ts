@@ -293,3 +293,14 @@ test('a login that is used only at a follower lives until the timeout after its 
     expect(idleMs).toBeLessThanOrEqual(1.1 * TIMEOUT_MS);
   }
 });
+
+test('a busy leader hashes no password for a caller without the right to set it', () => {
+  const node = new Node();
+  const token = node.logIn('ada');
+  Object.assign(node.context, { unapplied: 1 });
+  const value = { change: 'add-user', user: 'eve', role: '', password: 'SECRET' };
+  for (const each of [undefined, token]) {
+    node.ask(RequestKind.write, encoded({ $case: 'authChange', value }), each);
+  }
+  expect([node.jobs, node.codes]).toEqual([[], ['not-authenticated', 'permission-denied']]);
+});

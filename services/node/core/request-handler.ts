@@ -403,15 +403,15 @@ export class RequestHandler {
     const { store } = context;
     const foreign = session === 0 ? null : accessProblem(request, user, store, this.#ports);
     if (foreign === null) this.#sessionRequests.renew(session, context, now);
-    // While entries are left to apply, one of them may change the rights, or be this write itself.
-    const denied = foreign ?? (context.unapplied === 0 ? store.denialOf(write) : null);
+    // While entries are left to apply, one of them may change the rights, or be this write itself. But a password is never
+    // hashed without the right: it may wait for minutes, and meanwhile the session of a proxy runs out of numbers.
+    const isNewPassword = operation.kind === 'new-password';
+    const isChecked = context.unapplied === 0 || isNewPassword;
+    const denied = foreign ?? (isChecked ? store.denialOf(write) : null);
     if (denied !== null) {
       auditWrite(this.#ports, write, caller.address, denied);
       this.replies.refused(origin, denied);
-    } else if (
-      operation.kind === 'new-password' &&
-      this.passwords.verifierOf(request) === undefined
-    ) {
+    } else if (isNewPassword && this.passwords.verifierOf(request) === undefined) {
       this.passwords.hash(origin, request, operation.password, store.auth, now);
     } else this.#propose(write, origin, caller.address);
   }

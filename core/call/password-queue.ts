@@ -1,7 +1,7 @@
 /**
  * Decides whose password is checked next. Addresses take turns, and so do the user names of one address. After a wrong
- * password, that name must pause at that address. So guessing is slow, and delays neither the same user at other addresses,
- * nor other users at the same address. No account is ever locked. Clients with different certificates count as different
+ * password, that name must pause at that address. So guessing is slow, and does not delay other addresses. Guesses for one name
+ * do not delay other names either. No account is ever locked. Clients with different certificates count as different
  * addresses, because a load balancer is one address.
  */
 

@@ -6,7 +6,7 @@ import type protobuf from 'protobufjs';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { Generator } from './generator.js';
 import { allFields, encode, isMessage, type Message } from './message.js';
-import { mutate, withEachLimit, withReplaced } from './mutations.js';
+import { mutate, withEachEnumValue, withEachLimit, withReplaced } from './mutations.js';
 
 /** Who sends a request, and where. The same request has another effect for another user, or at another kind of port. */
 export interface Sender {
@@ -82,21 +82,25 @@ export class Corpus {
     if (!this.#keep(pool.accepted, kind, request)) return;
     const planned = pool.plannedFor(sender);
     if (planned.length < PLANNED_MAX && pool.isDue(`${String(sender.user)} ${kind}`)) {
-      planned.push(...withEachLimit(this.generator, request));
+      planned.unshift(...withEachLimit(this.generator, request));
     }
   }
 
-  /** `text`: the message of the error. A string that it quotes is also sent very large. */
+  /** `text`: the message of the error. The request is also sent with other enum values, and a quoted string very large. */
   refused(sender: Sender, request: Message, text: string): void {
     const pool = this.#poolOf(request.type);
     const kind = text.replace(/".*"|\d+/gs, '').slice(0, 40);
     this.generator.learnText(text);
     if (!this.#keep(pool.refused, kind, request)) return;
+    const planned = pool.plannedFor(sender);
+    if (planned.length < PLANNED_MAX && pool.isDue(`${String(sender.user)} ${kind}`)) {
+      planned.push(...withEachEnumValue(request));
+    }
     for (const { name, value } of allFields(request)) {
       if (!Buffer.isBuffer(value) || value.length < QUOTED_BYTES) continue;
       const isQuoted = text.includes(`"${value.toString('latin1', 0, QUOTED_BYTES)}`);
       if (isQuoted && pool.isDue(`${sender.port} ${name} ${kind}`)) {
-        pool.plannedFor(sender).unshift(withReplaced(request, value, LARGE_STRING));
+        planned.unshift(withReplaced(request, value, LARGE_STRING));
       }
     }
   }

@@ -69,7 +69,10 @@ export class Generator {
     }
     const density = depth >= DEPTH_MAX ? 0 : random.pick([0.1, 0.3, 0.7]);
     const choices = type.oneofsArray.filter(({ fieldsArray }) => fieldsArray.length > 1);
-    const chosen = choices.map(({ fieldsArray }) => random.pick(fieldsArray));
+    // The first members of a `oneof` are the usual ones.
+    const chosen = choices.map(({ fieldsArray }) =>
+      random.pick(random.chance(0.4) ? fieldsArray.slice(0, 4) : fieldsArray),
+    );
     const present = type.fieldsArray.filter((field) => {
       if (choices.some((choice) => choice === field.partOf)) return chosen.includes(field);
       return ESSENTIAL.test(field.name) || random.chance(density);

@@ -145,9 +145,14 @@ const RULES: readonly Rule[] = (
 /** Applies one rule to the message, or to a message in it. */
 export function mutate(random: Random, generator: Generator, message: Message): Message {
   const sites = messagesIn(message, []);
+  // An error in an envelope ends the whole stream, so the messages in its bytes are chosen more often.
+  const enveloped = message.fields.flatMap(({ name, value }) =>
+    isMessage(value) && message.type.fields[name]?.bytes === true
+      ? messagesIn(value, [message.type])
+      : [],
+  );
   for (;;) {
-    // An error in the outermost message often ends a whole stream, so inner ones are chosen more often.
-    const site = random.pick(sites.length > 1 && random.chance(0.8) ? sites.slice(1) : sites);
+    const site = random.pick(enveloped.length > 0 && random.chance(0.85) ? enveloped : sites);
     const fields = random.pick(RULES)({
       random,
       generator,
@@ -205,5 +210,14 @@ export function withEachLimit(generator: Generator, message: Message, depth = 0)
   };
   return type.fieldsArray.flatMap((field) =>
     valuesOf(field).map((value) => withValues(message, { [field.name]: value })),
+  );
+}
+
+/** The message with each value of each of its enums, one at a time. */
+export function withEachEnumValue(message: Message): Message[] {
+  return message.type.fieldsArray.flatMap(({ name, resolvedType }) =>
+    resolvedType !== null && 'valuesById' in resolvedType
+      ? Object.values(resolvedType.values).map((to) => withValues(message, { [name]: BigInt(to) }))
+      : [],
   );
 }

@@ -102,7 +102,7 @@ describe.each(['proxy', 'node'] as const)('at a %s', (port) => {
   });
 
   test("a user who knows the id of root's session can not make root's next write vanish", async () => {
-    const { requestId = '' } = await root.put('secret/b', 'before');
+    const { requestId } = await root.put('secret/b', 'before');
     const [session = 0, sequence = 0] = requestId.split(':').map(Number);
     const ask = await streamOf('reader', port);
     const emptyTxn = field(4);

@@ -18,7 +18,6 @@ import {
   type Reply,
   type Request,
 } from '../../../core/call/frames.js';
-import { OpenSessions, SessionOwner } from '../../../core/call/open-sessions.js';
 import { admitWrite } from './admission.js';
 import { auditUnknown, auditWrite } from './audit.js';
 import type { Burst } from './backlog.js';
@@ -38,7 +37,7 @@ import {
   type Proposed,
 } from './proposals.js';
 import { ReadHandler } from './read-handler.js';
-import { CLIENT_BOUNDS, type ReplicaConfig, type ReplicaCounters } from './replica-config.js';
+import type { ReplicaConfig, ReplicaCounters } from './replica-config.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 import { Replies } from './replies.js';
 import { RequestLog } from '../../../core/call/request-log.js';
@@ -67,10 +66,6 @@ export class RequestHandler {
   readonly #forwardParts: ForwardParts;
   readonly #sessionRequests: SessionRequests;
   readonly #postponed = new PostponedWrites();
-  /** The sessions of directly connected clients. Proxies count those of their clients themselves. */
-  readonly #sessions = new OpenSessions();
-  /** The connections that have opened a session. */
-  readonly #owners = new Map<ConnectionId, SessionOwner>();
   #expireAt = Infinity;
 
   constructor(config: ReplicaConfig, ports: Ports, figures: ReplicaCounters) {
@@ -117,12 +112,13 @@ export class RequestHandler {
 
   /** Handles a request from a client or a proxy that is connected to this node. */
   clientRequest(
-    { connection, isProxy, address }: Pick<Burst, 'connection' | 'isProxy' | 'address'>,
+    burst: Pick<Burst, 'connection' | 'isProxy' | 'address'>,
     request: Request,
     context: RequestContext,
     now: number,
   ): void {
-    const excess = isProxy ? null : this.#excessSession(connection, address, request, now);
+    const { connection, isProxy } = burst;
+    const excess = isProxy ? null : this.#sessionRequests.excess(burst, request, now);
     if (excess === null) this.request(connection, request, context, now);
     else this.replies.notDone({ connection, id: request.id }, 'too-many-sessions', excess);
   }
@@ -194,7 +190,7 @@ export class RequestHandler {
   connectionClosed(connection: ConnectionId): void {
     this.reads.forget(connection);
     this.passwords.forget(connection);
-    this.#owners.delete(connection);
+    this.#sessionRequests.forget(connection);
   }
 
   /** Proposes an entry of the leader itself. No client waits for it. */
@@ -317,8 +313,7 @@ export class RequestHandler {
 
   #sendReplies(): void {
     for (const [connection, replies] of this.replies.take()) {
-      const owner = this.#owners.get(connection);
-      if (owner !== undefined) for (const reply of replies) this.#sessions.answered(owner, reply);
+      this.#sessionRequests.answered(connection, replies);
       if (connection > 0) this.#ports.network.reply(connection, replies);
       else this.#replyToPeer(-connection as NodeId, replies);
     }
@@ -436,22 +431,6 @@ export class RequestHandler {
     const message = 'the new leader is still applying what was committed before it; send it again.';
     // With this code, proxies and clients send it again by themselves.
     this.replies.notDone(origin, 'leader-changed', message);
-  }
-
-  get #bounds() {
-    return this.#config.bounds ?? CLIENT_BOUNDS;
-  }
-
-  /** Which limit of its client is reached, if the request opens a session; null: none. */
-  #excessSession(
-    connection: ConnectionId,
-    address = `connection ${connection}`,
-    request: Request,
-    now: number,
-  ): string | null {
-    const owner = this.#owners.get(connection) ?? new SessionOwner(address);
-    if (request.kind === RequestKind.openSession) this.#owners.set(connection, owner);
-    return this.#sessions.refusal(owner, request, this.#bounds.sessionsPerConnection, now);
   }
 
   #propose(

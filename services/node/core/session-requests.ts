@@ -1,7 +1,9 @@
-/** On the leader: opens, renews and closes the sessions of clients. */
+/** Limits the sessions of the clients that are connected to this node. On the leader, also opens, renews and closes sessions. */
 import { sessionEnded, type Command } from '../../../core/kv/index.js';
-import { RequestKind, type Request } from '../../../core/call/frames.js';
-import type { Ports } from './ports.js';
+import { RequestKind, type Reply, type Request } from '../../../core/call/frames.js';
+import { OpenSessions, SessionOwner } from '../../../core/call/open-sessions.js';
+import type { Burst } from './backlog.js';
+import type { ConnectionId, Ports } from './ports.js';
 import type { Origin, Proposals } from './proposals.js';
 import { CLIENT_BOUNDS, type ReplicaConfig } from './replica-config.js';
 import type { Replies } from './replies.js';
@@ -23,9 +25,36 @@ export interface SessionDependencies {
 
 export class SessionRequests {
   readonly #with: SessionDependencies;
+  /** The sessions of directly connected clients. Proxies count those of their clients themselves. */
+  readonly #open = new OpenSessions();
+  /** The connections that have opened a session. */
+  readonly #connections = new Map<ConnectionId, SessionOwner>();
 
   constructor(dependencies: SessionDependencies) {
     this.#with = dependencies;
+  }
+
+  /** Which limit of its client is reached, if the request opens a session; null: none. */
+  excess(
+    { connection, address = `connection ${connection}` }: Pick<Burst, 'connection' | 'address'>,
+    request: Request,
+    now: number,
+  ): string | null {
+    const client = this.#connections.get(connection) ?? new SessionOwner(address);
+    if (request.kind === RequestKind.openSession) this.#connections.set(connection, client);
+    const { sessionsPerConnection } = this.#with.config.bounds ?? CLIENT_BOUNDS;
+    return this.#open.refusal(client, request, sessionsPerConnection, now);
+  }
+
+  /** Learns the ids of the sessions that these replies open. */
+  answered(connection: ConnectionId, replies: readonly Reply[]): void {
+    const client = this.#connections.get(connection);
+    if (client !== undefined) for (const reply of replies) this.#open.answered(client, reply);
+  }
+
+  /** The connection is closed. */
+  forget(connection: ConnectionId): void {
+    this.#connections.delete(connection);
   }
 
   /** `user`: undefined if nobody is logged in, `LOGIN_ENDED` if the login has ended. */

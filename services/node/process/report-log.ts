@@ -44,13 +44,24 @@ export function logReport(
         why: 'refused or of unknown outcome, and not told of one by one',
       });
       return;
-    default:
+    case 'disk-full':
+    case 'failed':
+    case 'unreadable-entry':
+    case 'command-refused':
+    case 'snapshot-failed':
+    case 'state-differs':
+    case 'state-agrees':
+    case 'entries-lost':
       logFailure(report, log, tell);
   }
 }
 
+type Routine = 'decision' | 'role' | 'membership' | 'snapshot' | 'recovered';
+type AboutRequests = 'request' | 'request-error' | 'more-requests';
 /** The reports about failures of this node, its disk or its data. */
-function logFailure(report: Report, log: Log, tell: (text: string) => string | null): void {
+type FailureReport = Exclude<Report, { readonly type: Routine | AboutRequests }>;
+
+function logFailure(report: FailureReport, log: Log, tell: (text: string) => string | null): void {
   switch (report.type) {
     case 'disk-full':
       log('error', 'disk full', {

@@ -5,7 +5,6 @@ import {
   Store,
   problemOf,
   type Applied,
-  type Operation,
 } from '../../../core/kv/index.js';
 import { protobufPayloads } from '../../../services/node/index.js';
 import { OperationResult } from '../../../proto/generated/relevo/v1/kv.js';

@@ -104,6 +104,15 @@ describe('the real user at the address of a guesser', () => {
     expect(queue.next(0)).toBe(real);
   });
 
+  test('does not wait behind guesses for many other names', () => {
+    const queue = new PasswordQueue<Attempt>(1);
+    for (let name = 0; name < 1_000; name++) queue.add({ ...guess(), user: `user ${name}` });
+    queue.done(queue.next(0) ?? guess(), true, 0);
+    const real = guess();
+    queue.add(real);
+    expect(queue.next(0)).toBe(real);
+  });
+
   test('waits for one pause, and not for all guesses before it', () => {
     const [queue, real] = [guessed(), guess()];
     queue.add(real);

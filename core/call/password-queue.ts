@@ -37,7 +37,7 @@ export class PasswordQueue<Item extends Attempt> {
   readonly #parallel: number;
   /** By address, in the order of their turns. None is empty. */
   readonly #sources = new Map<string, Source<Item>>();
-  /** By `keyOf`, the oldest first. */
+  /** By `keyOf`, the oldest first. An address itself never pauses: its entry only says that it has guessed. */
   readonly #pauses = new Map<string, Pause>();
   readonly #running = new Set<Item>();
   #size = 0;
@@ -69,7 +69,7 @@ export class PasswordQueue<Item extends Attempt> {
     };
     const items = source.users.get(item.user) ?? [];
     items.push(item);
-    source.users.set(item.user, items);
+    moveToEnd(source.users, item.user, items);
     this.#sources.set(sourceOf(item), source);
     source.size += 1;
     this.#size += 1;
@@ -85,13 +85,13 @@ export class PasswordQueue<Item extends Attempt> {
     this.#resumeAt = Infinity;
     if (this.#running.size >= this.#parallel) return null;
     for (const [address, source] of this.#sources) {
-      for (const [user, items] of source.users) {
+      // After a wrong password the newest goes first, so that the real user does not wait behind all guesses.
+      const isGuessing = this.#pauseOf(address, now) !== undefined;
+      for (const [user, items] of isGuessing ? [...source.users].reverse() : source.users) {
         const [oldest] = items;
         if (oldest === undefined || !this.#mayRun(oldest, now)) continue;
-        // After a wrong password the newest goes first, so that the real user does not wait behind all guesses.
-        const isGuessed = this.#pauseOf(keyOf(oldest), now) !== undefined;
-        const item = (isGuessed ? items.pop() : items.shift()) ?? oldest;
-        moveToEnd(source.users, user, items);
+        const item = (isGuessing ? items.pop() : items.shift()) ?? oldest;
+        if (!isGuessing) moveToEnd(source.users, user, items);
         moveToEnd(this.#sources, address, source);
         this.#removed(item);
         this.#running.add(item);
@@ -108,8 +108,11 @@ export class PasswordQueue<Item extends Attempt> {
     const key = keyOf(item);
     const ms = Math.min(PAUSE_MS_MAX, 2 * (this.#pauseOf(key, now)?.ms ?? PAUSE_MS_MIN / 2));
     moveToEnd(this.#pauses, key, { ms, until: now + ms });
-    const [oldest = key] = this.#pauses.keys();
-    if (this.#pauses.size > REMEMBERED_MAX) this.#pauses.delete(oldest);
+    moveToEnd(this.#pauses, sourceOf(item), { ms: 0, until: now });
+    for (const oldest of this.#pauses.keys()) {
+      if (this.#pauses.size <= REMEMBERED_MAX) break;
+      this.#pauses.delete(oldest);
+    }
   }
 
   /** Removes the waiting attempts for which `matches` is true, and returns them. */

@@ -56,6 +56,7 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   HISTORY_BYTES: ['65KiB', '66KiB'],
   MAX_DATA_BYTES: ['65MiB', '66MiB'],
   SESSION_TIMEOUT: ['2s', '3s'],
+  LOGIN_TIMEOUT: ['20s', '30s'],
   MAX_KEY_BYTES: ['1KiB', '2KiB'],
   MAX_TXN_OPS: ['3', '4'],
   AUDIT_LOG: ['audit-1.jsonl', 'audit-2.jsonl'],

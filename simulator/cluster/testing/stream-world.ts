@@ -202,7 +202,7 @@ class World {
     };
     const network = { send: () => true, reply, unread: () => 0, publish: () => undefined };
     return new RequestHandler(
-      { ...config, limits, partKeys: 1 } as ReplicaConfig,
+      { ...config, limits, partKeys: 1, leader: {} } as ReplicaConfig,
       { codec: jsonPayloads, disk: { submit: () => undefined }, network, report: () => undefined },
       new ReplicaCounters(),
     );

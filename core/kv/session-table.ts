@@ -14,6 +14,9 @@ const SESSION_BYTES_MAX = 4 * MIB;
 /** What a session may always keep, also at the quota: enough for a transaction of 128 deletes, which frees space. */
 const SESSION_BYTES_MIN = 2 * 1024;
 
+/** The smallest result of `budgetOf`. */
+const BUDGET_MIN = MIB;
+
 /** The owner of the sessions in which proxies write for many clients. */
 export const PROXY_OWNER = 'proxy';
 
@@ -23,7 +26,7 @@ export const PROXY_OWNER = 'proxy';
  * proxies share a second budget, so that a client with many sessions can't take the room of all clients of etcd's API.
  */
 function budgetOf(quota: number): number {
-  return Math.max(MIB, Math.min(32 * MIB, quota / 16));
+  return Math.max(BUDGET_MIN, Math.min(32 * MIB, quota / 16));
 }
 
 /** How much memory the whole state takes, and how much it may take, in bytes. */
@@ -174,6 +177,11 @@ export class SessionTable {
     session.answers.delete(sequence);
     session.bytes -= bytes;
     this.#answerBytes -= bytes;
+  }
+
+  /** True if `hasRoom` is true at any quota. This is the usual case, and needs no look at the rest of the state. */
+  isFarFromLimits({ answers }: Session, bytes: number): boolean {
+    return answers.size < OUTSTANDING_MAX && this.memory + bytes <= BUDGET_MIN;
   }
 
   /** Whether the session may store another answer of `bytes`, after it has removed those below `lowest`. */

@@ -160,7 +160,9 @@ function objectionTo(
     return refusal.alreadyAnswered(sequence, lowest);
   }
   if (rules.recognisesDuplicates(session.answers, sequence)) return 'answered';
-  if (sessions.hasRoom(session, lowest, memoryOfAnswerTo(operation), spaceOf(state))) return null;
+  const bytes = memoryOfAnswerTo(operation);
+  if (sessions.isFarFromLimits(session, bytes)) return null;
+  if (sessions.hasRoom(session, lowest, bytes, spaceOf(state))) return null;
   return refusal.sessionFull(session.answers.size);
 }
 

@@ -21,11 +21,11 @@ export const DEPTH_MAX = 400;
 export class TooComplex extends Error {
   override readonly name = 'TooComplex';
 
-  constructor() {
-    super(
-      `the request has more than ${DECODED_BYTES_MAX / FIELD_BYTES} fields (a nested message counts as four), ` +
-        `or more than ${DEPTH_MAX} levels; split it`,
-    );
+  /** `limit`: how much a request may have. */
+  constructor(
+    limit = `${DECODED_BYTES_MAX / FIELD_BYTES} fields (a nested message counts as four)`,
+  ) {
+    super(`the request has more than ${limit}, or more than ${DEPTH_MAX} levels; split it`);
   }
 }
 

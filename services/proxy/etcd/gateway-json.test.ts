@@ -96,6 +96,10 @@ test('an error does not repeat the value, which may be a password', () => {
 test.each([
   ['deep transactions', '{"success":[{"request_txn":'.repeat(10_000)],
   ['deep unknown fields', `{"a":${'['.repeat(100_000)}`],
+  [
+    'values that would take seconds to read',
+    `{"compare":[${'{"version":1e18},'.repeat(60_000)}{}]}`,
+  ],
   ['a million objects', `{"compare":[${'{},'.repeat(1_000_000)}{}]}`],
 ])('%s are refused', (_, text) => {
   expect(() => encodeJson(typeOf('kv/txn'), text)).toThrow(TooComplex);

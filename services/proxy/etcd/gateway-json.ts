@@ -6,12 +6,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import protobuf from 'protobufjs';
-import {
-  DECODED_BYTES_MAX,
-  DEPTH_MAX,
-  FIELD_BYTES,
-  TooComplex,
-} from '../../../runtime/rpc/transport/message-cost.js';
+import { DEPTH_MAX, TooComplex } from '../../../runtime/rpc/transport/message-cost.js';
 import { CollectedText } from './gateway-text.js';
 
 /** The text is not a message of the wanted type. The error names the field, and never its value, which may be a secret. */
@@ -27,6 +22,10 @@ export function encodeJson(type: protobuf.Type, text: string): Buffer {
   return Buffer.from(writer.finish());
 }
 
+/** A text is read without a pause, so this limits how long others wait. A transaction of 128 operations has about 1,000. */
+const VALUES_MAX = 32_768;
+/** A string that needs no decoding: printable ASCII without escapes. */
+const PLAIN_STRING = /"[ !#-[\]-~]*"/y;
 const SPACE = /[ \t\r\n]*/y;
 const WORD = /true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 
@@ -65,6 +64,11 @@ class Tokens {
   string(): string {
     this.#expect('"');
     const start = this.#at - 1;
+    PLAIN_STRING.lastIndex = start;
+    if (PLAIN_STRING.test(this.#text)) {
+      this.#at = PLAIN_STRING.lastIndex;
+      return this.#text.slice(start + 1, this.#at - 1);
+    }
     do {
       this.#at = this.#text.indexOf('"', this.#at) + 1;
       if (this.#at === 0) throw new InvalidJson('the JSON ends within a string');
@@ -102,7 +106,7 @@ class Tokens {
     if (++this.#depth > 2 * DEPTH_MAX) throw new TooComplex();
     for (let isFirst = true; this.peek() !== close; isFirst = false) {
       if (!isFirst) this.#expect(',');
-      if (++this.#values * FIELD_BYTES > DECODED_BYTES_MAX) throw new TooComplex();
+      if (++this.#values > VALUES_MAX) throw new TooComplex(`${VALUES_MAX} values`);
       item();
     }
     this.#at += 1;

@@ -54,3 +54,27 @@ test('what a client has not read no longer counts when its stream has ended', as
   await turn();
   expect(held.bytes).toBe(0);
 });
+
+test('a burst of requests on one stream is handled in turns', async () => {
+  const silent = new OwnClient(
+    () => WELCOME,
+    () => undefined,
+  );
+  const calls = new Calls(['node'], silent, 30_000);
+  const stream = new Duplex({ objectMode: true, read: () => undefined, write: () => undefined });
+  const call = Object.assign(stream, { metadata: new Metadata(), getPeer: () => '127.0.0.1:1' });
+  const facts = new ClusterFacts(
+    () => ({ nodes: [] }),
+    () => 'a',
+  );
+  serveWatches(calls, new UnaryAnswers(), watchCodec(facts))(call as never);
+  const value = WatchCreateRequest.decode(new Uint8Array());
+  for (let count = 0; count < 1_000; count++) {
+    call.push({ requestUnion: { $case: 'createRequest', value } });
+  }
+  let turns = 0;
+  for (; call.readableLength > 0; turns++) await turn();
+  call.emit('cancelled');
+  calls.abort();
+  expect(turns).toBeGreaterThan(10);
+});

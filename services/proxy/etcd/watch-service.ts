@@ -67,6 +67,9 @@ export function serveWatches<Event>(
   return (stream) => new WatchStream(stream, calls, held, words);
 }
 
+/** One packet can hold thousands of requests, which would keep all other clients waiting. */
+const REQUESTS_AT_ONCE = 32;
+
 interface Watching<Event> {
   readonly request: WatchCreateRequest;
   readonly stop: AbortController;
@@ -89,6 +92,7 @@ class WatchStream<Event> {
   readonly #address: string;
   readonly #watches = new Map<number, Watching<Event>>();
   #nextId = 0;
+  #requests = 0;
   /** Who has sent nothing since the client asked for the progress of all; null: it does not wait for that. */
   #awaited: Set<Watching<Event>> | null = null;
   /** The client has not read enough of what was sent. */
@@ -110,12 +114,21 @@ class WatchStream<Event> {
       if (requestUnion?.$case === 'createRequest') this.#create(requestUnion.value);
       else if (requestUnion?.$case === 'cancelRequest') this.#cancel(requestUnion.value.watchId);
       else if (requestUnion?.$case === 'progressRequest') this.#askProgress();
+      if (++this.#requests % REQUESTS_AT_ONCE === 0) this.#letOthersRun();
     });
     // A client that has said all that it wants still gets its events, as in etcd.
     stream.on('end', () => undefined);
     stream.on('drain', () => this.#drain());
     stream.on('cancelled', () => this.#close());
     stream.on('error', () => this.#close());
+  }
+
+  #letOthersRun(): void {
+    const stream = this.#stream.pause();
+    setImmediate(() => {
+      if (stream.writableNeedDrain) stream.once('drain', () => stream.resume());
+      else stream.resume();
+    });
   }
 
   #create(request: WatchCreateRequest): void {

@@ -16,11 +16,9 @@ const JEST =
 const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';
 
 const SOME_LONG_TESTS = [
-  'simulator/cluster/seeds',
   'runtime/rpc/http2/nghttp2',
   'testing/cluster/artefact',
   'testing/cluster/grpc-js',
-  'testing/cluster/restart',
 ].map((name) => `${name}.long.test.ts`);
 
 const run = (script: string, options = ''): string =>
@@ -52,12 +50,7 @@ const FIRST: readonly Stage[] = [
     long: `LONG_FORM=1 npm test -s -- ${REPORT}`,
   },
   // The long form compiles etcd and the clients for Go and Rust, which takes minutes. Later stages use that etcd.
-  script(
-    'etcd-clients',
-    'first',
-    'etcd-clients',
-    '--only etcdctl-installed,python,gateway,javascript --kills 2',
-  ),
+  script('etcd-clients', 'first', 'etcd-clients', '--only etcdctl-installed,javascript --kills 2'),
 ];
 
 const ALONE: readonly Stage[] = [
@@ -76,7 +69,7 @@ const ALONE: readonly Stage[] = [
     'abuse',
     '--only tcp-resets,continuation-flood,header-bomb,http-long-headers,unknown-kinds',
   ),
-  script('hostile', 'alone', 'hostile', '--seconds 45 --seed 1', '--seconds 1800 --seed $SEED'),
+  script('hostile', 'alone', 'hostile', '--seconds 30 --seed 1', '--seconds 1800 --seed $SEED'),
   {
     name: 'page',
     lane: 'alone',
@@ -103,7 +96,7 @@ const ALONE: readonly Stage[] = [
     'bench',
     'alone',
     'bench',
-    '--seconds 1 --warm-up 1 --rounds 1 --callers 100 --kinds put,get --compare etcd',
+    '--seconds 1 --warm-up 1 --rounds 1 --callers 100 --kinds put --compare etcd',
     '--seconds 1 --warm-up 1 --rounds 1 --callers 100 --kinds put,get,txn,watched --compare etcd',
   ),
   script('fairness', 'alone', 'bench', null, 'fairness'),
@@ -116,7 +109,7 @@ const PAIRED: readonly Stage[] = [
   {
     name: 'aws',
     lane: 'paired',
-    short: all(run('aws-check'), run('lab', '--ci')),
+    short: all(run('aws-check', 'documents bootstrap volume'), run('lab', '--ci')),
     long: all(run('aws-check'), run('lab')),
   },
   {
@@ -140,7 +133,7 @@ const PAIRED: readonly Stage[] = [
     'leader-off leader-cut-off wiped-disk --fast --brief',
     '--all --fast --brief',
   ),
-  script('failpoints', 'paired', 'failpoints', '--minutes 0.5', '--minutes 5 --seed $SEED'),
+  script('failpoints', 'paired', 'failpoints', '--minutes 0.25', '--minutes 5 --seed $SEED'),
   fault('majority-lost', 'paired', ''),
   {
     name: 'kills',

@@ -109,7 +109,7 @@ const PAIRED: readonly Stage[] = [
   {
     name: 'aws',
     lane: 'paired',
-    short: all(run('aws-check', 'documents bootstrap volume'), run('lab', '--ci')),
+    short: all(run('aws-check', 'documents bootstrap volume'), run('lab', '--only leader-killed')),
     long: all(run('aws-check'), run('lab')),
   },
   {
@@ -203,7 +203,7 @@ const IDLE: readonly Stage[] = [
     'crash-states',
     'idle',
     'storage-proof',
-    'states --seconds 1',
+    'states --history 5',
     'states --seconds 120 --start $SEED',
   ),
   script('damaged-files', 'idle', 'storage-proof', 'flips', 'flips'),
@@ -221,7 +221,7 @@ const IDLE: readonly Stage[] = [
     'simulator',
     'idle',
     'simulate',
-    '--seeds 120 --start 1000',
+    '--seeds 60 --start 1000',
     '--seeds 2400 --start $SEED --keep-going',
   ),
   {

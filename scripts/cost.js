@@ -9,6 +9,8 @@ import { DIST, takeReports, withCountedCluster } from './put-path/cluster.js';
 
 const BASELINE = new URL('cost/baseline.json', import.meta.url);
 const GROWTH_MAX = 1.1;
+/** On a slow machine, timers add a few system calls to a burst. Without batches there would be many times as many. */
+const BURST_CALLS_GROWTH_MAX = 1.5;
 const BURSTS = 40;
 /** After a put, the commit index and the note in the log follow within this time. */
 const SETTLE_MS = 26;
@@ -109,7 +111,8 @@ function sum(numbers) {
 function judge(found, baseline) {
   for (const [what, count] of Object.entries(found)) {
     const ratio = count / baseline[what];
-    const holds = ratio > 0 && ratio <= GROWTH_MAX;
+    const isOfBurst = /100 x .*system calls/.test(what);
+    const holds = ratio > 0 && ratio <= (isOfBurst ? BURST_CALLS_GROWTH_MAX : GROWTH_MAX);
     console.log(
       `${what.padEnd(48)}${String(count).padStart(8)}  ${ratio.toFixed(2)} x${holds ? '' : '  FAILED'}`,
     );

@@ -214,7 +214,7 @@ const IDLE: readonly Stage[] = [
     'mutants',
     'idle',
     'mutants',
-    '--ci --start 1 --minutes 1 --workers 1',
+    '--ci --start 1 --minutes 1 --workers 1 --only half-is-a-quorum,renamed-before-sync,confirmed-write-done-again,everybody-let-in,partial-revision-left-open',
     '--ci --start $SEED --minutes 30',
   ),
   script(

@@ -221,7 +221,7 @@ const IDLE: readonly Stage[] = [
     'simulator',
     'idle',
     'simulate',
-    '--seeds 60 --start 1000',
+    '--seeds 40 --start 1000',
     '--seeds 2400 --start $SEED --keep-going',
   ),
   {

@@ -285,7 +285,7 @@ describe('the envelope', () => {
   test('the generated codec writes the same bytes', () => {
     fc.assert(
       fc.property(enveloped, (one) => {
-        const generated = SessionRequests.encode({ requests: [one] } as SessionRequests).finish();
+        const generated = REQUESTS_CODEC.encode({ requests: [one] }).finish();
         expect(encoded([one])).toEqual([Buffer.from(generated)]);
       }),
     );

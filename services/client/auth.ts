@@ -49,7 +49,7 @@ export class AuthCalls implements Auth {
   }
 
   addUser(user: string, password: string | null): Promise<void> {
-    return this.#change('add-user', { user, password: password ?? undefined });
+    return this.#change('add-user', { user, secret: secretOf(password) });
   }
 
   removeUser(user: string): Promise<void> {
@@ -57,7 +57,7 @@ export class AuthCalls implements Auth {
   }
 
   setPassword(user: string, password: string | null): Promise<void> {
-    return this.#change('set-password', { user, password: password ?? undefined });
+    return this.#change('set-password', { user, secret: secretOf(password) });
   }
 
   grantRole(user: string, role: string): Promise<void> {
@@ -87,7 +87,7 @@ export class AuthCalls implements Auth {
   }
 
   #view(secrets = false, kind: number = RequestKind.read): Promise<AuthViewResult> {
-    const value = { secrets };
+    const value = { secrets, purpose: '' };
     const payload = Operation.encode({ kind: { $case: 'authView', value } }).finish();
     return this.#calls.call(kind, payload, PLAIN_CALL, (done) => decoded(done.payload, 'authView'));
   }
@@ -97,4 +97,8 @@ export class AuthCalls implements Auth {
     const payload = Operation.encode({ kind: { $case: 'authChange', value } }).finish();
     return this.#calls.call(RequestKind.write, payload, PLAIN_CALL, () => undefined);
   }
+}
+
+function secretOf(password: string | null): AuthChangeRequest['secret'] {
+  return password === null ? undefined : { $case: 'password', value: password };
 }

@@ -157,7 +157,12 @@ test('the leader makes the token, and the log has neither it nor a password', ()
   const node = new Node();
   const token = node.logIn('root');
   expect(token).toBe('TOKEN1');
-  const value = { change: 'set-password', user: 'ada', role: '', password: 'SECRET' };
+  const value = {
+    change: 'set-password',
+    user: 'ada',
+    role: '',
+    secret: { $case: 'password', value: 'SECRET' } as const,
+  };
   node.ask(RequestKind.write, encoded({ $case: 'authChange', value }), token);
   expect(node.jobs).toMatchObject([{ kind: 'hash', password: 'SECRET' }]);
   node.finish(verifierOf('new'));
@@ -233,9 +238,9 @@ test('a client can neither write a login, nor store a hash that is invalid or to
     '!',
     verifierOf('a'),
   ]) {
-    write({ hashedPassword: hash });
+    write({ secret: { $case: 'hashedPassword', value: hash } });
   }
-  write({ password: 'ü'.repeat(37) });
+  write({ secret: { $case: 'password', value: 'ü'.repeat(37) } });
   expect(node.codes).toEqual(['malformed', ...Array<string>(7).fill('invalid')]);
   expect([node.jobs, node.handler.proposals.bodies]).toEqual([[], []]);
 });
@@ -277,7 +282,7 @@ test('a login that is used only at a follower lives until the timeout after its 
     leader.now = follower.now = now;
     if (now >= follower.handler.logins.deadline)
       follower.handler.logins.tick(follower.context, now);
-    const read = encoded({ $case: 'authView', value: { secrets: false } });
+    const read = encoded({ $case: 'authView', value: { secrets: false, purpose: '' } });
     if (now <= lastUse) follower.ask(RequestKind.staleRead, read, used);
     for (const report of follower.forwarded.splice(0))
       leader.handler.request(-3, report, context, now);
@@ -298,7 +303,12 @@ test('a busy leader hashes no password for a caller without the right to set it'
   const node = new Node();
   const token = node.logIn('ada');
   Object.assign(node.context, { unapplied: 1 });
-  const value = { change: 'add-user', user: 'eve', role: '', password: 'SECRET' };
+  const value = {
+    change: 'add-user',
+    user: 'eve',
+    role: '',
+    secret: { $case: 'password', value: 'SECRET' } as const,
+  };
   for (const each of [undefined, token]) {
     node.ask(RequestKind.write, encoded({ $case: 'authChange', value }), each);
   }

@@ -58,11 +58,14 @@ export const protobufPayloads: PayloadCodec = {
   },
   encodePosition({ revision, nextKey, messages, sent, counted, count }) {
     const wire = { revision, nextKey: bytes(nextKey), messages, sent, counted };
-    return encode(WirePosition, count === null ? wire : { ...wire, count });
+    return encode(
+      WirePosition,
+      count === null ? wire : { ...wire, total: { $case: 'count', value: count } },
+    );
   },
   decodePosition(position) {
-    const { nextKey, count = null, ...numbers } = decoded(WirePosition, position, 'a Position');
-    return { ...numbers, nextKey: byteString(nextKey), count };
+    const { nextKey, total, ...numbers } = decoded(WirePosition, position, 'a Position');
+    return { ...numbers, nextKey: byteString(nextKey), count: total?.value ?? null };
   },
   digest,
 };
@@ -135,7 +138,7 @@ function nonTransactionalOf({ kind }: WireOperation): Exclude<Payload, Operation
 }
 
 function authChangeOf(wire: AuthChangeRequest): AuthChange | NewPassword {
-  const { user, role, password, hashedPassword, permission } = wire;
+  const { user, role, secret, permission } = wire;
   const name = AUTH_CHANGES.find((each) => each === wire.change);
   if (name === undefined) {
     throw new MalformedPayload(
@@ -148,11 +151,11 @@ function authChangeOf(wire: AuthChangeRequest): AuthChange | NewPassword {
     change: name,
     user,
     role,
-    verifier: setsPassword && hashedPassword !== undefined ? verifierOf(hashedPassword) : '',
+    verifier: setsPassword && secret?.$case === 'hashedPassword' ? verifierOf(secret.value) : '',
     permission: permission === undefined ? null : permissionOf(permission),
   };
-  return setsPassword && password !== undefined
-    ? { kind: 'new-password', change, password }
+  return setsPassword && secret?.$case === 'password'
+    ? { kind: 'new-password', change, password: secret.value }
     : change;
 }
 
@@ -162,8 +165,8 @@ function verifierOf(hashedPassword: string): string {
 }
 
 function authQueryOf({ purpose, secrets }: AuthViewRequest): AuthQuery {
-  if (purpose === undefined || isPurpose(purpose)) {
-    return { kind: 'auth-view', purpose: purpose ?? null, secrets };
+  if (purpose === '' || isPurpose(purpose)) {
+    return { kind: 'auth-view', purpose: purpose === '' ? null : purpose, secrets };
   }
   throw new MalformedPayload(`the purpose ${shownKey(fromText(purpose))} is not known (kv.proto).`);
 }

@@ -70,7 +70,7 @@ export function authService(calls: UnaryCalls, facts: ClusterFacts): AuthServer 
     return { header: facts.header(result.servedBy, result.revision) };
   };
   const view: AuthDependencies['view'] = (ask) =>
-    ask(read({ $case: 'authView', value: { secrets: false } }, false), 'authView');
+    ask(read({ $case: 'authView', value: { secrets: false, purpose: '' } }, false), 'authView');
   const means = { calls, facts, change, view };
   return { ...loginCalls(means), ...userCalls(means), ...roleCalls(means) };
 }
@@ -102,7 +102,7 @@ function userCalls({ calls, facts, change, view }: AuthDependencies) {
     userAdd: calls.handler<AuthUserAddRequest, AuthUserAddResponse>(
       ({ name: user, options, ...given }, ask) => {
         // As in etcd, a new user may have the empty password.
-        const secret = options?.noPassword === true ? {} : (secretOf(given) ?? { password: '' });
+        const secret = options?.noPassword === true ? {} : (secretOf(given) ?? EMPTY_PASSWORD);
         return change(ask, 'add-user', { user, ...secret });
       },
       failureOf,
@@ -180,13 +180,17 @@ function roleCalls({ calls, facts, change, view }: AuthDependencies) {
   } satisfies Partial<AuthServer>;
 }
 
+const EMPTY_PASSWORD = { secret: { $case: 'password', value: '' } } as const;
+
 /** Null if both are empty. After such a change, no password is right, as in etcd. */
 function secretOf({
   password,
   hashedPassword,
 }: Omit<AuthUserChangePasswordRequest, 'name'>): Partial<AuthChangeRequest> | null {
-  if (password !== '') return { password };
-  return hashedPassword === '' ? null : { hashedPassword };
+  if (password !== '') return { secret: { $case: 'password', value: password } };
+  return hashedPassword === ''
+    ? null
+    : { secret: { $case: 'hashedPassword', value: hashedPassword } };
 }
 
 /** Why there are users and roles that the caller does not see; null if all were sent. */

@@ -329,13 +329,14 @@ export interface AuthChangeRequest {
   change: string;
   user: string;
   role: string;
-  /**
-   * For add-user and set-password: at most 72 bytes. Nodes keep only its bcrypt hash. If this and `hashed_password` are
-   * absent, the user can't log in with a password.
-   */
-  password?: string | undefined;
-  /** Instead of `password`, as in etcd: a bcrypt hash with a cost from 4 to 14, in base64. */
-  hashedPassword?: string | undefined;
+  /** For add-user and set-password; absent: the user can't log in with a password. */
+  secret?:
+    | //
+      /** At most 72 bytes. Nodes keep only its bcrypt hash. */
+      { $case: 'password'; value: string } //
+      /** As in etcd: a bcrypt hash with a cost from 4 to 14, in base64. */
+    | { $case: 'hashedPassword'; value: string }
+    | undefined;
   permission?: Permission | undefined;
 }
 
@@ -354,8 +355,8 @@ export interface LoginResult {
 }
 
 export interface AuthViewRequest {
-  /** Asks only whether the caller has the right for this (core/call/purposes.ts). The result then has no users and roles. */
-  purpose?: string | undefined;
+  /** If not empty, asks only whether the caller has the right for this (core/call/purposes.ts). The result then has no users and roles. */
+  purpose: string;
   /** For a backup: return the bcrypt hash of each password. Only for users with the role root. */
   secrets: boolean;
 }
@@ -424,7 +425,7 @@ export interface Position {
   sent: number;
   counted: number;
   /** The count of the whole range, if it was known from the beginning. */
-  count?: number | undefined;
+  total?: { $case: 'count'; value: number } | undefined;
 }
 
 /** The result of an operation. */
@@ -2743,14 +2744,7 @@ export const Permission: MessageFns<Permission> = {
 };
 
 function createBaseAuthChangeRequest(): AuthChangeRequest {
-  return {
-    change: '',
-    user: '',
-    role: '',
-    password: undefined,
-    hashedPassword: undefined,
-    permission: undefined,
-  };
+  return { change: '', user: '', role: '', secret: undefined, permission: undefined };
 }
 
 export const AuthChangeRequest: MessageFns<AuthChangeRequest> = {
@@ -2764,11 +2758,13 @@ export const AuthChangeRequest: MessageFns<AuthChangeRequest> = {
     if (message.role !== '') {
       writer.uint32(26).string(message.role);
     }
-    if (message.password !== undefined) {
-      writer.uint32(34).string(message.password);
-    }
-    if (message.hashedPassword !== undefined) {
-      writer.uint32(42).string(message.hashedPassword);
+    switch (message.secret?.$case) {
+      case 'password':
+        writer.uint32(34).string(message.secret.value);
+        break;
+      case 'hashedPassword':
+        writer.uint32(42).string(message.secret.value);
+        break;
     }
     if (message.permission !== undefined) {
       Permission.encode(message.permission, writer.uint32(58).fork()).join();
@@ -2818,7 +2814,7 @@ export const AuthChangeRequest: MessageFns<AuthChangeRequest> = {
               break;
             }
 
-            message.password = reader.string();
+            message.secret = { $case: 'password', value: reader.string() };
             continue;
           }
           case 5: {
@@ -2826,7 +2822,7 @@ export const AuthChangeRequest: MessageFns<AuthChangeRequest> = {
               break;
             }
 
-            message.hashedPassword = reader.string();
+            message.secret = { $case: 'hashedPassword', value: reader.string() };
             continue;
           }
           case 7: {
@@ -3000,12 +2996,12 @@ export const LoginResult: MessageFns<LoginResult> = {
 };
 
 function createBaseAuthViewRequest(): AuthViewRequest {
-  return { purpose: undefined, secrets: false };
+  return { purpose: '', secrets: false };
 }
 
 export const AuthViewRequest: MessageFns<AuthViewRequest> = {
   encode(message: AuthViewRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.purpose !== undefined) {
+    if (message.purpose !== '') {
       writer.uint32(10).string(message.purpose);
     }
     if (message.secrets !== false) {
@@ -3507,7 +3503,7 @@ function createBasePosition(): Position {
     messages: 0,
     sent: 0,
     counted: 0,
-    count: undefined,
+    total: undefined,
   };
 }
 
@@ -3528,8 +3524,10 @@ export const Position: MessageFns<Position> = {
     if (message.counted !== 0) {
       writer.uint32(40).uint64(message.counted);
     }
-    if (message.count !== undefined) {
-      writer.uint32(48).uint64(message.count);
+    switch (message.total?.$case) {
+      case 'count':
+        writer.uint32(48).uint64(message.total.value);
+        break;
     }
     return writer;
   },
@@ -3592,7 +3590,7 @@ export const Position: MessageFns<Position> = {
               break;
             }
 
-            message.count = longToNumber(reader.uint64());
+            message.total = { $case: 'count', value: longToNumber(reader.uint64()) };
             continue;
           }
         }

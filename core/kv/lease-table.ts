@@ -49,8 +49,6 @@ export class LeaseTable {
   readonly #keys = new Map<number, Set<ByteString>>();
   /** The lease of each attached key. So the deletion of a range only visits keys with a lease. */
   readonly #attached = new KeyIndex<number>();
-  /** Approximately how much memory the leases and their attachments take, in bytes. The same on all replicas. */
-  memory = 0;
 
   get size(): number {
     return this.#leases.size;
@@ -87,7 +85,6 @@ export class LeaseTable {
     this.#leases.set(lease, added);
     this.#ordered.push(added);
     if (keyOf(added) !== 0) this.#ofHolder.set(keyOf(added), this.countOf(added) + 1);
-    this.#measure();
   }
 
   /** Removes a lease. Its keys must be detached. */
@@ -96,7 +93,6 @@ export class LeaseTable {
     if (lease === undefined) return;
     this.#leases.delete(id);
     lease.ended = ++this.#ended;
-    this.#measure();
     const others = this.countOf(lease) - 1;
     if (others > 0) this.#ofHolder.set(keyOf(lease), others);
     else this.#ofHolder.delete(keyOf(lease));
@@ -110,7 +106,6 @@ export class LeaseTable {
     if (from !== 0) this.#detach(key, from);
     if (to === 0) this.#attached.delete(key);
     else this.#attached.set(key, to);
-    this.#measure();
     if (to === 0) return;
     const keys = this.#keys.get(to);
     if (keys === undefined) this.#keys.set(to, new Set([key]));
@@ -134,12 +129,12 @@ export class LeaseTable {
       this.#attached.delete(key);
       this.#detach(key, lease);
     }
-    this.#measure();
     return found.length;
   }
 
-  #measure(): void {
-    this.memory = this.#leases.size * MEMORY_OF_LEASE + this.#attached.size * MEMORY_OF_ATTACHMENT;
+  /** Approximately how much memory the leases and their attachments take, in bytes. The same on all replicas. */
+  get memory(): number {
+    return this.#leases.size * MEMORY_OF_LEASE + this.#attached.size * MEMORY_OF_ATTACHMENT;
   }
 
   #detach(key: ByteString, lease: number): void {

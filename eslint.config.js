@@ -4,28 +4,42 @@ import { defineConfig } from 'eslint/config';
 import tseslint from 'typescript-eslint';
 import { files as pureFiles, ignores as notPure } from './scripts/pure-files.cjs';
 
-// Names that would let the outside world into a pure room: a clock, chance, a timer, a promise, a
+// Names that would let the outside world into pure code: a clock, chance, a timer, a promise, a
 // process, or an order that depends on the host's language.
-const BANNED_IN_PURE_ROOMS = {
-  Date: 'A pure room has no clock: time comes in as `now`, in milliseconds.',
-  performance: 'A pure room has no clock: time comes in as `now`, in milliseconds.',
-  setTimeout: 'A pure room has no timers: say the next `deadline()` and wait for a tick.',
-  setInterval: 'A pure room has no timers: say the next `deadline()` and wait for a tick.',
-  setImmediate: 'A pure room has no timers: do it now, or say a `deadline()`.',
-  queueMicrotask: 'A pure room is driven by events alone: do it now, or say a `deadline()`.',
-  Promise: 'A pure room is driven by events alone: report completion as an event.',
-  process: 'A pure room does not know the process it runs in: hand the value in.',
-  Buffer: 'A pure room has Uint8Array alone, so that it runs in a browser.',
-  console: 'A pure room reports through its ports.',
-  crypto: 'A pure room draws numbers from the seeded generator in its state.',
-  fetch: 'A pure room does no I/O: use its ports.',
+const BANNED_IN_PURE_CODE = {
+  Date: 'Pure code has no clock: time comes in as `now`, in milliseconds.',
+  performance: 'Pure code has no clock: time comes in as `now`, in milliseconds.',
+  setTimeout: 'Pure code has no timers: say the next `deadline()` and wait for a tick.',
+  setInterval: 'Pure code has no timers: say the next `deadline()` and wait for a tick.',
+  setImmediate: 'Pure code has no timers: do it now, or say a `deadline()`.',
+  queueMicrotask: 'Pure code is driven by events alone: do it now, or say a `deadline()`.',
+  Promise: 'Pure code is driven by events alone: report completion as an event.',
+  process: 'Pure code does not know the process it runs in: hand the value in.',
+  Buffer: 'Pure code has Uint8Array alone, so that it runs in a browser.',
+  console: 'Pure code reports through its ports.',
+  crypto: 'Pure code draws numbers from the seeded generator in its state.',
+  fetch: 'Pure code does no I/O: use its ports.',
   Intl: 'Depends on the language of the host; replicas would differ.',
   WeakRef: 'Depends on the garbage collector; replicas would differ.',
   FinalizationRegistry: 'Depends on the garbage collector; replicas would differ.',
   globalThis: 'A way around every other rule of pure code.',
 };
 
-const pureSyntax = (selector, message) => ({ selector, message });
+const banned = (selector, message) => ({ selector, message });
+
+const BANNED_EVERYWHERE = [
+  banned('TSEnumDeclaration', 'Use a union of string literals.'),
+  banned(
+    'ObjectExpression > SpreadElement > ObjectExpression',
+    'Write the properties directly: the compiler does not check the names in a spread.',
+  ),
+];
+
+// These limits only catch what has clearly outgrown its concept. Most files are below 300 lines.
+const SIZE_LIMITS = {
+  'max-lines': ['error', { max: 600, skipBlankLines: true, skipComments: true }],
+  'max-lines-per-function': ['error', { max: 120, skipBlankLines: true, skipComments: true }],
+};
 
 const OURS = {
   '@typescript-eslint/consistent-type-imports': 'error',
@@ -51,13 +65,8 @@ const OURS = {
   'no-console': 'off',
   'prefer-const': 'error',
   'no-var': 'error',
-  'no-restricted-syntax': [
-    'error',
-    pureSyntax('TSEnumDeclaration', 'Use a union of string literals: enums are neither.'),
-  ],
-  // At 400 lines, or a function of 70, a concept is missing: find it.
-  'max-lines': ['error', { max: 400, skipBlankLines: true, skipComments: true }],
-  'max-lines-per-function': ['error', { max: 70, skipBlankLines: true, skipComments: true }],
+  'no-restricted-syntax': ['error', ...BANNED_EVERYWHERE],
+  ...SIZE_LIMITS,
 };
 
 export default defineConfig(
@@ -91,11 +100,7 @@ export default defineConfig(
     languageOptions: {
       parserOptions: { project: './dashboard/tsconfig.json', tsconfigRootDir: import.meta.dirname },
     },
-    rules: {
-      ...OURS,
-      // A component is one expression, and its size is the picture's.
-      'max-lines-per-function': ['error', { max: 90, skipBlankLines: true, skipComments: true }],
-    },
+    rules: OURS,
   },
   {
     // A `describe` holds a whole file's tests, and a test reads as a story.
@@ -108,28 +113,25 @@ export default defineConfig(
     rules: {
       'no-restricted-globals': [
         'error',
-        ...Object.entries(BANNED_IN_PURE_ROOMS).map(([name, message]) => ({ name, message })),
+        ...Object.entries(BANNED_IN_PURE_CODE).map(([name, message]) => ({ name, message })),
       ],
       'no-restricted-properties': [
         'error',
-        { object: 'Math', property: 'random', message: BANNED_IN_PURE_ROOMS.crypto },
-        { property: 'localeCompare', message: `${BANNED_IN_PURE_ROOMS.Intl} Compare with <.` },
-        { property: 'toLocaleString', message: BANNED_IN_PURE_ROOMS.Intl },
+        { object: 'Math', property: 'random', message: BANNED_IN_PURE_CODE.crypto },
+        { property: 'localeCompare', message: `${BANNED_IN_PURE_CODE.Intl} Compare with <.` },
+        { property: 'toLocaleString', message: BANNED_IN_PURE_CODE.Intl },
       ],
       'no-restricted-syntax': [
         'error',
-        pureSyntax('TSEnumDeclaration', 'Use a union of string literals: enums are neither.'),
-        pureSyntax(':function[async=true]', BANNED_IN_PURE_ROOMS.Promise),
-        pureSyntax('AwaitExpression', BANNED_IN_PURE_ROOMS.Promise),
-        pureSyntax('ForOfStatement[await=true]', BANNED_IN_PURE_ROOMS.Promise),
-        pureSyntax('ImportExpression', 'A pure room is loaded whole: import at the top.'),
-        pureSyntax(
-          'ImportDeclaration[source.value=/^node:/]',
-          'A pure room does no I/O: use its ports.',
-        ),
-        pureSyntax(
+        ...BANNED_EVERYWHERE,
+        banned(':function[async=true]', BANNED_IN_PURE_CODE.Promise),
+        banned('AwaitExpression', BANNED_IN_PURE_CODE.Promise),
+        banned('ForOfStatement[await=true]', BANNED_IN_PURE_CODE.Promise),
+        banned('ImportExpression', 'Pure code is loaded whole: import at the top.'),
+        banned('ImportDeclaration[source.value=/^node:/]', 'Pure code does no I/O: use its ports.'),
+        banned(
           'TSTypeReference[typeName.name=/^(Promise|PromiseLike|Buffer|Date)$/]',
-          'Not even its type belongs into a pure room.',
+          'Not even its type belongs into pure code.',
         ),
       ],
     },
@@ -141,8 +143,8 @@ export default defineConfig(
       'prefer-const': 'error',
       'no-var': 'error',
       'no-unused-vars': 'error',
-      'max-lines': ['error', { max: 400, skipBlankLines: true, skipComments: true }],
-      'max-lines-per-function': ['error', { max: 70, skipBlankLines: true, skipComments: true }],
+      'no-restricted-syntax': ['error', ...BANNED_EVERYWHERE],
+      ...SIZE_LIMITS,
     },
   },
 );

@@ -18,7 +18,11 @@ process.chdir(root);
 
 const { version, license, engines } = JSON.parse(readFileSync('package.json', 'utf8'));
 const manifest = {
-  ...{ name: 'relevo-server', version, license, type: 'module', engines },
+  name: 'relevo-server',
+  version,
+  license,
+  type: 'module',
+  engines,
   bin: {
     'relevo-node': 'lib/bin/relevo-node.mjs',
     'relevo-proxy': 'lib/bin/proxy.mjs',

@@ -24,7 +24,11 @@ const types = (ending) => ({
   default: `./lib/index${ending.slice(0, -2)}js`,
 });
 const manifest = {
-  ...{ name: 'relevo', version, license, engines, type: 'module' },
+  name: 'relevo',
+  version,
+  license,
+  engines,
+  type: 'module',
   description:
     'The client of Relevo, a replicated key-value store whose failover its clients do not notice',
   keywords: ['key-value', 'raft', 'consensus', 'distributed', 'grpc'],

@@ -42,8 +42,12 @@ function installIfNeeded(needsDev) {
   const result = spawnSync(
     'npm',
     [
-      ...['install', withDev ? '--include=dev' : '--omit=dev'],
-      ...['--no-save', '--no-audit', '--no-fund', '--loglevel=error'],
+      'install',
+      withDev ? '--include=dev' : '--omit=dev',
+      '--no-save',
+      '--no-audit',
+      '--no-fund',
+      '--loglevel=error',
     ],
     {
       stdio: ['ignore', 'ignore', 'inherit'],

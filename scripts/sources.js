@@ -9,8 +9,11 @@ const ofThePage = ['dashboard', 'simulator/scenarios', 'testing/mutants/kept'];
 
 /** The bundles contain packages, so the lock file counts too. */
 const ofTheBuild = [
-  ...['scripts/build.js', 'scripts/programs.js', 'scripts/artefact/bundle.js'],
-  ...['package.json', 'package-lock.json'],
+  'scripts/build.js',
+  'scripts/programs.js',
+  'scripts/artefact/bundle.js',
+  'package.json',
+  'package-lock.json',
 ];
 
 function filesIn(folder) {

@@ -2,8 +2,15 @@ import { emptyReply, NO_BYTES, Outcome, RequestKind, type Request } from './fram
 import { CONNECTIONS_OF_ADDRESS, OpenSessions, SessionOwner } from './open-sessions.js';
 
 const request = (kind: number, id: number, session = 0): Request => ({
-  ...{ kind, id, session, sequence: 0, lowestAwaited: 0 },
-  ...{ timeoutMs: 0, minRevision: 0, payload: NO_BYTES, credit: 0 },
+  kind,
+  id,
+  session,
+  sequence: 0,
+  lowestAwaited: 0,
+  timeoutMs: 0,
+  minRevision: 0,
+  payload: NO_BYTES,
+  credit: 0,
 });
 const open = (id: number): Request => request(RequestKind.openSession, id);
 const opened = (id: number, session: number) => ({ ...emptyReply(id, Outcome.ok), session });

@@ -7,7 +7,10 @@ import {
 } from './versions.js';
 
 const said = (protocolMin: number, protocolMax: number, formatMax = 0) => ({
-  ...{ release: '', protocolMin, protocolMax, formatMax },
+  release: '',
+  protocolMin,
+  protocolMax,
+  formatMax,
 });
 
 test.each([

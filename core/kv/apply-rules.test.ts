@@ -5,7 +5,9 @@ import { put, storeFrom } from './testing/driver.js';
 const write = (value: string): string =>
   encodeCommand({
     kind: 'write',
-    ...{ session: 0, sequence: 0, lowestAwaited: 0 },
+    session: 0,
+    sequence: 0,
+    lowestAwaited: 0,
     operation: put('a', value),
   });
 

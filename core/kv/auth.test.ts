@@ -66,13 +66,26 @@ class State {
 }
 
 const put = (key: string, returnPrevious = false): Operation => ({
-  ...{ kind: 'put', key, value: '1', lease: 0, returnPrevious },
+  kind: 'put',
+  key,
+  value: '1',
+  lease: 0,
+  returnPrevious,
 });
 const range = (key: string, end: string | null = null): Operation => ({
-  ...{ kind: 'range', key, end, limit: 0, revision: 0, keysOnly: false, countOnly: false },
+  kind: 'range',
+  key,
+  end,
+  limit: 0,
+  revision: 0,
+  keysOnly: false,
+  countOnly: false,
 });
 const remove = (key: string, end: string | null = null): Operation => ({
-  ...{ kind: 'delete', key, end, returnPrevious: false },
+  kind: 'delete',
+  key,
+  end,
+  returnPrevious: false,
 });
 const txn = (success: Operation[], failure: Operation[] = []): Operation => {
   return { kind: 'txn', compares: [], success, failure };

@@ -50,7 +50,9 @@ const GOLDEN: readonly (readonly [Command, string])[] = [
   [
     {
       kind: 'write',
-      ...{ session: 7, sequence: 2, lowestAwaited: 1 },
+      session: 7,
+      sequence: 2,
+      lowestAwaited: 1,
       operation: { kind: 'compact', revision: 100 },
     },
     '"compact":{"revision":100},"session":7,"seq":2,"low":1',
@@ -58,7 +60,9 @@ const GOLDEN: readonly (readonly [Command, string])[] = [
   [
     {
       kind: 'write',
-      ...{ session: 0, sequence: 0, lowestAwaited: 0 },
+      session: 0,
+      sequence: 0,
+      lowestAwaited: 0,
       operation: { kind: 'put', key: 'a', value: null, lease: 5, returnPrevious: false },
     },
     '"put":{"key":"a","keep-value":true,"lease":5}',
@@ -139,7 +143,11 @@ describe('applying any text', () => {
     )
     .map(([numbers, mutations]) => {
       const around = {
-        ...{ revision: 5, compacted: 1, appliedIndex: 9, sessions: [1], sequence: 4 },
+        revision: 5,
+        compacted: 1,
+        appliedIndex: 9,
+        sessions: [1],
+        sequence: 4,
         leases: [{ lease: 8, granted: 8 }],
       };
       const text = encodeCommand(someCommand(new Choices(numbers), around));

@@ -142,7 +142,10 @@ describe('trap 3: answers of a range', () => {
 
 describe('trap 4: transactions', () => {
   const is = (key: string, value: string): Compare => ({
-    ...{ key, end: null, target: 'value', result: 'equal' },
+    key,
+    end: null,
+    target: 'value',
+    result: 'equal',
     value,
   });
 
@@ -208,7 +211,10 @@ describe('trap 4: transactions', () => {
   test('a compare of a range has to hold for every key in it', () => {
     const driver = filled('a', 'b');
     const created = (number: number): Compare => ({
-      ...{ key: 'a', end: '\0', target: 'create', result: 'less' },
+      key: 'a',
+      end: '\0',
+      target: 'create',
+      result: 'less',
       number,
     });
     expect(driver.read(txn([created(4)], []))).toMatchObject({ succeeded: true });

@@ -80,7 +80,9 @@ describe('the store, compared with a dumb one', () => {
         }
         expect(store.sessions()).toEqual(
           [...dumb.sessions].map(([session, { opened, lastActivity }]) => ({
-            ...{ session, opened, lastActivity },
+            session,
+            opened,
+            lastActivity,
           })),
         );
         expect(store.leases()).toEqual(
@@ -100,10 +102,24 @@ describe('the store, compared with a dumb one', () => {
     seen.delete('gone');
     expect([...seen].sort()).toEqual(
       [
-        ...['already-answered', 'compact', 'delete', 'done', 'duplicate-key', 'grant', 'invalid'],
-        ...['key-not-found', 'lease-exists', 'lease-not-found', 'revoke'],
-        ...['put', 'range', 'revision-compacted', 'revision-in-future'],
-        ...['session-expired', 'session-opened', 'txn'],
+        'already-answered',
+        'compact',
+        'delete',
+        'done',
+        'duplicate-key',
+        'grant',
+        'invalid',
+        'key-not-found',
+        'lease-exists',
+        'lease-not-found',
+        'revoke',
+        'put',
+        'range',
+        'revision-compacted',
+        'revision-in-future',
+        'session-expired',
+        'session-opened',
+        'txn',
       ].sort(),
     );
   });
@@ -149,7 +165,11 @@ describe('the store, compared with a dumb one', () => {
       fc.property(fc.array(fc.nat(1 << 20), { maxLength: 60 }), (numbers) => {
         const sessions = [3, 8];
         const around = {
-          ...{ revision: 9, compacted: 4, appliedIndex: 30, sessions, sequence: 31 },
+          revision: 9,
+          compacted: 4,
+          appliedIndex: 30,
+          sessions,
+          sequence: 31,
           leases: [{ lease: 12, granted: 12 }],
         };
         const command = someCommand(new Choices(numbers), around);

@@ -123,8 +123,14 @@ function startOf(keyspace: Keyspace, range: Range, asOf: number): Position {
   if (progress !== undefined) {
     const { revision, messages: parts, nextKey, sent, counted, count } = progress;
     return {
-      ...{ range, revision, compacted: asOf, parts },
-      ...{ from: nextKey, shown: sent, count: counted, countAhead: count },
+      range,
+      revision,
+      compacted: asOf,
+      parts,
+      from: nextKey,
+      shown: sent,
+      count: counted,
+      countAhead: count,
     };
   }
   const { revision } = keyspace;

@@ -145,8 +145,10 @@ export class SnapshotCursor {
     const { sessions, leases, auth, members } = this.#state;
     return headLine({
       ...this.#state,
-      ...{ sessions: sessions.size, leases: leases.size },
-      ...{ auth: authLineCount(auth), members: members.length },
+      sessions: sessions.size,
+      leases: leases.size,
+      auth: authLineCount(auth),
+      members: members.length,
     });
   }
 

@@ -468,8 +468,13 @@ export class Store {
     const { revision, compacted, size: keys } = keyspace;
     const marked = {
       epoch,
-      ...{ revision, compacted, keys, formatLevel: this.#formatLevel },
-      ...{ sessions: sessions.view(), leases: leases.view(), auth: auth.contents() },
+      revision,
+      compacted,
+      keys,
+      formatLevel: this.#formatLevel,
+      sessions: sessions.view(),
+      leases: leases.view(),
+      auth: auth.contents(),
       members: [...this.#members].sort(([a], [b]) => a - b),
     };
     const cursor = new SnapshotCursor(keyspace, marked, this.#forgetCursor);

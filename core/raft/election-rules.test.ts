@@ -221,10 +221,7 @@ describe('rule 8: a higher term ends every role', () => {
     ['append-reply', { type: 'append-reply', success: true, matchIndex: logIndex(0) }],
     ['heartbeat-reply', { type: 'heartbeat-reply', round: 0, matchIndex: logIndex(0) }],
     ['vote-reply', { type: 'vote-reply', granted: false }],
-    [
-      'snapshot-reply',
-      { type: 'snapshot-reply', ...{ index: logIndex(1), offset: 0, installed: false } },
-    ],
+    ['snapshot-reply', { type: 'snapshot-reply', index: logIndex(1), offset: 0, installed: false }],
     ['read-index-request', { type: 'read-index-request', id: 1 }],
   ] as const)('rule 8: a leader steps down at a %s of a higher term', (_, message) => {
     const node = new Solo().elect(2);

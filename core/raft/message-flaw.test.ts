@@ -75,7 +75,11 @@ function withNumber<Value>(value: Value, [name, ...rest]: Path, number: number):
 
 /** No peer can have meant them; a term that is so late leaves too few after it. */
 const outOfRange = (path: Path): number[] => [
-  ...[-1, 0.5, 2 ** 53, NaN, Infinity],
+  -1,
+  0.5,
+  2 ** 53,
+  NaN,
+  Infinity,
   ...(/term$/i.test(path.at(-1) ?? '') ? [2 ** 52 + 1] : []),
 ];
 

@@ -63,7 +63,9 @@ test('what goes in comes out, and every line of it is text', () => {
 test("a node's own data file is a backup too", () => {
   const at = { index: 9, term: 2, chain: 77 };
   const header = snapshotHeader({
-    ...{ clusterId: 'c0ffee', at, membership: { voters: [], learners: [] } },
+    clusterId: 'c0ffee',
+    at,
+    membership: { voters: [], learners: [] },
   });
   const body = Buffer.concat([header, ...LINES.map((line) => Buffer.from(`${line}\n`))]);
   const footer = footerOf(LINES.length, crc32c(body, 0, body.length, 0));

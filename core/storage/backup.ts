@@ -55,8 +55,11 @@ export function* restoreDirectory(
   const { clusterId } = whose;
   const membership = { voters: voters.map(nodeId), learners: [] };
   const identity = {
-    ...{ ...whose, format: FORMAT, nodeId: nodeId(whose.nodeId) },
-    ...{ voters: membership.voters, askedToLead: false },
+    ...whose,
+    format: FORMAT,
+    nodeId: nodeId(whose.nodeId),
+    voters: membership.voters,
+    askedToLead: false,
   };
   const snapshot = snapshotHeader({ clusterId, at: BASE, membership });
   const vote: Vote = { term: term(BASE.term), votedFor: null };

@@ -81,9 +81,14 @@ test('rule 23: what was cut while it was being written is not reported, even if 
   expect(disk.ops()).toEqual([
     'log append-sync',
     // The cut is announced, done, and over before the first new byte.
-    ...['log write-file', 'log sync', 'log rename', 'log sync-directory'],
-    ...['log truncate', 'log sync'],
-    ...['log remove', 'log sync-directory'],
+    'log write-file',
+    'log sync',
+    'log rename',
+    'log sync-directory',
+    'log truncate',
+    'log sync',
+    'log remove',
+    'log sync-directory',
     'log append-sync',
   ]);
   expect(disk.complete(9)).toEqual([{ type: 'log-durable', last: { index: 3, term: 2 } }]);

@@ -284,8 +284,14 @@ test('a proxy and a client have settings of their own, and refuse unknown flags 
   expect(
     loadClientConfig(['--timeout', '5s'], { RELEVO_ENDPOINTS: 'localhost:1, [::1]:2' }, directory),
   ).toEqual({
-    ...{ endpoints: ['localhost:1', '[::1]:2'], timeoutMs: 5000, consistency: 'linearizable' },
-    ...{ tlsDirectory: null, plaintext: 'loopback', clusterId: null, silence: null, user: null },
+    endpoints: ['localhost:1', '[::1]:2'],
+    timeoutMs: 5000,
+    consistency: 'linearizable',
+    tlsDirectory: null,
+    plaintext: 'loopback',
+    clusterId: null,
+    silence: null,
+    user: null,
     isTimeoutGiven: true,
   });
   expect(problemsOf(() => loadClientConfig(['--endpoints', 'a'], {}, directory))).toHaveLength(1);
@@ -397,12 +403,17 @@ test('--help lists every flag, and is not an unknown flag', () => {
 describe('variables that a container platform sets for a service with the name of a setting', () => {
   const CLUSTER_IP = 'tcp://10.96.0.7:2379';
   const links = {
-    ...{ PROXY_PORT: CLUSTER_IP, PROXY_PORT_2379_TCP: CLUSTER_IP, PROXY_SERVICE_HOST: '10.96.0.7' },
-    ...{ PROXY_HTTP_PORT: 'udp://10.96.0.8:80', HTTP_PORT: CLUSTER_IP, PEER_PORT: CLUSTER_IP },
+    PROXY_PORT: CLUSTER_IP,
+    PROXY_PORT_2379_TCP: CLUSTER_IP,
+    PROXY_SERVICE_HOST: '10.96.0.7',
+    PROXY_HTTP_PORT: 'udp://10.96.0.8:80',
+    HTTP_PORT: CLUSTER_IP,
+    PEER_PORT: CLUSTER_IP,
     // Of a service `relevo-proxy`.
-    ...{ RELEVO_PROXY_PORT: CLUSTER_IP },
+    RELEVO_PROXY_PORT: CLUSTER_IP,
     // Docker's links.
-    ...{ PROXY_NAME: '/web/proxy', NODE_NAME: '/web/node' },
+    PROXY_NAME: '/web/proxy',
+    NODE_NAME: '/web/node',
   };
 
   test('are ignored, with a remark', () => {

@@ -36,8 +36,10 @@ describe('a client without an endpoint', () => {
     const takeBack = noteRunning(data, running);
     const { endpoints, clusterId, tlsDirectory, silence } = client();
     expect({ endpoints, clusterId, tlsDirectory, silence }).toEqual({
-      ...{ endpoints: ['127.0.0.1:2380'], clusterId: 'c0ffee' },
-      ...{ tlsDirectory: '/certificates', silence: null },
+      endpoints: ['127.0.0.1:2380'],
+      clusterId: 'c0ffee',
+      tlsDirectory: '/certificates',
+      silence: null,
     });
     takeBack();
     expect(existsSync(data)).toBe(false);

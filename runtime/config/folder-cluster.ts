@@ -109,7 +109,10 @@ function savedCluster(dataFolder: string): ReadonlyMap<string, string> | null {
   const { host, nodes: list = [] } = saved;
   if (!isFilledList(list)) return null;
   const nodes = list.map(({ id, port, peerPort = port + PEER_PORT_OFFSET }) => ({
-    ...{ id, host, port, peerPort },
+    id,
+    host,
+    port,
+    peerPort,
   }));
   return new Map([
     ['NODES', nodeListText(nodes)],

@@ -23,11 +23,21 @@ const READ = {
 
 /** Settings that must differ between processes, or are not for a cluster of Relevo. `npm start` chooses them. */
 export const CHOSEN_FOR_EACH: readonly string[] = [
-  ...[NODE_SETTINGS.nodeId, NODE_SETTINGS.name, NODE_SETTINGS.clusterState, NODE_SETTINGS.host],
-  ...[NODE_SETTINGS.port, NODE_SETTINGS.peerPort, NODE_SETTINGS.httpPort],
-  ...[NODE_SETTINGS.dataDirectory, NODE_SETTINGS.tlsDirectory, NODE_SETTINGS.logFormat],
-  ...[PROXY_SETTINGS.name, PROXY_SETTINGS.pageToken, PROXY_SETTINGS.control],
-  ...[PROXY_SETTINGS.supervisorSocket, PROXY_SETTINGS.endpoints],
+  NODE_SETTINGS.nodeId,
+  NODE_SETTINGS.name,
+  NODE_SETTINGS.clusterState,
+  NODE_SETTINGS.host,
+  NODE_SETTINGS.port,
+  NODE_SETTINGS.peerPort,
+  NODE_SETTINGS.httpPort,
+  NODE_SETTINGS.dataDirectory,
+  NODE_SETTINGS.tlsDirectory,
+  NODE_SETTINGS.logFormat,
+  PROXY_SETTINGS.name,
+  PROXY_SETTINGS.pageToken,
+  PROXY_SETTINGS.control,
+  PROXY_SETTINGS.supervisorSocket,
+  PROXY_SETTINGS.endpoints,
   ...Object.values(BACKEND_SETTINGS),
 ].map(({ name }) => name);
 

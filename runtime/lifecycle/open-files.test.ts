@@ -30,7 +30,8 @@ test('a limit that is high enough changes nothing', () => {
 test('a limit of 1,024 is warned of, with what it comes to and the remedy', () => {
   const { clients, warning } = shareOpenFiles({ ...ASKED, peers: NO_CONNECTIONS }, 1_024);
   expect(clients).toEqual({
-    ...{ connectionsMax: 735, connectionsPerAddressMax: 367 },
+    connectionsMax: 735,
+    connectionsPerAddressMax: 367,
     isCapped: true,
   });
   expect(warning).toMatch(

@@ -10,26 +10,31 @@ import {
 import { Outcome } from '../../core/call/frames.js';
 
 const CODES = [
-  ...[
-    'no-leader',
-    'not-leader',
-    'overloaded',
-    'timeout',
-    'stopping',
-    'disk-full',
-    'leader-changed',
-  ],
-  ...['connection-lost', 'too-large', 'malformed', 'unknown-kind', 'wrong-cluster', 'no-follower'],
-  ...['session-expired', 'session-full', 'already-answered', 'duplicate-key'],
-  ...[
-    'revision-compacted',
-    'revision-in-future',
-    'lease-not-found',
-    'invalid',
-    'cancelled',
-    'closed',
-  ],
-  ...['of-a-later-version', 'constructor'],
+  'no-leader',
+  'not-leader',
+  'overloaded',
+  'timeout',
+  'stopping',
+  'disk-full',
+  'leader-changed',
+  'connection-lost',
+  'too-large',
+  'malformed',
+  'unknown-kind',
+  'wrong-cluster',
+  'no-follower',
+  'session-expired',
+  'session-full',
+  'already-answered',
+  'duplicate-key',
+  'revision-compacted',
+  'revision-in-future',
+  'lease-not-found',
+  'invalid',
+  'cancelled',
+  'closed',
+  'of-a-later-version',
+  'constructor',
 ];
 
 test.each(CODES)('%s: UNAVAILABLE is for what was not done, and for nothing else', (code) => {
@@ -77,8 +82,12 @@ test('the trailers say outcome, code and the id for a safe repeat', () => {
 test('outcomes have words; one that nobody knows is unknown', () => {
   const all = [Outcome.ok, Outcome.notDone, Outcome.refused, Outcome.unknown, 0, 99];
   expect(all.map(outcomeWord)).toEqual([
-    ...['ok', 'not-done', 'refused'],
-    ...['unknown', 'unknown', 'unknown'],
+    'ok',
+    'not-done',
+    'refused',
+    'unknown',
+    'unknown',
+    'unknown',
   ]);
 });
 

@@ -55,7 +55,9 @@ function healthOf(nodes: readonly NodeView[], leadership: Leadership | null): Cl
   const votersCounted = Math.min(voters, nodes.filter(({ counts }) => counts).length);
   const serves = leadership !== null && votersCounted >= majority;
   return {
-    ...{ serves, voters, votersCounted },
+    serves,
+    voters,
+    votersCounted,
     failuresTolerated: serves ? votersCounted - majority : 0,
     ...(nodes.some((node) => difference(node) !== null) && { statesDiffer: true }),
   };

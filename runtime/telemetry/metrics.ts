@@ -122,7 +122,10 @@ export class Metrics {
   ): void {
     const registers = [this.registry];
     const metric: Counter | Gauge = new Kind({
-      ...{ name, help, labelNames: [...labelNames], registers },
+      name,
+      help,
+      labelNames: [...labelNames],
+      registers,
       collect() {
         metric.reset();
         const found = read();

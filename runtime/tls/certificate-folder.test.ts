@@ -37,14 +37,26 @@ const own = (path: string): X509Certificate =>
 test('each process gets exactly the files that it needs, and keys are for their owner alone', async () => {
   await ensure([ADA, P1, ME]);
   expect(readdirSync(join(directory, 'nodes/ada')).sort()).toEqual([
-    ...['client-ca.pem', 'client.key', 'client.pem', 'peer-ca.pem', 'peer.key', 'peer.pem'],
-    ...['server.key', 'server.pem'],
+    'client-ca.pem',
+    'client.key',
+    'client.pem',
+    'peer-ca.pem',
+    'peer.key',
+    'peer.pem',
+    'server.key',
+    'server.pem',
   ]);
   expect(readdirSync(join(directory, 'proxies/p1')).sort()).toEqual([
-    ...['client-ca.pem', 'client.key', 'client.pem', 'server.key', 'server.pem'],
+    'client-ca.pem',
+    'client.key',
+    'client.pem',
+    'server.key',
+    'server.pem',
   ]);
   expect(readdirSync(join(directory, 'clients/me')).sort()).toEqual([
-    ...['client-ca.pem', 'client.key', 'client.pem'],
+    'client-ca.pem',
+    'client.key',
+    'client.pem',
   ]);
   expect(statSync(join(directory, 'clients/me/client.key')).mode & 0o077).toBe(0);
 });

@@ -41,7 +41,8 @@ export function certificateNames(certificate: X509Certificate): CertificateNames
   const isProxy = urisIn(subjectAltName).includes(`URI:${PROXY_URI}`);
   const name: unknown = certificate.toLegacyObject().subject.CN;
   return {
-    ...{ nodeId, isService: nodeId !== null || isProxy },
+    nodeId,
+    isService: nodeId !== null || isProxy,
     name: typeof name === 'string' ? name : '',
   };
 }

@@ -48,13 +48,19 @@ export async function bundledClient(external) {
   const from = 'dist/services/client/package';
   const modules = await build({
     ...OPTIONS,
-    ...{ external, outdir: 'lib', splitting: true, format: 'esm', chunkNames: 'shared-[hash]' },
+    external,
+    outdir: 'lib',
+    splitting: true,
+    format: 'esm',
+    chunkNames: 'shared-[hash]',
     entryPoints: { index: `${from}/index.js`, relevo: `${from}/main.js` },
     banner: { js: COMMONJS },
   });
   const common = await build({
     ...OPTIONS,
-    ...{ external, outfile: 'lib/index.cjs', format: 'cjs' },
+    external,
+    outfile: 'lib/index.cjs',
+    format: 'cjs',
     entryPoints: [`${from}/index.js`],
   });
   return [

@@ -25,11 +25,15 @@ export class AuthCalls implements Auth {
     const kind = consistency === 'stale' ? RequestKind.staleRead : RequestKind.read;
     const { enabled, revision, all, users, roles } = await this.#view(secrets, kind);
     return {
-      ...{ enabled, revision, all, users },
+      enabled,
+      revision,
+      all,
+      users,
       roles: roles.map(({ name, permissions }) => ({
         name,
         permissions: permissions.map(({ key, rangeEnd, read, write }) => ({
-          ...{ key, end: rangeEnd.length === 0 ? null : rangeEnd },
+          key,
+          end: rangeEnd.length === 0 ? null : rangeEnd,
           access: read && write ? 'read-write' : read ? 'read' : 'write',
         })),
       })),

@@ -5,8 +5,14 @@ import { Calls, PLAIN_CALL, type MessageReader } from './calls.js';
 import type { LinkEvents } from './transport.js';
 
 const WELCOME = {
-  ...{ protocol: 1, clusterId: 'c', name: 'p', nodeId: 0, requestsMax: 0, bytesMax: 0 },
-  ...{ sessionTimeoutMs: 60_000, release: '' },
+  protocol: 1,
+  clusterId: 'c',
+  name: 'p',
+  nodeId: 0,
+  requestsMax: 0,
+  bytesMax: 0,
+  sessionTimeoutMs: 60_000,
+  release: '',
 };
 
 /** Asks, and gets two messages and the result at once. */

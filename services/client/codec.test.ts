@@ -109,7 +109,11 @@ test('whatever the bytes of an answer are, they are read or refused by name', ()
 
 test('parts of a long range come out as one, in order', () => {
   const one = (text: string) => ({
-    ...{ key: bytes(text), value: bytes(''), createRevision: 1, modRevision: 1, version: 1 },
+    key: bytes(text),
+    value: bytes(''),
+    createRevision: 1,
+    modRevision: 1,
+    version: 1,
     lease: 0,
   });
   const part = (text: string) =>
@@ -128,10 +132,17 @@ test('R54 R57 text is there for what is text, and bytes for everything', () => {
       done({
         $case: 'range',
         value: {
-          ...{ revision: 1, more: false, count: 1, readGone: false },
+          revision: 1,
+          more: false,
+          count: 1,
+          readGone: false,
           pairs: [
             {
-              ...{ key: bytes('ключ'), value, createRevision: 1, modRevision: 1, version: 1 },
+              key: bytes('ключ'),
+              value,
+              createRevision: 1,
+              modRevision: 1,
+              version: 1,
               lease: 0,
             },
           ],

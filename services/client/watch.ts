@@ -84,8 +84,11 @@ function encodeWatch(selector: KeySelector, options: WatchOptions): Uint8Array {
     throw new TypeError(`a watch begins with a revision, a whole number from 0 on, not ${from}`);
   }
   const value = {
-    ...{ ...wireRange(selector), from, previous },
-    ...{ withoutPuts: only === 'deletes', withoutDeletes: only === 'puts' },
+    ...wireRange(selector),
+    from,
+    previous,
+    withoutPuts: only === 'deletes',
+    withoutDeletes: only === 'puts',
   };
   return Operation.encode({ kind: { $case: 'watch', value } }).finish();
 }

@@ -14,7 +14,9 @@ export function clusterView(
     state: state === null ? unheardState(id, known.reportedName(id)) : state,
     silentMs: heard === null ? 0 : Math.max(0, Math.round(now - heard)),
     address: known.addressOf(id),
-    ...{ connected, reads, writes },
+    connected,
+    reads,
+    writes,
   }));
   const { clusterId, connectionProblems } = known;
   const clockMs = Date.now();

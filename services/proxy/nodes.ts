@@ -231,7 +231,9 @@ export class Nodes implements Backend {
         name: this.#config.name,
         nodeList: this.#config.nodeList,
         clusterId: () => (this.#isLed ? this.#clusterId : this.#config.clusterName),
-        ...{ identity: this.#identity, names: this.#hosts, fastHttp2: this.#config.fastHttp2 },
+        identity: this.#identity,
+        names: this.#hosts,
+        fastHttp2: this.#config.fastHttp2,
         addresses: () => this.#addressesOf(id),
       },
       {

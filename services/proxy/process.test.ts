@@ -52,8 +52,13 @@ describe('a proxy before one real node', () => {
       await freePorts(5);
     const nodes = `1=127.0.0.1:${port}/${peerPort}`;
     const environment = {
-      ...{ NODE_ID: '1', NODE_NAME: 'ada', NODES: nodes, DATA_DIR: join(directory, 'ada') },
-      ...{ HTTP_PORT: `${nodeHttpPort}`, ELECTION_TIMEOUT: '100-200ms', HEARTBEAT: '30ms' },
+      NODE_ID: '1',
+      NODE_NAME: 'ada',
+      NODES: nodes,
+      DATA_DIR: join(directory, 'ada'),
+      HTTP_PORT: `${nodeHttpPort}`,
+      ELECTION_TIMEOUT: '100-200ms',
+      HEARTBEAT: '30ms',
     };
     const nodeConfig = loadNodeConfig([], environment, directory);
     const fatal = (error: unknown): void => {

@@ -133,7 +133,9 @@ export class RunningProxy {
       client: identityOf(config.tlsDirectory, 'client', this.#log.line),
     };
     this.#limits = shareOpenFiles({
-      ...{ clients: config, peers: NO_CONNECTIONS, http: HTTP_CONNECTIONS },
+      clients: config,
+      peers: NO_CONNECTIONS,
+      http: HTTP_CONNECTIONS,
     });
     const { warning } = this.#limits;
     if (warning !== null) this.#log.line('warn', 'few open files', { message: warning });
@@ -186,10 +188,16 @@ export class RunningProxy {
     const cluster = this.#cluster.bind(this);
     this.#server.addService(AdminService, adminService(this.#adminParts(askLeader)));
     this.#page = pageServer({
-      ...{ config, log: this.#log.line, nameOf, held, transport, viewers: this.#nodes.viewers },
+      config,
+      log: this.#log.line,
+      nameOf,
+      held,
+      transport,
+      viewers: this.#nodes.viewers,
       calls: this.#ownCalls,
       nodes: () => this.#nodes.list,
-      ...{ identity: this.#identities.client, view: () => this.view() },
+      identity: this.#identities.client,
+      view: () => this.view(),
       cluster,
     });
     this.#setServing = addHealth(this.#server, SERVICES);
@@ -273,8 +281,11 @@ export class RunningProxy {
 
   #etcdParts(calls: UnaryCalls, held: UnaryAnswers, askLeader: AskLeader): EtcdApiParts {
     return {
-      ...{ held, watches: this.#longReads },
-      ...{ calls, askLeader, view: () => this.#router },
+      held,
+      watches: this.#longReads,
+      calls,
+      askLeader,
+      view: () => this.#router,
       endpoints: () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)],
       isSecure: this.#identities.server !== null,
     };

@@ -16,8 +16,13 @@ const FAR_REVISION = 1e12;
 const TIMEOUT_MS = 20_000;
 
 const EVERYTHING: Operation = {
-  ...{ kind: 'range', key: '\0', end: '\0', limit: 0, revision: 0 },
-  ...{ keysOnly: false, countOnly: false },
+  kind: 'range',
+  key: '\0',
+  end: '\0',
+  limit: 0,
+  revision: 0,
+  keysOnly: false,
+  countOnly: false,
 };
 
 export class Flooder extends Process {
@@ -73,8 +78,14 @@ export class Flooder extends Process {
     const isRead = asked.kind !== RequestKind.openSession;
     const payload = isRead ? codec.encodeOperation(EVERYTHING) : NO_BYTES;
     return Array.from({ length: count }, () => ({
-      ...{ id: this.nextId++, session: 0, sequence: 0, lowestAwaited: 0, timeoutMs: TIMEOUT_MS },
-      ...{ minRevision: 0, payload, credit: 0 },
+      id: this.nextId++,
+      session: 0,
+      sequence: 0,
+      lowestAwaited: 0,
+      timeoutMs: TIMEOUT_MS,
+      minRevision: 0,
+      payload,
+      credit: 0,
       ...asked,
     }));
   }

@@ -65,9 +65,15 @@ class SteadyWorkload extends Workload {
 export function liveLong(hours: number, seed = 1, options: SimulationOptions = {}): LongLife {
   const end = hours * HOUR_MS;
   const quiet = quietPlan(seed, {
-    ...{ clients: 3, callersPerClient: 2, thinkMs: 5_000, historyRevisions: 200 },
-    ...{ electionTimeoutMsMin: 5_000, electionTimeoutMsMax: 10_000, heartbeatMs: 1_000 },
-    ...{ snapshotEntries: 100, faultsMs: end },
+    clients: 3,
+    callersPerClient: 2,
+    thinkMs: 5_000,
+    historyRevisions: 200,
+    electionTimeoutMsMin: 5_000,
+    electionTimeoutMsMax: 10_000,
+    heartbeatMs: 1_000,
+    snapshotEntries: 100,
+    faultsMs: end,
   });
   const strikes = [
     ...every(CLIENT_RESTARTS_EVERY_MS, end).map((at) => ({ at, kind: 'crash-client' as const })),

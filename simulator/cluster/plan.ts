@@ -145,7 +145,9 @@ export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
     transcode: random.chance(0.2),
     readersPerNode: later.pick([0, 1, 1, 2]),
     readerThinkMs: later.pick([20, 50, 200]),
-    ...{ trailingBytes: 1 << 20, snapshotBytes: 1 << 20, largeValueBytes: 0 },
+    trailingBytes: 1 << 20,
+    snapshotBytes: 1 << 20,
+    largeValueBytes: 0,
     // Shorter than many outages, so that sessions expire while they have pending writes.
     ...(later.chance(0.15) && { sessionTimeoutMs: 500 }),
     large: later.chance(0.3),

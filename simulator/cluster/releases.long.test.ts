@@ -62,13 +62,16 @@ test('nodes that are taken back after the raise stay outside, and harm nobody', 
   const counts = new Map<string, number>();
   for (let seed = 1; seed <= 12; seed += 1) {
     const { result, replicas } = watched(seed, {
-      ...{ programOf: back, nodes: 3, fixed: { spares: 0 } },
+      programOf: back,
+      nodes: 3,
+      fixed: { spares: 0 },
     });
     // If it is still the old release in the end, it can't get what the others have.
     const isOutside = replicas.some((replica) => replica.state().release === 'old');
     const property = result.failure?.property;
     expect([seed, isOutside ? (property ?? 'NotConverged') : property]).toEqual([
-      ...[seed, isOutside ? 'NotConverged' : undefined],
+      seed,
+      isOutside ? 'NotConverged' : undefined,
     ]);
     for (const [what, count] of result.figures.counts) {
       counts.set(what, (counts.get(what) ?? 0) + count);

@@ -112,9 +112,13 @@ export class Watcher extends ClientProcess {
     const readsInBursts = random.chance(0.3);
     const range = readsInBursts ? ALL_KEYS : this.drawRange();
     const wants: Watch = {
-      ...{ kind: 'watch', ...range, isResumed: false },
+      kind: 'watch',
+      ...range,
+      isResumed: false,
       from: isNext ? null : { revision, key: '' },
-      ...{ puts: random.chance(0.9), deletes: true, previous: random.chance(0.2) },
+      puts: random.chance(0.9),
+      deletes: true,
+      previous: random.chance(0.2),
     };
     const changes = new WatchedChanges(this.reference, wants, this.name);
     const readingMs = readsInBursts ? BURST_EVERY_MS : random.pick(READING_MS);

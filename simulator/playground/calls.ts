@@ -18,8 +18,17 @@ export class Calls {
   asked(act: CallAct, now: number): number {
     const call = this.calls.length + 1;
     this.calls.push({
-      ...{ call, act, askedMs: now, doneMs: null, outcome: 'pending', code: '', message: '' },
-      ...{ revision: 0, servedBy: 0, value: null, succeeded: null },
+      call,
+      act,
+      askedMs: now,
+      doneMs: null,
+      outcome: 'pending',
+      code: '',
+      message: '',
+      revision: 0,
+      servedBy: 0,
+      value: null,
+      succeeded: null,
     });
     return call;
   }

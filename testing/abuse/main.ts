@@ -33,9 +33,11 @@ const OPEN_FILES = 1_024;
 const LAUNCHER = ['/bin/sh', '-c', `ulimit -n ${OPEN_FILES}; exec "$0" "$@"`];
 const SETTINGS = {
   /** Short, so that what is cut by them is cut within the course. */
-  ...{ REQUEST_TIMEOUT: '5s', SESSION_TIMEOUT: '5s' },
+  REQUEST_TIMEOUT: '5s',
+  SESSION_TIMEOUT: '5s',
   /** So few that one address could take all of them within that time, if only its connections were limited. */
-  ...{ MAX_SESSIONS: '2500', MAX_SESSIONS_PER_CONNECTION: '10' },
+  MAX_SESSIONS: '2500',
+  MAX_SESSIONS_PER_CONNECTION: '10',
 };
 /**
  * What a process may hold at the end beyond what it held at the start, MiB, and how long it is given. A heap that was

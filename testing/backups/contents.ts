@@ -22,8 +22,12 @@ export function writeBackup(file: string, mib: number): string {
   for (let number = 0; number < keys; number += 1) {
     const revision = number + 2;
     const line = keyLine({
-      ...{ key: keyAt(number), value: valueAt(number), lease: 0 },
-      ...{ createRevision: revision, modRevision: revision, version: 1 },
+      key: keyAt(number),
+      value: valueAt(number),
+      lease: 0,
+      createRevision: revision,
+      modRevision: revision,
+      version: 1,
     });
     hash.update(line).update('\n');
     writer.addLines([line]);

@@ -55,10 +55,16 @@ test.each(WRONG)('a checker that %s is told apart', (_what, checker) => {
 });
 
 const put = (invoked: number, returned: number, value: string): KeyOperation => ({
-  ...{ invoked, returned, input: { kind: 'put', value }, output: { kind: 'put' } },
+  invoked,
+  returned,
+  input: { kind: 'put', value },
+  output: { kind: 'put' },
 });
 const get = (invoked: number, returned: number, value: string, version: number): KeyOperation => ({
-  ...{ invoked, returned, input: { kind: 'get' }, output: { kind: 'get', value, version } },
+  invoked,
+  returned,
+  input: { kind: 'get' },
+  output: { kind: 'get', value, version },
 });
 
 describe('the definition', () => {

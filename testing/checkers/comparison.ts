@@ -27,7 +27,12 @@ export const production: Checker = (history) => {
 /** Histories `first` and so many after it. */
 export function compare(first: number, count: number, checker: Checker = production): Comparison {
   const found: Comparison = {
-    ...{ compared: 0, legal: 0, illegal: 0, withUnknown: 0, firstDifference: null, differences: 0 },
+    compared: 0,
+    legal: 0,
+    illegal: 0,
+    withUnknown: 0,
+    firstDifference: null,
+    differences: 0,
   };
   for (let number = first; number < first + count; number += 1) {
     const history = historyOf(number);

@@ -25,7 +25,8 @@ afterAll(async () => {
 
 async function started(options: Partial<ClusterOptions>): Promise<Cluster> {
   const cluster = await Cluster.create({
-    ...{ dataDirectory: join(directory, 'unnamed'), ports: 'random' },
+    dataDirectory: join(directory, 'unnamed'),
+    ports: 'random',
     ...options,
   });
   clusters.push(cluster);
@@ -68,7 +69,14 @@ test('what a backup taken under load holds is there again, under a higher revisi
   const nodes = fresh.nodes.map(({ id, port }) => `${id}=127.0.0.1:${port}`).join(',');
   const made = fresh.nodes.map(({ id, dataDirectory }) =>
     relevo(
-      ...['restore', file, '--nodes', nodes, '--cluster-name', 'new', '--node-id', String(id)],
+      'restore',
+      file,
+      '--nodes',
+      nodes,
+      '--cluster-name',
+      'new',
+      '--node-id',
+      String(id),
       // As an argument, or as an option.
       ...(id % 2 === 0 ? [dataDirectory] : ['--data-dir', dataDirectory]),
     ),
@@ -84,7 +92,8 @@ test('what a backup taken under load holds is there again, under a higher revisi
   expect(after.revision).toBeGreaterThan(revision + 1_000_000);
   expect((await again.put('before-1', 'new')).revision).toBe(after.revision + 1);
   expect(await again.lease.timeToLive(lease, { keys: true })).toMatchObject({
-    ...{ grantedTtl: 3_600, keyCount: 1 },
+    grantedTtl: 3_600,
+    keyCount: 1,
   });
   await again.lease.revoke(lease);
   expect(await again.get('leased')).toBeNull();

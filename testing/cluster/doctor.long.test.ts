@@ -41,7 +41,9 @@ function settingsOf(kind: Kind): Record<string, string> {
   switch (kind) {
     case 'node':
       return {
-        ...{ NODE_ID: '6787', NODES, DATA_DIR: ada?.dataDirectory ?? '' },
+        NODE_ID: '6787',
+        NODES,
+        DATA_DIR: ada?.dataDirectory ?? '',
         ...certificates('nodes/ada'),
       };
     case 'proxy':

@@ -57,7 +57,8 @@ function call<Response>(
 
 const everything = (of: Partial<RangeRequest> = {}): RangeRequest => ({
   ...RangeRequest.decode(new Uint8Array(0)),
-  ...{ key: Buffer.from('mb/'), rangeEnd: Buffer.from('mb0') },
+  key: Buffer.from('mb/'),
+  rangeEnd: Buffer.from('mb0'),
   ...of,
 });
 const keysOf = (kvs: readonly KeyValue[]): string[] => kvs.map(({ key }) => String(key));
@@ -104,11 +105,9 @@ test('a stream of keep-alives ends after its last answer; a lease that has ended
   for await (const answer of stream) answers.push(answer as LeaseKeepAliveResponse);
   const times = answers.map(({ ID: lease, TTL }) => [lease, TTL]);
   expect(times.sort(([a = 0], [b = 0]) => a - b)).toEqual([
-    ...[
-      [-5, 0],
-      [77, 30],
-      [78, 0],
-    ],
+    [-5, 0],
+    [77, 30],
+    [78, 0],
   ]);
 });
 
@@ -122,7 +121,8 @@ test('a lease id above 2^53 is an error, and never another lease', async () => {
     client.makeUnaryRequest(path, bytes, bytes, request, done as (error: unknown) => void),
   );
   await expect(revoking).rejects.toMatchObject({
-    ...{ code: status.INVALID_ARGUMENT, details: expect.stringContaining('2^53') as string },
+    code: status.INVALID_ARGUMENT,
+    details: expect.stringContaining('2^53') as string,
   });
 });
 
@@ -225,7 +225,9 @@ describe('watches', () => {
     const key = Buffer.from('c');
     ask(create({ key, rangeEnd: Buffer.from('b') }));
     expect(await next()).toMatchObject({
-      ...{ watchId: -1, created: true, canceled: true },
+      watchId: -1,
+      created: true,
+      canceled: true,
       cancelReason: 'mvcc: watcher range is empty',
     });
     ask(create({ key, watchId: 7 }));
@@ -263,7 +265,8 @@ test('members are added as learners, moved and removed', async () => {
   const removed = await call((done) => cluster.memberRemove({ ID }, done));
   expect(removed).toMatchObject({ members: [{ ID: first?.id }] });
   await expect(call((done) => cluster.memberRemove({ ID: 5 }, done))).rejects.toMatchObject({
-    ...{ code: status.NOT_FOUND, details: 'etcdserver: member not found' },
+    code: status.NOT_FOUND,
+    details: 'etcdserver: member not found',
   });
 });
 
@@ -300,7 +303,9 @@ test('the JSON gateway has the same services on the same port', async () => {
   const [endpoint = ''] = shared().cluster.endpoints;
   const post = async (path: string, body: object, headers = {}): Promise<unknown> => {
     const response = await fetch(`http://${endpoint}/v3/${path}`, {
-      ...{ method: 'POST', body: JSON.stringify(body), headers },
+      method: 'POST',
+      body: JSON.stringify(body),
+      headers,
     });
     return { http: response.status, ...((await response.json()) as object) };
   };
@@ -310,10 +315,14 @@ test('the JSON gateway has the same services on the same port', async () => {
   expect(await post('kv/put', { key, value })).toMatchObject({ http: 200 });
   const range = { key, rangeEnd: Buffer.from('j0').toString('base64'), sort_order: 'DESCEND' };
   expect(await post('kv/range', range)).toMatchObject({
-    ...{ http: 200, count: '1', kvs: [{ key, value, version: '1' }] },
+    http: 200,
+    count: '1',
+    kvs: [{ key, value, version: '1' }],
   });
   expect(await post('lease/revoke', { ID: '4711' })).toMatchObject({
-    ...{ http: 404, code: 5, message: 'etcdserver: requested lease not found' },
+    http: 404,
+    code: 5,
+    message: 'etcdserver: requested lease not found',
   });
   expect(await post('kv/range', { key: 'no base64!' })).toMatchObject({ http: 400 });
   expect(await post('kv/nothing', {})).toMatchObject({ http: 404 });
@@ -323,7 +332,8 @@ test('the JSON gateway has the same services on the same port', async () => {
   const name = Buffer.from('boss').toString('base64');
   expect(await post('election/campaign', { name, value })).toMatchObject({ http: 200 });
   const observed = await fetch(`http://${endpoint}/v3/election/observe`, {
-    ...{ method: 'POST', body: JSON.stringify({ name }) },
+    method: 'POST',
+    body: JSON.stringify({ name }),
   });
   const part = await observed.body?.getReader().read();
   expect(JSON.parse(Buffer.from(part?.value as Uint8Array).toString())).toMatchObject({

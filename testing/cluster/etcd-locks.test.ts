@@ -172,7 +172,8 @@ function testServices(address: () => string, largestLease: string): void {
     const key = base64(`json/${hexOf(largestLease)}`);
     const header = { revision: expect.stringMatching(/^[1-9]/) as string };
     expect(await post('election/campaign', { name, lease, value })).toMatchObject({
-      ...{ header, leader: { name, key, lease } },
+      header,
+      leader: { name, key, lease },
     });
     const kv = { key, value, lease };
     expect(await post('election/leader', { name })).toMatchObject({ header, kv });

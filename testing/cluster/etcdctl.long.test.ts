@@ -71,7 +71,8 @@ interface Json {
     expect(await etcdctl('get', 'g/a')).toBe('g/a\n4\n');
     expect(await etcdctl('get', 'g/', '--prefix', '--keys-only')).toBe('g/a\n\ng/b\n\ng/c\n\n');
     expect(await json('get', 'g/', '--prefix', '--limit', '2')).toMatchObject({
-      ...{ count: 3, more: true },
+      count: 3,
+      more: true,
     });
     expect(keys(await json('get', 'g/b', 'g/z'))).toBe('g/b g/c');
     expect(keys(await json('get', 'g/b', '--from-key'))).toBe('g/b g/c');
@@ -138,7 +139,8 @@ interface Json {
     );
     expect(await etcdctl('endpoint', 'status')).toMatch(/, 3\.7\.4, [\d.]+ k?B, true, false, /);
     expect(await run(['endpoint', 'health'])).toMatchObject({
-      ...{ status: 0, err: expect.stringContaining('is healthy') as string },
+      status: 0,
+      err: expect.stringContaining('is healthy') as string,
     });
     expect(await etcdctl('alarm', 'list')).toBe('');
     const leader = cluster.node(await leaderOf(cluster)).id;

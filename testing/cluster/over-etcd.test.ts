@@ -43,7 +43,9 @@ const call = (method: string, message: Uint8Array, to = direct): Promise<Uint8Ar
 const put = (key: string, value: string, prevKv = false): Uint8Array =>
   PutRequest.encode({
     ...PutRequest.decode(NO_BYTES),
-    ...{ key: Buffer.from(key), value: Buffer.from(value), prevKv },
+    key: Buffer.from(key),
+    value: Buffer.from(value),
+    prevKv,
   }).finish();
 
 const range = (of: Partial<RangeRequest>): Uint8Array =>
@@ -123,7 +125,9 @@ describe('a write whose answer is lost', () => {
     const reading = { request: { $case: 'requestRange' as const, value: requestRange } };
     const writing = { request: { $case: 'requestPut' as const, value: requestPut } };
     const message = TxnRequest.encode({
-      ...{ compare: [], success: [reading, writing, reading], failure: [] },
+      compare: [],
+      success: [reading, writing, reading],
+      failure: [],
     }).finish();
     const { succeeded, responses } = TxnResponse.decode(await twice('KV/Txn', message));
     const values = responses.map(({ response }) =>

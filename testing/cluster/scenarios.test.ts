@@ -99,7 +99,9 @@ describe('a scenario on real processes', () => {
       'cluster ada, bob, cy\nstep one\n until leader\n until converged\n transfer ada\n' +
       ' until converged\n disk bob stalls\n transfer bob\n until leader is bob';
     const stage = new ProcessStage({
-      ...{ dataDirectory: join(folder, 'data'), saveDirectory: null, fast: true },
+      dataDirectory: join(folder, 'data'),
+      saveDirectory: null,
+      fast: true,
     });
     const scenario = parseScenario('t', text);
     const run = performance(scenario, { ruleOff: false, fast: true, patience: 3 });

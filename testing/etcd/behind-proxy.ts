@@ -12,8 +12,12 @@ export async function behindProxy(
   const port = await choosePort(0, 'random', new Set());
   const httpPort = await choosePort(0, 'random', new Set([port]));
   const words = [
-    ...['--backend', `etcd://${member.address}`],
-    ...['--proxy-port', String(port), '--proxy-http-port', String(httpPort)],
+    '--backend',
+    `etcd://${member.address}`,
+    '--proxy-port',
+    String(port),
+    '--proxy-http-port',
+    String(httpPort),
   ];
   const config = loadProxyConfig(words, {}, directory);
   const proxy = await startProxy(config, () => undefined);

@@ -34,12 +34,22 @@ export class EtcdMember {
     const clientUrl = `${certificates === '' ? 'http' : 'https'}://127.0.0.1:${client}`;
     const peerUrl = `http://127.0.0.1:${peer}`;
     const words = [
-      ...[program, '--data-dir', join(directory, 'data')],
-      ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
-      ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
+      program,
+      '--data-dir',
+      join(directory, 'data'),
+      '--listen-client-urls',
+      clientUrl,
+      '--advertise-client-urls',
+      clientUrl,
+      '--listen-peer-urls',
+      peerUrl,
+      '--initial-advertise-peer-urls',
+      peerUrl,
       // Many programs log in.
-      ...['--bcrypt-cost', '4'],
-      ...['--initial-cluster', `default=${peerUrl}`],
+      '--bcrypt-cost',
+      '4',
+      '--initial-cluster',
+      `default=${peerUrl}`,
       ...(certificates === '' ? [] : tlsWords(certificates)),
     ].map(String);
     const logFile = join(directory, 'log');
@@ -79,7 +89,12 @@ export class EtcdMember {
 
 function tlsWords(folder: string): string[] {
   return [
-    ...['--cert-file', join(folder, 'server.pem'), '--key-file', join(folder, 'server.key')],
-    ...['--trusted-ca-file', join(folder, 'client-ca.pem'), '--client-cert-auth'],
+    '--cert-file',
+    join(folder, 'server.pem'),
+    '--key-file',
+    join(folder, 'server.key'),
+    '--trusted-ca-file',
+    join(folder, 'client-ca.pem'),
+    '--client-cert-auth',
   ];
 }

@@ -76,8 +76,10 @@ function commandsOf(heading: string): string[] {
       env: {
         PATH: `${join(folder, 'global', 'bin')}:${process.env['PATH'] ?? ''}`,
         HOME: folder,
-        ...{ npm_config_prefix: join(folder, 'global'), npm_config_offline: 'true' },
-        ...{ PROXY_PORT: String(port), PROXY_HTTP_PORT: String(http) },
+        npm_config_prefix: join(folder, 'global'),
+        npm_config_offline: 'true',
+        PROXY_PORT: String(port),
+        PROXY_HTTP_PORT: String(http),
       },
     });
   }

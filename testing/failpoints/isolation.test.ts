@@ -8,13 +8,13 @@ const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const FAILPOINTS = 'testing/failpoints/';
 
 const SHIPPED = [
-  ...['services/leader/main.ts', 'services/follower/main.ts', 'services/proxy/main.ts'],
-  ...[
-    'services/client/main.ts',
-    'tools/cluster/main.ts',
-    'tools/bench/main.ts',
-    'simulator/cluster/main.ts',
-  ],
+  'services/leader/main.ts',
+  'services/follower/main.ts',
+  'services/proxy/main.ts',
+  'services/client/main.ts',
+  'tools/cluster/main.ts',
+  'tools/bench/main.ts',
+  'simulator/cluster/main.ts',
 ];
 
 const ENTRIES = ['leader', 'follower', 'proxy'].map((name) => `${FAILPOINTS}entries/${name}.ts`);

@@ -52,7 +52,10 @@ export function parseOrder(text: string): Order {
   const as = entry.parts.find((part) => part === values.get('as'));
   if (as === undefined) throw new Error(`${step} is for ${entry.parts.join(', ')}`);
   return {
-    ...{ step, side: known, how: manner, as },
+    step,
+    side: known,
+    how: manner,
+    as,
     nth: numberOf(values, 'nth', 1),
     ms: numberOf(values, 'ms', 0),
     isMuted: numberOf(values, 'mute', 0) > 0,

@@ -28,7 +28,10 @@ export async function deleteMany(cluster: Cluster, keys: number): Promise<Deleti
   const clients = await Promise.all(Array.from({ length: 4 }, () => cluster.connect()));
   const [client] = clients as [Relevo];
   const load = new Load({
-    ...{ clients, callers: CALLERS, writesPerSecond: WRITES_PER_SECOND, prefix: 'load/' },
+    clients,
+    callers: CALLERS,
+    writesPerSecond: WRITES_PER_SECOND,
+    prefix: 'load/',
   });
   try {
     await fill(client, keys);

@@ -13,12 +13,21 @@ export function flood(address: string, ms: number): Promise<number> {
     let answered = 0;
     const open = (count: number): Request[] =>
       Array.from({ length: count }, () => ({
-        ...{ id: ++lastId, kind: RequestKind.openSession, session: 0, sequence: 0 },
-        ...{ lowestAwaited: 0, timeoutMs: 0, minRevision: 0, payload: NO_BYTES, credit: 0 },
+        id: ++lastId,
+        kind: RequestKind.openSession,
+        session: 0,
+        sequence: 0,
+        lowestAwaited: 0,
+        timeoutMs: 0,
+        minRevision: 0,
+        payload: NO_BYTES,
+        credit: 0,
       }));
     const greeting = {
       ...greetingVersions(PROGRAM),
-      ...{ kind: PeerKind.PEER_KIND_CLIENT, clusterId: '', name: 'flood' },
+      kind: PeerKind.PEER_KIND_CLIENT,
+      clusterId: '',
+      name: 'flood',
     };
     const session: DialedSession = dialSession(address, greeting, {
       connected: () => session.send(open(BURST)),

@@ -48,7 +48,10 @@ export async function fillDisks(cluster: Cluster): Promise<FullDiskResult> {
   const volume = await moveToVolume(cluster, node);
   const clients = await Promise.all(Array.from({ length: 4 }, () => cluster.connect()));
   const load = new Load({
-    ...{ clients, callers: CALLERS, writesPerSecond: WRITES_PER_SECOND, prefix: 'full-disk/' },
+    clients,
+    callers: CALLERS,
+    writesPerSecond: WRITES_PER_SECOND,
+    prefix: 'full-disk/',
   });
   const rounds: FullDiskRound[] = [];
   try {

@@ -62,7 +62,9 @@ export async function loseMajority(cluster: Cluster): Promise<MajorityLostResult
     acknowledged: record.writesAcknowledged,
     unreached: acknowledged.filter((key) => !held.has(key)).length,
     lost: acknowledged.filter((key) => held.has(key) && !pairs.has(key)),
-    ...{ verdict: await judgeReplicas(cluster, record), servedMs, completeMs },
+    verdict: await judgeReplicas(cluster, record),
+    servedMs,
+    completeMs,
   };
 }
 
@@ -70,8 +72,11 @@ export async function loseMajority(cluster: Cluster): Promise<MajorityLostResult
 async function loadUntilLoss(cluster: Cluster): Promise<LoadRecord> {
   const clients = await Promise.all(Array.from({ length: 4 }, () => cluster.connect()));
   const load = new Load({
-    ...{ clients, callers: CALLERS, writesPerSecond: WRITES_PER_SECOND },
-    ...{ prefix: 'majority/', timeoutMs: CALL_MS_MAX },
+    clients,
+    callers: CALLERS,
+    writesPerSecond: WRITES_PER_SECOND,
+    prefix: 'majority/',
+    timeoutMs: CALL_MS_MAX,
   });
   try {
     load.start();

@@ -29,7 +29,10 @@ export interface MembersResult {
 export async function changeMembers(cluster: Cluster): Promise<MembersResult> {
   const clients = await Promise.all(Array.from({ length: 4 }, () => cluster.connect()));
   const load = new Load({
-    ...{ clients, callers: CALLERS, writesPerSecond: WRITES_PER_SECOND, prefix: 'members/' },
+    clients,
+    callers: CALLERS,
+    writesPerSecond: WRITES_PER_SECOND,
+    prefix: 'members/',
   });
   const stages: Stage[] = [];
   const stage = async (name: string, work: () => Promise<void>): Promise<void> => {

@@ -16,7 +16,10 @@ const lineKinds = (): string[] => [
   ...namesIn(sourcesIn('core/storage'), /\bseal\('([\w-]+)'/g),
   ...namesIn(['core/storage/line-file.ts'], /`\{"([\w-]+)":/g),
   ...namesIn(['core/kv/state-lines.ts', 'core/kv/auth-lines.ts'], /`\{"([\w-]+)":/g),
-  ...['index', 'key', 'key64', 'lock'],
+  'index',
+  'key',
+  'key64',
+  'lock',
 ];
 
 /** The member after the term of each entry. */

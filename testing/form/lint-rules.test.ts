@@ -2,10 +2,10 @@
 import { rmSync } from 'node:fs';
 import { plantedTree, runNode } from './tree.js';
 
-const LONG_FUNCTION = `export function long(): void {\n${'  void 0;\n'.repeat(71)}}\n`;
-const LONG_FILE = 'export {};\n'.repeat(401);
+const LONG_FUNCTION = `export function long(): void {\n${'  void 0;\n'.repeat(121)}}\n`;
+const LONG_FILE = 'export {};\n'.repeat(601);
 
-/** Mistakes in a pure room; each file holds one. */
+/** Mistakes in pure code; each file holds one. */
 const IMPURE: readonly (readonly [name: string, text: string, rule: string])[] = [
   ['date', 'export const now = Date.now();', 'no-restricted-globals'],
   ['random', 'export const chance = Math.random();', 'no-restricted-properties'],
@@ -44,6 +44,7 @@ const CARELESS: readonly (readonly [name: string, text: string, rule: string])[]
     "import { Careless } from './careless.js';\nexport type Same = Careless;",
     '@typescript-eslint/consistent-type-imports',
   ],
+  ['spread-literal', 'export const packed = { ...{ a: 1, b: 2 } };', 'no-restricted-syntax'],
   ['long-function', LONG_FUNCTION, 'max-lines-per-function'],
   ['long-file', LONG_FILE, 'max-lines'],
 ];
@@ -84,7 +85,7 @@ describe('lint rules', () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  test.each(IMPURE)('a pure room with %s is caught', (name, _text, rule) => {
+  test.each(IMPURE)('pure code with %s is caught', (name, _text, rule) => {
     expect(rulesByFile.get(`core/raft/${name}.ts`)).toContain(rule);
   });
 

@@ -10,8 +10,15 @@ const GZIPPED_BYTES_MAX = 128 * 1024;
 test('the playground is one bundle for browsers, without packages, of a bounded size', async () => {
   const { outputFiles, metafile } = await build({
     entryPoints: [join(ROOT, 'simulator/playground/index.ts')],
-    ...{ bundle: true, minify: true, format: 'esm', platform: 'browser', target: 'es2022' },
-    ...{ write: false, metafile: true, logLevel: 'silent', absWorkingDir: ROOT },
+    bundle: true,
+    minify: true,
+    format: 'esm',
+    platform: 'browser',
+    target: 'es2022',
+    write: false,
+    metafile: true,
+    logLevel: 'silent',
+    absWorkingDir: ROOT,
   });
   const inputs = Object.keys(metafile.inputs);
   expect(inputs.filter((file) => /node_modules|^node:|proto\/generated|wire/.test(file))).toEqual([

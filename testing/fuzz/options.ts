@@ -37,16 +37,16 @@ export function readOptions(args: readonly string[]): Options {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      ...{
-        inputs: text,
-        target: text,
-        start: text,
-        seed: text,
-        workers: text,
-        'hang-ms': text,
-        minutes: text,
-      },
-      ...{ nightly: flag, list: flag, trace: flag },
+      inputs: text,
+      target: text,
+      start: text,
+      seed: text,
+      workers: text,
+      'hang-ms': text,
+      minutes: text,
+      nightly: flag,
+      list: flag,
+      trace: flag,
     },
   });
   const whole = (name: string, given: string | undefined): number | null => {

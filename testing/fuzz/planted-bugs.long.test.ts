@@ -32,16 +32,14 @@ test('there is a test of each planted bug', () => {
 test.each(FOUND)('a target that %s is found out, with the line that replays it', (name, words) => {
   const target = `planted-${name}`;
   const { status, out } = fuzz(
-    ...[
-      '--target',
-      target,
-      '--inputs',
-      '40',
-      '--workers',
-      '1',
-      '--hang-ms',
-      String(hangMsOf(name)),
-    ],
+    '--target',
+    target,
+    '--inputs',
+    '40',
+    '--workers',
+    '1',
+    '--hang-ms',
+    String(hangMsOf(name)),
   );
 
   expect(out).toMatch(words);

@@ -38,7 +38,8 @@ async function withPrometheus(
   const folder = mkdtempSync(join(tmpdir(), 'relevo-prometheus-'));
   const targets = [...nodes, ...proxies].map(({ httpPort }) => `127.0.0.1:${httpPort}`);
   const scrape = {
-    ...{ job_name: 'relevo', scrape_interval: '1s' },
+    job_name: 'relevo',
+    scrape_interval: '1s',
     static_configs: [{ targets }],
   };
   // JSON is valid YAML.

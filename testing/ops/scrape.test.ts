@@ -60,12 +60,10 @@ test.each([
   const place = join(directory, 'ada');
   mkdirSync(place);
   const service = startService('leader', place, {
-    ...{
-      NODE_ID: '1',
-      NODES: `1=127.0.0.1:${port}`,
-      HOST: '0.0.0.0',
-      DATA_DIR: join(place, 'data'),
-    },
+    NODE_ID: '1',
+    NODES: `1=127.0.0.1:${port}`,
+    HOST: '0.0.0.0',
+    DATA_DIR: join(place, 'data'),
     ...(isSecure ? { TLS_DIR: join(folder, 'nodes/ada') } : { PLAINTEXT: 'all' }),
   });
   try {

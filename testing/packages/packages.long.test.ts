@@ -34,7 +34,9 @@ function pack(script: string): string {
 
 const npm = (at: string, ...words: string[]): string =>
   execFileSync('npm', [...words, '--no-audit', '--no-fund', '--loglevel=error'], {
-    ...{ cwd: at, encoding: 'utf8', stdio: 'pipe' },
+    cwd: at,
+    encoding: 'utf8',
+    stdio: 'pipe',
   });
 
 const MODULE = `
@@ -137,7 +139,9 @@ describe('the server, from one file', () => {
     });
     const relevo = (...words: string[]): string =>
       execFileSync(join(bin, 'relevo'), ['--endpoints', `127.0.0.1:${proxyPort}`, ...words], {
-        ...{ cwd: folder, env: { PATH }, encoding: 'utf8' },
+        cwd: folder,
+        env: { PATH },
+        encoding: 'utf8',
       });
     expect(relevo('set', '1', '1')).toMatch(/^OK/);
     expect(relevo('get', '1')).toBe('1\n');

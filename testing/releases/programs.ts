@@ -5,13 +5,19 @@ import { PROGRAM, type Program } from '../../core/call/versions.js';
 
 /** As deployed before greetings had a range: on the wire, all but the one version is absent. */
 export const OLD: Program = {
-  ...{ release: '', protocolMin: 1, protocolMax: 0 },
-  ...{ formatMax: 0, formatWritten: 1 },
+  release: '',
+  protocolMin: 1,
+  protocolMax: 0,
+  formatMax: 0,
+  formatWritten: 1,
 };
 /** It writes what this release does not read. */
 export const NEW: Program = {
-  ...{ release: '0.9.0', protocolMin: 1, protocolMax: 2 },
-  ...{ formatMax: PROGRAM.formatMax + 1, formatWritten: PROGRAM.formatMax + 1 },
+  release: '0.9.0',
+  protocolMin: 1,
+  protocolMax: 2,
+  formatMax: PROGRAM.formatMax + 1,
+  formatWritten: PROGRAM.formatMax + 1,
 };
 /** Shares nothing with the others. */
 export const STRANGE: Program = { ...NEW, release: '5.0.0', protocolMin: 5, protocolMax: 6 };

@@ -31,10 +31,18 @@ async function callerFor(name: string, login?: { name: string; password: string 
   const identity = identityIn(directory, 'client');
   identities.push(identity);
   const addresses = {
-    ...{ proxy: cluster.endpoints[0] ?? '', node: cluster.nodes[0]?.address ?? '', page: 0 },
+    proxy: cluster.endpoints[0] ?? '',
+    node: cluster.nodes[0]?.address ?? '',
+    page: 0,
   };
   const caller: Caller = {
-    ...{ name, password: '', token: proxy.token, identity, proxy, node, addresses },
+    name,
+    password: '',
+    token: proxy.token,
+    identity,
+    proxy,
+    node,
+    addresses,
   };
   return caller;
 }

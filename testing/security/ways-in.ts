@@ -38,8 +38,12 @@ type Asks = Readonly<Record<string, Ask>>;
 export const OWN = 'app/a';
 export const OTHER = 'secret/b';
 const REFUSALS: ReadonlySet<unknown> = new Set([
-  ...['not-authenticated', 'permission-denied'],
-  ...[status.PERMISSION_DENIED, status.UNAUTHENTICATED, 'HTTP 400', 'HTTP 403'],
+  'not-authenticated',
+  'permission-denied',
+  status.PERMISSION_DENIED,
+  status.UNAUTHENTICATED,
+  'HTTP 400',
+  'HTTP 403',
 ]);
 
 /** Makes one unary call. `to`: default: the proxy. */

@@ -74,12 +74,17 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
   const [opened, refused]: [string[], string[]] = [[], []];
   const limits = { ...SESSION_LIMITS, connectionsMax: 100, connectionsPerAddressMax: 100 };
   const server = new GrpcServer(SERVER_OPTIONS, {
-    ...{ limits, identity },
+    limits,
+    identity,
     connectionRejected: ({ why }) => refused.push(why),
   });
   serveSession(server, {
     welcome: () => ({
-      ...{ clusterId: 'c', name: SECRET, nodeId: 2, requestsMax: 9, bytesMax: 9_000 },
+      clusterId: 'c',
+      name: SECRET,
+      nodeId: 2,
+      requestsMax: 9,
+      bytesMax: 9_000,
       sessionTimeoutMs: 60_000,
     }),
     opened: (connection) => opened.push(connection.name),
@@ -99,7 +104,8 @@ async function peerPort(): Promise<Port> {
   const identity = identityIn(ours('nodes/bob'), 'peer');
   const [opened, refused]: [string[], string[]] = [[], []];
   const server = new PeerFace(PEER_SERVER_OPTIONS, {
-    ...{ limits: PEER_PORT_LIMITS, identity },
+    limits: PEER_PORT_LIMITS,
+    identity,
     connectionRejected: ({ why }) => refused.push(why),
   });
   servePeers(
@@ -125,17 +131,20 @@ async function peerPort(): Promise<Port> {
 
 function greetingOf(nodeId: number, toNodeId: number): PeerGreeting {
   return {
-    ...{ ...PROGRAM, formatLevel: 1, clusterId: 'c', nodeId, name: SECRET, storeId: `s${nodeId}` },
-    ...{
-      incarnation: 'i',
-      hasHistory: false,
-      recordedAt: 0,
-      recordedStores: [],
-      toNodeId,
-      nodeList: '',
-      address: '',
-      capacity: 0,
-    },
+    ...PROGRAM,
+    formatLevel: 1,
+    clusterId: 'c',
+    nodeId,
+    name: SECRET,
+    storeId: `s${nodeId}`,
+    incarnation: 'i',
+    hasHistory: false,
+    recordedAt: 0,
+    recordedStores: [],
+    toNodeId,
+    nodeList: '',
+    address: '',
+    capacity: 0,
   };
 }
 
@@ -358,7 +367,10 @@ describe('the HTTP port', () => {
     const identity = identityIn(ours('nodes/bob'), 'server');
     cleanups.push(() => identity.close());
     const face = await startHttpPort({
-      ...{ host: '127.0.0.1', port: 0, notReady: () => null, metrics: new Metrics({}) },
+      host: '127.0.0.1',
+      port: 0,
+      notReady: () => null,
+      metrics: new Metrics({}),
       secure: (options, listener) => identity.httpsServer(options, listener),
       others: (_request, response) => {
         response.end(SECRET);

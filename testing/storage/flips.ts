@@ -34,7 +34,10 @@ export function tryAlterations(
   only: readonly string[] | null = null,
 ): FlipTally {
   const tally: FlipTally = {
-    ...{ tried: 0, refused: 0, harmless: 0, cut: 0 },
+    tried: 0,
+    refused: 0,
+    harmless: 0,
+    cut: 0,
     kinds: new Map(),
     wrong: [],
   };

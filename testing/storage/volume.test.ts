@@ -69,15 +69,24 @@ test('a name is lost without its directory, whatever was synced in the file', ()
 
 test('a rename leaves the old file or the new one, and changes of names are kept in any set', () => {
   const volume = volumeAfter(
-    ...[append('a', 0, 'old'), sync('a'), append('b', 0, 'b'), sync('b'), names],
-    ...[append('c', 0, 'new'), sync('c')],
+    append('a', 0, 'old'),
+    sync('a'),
+    append('b', 0, 'b'),
+    sync('b'),
+    names,
+    append('c', 0, 'new'),
+    sync('c'),
   );
   volume.begin({ op: 'rename', from: 'c', to: 'a' });
   volume.begin({ op: 'remove', path: 'b' });
 
   expect(statesOf(volume)).toEqual([
-    ...['a=new', 'a=new b=b'],
-    ...['a=old', 'a=old b=b', 'a=old b=b c=new', 'a=old c=new'],
+    'a=new',
+    'a=new b=b',
+    'a=old',
+    'a=old b=b',
+    'a=old b=b c=new',
+    'a=old c=new',
   ]);
 });
 

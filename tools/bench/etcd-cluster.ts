@@ -64,12 +64,24 @@ export class EtcdCluster {
     const places = hosts ?? (await freeHosts(3));
     const list = places.map(({ peer }, i) => `m${i}=http://${peer}`).join(',');
     const commands = places.map(({ client, peer, launcher }, i) => [
-      ...[...launcher, program, '--name', `m${i}`, '--data-dir', join(directory, `m${i}`)],
-      ...['--listen-client-urls', `http://${client}`],
-      ...['--advertise-client-urls', `http://${client}`],
-      ...['--listen-peer-urls', `http://${peer}`],
-      ...['--initial-advertise-peer-urls', `http://${peer}`],
-      ...['--initial-cluster', list, '--initial-cluster-state', 'new'],
+      ...launcher,
+      program,
+      '--name',
+      `m${i}`,
+      '--data-dir',
+      join(directory, `m${i}`),
+      '--listen-client-urls',
+      `http://${client}`,
+      '--advertise-client-urls',
+      `http://${client}`,
+      '--listen-peer-urls',
+      `http://${peer}`,
+      '--initial-advertise-peer-urls',
+      `http://${peer}`,
+      '--initial-cluster',
+      list,
+      '--initial-cluster-state',
+      'new',
       ...flags(i),
     ]);
     const clients = places.map(({ client }) => client);

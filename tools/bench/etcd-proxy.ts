@@ -35,10 +35,16 @@ export async function proxyFor(
   const directory = join(etcd.directory, name);
   mkdirSync(directory);
   const process = new ClusterProcess({
-    ...{ name, kind: 'proxy', launcher: host?.launcher ?? [], program: PROGRAM },
+    name,
+    kind: 'proxy',
+    launcher: host?.launcher ?? [],
+    program: PROGRAM,
     environment: {
-      ...{ BACKEND: `etcd://${etcd.addresses.join(',')}`, LOG_FORMAT: 'json' },
-      ...{ PROXY_NAME: name, PROXY_PORT: String(port), PROXY_HTTP_PORT: String(httpPort) },
+      BACKEND: `etcd://${etcd.addresses.join(',')}`,
+      LOG_FORMAT: 'json',
+      PROXY_NAME: name,
+      PROXY_PORT: String(port),
+      PROXY_HTTP_PORT: String(httpPort),
       ...(host !== undefined && { PROXY_HOST: '0.0.0.0', PLAINTEXT: 'all' }),
       ...settings,
     },

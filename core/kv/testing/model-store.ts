@@ -87,7 +87,9 @@ export class ModelStore {
         const { session: wanted = this.index } = command;
         const session = this.sessions.has(wanted) ? this.index : wanted;
         this.sessions.set(session, {
-          ...{ opened: this.index, lastActivity: this.index, low: 1 },
+          opened: this.index,
+          lastActivity: this.index,
+          low: 1,
           answers: new Map(),
         });
         return { kind: 'session-opened', session };

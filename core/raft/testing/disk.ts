@@ -55,7 +55,9 @@ export class TestDisk {
   recover(first = members([1, 2, 3])): RaftStart {
     const { vote, base, snapshot } = this;
     return startOf({
-      ...{ vote, base, snapshot },
+      vote,
+      base,
+      snapshot,
       entries: this.entries.slice(),
       commitIndex: logIndex(snapshot?.index ?? base.index),
       membership: snapshot?.membership ?? first,

@@ -35,7 +35,8 @@ export function performLesson(name: string, text: string, ruleOff: boolean): Per
   }
   const all = stage.playground.moment.acts;
   const steps = turn.value.steps.map(({ id, beganMs, endedMs, passed, statements }, at) => ({
-    ...{ id, passed },
+    id,
+    passed,
     began: { atMs: beganMs, acts: acts[at] ?? all },
     ended: { atMs: endedMs, acts: acts[at + 1] ?? all },
     statements: statements

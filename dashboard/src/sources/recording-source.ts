@@ -38,7 +38,10 @@ export function openRecording(text: string, events: SourceEvents): Source {
     kind: 'recording',
     readOnly: 'a recording is read-only',
     act: () => Promise.resolve({ ok: false, reason: 'a recording is read-only' }),
-    ...{ keys: nothing, history: nothing, files: nothing, readFile: nothing },
+    keys: nothing,
+    history: nothing,
+    files: nothing,
+    readFile: nothing,
     close: () => undefined,
   };
 }

@@ -4,7 +4,10 @@ import { answersAt, statusAt } from './elections.js';
 const [ADA, BOB, CY] = [1, 2, 3];
 
 const member = (node: number, role: string, leader: number) => ({
-  ...{ node, name: `n${String(node)}`, state: 'up', seenMsAgo: 4 },
+  node,
+  name: `n${String(node)}`,
+  state: 'up',
+  seenMsAgo: 4,
   status: { node, role, term: 1, leader, votedFor: ADA },
 });
 

@@ -10,7 +10,12 @@ test('nothing in a picture looks alive once nobody vouches for it', () => {
     status: { node: 1, term: 3, role: 'leader' },
   };
   const status = {
-    ...{ atMs: 5, members: [member], flights: [], broken: '', examined: 9, faults: ['#1 is slow'] },
+    atMs: 5,
+    members: [member],
+    flights: [],
+    broken: '',
+    examined: 9,
+    faults: ['#1 is slow'],
     links: [{ from: 1, to: 2, cut: false, open: true, sent: [{ to: 2, kind: 'x', count: 1 }] }],
     proxies: [{ name: 'proxy', up: true, leader: 1, queued: 0, reads: 1, writes: 1 }],
     health: { serves: true, voters: 3, votersCounted: 3, failuresTolerated: 1 },

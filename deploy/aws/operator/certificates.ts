@@ -19,10 +19,15 @@ export async function makeCertificates(world: World, plan: Plan, folder: string)
   // A client that dials the balancer is answered by one of the proxies, under the name that it dialled.
   const shared = balancedName === null ? '' : `+${balancedName}`;
   await world.program(process.execPath, [
-    ...[RELEVO, 'certs', folder],
-    ...['--nodes', nodes.map(({ id, name, dnsName }) => `${id}=${name}@${dnsName}`).join(',')],
-    ...['--proxies', proxies.map(({ name, dnsName }) => `${name}@${dnsName}${shared}`).join(',')],
-    ...['--clients', client?.name ?? 'operator'],
+    RELEVO,
+    'certs',
+    folder,
+    '--nodes',
+    nodes.map(({ id, name, dnsName }) => `${id}=${name}@${dnsName}`).join(','),
+    '--proxies',
+    proxies.map(({ name, dnsName }) => `${name}@${dnsName}${shared}`).join(','),
+    '--clients',
+    client?.name ?? 'operator',
   ]);
 }
 
@@ -41,9 +46,15 @@ export async function giveCertificates(world: World, plan: Plan, folder: string)
       );
     for (const file of readdirSync(own).sort()) {
       await world.aws([
-        ...['ssm', 'put-parameter', '--overwrite', '--type', 'SecureString'],
-        ...['--name', `${parameterPath(plan, name)}/tls/${file}`],
-        ...['--value', `file://${join(own, file)}`],
+        'ssm',
+        'put-parameter',
+        '--overwrite',
+        '--type',
+        'SecureString',
+        '--name',
+        `${parameterPath(plan, name)}/tls/${file}`,
+        '--value',
+        `file://${join(own, file)}`,
       ]);
       given += 1;
     }

@@ -93,8 +93,15 @@ export async function restore(
   for (const node of nodes) await runOn(world, node, 'systemctl start --no-block relevo-node');
   for (const proxy of proxies) await runOn(world, proxy, 'systemctl start --no-block relevo-proxy');
   await world.aws([
-    ...['ssm', 'put-parameter', '--overwrite', '--type', 'String'],
-    ...['--name', restoredNamePath({ cluster }), '--value', name],
+    'ssm',
+    'put-parameter',
+    '--overwrite',
+    '--type',
+    'String',
+    '--name',
+    restoredNamePath({ cluster }),
+    '--value',
+    name,
   ]);
   await changeHosts(world, cluster, { ClusterName: name });
   await untilWhole(world, cluster, nodes.length, WHOLE_MS_MAX);

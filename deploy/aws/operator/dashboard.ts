@@ -21,9 +21,14 @@ export async function dashboard(world: World, cluster: string, port: string): Pr
   world.say('When you see "Waiting for connections", open this address. Ctrl-C closes the tunnel.');
   world.say(`\n  http://127.0.0.1:${port}/#token=${token}`);
   return world.terminal([
-    ...['ssm', 'start-session', '--target', proxy.instanceId],
-    ...['--document-name', 'AWS-StartPortForwardingSession'],
-    ...['--parameters', `portNumber=${PORTS.proxyHttp},localPortNumber=${port}`],
+    'ssm',
+    'start-session',
+    '--target',
+    proxy.instanceId,
+    '--document-name',
+    'AWS-StartPortForwardingSession',
+    '--parameters',
+    `portNumber=${PORTS.proxyHttp},localPortNumber=${port}`,
   ]);
 }
 

@@ -35,7 +35,8 @@ export async function deploy(
   const plan = await completed(world, given, options.role, hosts);
   const templates = templatesOf(plan);
   const { Account: account = '?' } = await ask<{ Account: string }>(world, [
-    ...['sts', 'get-caller-identity'],
+    'sts',
+    'get-caller-identity',
   ]);
   const question = `Deploy ${cluster} (${plan.profile.name}) to account ${account}, for about ${priceOf(plan, templates)}?`;
   if (!yes && !(await world.agrees(question)))
@@ -140,8 +141,11 @@ async function deployData(world: World, plan: Plan, templates: Templates): Promi
   );
   await deployStack(world, name, templates.data, { Zones: zones });
   await world.aws([
-    ...['cloudformation', 'update-termination-protection', '--enable-termination-protection'],
-    ...['--stack-name', name],
+    'cloudformation',
+    'update-termination-protection',
+    '--enable-termination-protection',
+    '--stack-name',
+    name,
   ]);
 }
 
@@ -168,7 +172,12 @@ async function deployHosts(
   world.say('deploying the hosts; this takes about five minutes');
   try {
     await deployStack(world, clusterStackName(plan), templates.hosts, parameters, [
-      ...['--capabilities', 'CAPABILITY_IAM', '--s3-bucket', bucket, '--s3-prefix', 'templates'],
+      '--capabilities',
+      'CAPABILITY_IAM',
+      '--s3-bucket',
+      bucket,
+      '--s3-prefix',
+      'templates',
     ]);
   } catch (error) {
     if (!(error instanceof Complaint)) throw error;
@@ -206,8 +215,14 @@ async function zonesFor(world: World, plan: Plan, known: string | undefined): Pr
 /** Of the subnets, in their order. */
 async function zonesIn(world: World, { vpcId, subnetIds }: Place): Promise<string> {
   const out = await world.aws([
-    ...['ec2', 'describe-subnets', '--subnet-ids', ...subnetIds],
-    ...['--query', 'Subnets[].[SubnetId,AvailabilityZone,VpcId]', '--output', 'json'],
+    'ec2',
+    'describe-subnets',
+    '--subnet-ids',
+    ...subnetIds,
+    '--query',
+    'Subnets[].[SubnetId,AvailabilityZone,VpcId]',
+    '--output',
+    'json',
   ]);
   const found = JSON.parse(out) as [string, string, string][];
   const zones = subnetIds.map((id) => found.find(([subnet]) => subnet === id)?.[1] ?? '');
@@ -222,9 +237,16 @@ async function zonesIn(world: World, { vpcId, subnetIds }: Place): Promise<strin
 /** In the order of their names. */
 async function zonesWith(world: World, type: string): Promise<readonly string[]> {
   const out = await world.aws([
-    ...['ec2', 'describe-instance-type-offerings', '--location-type', 'availability-zone'],
-    ...['--filters', `Name=instance-type,Values=${type}`],
-    ...['--query', 'InstanceTypeOfferings[].Location', '--output', 'json'],
+    'ec2',
+    'describe-instance-type-offerings',
+    '--location-type',
+    'availability-zone',
+    '--filters',
+    `Name=instance-type,Values=${type}`,
+    '--query',
+    'InstanceTypeOfferings[].Location',
+    '--output',
+    'json',
   ]);
   return (JSON.parse(out) as string[]).sort();
 }

@@ -20,7 +20,13 @@ const QUERY =
 /** Sorted by name; a host that was terminated may be there twice for a while. */
 export async function hostsOf(world: World, cluster: string): Promise<readonly RunningHost[]> {
   const out = await world.aws([
-    ...['ec2', 'describe-instances', '--output', 'json', '--query', QUERY, '--filters'],
+    'ec2',
+    'describe-instances',
+    '--output',
+    'json',
+    '--query',
+    QUERY,
+    '--filters',
     `Name=tag:relevo:cluster,Values=${cluster}`,
     `Name=instance-state-name,Values=${LIVING}`,
   ]);
@@ -60,10 +66,18 @@ export const isNode = ({ name }: RunningHost): boolean => !/^(?:client|proxy-\d+
 /** Begins a line of shell on a host, as root; gives the id to wait with. */
 export async function begin(world: World, host: RunningHost, line: string): Promise<string> {
   const id = await world.aws([
-    ...['ssm', 'send-command', '--document-name', 'AWS-RunShellScript'],
-    ...['--instance-ids', host.instanceId],
-    ...['--parameters', JSON.stringify({ commands: [line] })],
-    ...['--query', 'Command.CommandId', '--output', 'text'],
+    'ssm',
+    'send-command',
+    '--document-name',
+    'AWS-RunShellScript',
+    '--instance-ids',
+    host.instanceId,
+    '--parameters',
+    JSON.stringify({ commands: [line] }),
+    '--query',
+    'Command.CommandId',
+    '--output',
+    'text',
   ]);
   return id.trim();
 }

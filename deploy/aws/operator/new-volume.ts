@@ -26,15 +26,33 @@ export async function newVolume(
     `{Key=relevo:node,Value=${name}}`,
   ];
   const made = await world.aws([
-    ...['ec2', 'create-volume', '--availability-zone', zone, '--size', String(profile.dataGiB)],
-    ...['--volume-type', 'gp3', '--encrypted', '--tag-specifications'],
+    'ec2',
+    'create-volume',
+    '--availability-zone',
+    zone,
+    '--size',
+    String(profile.dataGiB),
+    '--volume-type',
+    'gp3',
+    '--encrypted',
+    '--tag-specifications',
     `ResourceType=volume,Tags=[${tags.join(',')}]`,
-    ...['--query', 'VolumeId', '--output', 'text'],
+    '--query',
+    'VolumeId',
+    '--output',
+    'text',
   ]);
   const volume = made.trim();
   await world.aws([
-    ...['ssm', 'put-parameter', '--overwrite', '--type', 'String'],
-    ...['--name', volumePath({ cluster }, name), '--value', volume],
+    'ssm',
+    'put-parameter',
+    '--overwrite',
+    '--type',
+    'String',
+    '--name',
+    volumePath({ cluster }, name),
+    '--value',
+    volume,
   ]);
   // The stack reads the parameter again: role and launch template name the new volume.
   await changeHosts(world, cluster, {});

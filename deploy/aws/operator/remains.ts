@@ -46,8 +46,11 @@ interface Volume {
 
 async function volumesOf(world: World, cluster: string): Promise<readonly Remainder[]> {
   const { Volumes: volumes = [] } = await ask<{ Volumes: Volume[] }>(world, [
-    ...['ec2', 'describe-volumes', '--filters'],
-    ...[`Name=tag:relevo:cluster,Values=${cluster}`, 'Name=tag-key,Values=relevo:node'],
+    'ec2',
+    'describe-volumes',
+    '--filters',
+    `Name=tag:relevo:cluster,Values=${cluster}`,
+    'Name=tag-key,Values=relevo:node',
   ]);
   return volumes
     .filter(({ State: state }) => state !== 'deleting' && state !== 'deleted')
@@ -72,8 +75,12 @@ async function bucketsOf(world: World, cluster: string): Promise<readonly Remain
   const { ResourceTagMappingList: tagged = [] } = await ask<{
     ResourceTagMappingList: { ResourceARN: string }[];
   }>(world, [
-    ...['resourcegroupstaggingapi', 'get-resources', '--resource-type-filters', 's3'],
-    ...['--tag-filters', `Key=relevo:cluster,Values=${cluster}`],
+    'resourcegroupstaggingapi',
+    'get-resources',
+    '--resource-type-filters',
+    's3',
+    '--tag-filters',
+    `Key=relevo:cluster,Values=${cluster}`,
   ]);
   const names = tagged.map(({ ResourceARN: arn }) => arn.slice(arn.lastIndexOf(':') + 1));
   const known = await knownBucketOf(world, cluster);
@@ -116,7 +123,11 @@ async function deleteBucket(world: World, bucket: string, all: readonly Version[
 async function parametersOf(world: World, cluster: string): Promise<readonly Remainder[]> {
   const path = `/relevo/${cluster}`;
   const { Parameters: found = [] } = await ask<{ Parameters: { Name: string }[] }>(world, [
-    ...['ssm', 'get-parameters-by-path', '--path', path, '--recursive'],
+    'ssm',
+    'get-parameters-by-path',
+    '--path',
+    path,
+    '--recursive',
   ]);
   if (found.length === 0) return [];
   const all = found.map(({ Name: name }) => name);
@@ -132,7 +143,10 @@ async function parametersOf(world: World, cluster: string): Promise<readonly Rem
 export async function logGroupsOf(world: World, cluster: string): Promise<readonly string[]> {
   const wanted = logGroupName({ cluster });
   const { logGroups = [] } = await ask<{ logGroups: { logGroupName: string }[] }>(world, [
-    ...['logs', 'describe-log-groups', '--log-group-name-prefix', wanted],
+    'logs',
+    'describe-log-groups',
+    '--log-group-name-prefix',
+    wanted,
   ]);
   return logGroups.map((group) => group.logGroupName).filter((name) => name === wanted);
 }

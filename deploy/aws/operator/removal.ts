@@ -33,8 +33,11 @@ export async function removeDataStack(world: World, cluster: string): Promise<vo
   const name = dataStackName({ cluster });
   if ((await settled(world, name))?.EnableTerminationProtection === true) {
     await world.aws([
-      ...['cloudformation', 'update-termination-protection', '--no-enable-termination-protection'],
-      ...['--stack-name', name],
+      'cloudformation',
+      'update-termination-protection',
+      '--no-enable-termination-protection',
+      '--stack-name',
+      name,
     ]);
   }
   await removeStack(world, name);
@@ -53,7 +56,10 @@ async function removeStack(world: World, name: string): Promise<void> {
     const skipped = attempt === 1 ? [] : resources.filter(isStuckRole);
     const retain = skipped.map(({ LogicalResourceId: id }) => id);
     await world.aws([
-      ...['cloudformation', 'delete-stack', '--stack-name', name],
+      'cloudformation',
+      'delete-stack',
+      '--stack-name',
+      name,
       ...(retain.length === 0 ? [] : ['--retain-resources', ...retain]),
     ]);
     for (const each of skipped) world.say(`cannot delete ${shown(each)}; if it exists, it is free`);
@@ -99,7 +105,11 @@ async function deleteNames(world: World, zone: string | undefined): Promise<void
     .map((record) => ({ Action: 'DELETE', ResourceRecordSet: record }));
   if (changes.length === 0) return;
   await world.aws([
-    ...['route53', 'change-resource-record-sets', '--hosted-zone-id', zone],
-    ...['--change-batch', JSON.stringify({ Changes: changes })],
+    'route53',
+    'change-resource-record-sets',
+    '--hosted-zone-id',
+    zone,
+    '--change-batch',
+    JSON.stringify({ Changes: changes }),
   ]);
 }

@@ -104,7 +104,10 @@ const FAILURES_SHOWN_MAX = 5;
 /** Why the last operation on a stack failed: an indented line for each resource, the first failure first. */
 export async function failuresOf(world: World, stack: string): Promise<readonly string[]> {
   const { StackEvents: newestFirst = [] } = await ask<{ StackEvents: StackEvent[] }>(world, [
-    ...['cloudformation', 'describe-stack-events', '--stack-name', stack],
+    'cloudformation',
+    'describe-stack-events',
+    '--stack-name',
+    stack,
   ]);
   const start = newestFirst.findIndex((event) => event.ResourceStatusReason === 'User Initiated');
   return (start === -1 ? newestFirst : newestFirst.slice(0, start))
@@ -137,8 +140,15 @@ export async function deployStack(
     const file = join(folder, `${stack}.template.json`);
     writeFileSync(file, JSON.stringify(template));
     await world.aws([
-      ...['cloudformation', 'deploy', '--stack-name', stack, '--template-file', file],
-      ...['--no-fail-on-empty-changeset', ...more, '--parameter-overrides'],
+      'cloudformation',
+      'deploy',
+      '--stack-name',
+      stack,
+      '--template-file',
+      file,
+      '--no-fail-on-empty-changeset',
+      ...more,
+      '--parameter-overrides',
       ...Object.entries(parameters).map(([name, value]) => `${name}=${value}`),
     ]);
   } catch (error) {
@@ -163,8 +173,15 @@ export async function changeHosts(
       : `ParameterKey=${key},UsePreviousValue=true`,
   );
   await world.aws([
-    ...['cloudformation', 'update-stack', '--stack-name', name, '--use-previous-template'],
-    ...['--capabilities', 'CAPABILITY_IAM', '--parameters', ...kept],
+    'cloudformation',
+    'update-stack',
+    '--stack-name',
+    name,
+    '--use-previous-template',
+    '--capabilities',
+    'CAPABILITY_IAM',
+    '--parameters',
+    ...kept,
   ]);
   try {
     await world.aws(['cloudformation', 'wait', 'stack-update-complete', '--stack-name', name]);

@@ -40,8 +40,16 @@ export async function logs(
 ): Promise<number> {
   const more = follow ? ['--follow'] : [];
   return world.terminal([
-    ...['logs', 'tail', `/relevo/${cluster}`, '--log-stream-names', name, '--since', '15m'],
-    ...['--format', 'short', ...more],
+    'logs',
+    'tail',
+    `/relevo/${cluster}`,
+    '--log-stream-names',
+    name,
+    '--since',
+    '15m',
+    '--format',
+    'short',
+    ...more,
   ]);
 }
 

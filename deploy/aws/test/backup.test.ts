@@ -10,7 +10,11 @@ let host: Host;
 beforeEach(() => {
   host = new Host();
   host.configure({
-    ...{ ROLE: 'proxy', NAME: 'proxy-1', NODES, TLS: 'off', PARAMETERS },
+    ROLE: 'proxy',
+    NAME: 'proxy-1',
+    NODES,
+    TLS: 'off',
+    PARAMETERS,
     BACKUP_URL: 's3://bucket/backups',
   });
   host.replies.push({ when: /^aws ssm get-parameter .*\/state/, out: 'existing' });

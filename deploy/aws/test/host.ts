@@ -24,8 +24,23 @@ export const PACKAGE = fileURLToPath(new URL('..', import.meta.url));
 export const INSTANCE = join(PACKAGE, 'instance');
 
 const REPLACED = [
-  ...['aws', 'curl', 'systemctl', 'useradd', 'chown', 'mount', 'umount', 'mountpoint'],
-  ...['resize2fs', 'findmnt', 'dnf', 'id', 'ip', 'journalctl', 'userdel', 'timeout', 'sync'],
+  'aws',
+  'curl',
+  'systemctl',
+  'useradd',
+  'chown',
+  'mount',
+  'umount',
+  'mountpoint',
+  'resize2fs',
+  'findmnt',
+  'dnf',
+  'id',
+  'ip',
+  'journalctl',
+  'userdel',
+  'timeout',
+  'sync',
 ];
 
 export interface Outcome {

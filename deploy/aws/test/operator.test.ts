@@ -35,10 +35,18 @@ describe('looking', () => {
     assert.deepEqual(amazon.lines, ['bob']);
     assert.deepEqual(amazon.of('send-command'), [
       [
-        ...['ssm', 'send-command', '--document-name', 'AWS-RunShellScript'],
-        ...['--instance-ids', 'i-client', '--parameters'],
+        'ssm',
+        'send-command',
+        '--document-name',
+        'AWS-RunShellScript',
+        '--instance-ids',
+        'i-client',
+        '--parameters',
         '{"commands":["/usr/local/bin/relevo --output json cluster || case $? in [567]) ;; *) false ;; esac"]}',
-        ...['--query', 'Command.CommandId', '--output', 'text'],
+        '--query',
+        'Command.CommandId',
+        '--output',
+        'text',
       ],
     ]);
   });
@@ -76,9 +84,14 @@ describe('looking', () => {
     assert.equal(amazon.lines.at(-1)?.trim(), `http://127.0.0.1:9000/#token=${token}`);
     assert.deepEqual(amazon.sessions, [
       [
-        ...['ssm', 'start-session', '--target', 'i-proxy'],
-        ...['--document-name', 'AWS-StartPortForwardingSession'],
-        ...['--parameters', 'portNumber=8080,localPortNumber=9000'],
+        'ssm',
+        'start-session',
+        '--target',
+        'i-proxy',
+        '--document-name',
+        'AWS-StartPortForwardingSession',
+        '--parameters',
+        'portNumber=8080,localPortNumber=9000',
       ],
     ]);
     const decoded = outputs.map((output) => Buffer.from(output, 'base64').toString());
@@ -92,8 +105,16 @@ describe('looking', () => {
     assert.equal(await run('shell', 'ada'), 0);
     assert.deepEqual(amazon.sessions, [
       [
-        ...['logs', 'tail', '/relevo/relevo', '--log-stream-names', 'ada', '--since', '15m'],
-        ...['--format', 'short', '--follow'],
+        'logs',
+        'tail',
+        '/relevo/relevo',
+        '--log-stream-names',
+        'ada',
+        '--since',
+        '15m',
+        '--format',
+        'short',
+        '--follow',
       ],
       ['ssm', 'start-session', '--target', 'i-ada'],
     ]);
@@ -187,8 +208,12 @@ describe('changing', () => {
       .filter((line) => /upgrade|transfer/.test(line))
       .map((line) => line.replace(/^(\S+): .*(upgrade|transfer).*$/, '$1 $2'));
     assert.deepEqual(steps, [
-      ...['ada upgrade', 'cy upgrade', 'client transfer', 'bob upgrade'],
-      ...['client upgrade', 'proxy-1 upgrade'],
+      'ada upgrade',
+      'cy upgrade',
+      'client transfer',
+      'bob upgrade',
+      'client upgrade',
+      'proxy-1 upgrade',
     ]);
     assert.ok(
       amazon.ran.includes(
@@ -231,7 +256,9 @@ describe('deploy', () => {
       .map(([, verb = '', , stack = '']) => (verb === 'deploy' ? `deploy ${stack}` : verb))
       .filter((verb) => /^deploy|^cp$|^put-parameter$|termination/.test(verb));
     assert.deepEqual(order, [
-      ...['deploy relevo-data', 'update-termination-protection', 'cp'],
+      'deploy relevo-data',
+      'update-termination-protection',
+      'cp',
       ...Array.from({ length: 5 }, () => 'put-parameter'),
       'deploy relevo-hosts',
     ]);
@@ -252,9 +279,15 @@ describe('deploy', () => {
     assert.equal(await run('deploy', '--artefact', ARTEFACT(), '--yes'), 0);
     const [first = []] = amazon.of('put-parameter');
     assert.deepEqual(first, [
-      ...['ssm', 'put-parameter', '--overwrite', '--type', 'SecureString'],
-      ...['--name', '/relevo/relevo/ada/tls/server.pem'],
-      ...['--value', `file://${join(folder, 'certificates/nodes/ada/server.pem')}`],
+      'ssm',
+      'put-parameter',
+      '--overwrite',
+      '--type',
+      'SecureString',
+      '--name',
+      '/relevo/relevo/ada/tls/server.pem',
+      '--value',
+      `file://${join(folder, 'certificates/nodes/ada/server.pem')}`,
     ]);
   });
 
@@ -264,9 +297,14 @@ describe('deploy', () => {
       /did not create certificates for this host/,
     );
     assert.deepEqual(amazon.programs.at(-1)?.slice(2), [
-      ...['certs', join(folder, 'certificates'), '--nodes'],
+      'certs',
+      join(folder, 'certificates'),
+      '--nodes',
       '1=ada@ada.relevo.internal,2=bob@bob.relevo.internal,3=cy@cy.relevo.internal',
-      ...['--proxies', 'proxy-1@proxy-1.relevo.internal', '--clients', 'client'],
+      '--proxies',
+      'proxy-1@proxy-1.relevo.internal',
+      '--clients',
+      'client',
     ]);
   });
 

@@ -33,7 +33,10 @@ export async function forged(
 ): Promise<Issued> {
   const signer = await Authority.load(issuedIn(join(directory, 'authorities', `${authority}-ca`)));
   const whole: Subject = {
-    ...{ name: 'test', hosts: [], uris: [], purposes: ['client'] },
+    name: 'test',
+    hosts: [],
+    uris: [],
+    purposes: ['client'],
     ...subject,
   };
   return signer.sign(whole, when.days ?? 90, when.now ?? Date.now());

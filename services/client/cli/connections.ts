@@ -26,7 +26,10 @@ export class Connections {
     const known = this.#clients.get(name);
     if (known !== undefined) return known;
     const options: ConnectOptions = {
-      ...{ name: CLIENT_NAME, timeoutMs, signal, plaintext: plaintext === 'all' },
+      name: CLIENT_NAME,
+      timeoutMs,
+      signal,
+      plaintext: plaintext === 'all',
       ...(tlsDirectory !== null && { tls: { directory: tlsDirectory } }),
       ...(clusterId !== null && { clusterId }),
       ...(user !== null && { user }),

@@ -52,7 +52,9 @@ beforeEach(() => {
     return Promise.resolve({ leader, previous, term: 2, tookMs: 5 });
   };
   world.cluster = {
-    ...{ clusterId: 'shop-1f2e3d4c', servedBy: 'proxy', queued: 0 },
+    clusterId: 'shop-1f2e3d4c',
+    servedBy: 'proxy',
+    queued: 0,
     get nodes() {
       const state = { ...unheardState(leader, ''), role: NodeRole.NODE_ROLE_LEADER, leader };
       return [{ state, connected: true, silentMs: 0, reads: 0, writes: 0, address: '' }];
@@ -68,7 +70,10 @@ function member(id: number, name: string, change: Partial<Member> = {}): Member 
 }
 
 const list = (): MemberList => ({
-  ...{ clusterId: 'shop-1f2e3d4c', members, lastIndex: LAST_INDEX, firstVoters: [1, 2, 3] },
+  clusterId: 'shop-1f2e3d4c',
+  members,
+  lastIndex: LAST_INDEX,
+  firstVoters: [1, 2, 3],
 });
 
 function changed({ type, id, address, name = '' }: MemberChange): Member[] {

@@ -103,8 +103,12 @@ function stateOfFile(path: string, progress: Progress): State {
 const EVERYTHING: Range = {
   kind: 'range',
   // All keys from the smallest on.
-  ...{ key: '\0', end: '\0' },
-  ...{ limit: 0, revision: 0, keysOnly: false, countOnly: false },
+  key: '\0',
+  end: '\0',
+  limit: 0,
+  revision: 0,
+  keysOnly: false,
+  countOnly: false,
 };
 
 /** Applies the log, as the node would. This needs as much memory as the node. */

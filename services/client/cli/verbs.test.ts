@@ -353,7 +353,9 @@ describe('history', () => {
     for (const value of ['1', '2', '3']) await world.run('set', 'a', value);
     const { out } = await world.run('history', 'a', '--limit', '1', '-o', 'json');
     expect(JSON.parse(out)).toEqual({
-      ...{ revision: 4, from: 1, omitted: 2 },
+      revision: 4,
+      from: 1,
+      omitted: 2,
       changes: [
         { event: 'put', key: 'a', value: '3', createRevision: 2, modRevision: 4, version: 3 },
       ],

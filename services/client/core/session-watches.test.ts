@@ -8,7 +8,9 @@ const watch = (bench: Bench, callId: number): Request | undefined => {
 
 /** `position`: another proxy or node goes on with it. */
 const message = (number: number, position: number) => ({
-  ...{ number, more: true, payload: new Uint8Array([number]) },
+  number,
+  more: true,
+  payload: new Uint8Array([number]),
   position: new Uint8Array([position]),
 });
 

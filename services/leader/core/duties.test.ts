@@ -12,8 +12,13 @@ function viewOf(appliedIndex: number, lastIndex: number): LeaderView {
   return {
     lastIndex,
     growth: {
-      ...{ appliedIndex, markerIndex: 0, commandsSinceMarker: 0, bytesSinceMarker: 0 },
-      ...{ keys: 0, snapshotBytes: 0, writing: false },
+      appliedIndex,
+      markerIndex: 0,
+      commandsSinceMarker: 0,
+      bytesSinceMarker: 0,
+      keys: 0,
+      snapshotBytes: 0,
+      writing: false,
     },
     history: { revision: 1, compactedRevision: 0, bytes: 0, room: Infinity },
     expiring: {

@@ -67,7 +67,10 @@ test('no look is at more than it may be', () => {
   dueAt(sessions, table, count);
   const looks = [0, 1, 2, 3].map(() => dueAt(sessions, table, count + TERM_MS));
   expect(looks.map(({ length }) => length)).toEqual([
-    ...[EXPIRIES_MAX, EXPIRIES_MAX, EXPIRIES_MAX / 2, 0],
+    EXPIRIES_MAX,
+    EXPIRIES_MAX,
+    EXPIRIES_MAX / 2,
+    0,
   ]);
   expect(looks.flat()).toEqual(Array.from({ length: count }, (_, at) => at + 1));
 });

@@ -24,7 +24,10 @@ const keeping = (
   leases: LeaseKeeping['leases'],
   more: Partial<LeaseKeeping> = {},
 ): LeaseKeeping => ({
-  ...{ leases, caughtUp: true, mayRenew: (isEnding) => !isEnding, ...more },
+  leases,
+  caughtUp: true,
+  mayRenew: (isEnding) => !isEnding,
+  ...more,
 });
 
 test('a keep-alive gives a full term; the time that is left is told with the keys', () => {

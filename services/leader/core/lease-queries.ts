@@ -66,8 +66,12 @@ export function answerLeaseQuery(
   const { keys, count } = store.keysOf(query.lease, query.keys ? KEYS_MAX : 0);
   const leftMs = leases.leftMs(query.lease, now) ?? ttl * 1_000;
   return {
-    ...{ kind: 'time-to-live', lease: query.lease, ttl: Math.floor(leftMs / 1_000) },
-    ...{ grantedTtl: ttl, keys, keyCount: count },
+    kind: 'time-to-live',
+    lease: query.lease,
+    ttl: Math.floor(leftMs / 1_000),
+    grantedTtl: ttl,
+    keys,
+    keyCount: count,
   };
 }
 

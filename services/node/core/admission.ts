@@ -164,7 +164,10 @@ function decode(payload: Uint8Array, codec: PayloadCodec): Payload | Inadmissibl
 
 /** The kinds that may be part of a transaction. */
 const PLAIN: Readonly<Record<Operation['kind'], true>> = {
-  ...{ put: true, range: true, delete: true, txn: true },
+  put: true,
+  range: true,
+  delete: true,
+  txn: true,
 };
 
 function isPlain(operation: Payload | Inadmissible): operation is Operation {

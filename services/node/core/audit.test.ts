@@ -4,7 +4,10 @@ type Payload = Parameters<typeof auditRecord>[0];
 
 const put: Payload = { kind: 'put', key: 'a', value: 'secret', lease: 0, returnPrevious: false };
 const remove = (key: string, end: string | null): Payload & { kind: 'delete' } => ({
-  ...{ kind: 'delete', key, end, returnPrevious: false },
+  kind: 'delete',
+  key,
+  end,
+  returnPrevious: false,
 });
 const DENIED = { kind: 'refused', code: 'permission-denied', message: '' } as const;
 
@@ -22,7 +25,10 @@ test.each<[string, Payload, string]>([
   [
     'grant-permission',
     {
-      ...{ kind: 'auth', change: 'grant-permission', user: '', role: 'app' },
+      kind: 'auth',
+      change: 'grant-permission',
+      user: '',
+      role: 'app',
       verifier: 'secret',
       permission: { key: 'a', end: 'b', access: 'read' },
     },
@@ -35,8 +41,13 @@ test.each<[string, Payload, string]>([
 
 test('puts and reads are in the log only if the user has no right to them', () => {
   const range: Payload = {
-    ...{ kind: 'range', key: 'a', end: null, limit: 0, revision: 0 },
-    ...{ keysOnly: false, countOnly: false },
+    kind: 'range',
+    key: 'a',
+    end: null,
+    limit: 0,
+    revision: 0,
+    keysOnly: false,
+    countOnly: false,
   };
   for (const operation of [put, range]) {
     expect(auditRecord(operation, 'ada', undefined, null)).toBeNull();

@@ -11,7 +11,10 @@ type Audited = Exclude<Payload, LoginRequest | NewPassword>;
 
 /** Refusals for other reasons, such as a compacted revision, are no matter of rights. */
 const ABOUT_RIGHTS: ReadonlySet<string> = new Set([
-  ...['not-authenticated', 'login-expired', 'login-failed', 'permission-denied'],
+  'not-authenticated',
+  'login-expired',
+  'login-failed',
+  'permission-denied',
 ]);
 
 export const isAboutRights = (code: string): boolean => ABOUT_RIGHTS.has(code);

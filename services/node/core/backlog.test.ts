@@ -3,12 +3,21 @@ import { addBurst, drainBacklog, type Backlog } from './backlog.js';
 
 const requests = (from: number, count: number): Request[] =>
   Array.from({ length: count }, (_, at) => ({
-    ...{ id: from + at, kind: RequestKind.read, session: 0, sequence: 0, lowestAwaited: 0 },
-    ...{ timeoutMs: 0, minRevision: 0, payload: NO_BYTES, credit: 0 },
+    id: from + at,
+    kind: RequestKind.read,
+    session: 0,
+    sequence: 0,
+    lowestAwaited: 0,
+    timeoutMs: 0,
+    minRevision: 0,
+    payload: NO_BYTES,
+    credit: 0,
   }));
 
 const burst = (connection: number, from: number, count: number) => ({
-  ...{ connection, isProxy: connection === 2, requests: requests(from, count) },
+  connection,
+  isProxy: connection === 2,
+  requests: requests(from, count),
 });
 
 /** What one event handles, if it may handle `most` requests: each as `connection: id`. */

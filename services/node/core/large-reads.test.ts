@@ -59,8 +59,14 @@ class Bench {
     };
     this.desk = new RequestHandler(config as ReplicaConfig, ports, new ReplicaCounters());
     this.#standing = {
-      ...{ role: 'follower', leader: nodeId(2), store, duties: null },
-      ...{ caughtUp: true, unapplied: 0, stopping: false, failure: null },
+      role: 'follower',
+      leader: nodeId(2),
+      store,
+      duties: null,
+      caughtUp: true,
+      unapplied: 0,
+      stopping: false,
+      failure: null,
     };
   }
 
@@ -75,8 +81,13 @@ class Bench {
       kind: {
         $case: 'range',
         value: {
-          ...{ key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd), limit: 0, revision: 0 },
-          ...{ keysOnly: false, countOnly: false, stale: false },
+          key: Buffer.from(key),
+          rangeEnd: Buffer.from(rangeEnd),
+          limit: 0,
+          revision: 0,
+          keysOnly: false,
+          countOnly: false,
+          stale: false,
         },
       },
     }).finish();

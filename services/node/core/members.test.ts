@@ -102,7 +102,8 @@ describe('a wiped disk under a known id', () => {
     const members = newMembers('own');
     const store = new Store();
     const removal: Entry = {
-      ...{ index: logIndex(4), term: term(1) },
+      index: logIndex(4),
+      term: term(1),
       body: { kind: 'membership', membership: { voters: [nodeId(1)], learners: [] } },
     };
     addRecords(members, [record(3, 2, 'old'), removal], 0);

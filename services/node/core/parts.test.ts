@@ -16,11 +16,23 @@ const ports: Ports = {
 
 function configOf(clusterIsNew: boolean): ReplicaConfig {
   return {
-    ...{ nodeId: nodeId(1), name: 'ada', address: '', dataDirectory: '', processId: 1 },
-    ...{ incarnation: 'one', nodes: new Map(), capacity: 0, seed: 1, clusterIsNew },
-    ...{ electionTimeoutMsMin: 1_000, electionTimeoutMsMax: 2_000, heartbeatMs: 100 },
-    ...{ asksToLead: false, readTimeoutMs: 1_000, trailingEntries: 100 },
-    ...{ trailingBytes: 1 << 20 },
+    nodeId: nodeId(1),
+    name: 'ada',
+    address: '',
+    dataDirectory: '',
+    processId: 1,
+    incarnation: 'one',
+    nodes: new Map(),
+    capacity: 0,
+    seed: 1,
+    clusterIsNew,
+    electionTimeoutMsMin: 1_000,
+    electionTimeoutMsMax: 2_000,
+    heartbeatMs: 100,
+    asksToLead: false,
+    readTimeoutMs: 1_000,
+    trailingEntries: 100,
+    trailingBytes: 1 << 20,
     leader: {
       snapshot: { entriesMax: 100, bytesMax: 1 << 20, quietMs: 1_000 },
       history: { revisions: 100, bytesMax: 1 << 20, sparedMs: 0 },

@@ -96,7 +96,8 @@ export function recoveredParts(
   addRecords(members, recovered.entries, store.appliedIndex);
   const figures = new ReplicaCounters();
   return {
-    ...{ config, ports },
+    config,
+    ports,
     raft: new Raft(coreConfig(config), startOf(config, recovered)),
     storage,
     incoming,

@@ -20,10 +20,20 @@ const TWO = nodeId(2);
 const NUMBERS = { session: 0, sequence: 0, lowestAwaited: 0, timeoutMs: 0, minRevision: 0 };
 
 const config = {
-  ...{ nodeId: nodeId(1), name: 'ada', incarnation: 'one', nodes: new Map(), seed: 1 },
-  ...{ electionTimeoutMsMin: 1_000, electionTimeoutMsMax: 1_000, heartbeatMs: 100 },
-  ...{ clusterIsNew: true, asksToLead: false, readTimeoutMs: 1_000, diskStallMs: 1_000 },
-  ...{ trailingEntries: 0, trailingBytes: 0 },
+  nodeId: nodeId(1),
+  name: 'ada',
+  incarnation: 'one',
+  nodes: new Map(),
+  seed: 1,
+  electionTimeoutMsMin: 1_000,
+  electionTimeoutMsMax: 1_000,
+  heartbeatMs: 100,
+  clusterIsNew: true,
+  asksToLead: false,
+  readTimeoutMs: 1_000,
+  diskStallMs: 1_000,
+  trailingEntries: 0,
+  trailingBytes: 0,
   limits: { keyBytesMax: 100, valueBytesMax: 100, requestBytesMax: 1_000, txnOperationsMax: 1 },
   leader: {
     snapshot: { entriesMax: 100, bytesMax: 1 << 20, quietMs: 1_000_000 },

@@ -29,8 +29,13 @@ const READ = Operation.encode({
   kind: {
     $case: 'range',
     value: {
-      ...{ key: Buffer.from('a'), rangeEnd: Buffer.from(''), limit: 0, revision: 0 },
-      ...{ keysOnly: false, countOnly: false, stale: false },
+      key: Buffer.from('a'),
+      rangeEnd: Buffer.from(''),
+      limit: 0,
+      revision: 0,
+      keysOnly: false,
+      countOnly: false,
+      stale: false,
     },
   },
 }).finish();
@@ -75,17 +80,29 @@ class Bench {
       report: (report) => this.reports.push(report),
     };
     const config = {
-      ...{ nodeId: nodeId(1), name: 'ada', seed: 5, readTimeoutMs: 30_000 },
-      ...{ electionTimeoutMsMax: 2_000, leader: LEADER },
-      ...{ bounds: { ...CLIENT_BOUNDS, ...bounds }, limits: LIMITS },
+      nodeId: nodeId(1),
+      name: 'ada',
+      seed: 5,
+      readTimeoutMs: 30_000,
+      electionTimeoutMsMax: 2_000,
+      leader: LEADER,
+      bounds: { ...CLIENT_BOUNDS, ...bounds },
+      limits: LIMITS,
     };
     this.desk = new RequestHandler(config as ReplicaConfig, ports, this.counters);
   }
 
   write(id: number, now = 0): void {
     const request: Request = {
-      ...{ id, kind: RequestKind.write, payload: new Uint8Array(0), session: 3, sequence: id },
-      ...{ lowestAwaited: 1, timeoutMs: 0, minRevision: 0, credit: 0 },
+      id,
+      kind: RequestKind.write,
+      payload: new Uint8Array(0),
+      session: 3,
+      sequence: id,
+      lowestAwaited: 1,
+      timeoutMs: 0,
+      minRevision: 0,
+      credit: 0,
     };
     this.desk.request(CLIENT, request, this.standing, now);
     this.settle(now);
@@ -359,8 +376,12 @@ test('what the leader applies is what its entry says, whatever numbers a client 
     kind: {
       $case: 'put',
       value: {
-        ...{ key: Buffer.from('k'), value: Buffer.from('v'), lease: 0, returnPrevious: false },
-        ...{ ignoreLease: false, ignoreValue: false },
+        key: Buffer.from('k'),
+        value: Buffer.from('v'),
+        lease: 0,
+        returnPrevious: false,
+        ignoreLease: false,
+        ignoreValue: false,
       },
     },
   }).finish();

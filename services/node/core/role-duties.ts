@@ -61,7 +61,10 @@ function lead(parts: Parts, config: ReplicaConfig, duties: LeaderDuties, now: nu
     lastIndex: raft.lastIndex,
     growth: applier.growth(raft.snapshot?.size ?? 0),
     history: {
-      ...{ revision, compactedRevision, bytes, room: quota - memory + bytes },
+      revision,
+      compactedRevision,
+      bytes,
+      room: quota - memory + bytes,
       user: store.auth.enabled ? ROOT : undefined,
     },
     expiring: store,

@@ -9,8 +9,14 @@ import { PROGRESS_EVERY_MS, Watches } from './watches.js';
 const CREDIT = 2;
 
 const wanting = (wants: Partial<Watch> = {}): Watch => ({
-  ...{ kind: 'watch', key: '\0', end: '\0', from: null, isResumed: false },
-  ...{ puts: true, deletes: true, previous: false },
+  kind: 'watch',
+  key: '\0',
+  end: '\0',
+  from: null,
+  isResumed: false,
+  puts: true,
+  deletes: true,
+  previous: false,
   ...wants,
 });
 

@@ -11,8 +11,10 @@ function leaderWith(takenAt: number): {
   asked: (NodeId | null)[];
 } {
   const raft = {
-    ...{ role: 'leader' as 'leader' | 'follower', term: term(3) },
-    ...{ leader: nodeId(1), transferTarget: null as NodeId | null },
+    role: 'leader' as 'leader' | 'follower',
+    term: term(3),
+    leader: nodeId(1),
+    transferTarget: null as NodeId | null,
   };
   const asked: (NodeId | null)[] = [];
   const handle = (event: ReplicaEvent): void => {

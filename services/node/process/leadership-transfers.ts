@@ -48,8 +48,12 @@ export class LeadershipTransfers {
   begin(to: number, timeoutMs: number, ended: (end: TransferOutcome) => void): void {
     const { raft } = this.#replica;
     const handOver: PendingTransfer = {
-      ...{ to, term: raft.term, ended },
-      ...{ attempts: 0, timer: null, pause: null },
+      to,
+      term: raft.term,
+      ended,
+      attempts: 0,
+      timer: null,
+      pause: null,
     };
     handOver.timer = setTimeout(() => this.#end(handOver, this.#standingAtTheEnd()), timeoutMs);
     this.#running.add(handOver);

@@ -14,7 +14,9 @@ test('a few are told one by one', () => {
 
 test('more are counted, and told every ten seconds', () => {
   expect(told(203, 100)).toEqual([
-    ...[WORDS, WORDS, WORDS],
+    WORDS,
+    WORDS,
+    WORDS,
     `${WORDS} (and 99 times since the last such line)`,
     `${WORDS} (and 99 times since the last such line)`,
   ]);

@@ -156,6 +156,7 @@ const invalid = (message: string): ChangeFailed =>
 
 const unknown = (): ChangeFailed =>
   new ChangeFailed({
-    ...{ code: 'timeout', outcome: 'unknown' },
+    code: 'timeout',
+    outcome: 'unknown',
     message: 'the change was not committed in time; `relevo member list` shows whether it is',
   });

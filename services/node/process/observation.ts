@@ -27,7 +27,12 @@ const STILL_EVERY_MS = 1_000;
 const CELLS = 60;
 const CELLS_MAX = 500;
 const NO_FIGURES: FiguresStatus = {
-  ...{ syncs: 0, syncMs: 0, elections: 0, reads: 0, commits: 0, commitMs: 0 },
+  syncs: 0,
+  syncMs: 0,
+  elections: 0,
+  reads: 0,
+  commits: 0,
+  commitMs: 0,
 };
 /** The number of past decisions that a new watcher gets. */
 const LINES_KEPT = 200;
@@ -102,8 +107,14 @@ export class Observation {
     const { logCells } = call.request;
     const cells = Math.min(logCells === 0 ? CELLS : logCells, CELLS_MAX);
     const watcher: Watcher = {
-      ...{ call, cells, told: 0, unsaid: new Map(), isFull: false, sequence: 0 },
-      ...{ looked: '', lookedAt: -Infinity },
+      call,
+      cells,
+      told: 0,
+      unsaid: new Map(),
+      isFull: false,
+      sequence: 0,
+      looked: '',
+      lookedAt: -Infinity,
     };
     this.watchers.add(watcher);
     const leave = (): void => {
@@ -192,7 +203,17 @@ function fingerprint({ raft, store, failure }: Replica): string {
   const { role, term, leader, lastIndex, durableIndex, commitIndex, election } = raft;
   const due = raft.timers().map((timer) => Math.round(timer.due));
   return [
-    ...[role, term, raft.votedFor, leader, lastIndex, durableIndex, commitIndex],
-    ...[store.appliedIndex, raft.snapshot?.index, failure, election?.length, ...due],
+    role,
+    term,
+    raft.votedFor,
+    leader,
+    lastIndex,
+    durableIndex,
+    commitIndex,
+    store.appliedIndex,
+    raft.snapshot?.index,
+    failure,
+    election?.length,
+    ...due,
   ].join();
 }

@@ -245,7 +245,10 @@ export class Peers {
     const { release, protocolMin, protocolMax, formatMax } = this.#config.program;
     const { recordedAt, recordedStores } = this.#replica.directory;
     return {
-      ...{ release, protocolMin, protocolMax, formatMax },
+      release,
+      protocolMin,
+      protocolMax,
+      formatMax,
       formatLevel: this.#replica.store.formatLevel,
       clusterId,
       nodeId: id,
@@ -273,7 +276,14 @@ export class Peers {
       return;
     }
     this.#events.event({
-      ...{ type: 'peer-greeted', peer, storeId, name, address, capacity, hasHistory, formatMax },
+      type: 'peer-greeted',
+      peer,
+      storeId,
+      name,
+      address,
+      capacity,
+      hasHistory,
+      formatMax,
     });
   }
 

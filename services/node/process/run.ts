@@ -119,7 +119,11 @@ async function serve(
     client: identityOf(tlsDirectory, 'client', log),
   };
   const node = await startNode(config, {
-    ...{ asksToLead, environment, identities, log, fatal },
+    asksToLead,
+    environment,
+    identities,
+    log,
+    fatal,
     audit: audit?.add.bind(audit),
     extend: (server) => {
       setServing = addHealth(server, SERVICES);

@@ -12,7 +12,9 @@ function ask(bench: Bench, credit = 4): Request {
 /** Any node continues after this message from its number. */
 const message = (id: number, number: number, more = true): Reply =>
   reply(id, {
-    ...{ number, more, payload: new Uint8Array([number]) },
+    number,
+    more,
+    payload: new Uint8Array([number]),
     position: more ? new Uint8Array([100 + number]) : new Uint8Array(0),
   });
 

@@ -80,7 +80,11 @@ export class Router {
     this.#clients = new ClientCalls(config, ports, this.#log, this.work);
     this.#queue = new RequestQueue(config);
     this.#redispatcher = new Redispatcher({
-      ...{ config, rules, report, nodePool: this.#nodePool, clients: this.#clients },
+      config,
+      rules,
+      report,
+      nodePool: this.#nodePool,
+      clients: this.#clients,
       wait: (pending, now) => this.#wait(pending, now),
     });
   }

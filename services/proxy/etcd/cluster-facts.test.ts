@@ -8,7 +8,12 @@ import { watchCodec } from './watch-codec.js';
 function factsOf(cluster: { id: string; terms: readonly (number | null)[] }): ClusterFacts {
   const nodes = () =>
     cluster.terms.map((term, id) => ({
-      ...{ id, connected: term !== null, heard: null, reads: 0, writes: 0, inFlight: 0 },
+      id,
+      connected: term !== null,
+      heard: null,
+      reads: 0,
+      writes: 0,
+      inFlight: 0,
       state: term === null ? null : nodeState(id, { term }),
     }));
   return new ClusterFacts(

@@ -51,8 +51,11 @@ export function clusterService(
 ): ClusterServer {
   const urlOf = (address: string): string => `${isSecure ? 'https' : 'http'}://${address}`;
   const memberOf = ({ id, name, peerAddress }: KnownNode, isLearner: boolean): Member => ({
-    ...{ ID: id, name, isLearner },
-    ...{ peerURLs: [urlOf(peerAddress)], clientURLs: endpoints().map(urlOf) },
+    ID: id,
+    name,
+    isLearner,
+    peerURLs: [urlOf(peerAddress)],
+    clientURLs: endpoints().map(urlOf),
   });
   const isLearner = ({ id }: KnownNode): boolean =>
     facts.states.some(({ nodeId, role }) => nodeId === id && role === NodeRole.learner);

@@ -26,7 +26,8 @@ export const ETCD_SERVICES = [
   ...['KV', 'Watch', 'Lease', 'Cluster', 'Maintenance', 'Auth'].map(
     (name) => `etcdserverpb.${name}`,
   ),
-  ...['v3lockpb.Lock', 'v3electionpb.Election'],
+  'v3lockpb.Lock',
+  'v3electionpb.Election',
 ];
 
 export interface EtcdParts extends EtcdApiParts, Pick<Addresses, 'nodes'> {

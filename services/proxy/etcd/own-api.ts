@@ -19,7 +19,8 @@ export function clientOf(call: CallEnd): Client {
   const gone = new AbortController();
   call.once('cancelled', () => gone.abort());
   return {
-    ...{ metadata: call.metadata, signal: gone.signal },
+    metadata: call.metadata,
+    signal: gone.signal,
     getDeadline: () => call.getDeadline(),
     getPeer: () => call.getPeer(),
   };

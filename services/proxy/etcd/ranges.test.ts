@@ -20,7 +20,10 @@ const pairsOf = (
   numbers.map(([modRevision, createRevision, value], place) => ({
     key: Buffer.from([0x61 + place]),
     value: Buffer.from(value),
-    ...{ createRevision, modRevision, version: 1 + (modRevision % 4), lease: 0 },
+    createRevision,
+    modRevision,
+    version: 1 + (modRevision % 4),
+    lease: 0,
   }));
 
 /** As a node answers. */
@@ -78,12 +81,10 @@ test('keys can be sorted by their values without showing them', () => {
   expect(rangeOf(request).keysOnly).toBe(false);
   const { kvs } = shownOf(request, FOUR);
   expect(kvs.map(({ key, value }) => [Buffer.from(key).toString(), value.length])).toEqual([
-    ...[
-      ['a', 0],
-      ['d', 0],
-      ['c', 0],
-      ['b', 0],
-    ],
+    ['a', 0],
+    ['d', 0],
+    ['c', 0],
+    ['b', 0],
   ]);
 });
 
@@ -101,7 +102,8 @@ test('any request gives what filter, sort and limit give one after the other', (
     limit: fc.nat(6),
     sortOrder: fc.constantFrom(SortOrder.ASCEND, SortOrder.DESCEND),
     sortTarget: fc.constantFrom(SortTarget.KEY, SortTarget.CREATE, SortTarget.MOD),
-    ...{ minModRevision: revision, maxModRevision: revision },
+    minModRevision: revision,
+    maxModRevision: revision,
   });
   const pair = fc.tuple(revision, revision, fc.constant('v'));
   fc.assert(

@@ -75,7 +75,10 @@ describe('the first error counts, in the order of etcd', () => {
 
 test('a node understands the transaction', () => {
   const compare = (of: Partial<Compare>): Compare => ({
-    ...{ key, rangeEnd: NOTHING, target: Target.VERSION, result: Result.EQUAL },
+    key,
+    rangeEnd: NOTHING,
+    target: Target.VERSION,
+    result: Result.EQUAL,
     ...of,
   });
   const compares = [
@@ -140,7 +143,8 @@ test.each([
   ['malformed', 'refused', status.INVALID_ARGUMENT, 'our own text'],
 ] as const)('%s (%s) is an error of etcd', (code, outcome, expected, details) => {
   expect(failureOf(new RelevoError(code, outcome, 'our own text'))).toMatchObject({
-    ...{ code: expected, details },
+    code: expected,
+    details,
   });
 });
 

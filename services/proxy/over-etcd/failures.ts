@@ -14,9 +14,15 @@ const ENDING =
 
 /** With these, etcd says that it did not carry out a request. With others, nobody knows. */
 const REFUSALS: ReadonlySet<unknown> = new Set([
-  ...[status.INVALID_ARGUMENT, status.FAILED_PRECONDITION, status.OUT_OF_RANGE, status.NOT_FOUND],
-  ...[status.ALREADY_EXISTS, status.RESOURCE_EXHAUSTED, status.UNIMPLEMENTED],
-  ...[status.PERMISSION_DENIED, status.UNAUTHENTICATED],
+  status.INVALID_ARGUMENT,
+  status.FAILED_PRECONDITION,
+  status.OUT_OF_RANGE,
+  status.NOT_FOUND,
+  status.ALREADY_EXISTS,
+  status.RESOURCE_EXHAUSTED,
+  status.UNIMPLEMENTED,
+  status.PERMISSION_DENIED,
+  status.UNAUTHENTICATED,
 ]);
 
 export function wasRefused(error: unknown): boolean {

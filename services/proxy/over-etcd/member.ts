@@ -325,9 +325,14 @@ export class EtcdMember {
     const { address } = this.#options;
     this.#log('info', 'member connected', { member: address, id: header?.memberId, version });
     const welcome: Welcome = {
-      ...{ protocol: 0, clusterId: header?.clusterId ?? '' },
-      ...{ name: this.#options.name(), nodeId: this.id },
-      ...{ requestsMax: 0, bytesMax: 0, sessionTimeoutMs: SESSION_TTL * 1_000, release: version },
+      protocol: 0,
+      clusterId: header?.clusterId ?? '',
+      name: this.#options.name(),
+      nodeId: this.id,
+      requestsMax: 0,
+      bytesMax: 0,
+      sessionTimeoutMs: SESSION_TTL * 1_000,
+      release: version,
     };
     this.#events.connected(welcome);
     const channel = client.getChannel();
@@ -357,16 +362,32 @@ export class EtcdMember {
     const role = isLearner ? NodeRole.learner : isLeader ? NodeRole.leader : NodeRole.follower;
     const isCorrupt = status.errors.some((text) => text.includes('CORRUPT'));
     return {
-      ...{ nodeId: this.id, name: this.#options.name(), address: this.address },
-      ...{ role, term: raftTerm, leader: this.#options.nodeOf(leader) },
-      ...{ lastIndex: raftIndex, commitIndex: raftIndex, appliedIndex: raftAppliedIndex },
-      ...{ snapshotIndex: 0, revision: header?.revision ?? 0 },
+      nodeId: this.id,
+      name: this.#options.name(),
+      address: this.address,
+      role,
+      term: raftTerm,
+      leader: this.#options.nodeOf(leader),
+      lastIndex: raftIndex,
+      commitIndex: raftIndex,
+      appliedIndex: raftAppliedIndex,
+      snapshotIndex: 0,
+      revision: header?.revision ?? 0,
       problem: isCorrupt ? 'failed' : '',
       problemText: isCorrupt ? status.errors.join('; ') : '',
-      ...{ incarnation: header?.memberId ?? '', dataDirectory: '', processId: 0, members: '' },
-      ...{ voters: this.#options.voters(), release: `etcd-${version}` },
-      ...{ protocolMin: 0, protocolMax: 0, formatMax: 0, formatLevel: 0 },
-      ...{ dataBytes: status.dbSizeInUse, dataLimitBytes: status.dbSizeQuota, authEnabled: false },
+      incarnation: header?.memberId ?? '',
+      dataDirectory: '',
+      processId: 0,
+      members: '',
+      voters: this.#options.voters(),
+      release: `etcd-${version}`,
+      protocolMin: 0,
+      protocolMax: 0,
+      formatMax: 0,
+      formatLevel: 0,
+      dataBytes: status.dbSizeInUse,
+      dataLimitBytes: status.dbSizeQuota,
+      authEnabled: false,
     };
   }
 }

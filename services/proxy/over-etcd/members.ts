@@ -176,7 +176,9 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
     this.#lastId += 1;
     const id = this.#lastId;
     const options = {
-      ...{ address, names: this.#hosts, sessions: this.#sessions },
+      address,
+      names: this.#hosts,
+      sessions: this.#sessions,
       security: () => this.#security.for(address),
       nodeOf: (memberId: string) =>
         [...this.#memberIds].find(([, known]) => known === memberId)?.[0] ??

@@ -122,8 +122,12 @@ export class ClusterWatch {
       flights: [],
       proxies: [
         {
-          ...{ name: proxyName, up: true, leader, queued },
-          ...{ reads: sum(({ reads }) => reads), writes: sum(({ writes }) => writes) },
+          name: proxyName,
+          up: true,
+          leader,
+          queued,
+          reads: sum(({ reads }) => reads),
+          writes: sum(({ writes }) => writes),
         },
       ],
       broken: this.#checker.broken,
@@ -180,7 +184,9 @@ export class ClusterWatch {
           const isFresh = !from.isSilent && this.#runs(from);
           const { cutTo = [], connected = [], sent = [] } = (isFresh ? from.report : null) ?? {};
           return {
-            ...{ from: from.id, to: to.id, cut: cutTo.includes(to.id) },
+            from: from.id,
+            to: to.id,
+            cut: cutTo.includes(to.id),
             open: connected.includes(to.id) && this.#runs(to),
             sent: sent.filter((one) => one.to === to.id),
           };

@@ -9,23 +9,26 @@ import { EventStreams } from './event-streams.js';
 
 const MINUTE_MS = 60_000;
 const VIEW: RouterView = {
-  ...{
-    nodes: [],
-    leader: 0,
-    readers: [],
-    clients: 0,
-    queued: 0,
-    queuedBytes: 0,
-    watches: 0,
-    inFlight: 0,
-  },
-  ...{ resends: 0, overloaded: 0, timedOut: 0 },
+  nodes: [],
+  leader: 0,
+  readers: [],
+  clients: 0,
+  queued: 0,
+  queuedBytes: 0,
+  watches: 0,
+  inFlight: 0,
+  resends: 0,
+  overloaded: 0,
+  timedOut: 0,
   served: noMetrics(),
 };
 
 const CLUSTER: ClusterView = {
   ...evaluateHealth([]),
-  ...{ clusterId: 'c', servedBy: 'proxy', queued: 0, clockMs: 0 },
+  clusterId: 'c',
+  servedBy: 'proxy',
+  queued: 0,
+  clockMs: 0,
 };
 
 /** Takes all that it is sent. */
@@ -62,8 +65,13 @@ beforeEach(() => {
     isOverEtcd: false,
     // Nobody listens there: what counts is whether somebody is asked.
     nodes: () => [{ id: 1, address: '127.0.0.1:1' }],
-    ...{ identity: null, proxyName: 'proxy', supervisor: null, token: () => undefined },
-    ...{ view: () => VIEW, cluster: () => CLUSTER, nameOf: String },
+    identity: null,
+    proxyName: 'proxy',
+    supervisor: null,
+    token: () => undefined,
+    view: () => VIEW,
+    cluster: () => CLUSTER,
+    nameOf: String,
   });
   streams = new EventStreams(watch, () => needsUser);
 });

@@ -3,7 +3,10 @@ import type { PageConfig } from '../../../runtime/config/index.js';
 import { Guard } from './guard.js';
 
 const CONFIG: PageConfig = {
-  ...{ isShown: true, token: 'secret', hosts: ['relevo.example'], control: true },
+  isShown: true,
+  token: 'secret',
+  hosts: ['relevo.example'],
+  control: true,
   supervisorSocket: null,
 };
 const NO_QUERY = new URLSearchParams();

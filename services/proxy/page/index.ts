@@ -55,7 +55,10 @@ export function pageServer(options: PageOptions): PageServer {
   const processes = { nodes, identity, token, supervisor, nameOf };
   const watch: ClusterWatch = new ClusterWatch({
     ...processes,
-    ...{ view, cluster, proxyName: config.name, isOverEtcd: config.backend !== null },
+    view,
+    cluster,
+    proxyName: config.name,
+    isOverEtcd: config.backend !== null,
   });
   const dependencies: ActDependencies = {
     ...processes,
@@ -74,7 +77,8 @@ export function pageServer(options: PageOptions): PageServer {
       if (address === undefined) throw new Error('there is no leader at the moment');
       const passing = { address, identity, lastHop: false, caller: { token: login.token } };
       await askNode((leader, ...others) => leader.transferLeadership({ to }, ...others), {
-        ...{ ...passing, timeoutMs: HAND_OVER_MS_MAX },
+        ...passing,
+        timeoutMs: HAND_OVER_MS_MAX,
       });
       return { ok: true };
     },

@@ -263,7 +263,9 @@ export class PageServer {
     const { type } = act;
     const target = 'node' in act ? act.node : 'from' in act ? act.from : undefined;
     log('info', 'dashboard action', {
-      ...{ type, node: target, ok: answer.ok },
+      type,
+      node: target,
+      ok: answer.ok,
       ms: Math.round(performance.now() - began),
     });
     const said = actText(act, answer.ok, answer.reason ?? '');

@@ -53,8 +53,15 @@ export class RouterReports implements NodeReports {
 function statusOf(state: NodeState): NodeStatus {
   const { nodeId: node, name, incarnation, term, leader, commitIndex, appliedIndex } = state;
   return {
-    ...{ ...EMPTY_STATUS, node, name, incarnation, role: roleOf(state) },
-    ...{ term, leader, commitIndex, appliedIndex },
+    ...EMPTY_STATUS,
+    node,
+    name,
+    incarnation,
+    role: roleOf(state),
+    term,
+    leader,
+    commitIndex,
+    appliedIndex,
   };
 }
 

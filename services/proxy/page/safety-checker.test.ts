@@ -2,24 +2,37 @@ import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
 import { SafetyChecker } from './safety-checker.js';
 
 const cell = (index: number, term: number, text = `put x = ${index}`) => ({
-  ...{ index, term, kind: 'command', text },
+  index,
+  term,
+  kind: 'command',
+  text,
 });
 
 function statusOf(node: number, changes: Partial<NodeStatus> = {}): NodeStatus {
   return {
-    ...{
-      node,
-      name: `n${node}`,
-      incarnation: `life ${node}`,
-      role: 'follower',
-      term: 2,
-      votedFor: 1,
-      leader: 1,
-    },
-    ...{ election: undefined, firstIndex: 1, lastIndex: 3, lastTerm: 2, durableIndex: 3 },
-    ...{ commitIndex: 2, appliedIndex: 2, snapshot: undefined, timers: [], peers: [] },
-    ...{ log: [cell(1, 1), cell(2, 2), cell(3, 2)], voters: [1, 2, 3], learners: [] },
-    ...{ store: { revision: 3, compactedRevision: 0, keys: 1 }, failure: '', transferTo: 0 },
+    node,
+    name: `n${node}`,
+    incarnation: `life ${node}`,
+    role: 'follower',
+    term: 2,
+    votedFor: 1,
+    leader: 1,
+    election: undefined,
+    firstIndex: 1,
+    lastIndex: 3,
+    lastTerm: 2,
+    durableIndex: 3,
+    commitIndex: 2,
+    appliedIndex: 2,
+    snapshot: undefined,
+    timers: [],
+    peers: [],
+    log: [cell(1, 1), cell(2, 2), cell(3, 2)],
+    voters: [1, 2, 3],
+    learners: [],
+    store: { revision: 3, compactedRevision: 0, keys: 1 },
+    failure: '',
+    transferTo: 0,
     ...changes,
   };
 }

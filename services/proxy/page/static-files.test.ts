@@ -21,7 +21,10 @@ describe('the page’s files', () => {
 
     const files = staticFiles(folder);
     expect([...(files?.keys() ?? [])].sort()).toEqual([
-      ...['/', '/index.html', '/inner/style.css', '/main-0A1B2C3D.js'],
+      '/',
+      '/index.html',
+      '/inner/style.css',
+      '/main-0A1B2C3D.js',
     ]);
     expect(files?.get('/../package.json')).toBeUndefined();
     expect(files?.get('/')?.data.toString()).toBe('<p>');
@@ -33,10 +36,12 @@ describe('the page’s files', () => {
 
     const files = staticFiles(folder);
     expect(files?.get('/index.html')).toMatchObject({
-      ...{ type: 'text/html; charset=utf-8', caching: 'no-store' },
+      type: 'text/html; charset=utf-8',
+      caching: 'no-store',
     });
     expect(files?.get('/main-0A1B2C3D.js')).toMatchObject({
-      ...{ type: 'text/javascript; charset=utf-8', caching: 'max-age=31536000, immutable' },
+      type: 'text/javascript; charset=utf-8',
+      caching: 'max-age=31536000, immutable',
     });
   });
 

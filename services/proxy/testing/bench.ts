@@ -139,18 +139,32 @@ function roleOf(leads: boolean): number {
 
 export function nodeState(nodeId: number, change: Partial<NodeState>): NodeState {
   return {
-    ...{ nodeId, name: `n${nodeId}`, role: NodeRole.follower, term: 1, leader: 0, lastIndex: 10 },
-    ...{
-      commitIndex: 10,
-      appliedIndex: 10,
-      snapshotIndex: 0,
-      revision: 5,
-      problem: '',
-      problemText: '',
-    },
-    ...{ incarnation: 'i', address: '', dataDirectory: '', processId: 1, voters: 3, members: '' },
-    ...{ release: '', protocolMin: 1, protocolMax: 1, formatMax: 1, formatLevel: 1 },
-    ...{ dataBytes: 0, dataLimitBytes: 0, authEnabled: false },
+    nodeId,
+    name: `n${nodeId}`,
+    role: NodeRole.follower,
+    term: 1,
+    leader: 0,
+    lastIndex: 10,
+    commitIndex: 10,
+    appliedIndex: 10,
+    snapshotIndex: 0,
+    revision: 5,
+    problem: '',
+    problemText: '',
+    incarnation: 'i',
+    address: '',
+    dataDirectory: '',
+    processId: 1,
+    voters: 3,
+    members: '',
+    release: '',
+    protocolMin: 1,
+    protocolMax: 1,
+    formatMax: 1,
+    formatLevel: 1,
+    dataBytes: 0,
+    dataLimitBytes: 0,
+    authEnabled: false,
     ...change,
   };
 }
@@ -161,8 +175,15 @@ export function reply(id: number, change: Partial<Reply> = {}): Reply {
 
 export function write(id: number, sequence = id, change: Partial<Request> = {}): Request {
   return {
-    ...{ id, kind: RequestKind.write, session: 7, sequence, lowestAwaited: 1, timeoutMs: 0 },
-    ...{ minRevision: 0, payload: new Uint8Array([id % 256]), credit: 0 },
+    id,
+    kind: RequestKind.write,
+    session: 7,
+    sequence,
+    lowestAwaited: 1,
+    timeoutMs: 0,
+    minRevision: 0,
+    payload: new Uint8Array([id % 256]),
+    credit: 0,
     ...change,
   };
 }

@@ -17,8 +17,12 @@ export type WorkPlan = Pick<
 type Work = Replica['work'];
 
 const PRODUCTION: WorkPlan = {
-  ...{ nodes: 7, spares: 3, sliceUnits: 1_000, largeValueBytes: 0 },
-  ...{ chunkBytes: 256 * 1024, batchBytesMax: 256 * 1024 },
+  nodes: 7,
+  spares: 3,
+  sliceUnits: 1_000,
+  largeValueBytes: 0,
+  chunkBytes: 256 * 1024,
+  batchBytesMax: 256 * 1024,
 };
 
 /** The work for one key with its value, which is never divided: 4 KiB, except for the large values of some worlds. */

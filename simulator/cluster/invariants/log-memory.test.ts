@@ -6,8 +6,13 @@ const LARGE_VALUES = {
   nodes: 3,
   kinds: [],
   fixed: {
-    ...{ largeValueBytes: 20_000, trailingBytes: 10_000, snapshotBytes: 100_000 },
-    ...{ clients: 1, callersPerClient: 2, readersPerNode: 0, faultsMs: 3_000 },
+    largeValueBytes: 20_000,
+    trailingBytes: 10_000,
+    snapshotBytes: 100_000,
+    clients: 1,
+    callersPerClient: 2,
+    readersPerNode: 0,
+    faultsMs: 3_000,
   },
 };
 

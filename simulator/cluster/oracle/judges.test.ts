@@ -257,7 +257,9 @@ describe('the verdict on a whole history', () => {
       ['counter-1', status('1', 1, 3)],
     ];
     expect(judge(right.history, right.reference, new Map(final))).toEqual({
-      ...{ objection: null, checked: 3, undecided: 0 },
+      objection: null,
+      checked: 3,
+      undecided: 0,
     });
     expect(right.objection([final[1] as [string, Status]])).toMatch(
       /acknowledged, and at version 0/,

@@ -12,8 +12,14 @@ import { ReferenceStore } from './reference-store.js';
 import { WatchedChanges } from './watched-changes.js';
 
 const ALL: Watch = {
-  ...{ kind: 'watch', key: '\0', end: '\0', from: { revision: 2, key: '' }, isResumed: false },
-  ...{ puts: true, deletes: true, previous: false },
+  kind: 'watch',
+  key: '\0',
+  end: '\0',
+  from: { revision: 2, key: '' },
+  isResumed: false,
+  puts: true,
+  deletes: true,
+  previous: false,
 };
 
 /** Revision 2 puts a, 3 puts two keys of b, and 4 deletes a. */
@@ -34,7 +40,11 @@ function committed(compacted = 0): ReferenceStore {
 }
 
 const message = (revision: number, changes: readonly Change[], isPartial = false): WatchResult => ({
-  ...{ kind: 'watch', revision, changes, isPartial, oldest: 0 },
+  kind: 'watch',
+  revision,
+  changes,
+  isPartial,
+  oldest: 0,
 });
 
 function served(messages: readonly WatchResult[], wants = ALL): WatchedChanges {

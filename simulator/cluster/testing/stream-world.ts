@@ -21,8 +21,13 @@ const PROXY = 9;
 const CLIENT = 7;
 const TIMEOUT_MS = 600_000;
 const ALL: Range = {
-  ...{ kind: 'range', key: '\0', end: '\0', limit: 0, revision: 0 },
-  ...{ keysOnly: true, countOnly: false },
+  kind: 'range',
+  key: '\0',
+  end: '\0',
+  limit: 0,
+  revision: 0,
+  keysOnly: true,
+  countOnly: false,
 };
 
 const keyOf = (at: number): string => `k${String(at).padStart(6, '0')}`;
@@ -210,8 +215,14 @@ class World {
 
   #request(node: number, requests: readonly Request[]): void {
     const standing: RequestContext = {
-      ...{ role: 'follower', leader: nodeId(1), store: this.#store, duties: null },
-      ...{ caughtUp: true, unapplied: 0, stopping: false, failure: null },
+      role: 'follower',
+      leader: nodeId(1),
+      store: this.#store,
+      duties: null,
+      caughtUp: true,
+      unapplied: 0,
+      stopping: false,
+      failure: null,
     };
     for (const request of requests) {
       this.#nodes.get(node)?.request(PROXY, request, standing, this.now);
@@ -221,8 +232,14 @@ class World {
 
 function welcomeOf(node: number) {
   return {
-    ...{ protocol: 1, clusterId: 'c', name: 'x', nodeId: node, requestsMax: 0, bytesMax: 0 },
-    ...{ sessionTimeoutMs: 60_000, release: '' },
+    protocol: 1,
+    clusterId: 'c',
+    name: 'x',
+    nodeId: node,
+    requestsMax: 0,
+    bytesMax: 0,
+    sessionTimeoutMs: 60_000,
+    release: '',
   };
 }
 

@@ -21,8 +21,12 @@ export const MISLED: PlanOverrides = {
   fixed: {
     ...CALM,
     electionTimeoutMsMin: 1_000,
-    ...{ readersPerNode: 4, readerThinkMs: 500 },
-    ...{ clients: 3, callersPerClient: 2, thinkMs: 30, directChance: 1 },
+    readersPerNode: 4,
+    readerThinkMs: 500,
+    clients: 3,
+    callersPerClient: 2,
+    thinkMs: 30,
+    directChance: 1,
   },
 };
 
@@ -31,8 +35,13 @@ export const LEASES: PlanOverrides = {
   nodes: 3,
   kinds: ['crash-leader'],
   fixed: {
-    ...{ leaseHolders: 6, electionTimeoutMsMin: 300, diskMsMean: 5 },
-    ...{ clients: 1, callersPerClient: 1, thinkMs: 200, readersPerNode: 0 },
+    leaseHolders: 6,
+    electionTimeoutMsMin: 300,
+    diskMsMean: 5,
+    clients: 1,
+    callersPerClient: 1,
+    thinkMs: 200,
+    readersPerNode: 0,
   },
 };
 
@@ -42,8 +51,14 @@ export const LATE_KEEP_ALIVES: PlanOverrides = {
   kinds: [],
   fixed: {
     ...CALM,
-    ...{ leaseHolders: 8, diskMsMean: 20, electionTimeoutMsMin: 300, faultsMs: 10_000 },
-    ...{ clients: 1, callersPerClient: 1, thinkMs: 200, readersPerNode: 0 },
+    leaseHolders: 8,
+    diskMsMean: 20,
+    electionTimeoutMsMin: 300,
+    faultsMs: 10_000,
+    clients: 1,
+    callersPerClient: 1,
+    thinkMs: 200,
+    readersPerNode: 0,
   },
 };
 
@@ -53,8 +68,16 @@ export const WATCHES: PlanOverrides = {
   kinds: ['crash-node', 'crash-proxy'],
   fixed: {
     ...CALM,
-    ...{ watchers: 6, leaseHolders: 0, proxies: 2, electionTimeoutMsMin: 300, faultsMs: 5_000 },
-    ...{ clients: 2, callersPerClient: 2, thinkMs: 20, readersPerNode: 0, large: false },
+    watchers: 6,
+    leaseHolders: 0,
+    proxies: 2,
+    electionTimeoutMsMin: 300,
+    faultsMs: 5_000,
+    clients: 2,
+    callersPerClient: 2,
+    thinkMs: 20,
+    readersPerNode: 0,
+    large: false,
   },
 };
 
@@ -65,7 +88,9 @@ export const WATCHES_BEHIND: PlanOverrides = {
   fixed: {
     ...WATCHES.fixed,
     conditions: { delayMin: 5, delayMean: 10, spikeChance: 0, spikeMs: 20, keepAliveMs: 3_000 },
-    ...{ watchers: 12, thinkMs: 10, faultsMs: 2_000 },
+    watchers: 12,
+    thinkMs: 10,
+    faultsMs: 2_000,
   },
 };
 
@@ -76,9 +101,20 @@ export const WATCHES_MOVED: PlanOverrides = {
   fixed: {
     ...WATCHES.fixed,
     conditions: { delayMin: 10, delayMean: 5, spikeChance: 0, spikeMs: 20, keepAliveMs: 3_000 },
-    ...{ watchers: 20, proxies: 1, clients: 1, callersPerClient: 2, thinkMs: 2, faultsMs: 2_500 },
-    ...{ spares: 0, capacity: 0, historyRevisions: 10_000, snapshotEntries: 1_000 },
-    ...{ sliceUnits: 1_000, largeValueBytes: 0, transcode: false, requestsMax: 8_192 },
+    watchers: 20,
+    proxies: 1,
+    clients: 1,
+    callersPerClient: 2,
+    thinkMs: 2,
+    faultsMs: 2_500,
+    spares: 0,
+    capacity: 0,
+    historyRevisions: 10_000,
+    snapshotEntries: 1_000,
+    sliceUnits: 1_000,
+    largeValueBytes: 0,
+    transcode: false,
+    requestsMax: 8_192,
   },
 };
 
@@ -88,8 +124,14 @@ export const WATCHES_IN_PARTS: PlanOverrides = {
   kinds: [],
   fixed: {
     ...WATCHES.fixed,
-    ...{ watchers: 12, large: true, sliceUnits: 10, clients: 1, thinkMs: 100, faultsMs: 1_000 },
-    ...{ capacity: 0, spares: 0 },
+    watchers: 12,
+    large: true,
+    sliceUnits: 10,
+    clients: 1,
+    thinkMs: 100,
+    faultsMs: 1_000,
+    capacity: 0,
+    spares: 0,
   },
 };
 
@@ -114,8 +156,14 @@ export const CUT_OFF_BEHIND_SNAPSHOT: PlanOverrides = {
   nodes: 3,
   kinds: ['isolate-leader', 'mislead-leader'],
   fixed: {
-    ...{ snapshotEntries: 5, snapshotQuietMs: 200, trailingEntries: 0 },
-    ...{ clients: 5, callersPerClient: 5, thinkMs: 200, callTimeoutMs: 500, directChance: 1 },
+    snapshotEntries: 5,
+    snapshotQuietMs: 200,
+    trailingEntries: 0,
+    clients: 5,
+    callersPerClient: 5,
+    thinkMs: 200,
+    callTimeoutMs: 500,
+    directChance: 1,
   },
 };
 
@@ -128,8 +176,13 @@ export const UNKNOWING: PlanOverrides = {
   nodes: 3,
   kinds: ['crash-leader'],
   fixed: {
-    ...{ lossChance: 0.3, diskMsMean: 20, readersPerNode: 3, readerThinkMs: 50 },
-    ...{ clients: 2, thinkMs: 5, directChance: 0.7 },
+    lossChance: 0.3,
+    diskMsMean: 20,
+    readersPerNode: 3,
+    readerThinkMs: 50,
+    clients: 2,
+    thinkMs: 5,
+    directChance: 0.7,
   },
 };
 
@@ -152,7 +205,11 @@ export const SENT_AND_GIVEN_UP: PlanOverrides = {
   nodes: 3,
   kinds: ['crash-leader', 'break-streams'],
   fixed: {
-    ...{ electionTimeoutMsMin: 1_000, callTimeoutMs: 10_000, queueTimeoutMs: 300 },
-    ...{ proxies: 2, directChance: 0, thinkMs: 30 },
+    electionTimeoutMsMin: 1_000,
+    callTimeoutMs: 10_000,
+    queueTimeoutMs: 300,
+    proxies: 2,
+    directChance: 0,
+    thinkMs: 30,
   },
 };

@@ -52,7 +52,8 @@ export const MEMBERSHIP_BUGS: readonly Mutant[] = [
       by: 'simulator',
       rules: worldRules({ state: { forgetsRemovedMembers: () => false } }),
       course: {
-        ...{ nodes: 3, kinds: ['new-disk'] },
+        nodes: 3,
+        kinds: ['new-disk'],
         fixed: {
           clients: 1,
           callersPerClient: 1,

@@ -15,7 +15,14 @@ const DEFAULTS: Settings = {
 };
 
 const KEYWORDS = [
-  ...['cluster', 'rule', 'seed', 'fast', 'snapshot', 'heartbeat', 'links', 'disks'],
+  'cluster',
+  'rule',
+  'seed',
+  'fast',
+  'snapshot',
+  'heartbeat',
+  'links',
+  'disks',
 ] as const;
 
 export class Header {

@@ -188,8 +188,14 @@ export class Interpreter {
 
 function fillCall(i: number): CallSpec {
   return {
-    ...{ kind: 'set', key: `fill-${i}`, value: String(i), via: 'proxy', stale: false },
-    ...{ as: null, withinMs: null, outcome: { type: 'done' } },
+    kind: 'set',
+    key: `fill-${i}`,
+    value: String(i),
+    via: 'proxy',
+    stale: false,
+    as: null,
+    withinMs: null,
+    outcome: { type: 'done' },
   };
 }
 

@@ -3,7 +3,14 @@ import type { Line } from './line.js';
 import type { Outcome } from './syntax.js';
 
 const WORDS = [
-  ...['done', 'missing', 'pending', 'not-done', 'unknown', 'unavailable', 'refused', 'value'],
+  'done',
+  'missing',
+  'pending',
+  'not-done',
+  'unknown',
+  'unavailable',
+  'refused',
+  'value',
 ] as const;
 
 /** `done`, `value "1"`, `missing`, `pending`, `not-done`, `unknown`, `unavailable`, `refused [CODE]`. */

@@ -29,8 +29,12 @@ describe('what is read', () => {
       'disks 2ms\nrule figure-8 off then on\nstep a\n wait 1s';
     const { settings, rule } = parseScenario('t', text);
     expect(settings).toEqual({
-      ...{ seed: 7, fast: 20, snapshotEntries: 5 },
-      ...{ heartbeatMs: 50, linkMs: 3, diskMs: 2 },
+      seed: 7,
+      fast: 20,
+      snapshotEntries: 5,
+      heartbeatMs: 50,
+      linkMs: 3,
+      diskMs: 2,
     });
     expect(rule).toEqual({ name: 'figure-8', thenOn: true });
   });
@@ -39,8 +43,14 @@ describe('what is read', () => {
     expect(actionOf('get "a b" via bob stale as r within 2 s expect value ""')).toEqual({
       type: 'call',
       call: {
-        ...{ kind: 'get', key: 'a b', value: null, via: 'bob', stale: true, as: 'r' },
-        ...{ withinMs: 2_000, outcome: { type: 'value', value: '' } },
+        kind: 'get',
+        key: 'a b',
+        value: null,
+        via: 'bob',
+        stale: true,
+        as: 'r',
+        withinMs: 2_000,
+        outcome: { type: 'value', value: '' },
       },
     });
   });

@@ -7,7 +7,9 @@ describe('the texts of a scenario', () => {
     const { title, about, steps } = parseTexts('t.md', WHOLE);
     expect({ title, about }).toEqual({ title: 'Title', about: 'About it.' });
     expect(steps.get('one')).toEqual({
-      ...{ title: 'First', happens: 'It happens.', proves: 'It is proved.' },
+      title: 'First',
+      happens: 'It happens.',
+      proves: 'It is proved.',
     });
   });
 

@@ -17,7 +17,8 @@ describe('R65 a scenario, stepped', () => {
     stepper.nextStatement();
     expect(stepper.current).toBe('first-leader');
     expect(stepper.statements.at(-1)).toMatchObject({
-      ...{ text: 'until leader is ada within 20s', verdict: 'held' },
+      text: 'until leader is ada within 20s',
+      verdict: 'held',
     });
     expect(stepper.record).toBeNull();
 

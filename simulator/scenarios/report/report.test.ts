@@ -87,7 +87,8 @@ function withFailure(run: ScenarioRunRecord | undefined): ScenarioRunRecord {
   if (first === undefined || statement === undefined) throw new Error('there is no statement');
   const failed = { ...statement, verdict: 'failed' as const };
   return {
-    ...{ ...run, passed: false },
+    ...run,
+    passed: false,
     steps: [{ ...first, passed: false, statements: [failed, ...rest] }, ...others],
   };
 }

@@ -26,32 +26,47 @@ export interface Client {
 }
 
 const GO: Kit = {
-  ...{ folder: 'go', versions: 'cat go.mod', needs: ['go'] },
+  folder: 'go',
+  versions: 'cat go.mod',
+  needs: ['go'],
   download: 'go mod download',
   // Without data for debuggers, which only takes time.
   build: 'go build -gcflags=all=-dwarf=false -ldflags=-w -o bin/ ./...',
 };
 const INSTALLED_ETCDCTL: Kit = {
-  ...{ folder: 'go', versions: 'etcdctl version', needs: ['etcdctl'] },
-  ...{ download: 'true', build: 'true' },
+  folder: 'go',
+  versions: 'etcdctl version',
+  needs: ['etcdctl'],
+  download: 'true',
+  build: 'true',
 };
 const PYTHON: Kit = {
-  ...{ folder: 'python', versions: 'cat requirements.txt', needs: ['python3'] },
+  folder: 'python',
+  versions: 'cat requirements.txt',
+  needs: ['python3'],
   download: 'python3 -m venv packages && packages/bin/pip install --quiet -r requirements.txt',
   build: 'true',
 };
 const JAVA: Kit = {
-  ...{ folder: 'java', versions: 'cat pom.xml', needs: ['mvn', 'javac'] },
+  folder: 'java',
+  versions: 'cat pom.xml',
+  needs: ['mvn', 'javac'],
   download: 'mvn --quiet --batch-mode dependency:copy-dependencies -DoutputDirectory=packages',
   build: "javac -cp 'packages/*' -d classes *.java",
 };
 const JAVASCRIPT: Kit = {
-  ...{ folder: 'javascript', versions: 'cat package.json', needs: ['npm'] },
-  ...{ download: 'npm install --silent --no-audit --no-fund', build: 'true' },
+  folder: 'javascript',
+  versions: 'cat package.json',
+  needs: ['npm'],
+  download: 'npm install --silent --no-audit --no-fund',
+  build: 'true',
 };
 const RUST: Kit = {
-  ...{ folder: 'rust', versions: 'cat Cargo.toml', needs: ['cargo', 'protoc'] },
-  ...{ download: 'cargo fetch --quiet --locked', build: 'cargo build --quiet --locked' },
+  folder: 'rust',
+  versions: 'cat Cargo.toml',
+  needs: ['cargo', 'protoc'],
+  download: 'cargo fetch --quiet --locked',
+  build: 'cargo build --quiet --locked',
 };
 
 export const CLIENTS: readonly Client[] = [

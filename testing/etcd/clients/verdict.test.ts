@@ -2,7 +2,12 @@ import { problemsOf, type Report } from './verdict.js';
 
 describe('the report of a client', () => {
   const good: Report = {
-    ...{ operations: 9, longestGapMs: 100, errors: [], increments: 3, puts: 3, events: [1, 2, 3] },
+    operations: 9,
+    longestGapMs: 100,
+    errors: [],
+    increments: 3,
+    puts: 3,
+    events: [1, 2, 3],
   };
 
   test('has no problem', () => {

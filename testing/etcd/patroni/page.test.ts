@@ -2,7 +2,9 @@
 import { configurationOf, connectionOf, exampleOf, type Places } from './page.js';
 
 const databases = [1, 2, 3].map((at) => ({
-  ...{ name: `db-${at}`, address: `127.0.0.${at}`, folder: `/tmp/db-${at}` },
+  name: `db-${at}`,
+  address: `127.0.0.${at}`,
+  folder: `/tmp/db-${at}`,
 }));
 const places: Places = { databases, endpoints: ['127.0.0.1:1', '127.0.0.1:2'], binaries: '/bin' };
 

@@ -15,7 +15,9 @@ const USER = 'postgres';
 /** Another user runs it, so it must not be the Python of somebody's home folder. */
 const PYTHON = '/usr/bin/python3';
 const PATRONI: Kit = {
-  ...{ folder: '../patroni/python', versions: 'cat requirements.txt', needs: [PYTHON] },
+  folder: '../patroni/python',
+  versions: 'cat requirements.txt',
+  needs: [PYTHON],
   download: `${PYTHON} -m venv packages && packages/bin/pip install --quiet -r requirements.txt`,
   build: 'true',
 };

@@ -55,7 +55,9 @@ export class World {
     // Each host has its own loopback address, so the ports can be those of the page.
     const network = `127.${process.pid % OCTET}.${Math.floor(process.pid / OCTET) % OCTET}`;
     const databases = NAMES.map((name, at) => ({
-      ...{ name, address: `${network}.${at + 1}`, folder: join(folder, name) },
+      name,
+      address: `${network}.${at + 1}`,
+      folder: join(folder, name),
     }));
     const places = { databases, endpoints: relevo.endpoints, binaries: programs.postgresql };
     return new World(relevo, client, places, programs);

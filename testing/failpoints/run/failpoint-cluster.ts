@@ -50,7 +50,11 @@ export class FailpointCluster {
   static async create(dataDirectory: string): Promise<FailpointCluster> {
     const folder = resolve(dataDirectory, 'orders');
     const cluster = await Cluster.create({
-      ...{ dataDirectory, nodes: 3, proxies: 2, ports: 'random', electionTimeout: '300-600ms' },
+      dataDirectory,
+      nodes: 3,
+      proxies: 2,
+      ports: 'random',
+      electionTimeout: '300-600ms',
       environment: { ...ENVIRONMENT, [FOLDER_VARIABLE]: folder },
     });
     mkdirSync(folder);

@@ -58,7 +58,9 @@ export class Traffic {
     this.#direct = isLull
       ? null
       : new Load({
-          ...{ clients: [direct], callers: DIRECT_CALLERS, prefix: `${prefix}direct/` },
+          clients: [direct],
+          callers: DIRECT_CALLERS,
+          prefix: `${prefix}direct/`,
           writesPerSecond: DIRECT_WRITES_PER_SECOND,
         });
   }

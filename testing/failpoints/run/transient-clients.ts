@@ -93,8 +93,10 @@ function leaveOrphan(address: string): Promise<void> {
     };
     const timer = setTimeout(leave, ORPHAN_MS_MAX);
     const greeting = {
-      ...{ ...greetingVersions(PROGRAM), kind: PeerKind.PEER_KIND_CLIENT },
-      ...{ name: 'orphan', clusterId: '' },
+      ...greetingVersions(PROGRAM),
+      kind: PeerKind.PEER_KIND_CLIENT,
+      name: 'orphan',
+      clusterId: '',
     };
     const stream = dialSession(address, greeting, {
       connected: () => {

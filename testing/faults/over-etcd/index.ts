@@ -59,8 +59,11 @@ export async function overEtcd(options: OverEtcdOptions): Promise<number> {
     await run('mount', ['-t', 'tmpfs', 'faults', '/run']);
   }
   const arena = await Arena.build({
-    ...{ root: ROOT, etcd: options.etcd, version },
-    ...{ hasNetworks: isInside(), isDirect: options.direct },
+    root: ROOT,
+    etcd: options.etcd,
+    version,
+    hasNetworks: isInside(),
+    isDirect: options.direct,
   });
   let isPassed = false;
   try {

@@ -79,7 +79,10 @@ function someChunk(random: Random, of: number): Message {
   const membership = { voters: [1, 2, 3].map(nodeId), learners: [] };
   const position = { index: logIndex(random.integer(1, 9)), term: term(Math.min(of, 1)) };
   return {
-    ...{ type: 'snapshot-chunk', term: term(of), offset: 0, data },
+    type: 'snapshot-chunk',
+    term: term(of),
+    offset: 0,
+    data,
     snapshot: { ...position, membership, size: data.length + random.below(9) },
   };
 }

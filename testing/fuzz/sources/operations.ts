@@ -21,9 +21,12 @@ export function choicesOf(random: Random): Choices {
 export function around(random: Random): CommandContext {
   const revision = random.integer(1, 30);
   return {
-    ...{ revision, compacted: random.below(revision), appliedIndex: random.below(60) },
+    revision,
+    compacted: random.below(revision),
+    appliedIndex: random.below(60),
     leases: [{ lease: 7, granted: 7 }],
-    ...{ sessions: SESSIONS, sequence: random.integer(1, 40) },
+    sessions: SESSIONS,
+    sequence: random.integer(1, 40),
   };
 }
 
@@ -38,7 +41,10 @@ export function someOperationOf(random: Random): Operation {
 export const someCommandText = pooled((random): string => {
   const command: Command = random.chance(0.2)
     ? {
-        ...{ kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 },
+        kind: 'write',
+        session: 0,
+        sequence: 0,
+        lowestAwaited: 0,
         operation: someOperationOf(random),
       }
     : someCommand(choicesOf(random), around(random));
@@ -52,8 +58,12 @@ export const someOperationBytes = pooled(
 export const someResultBytes = pooled((random): Uint8Array => {
   const revision = random.integer(1, 40);
   const pair = {
-    ...{ key: random.pick(['a', 'b\xff', 'c']), value: random.pick(['', SECRET, '\xff']) },
-    ...{ createRevision: 2, modRevision: revision, version: 1, lease: 0 },
+    key: random.pick(['a', 'b\xff', 'c']),
+    value: random.pick(['', SECRET, '\xff']),
+    createRevision: 2,
+    modRevision: revision,
+    version: 1,
+    lease: 0,
   };
   const pairs = Array.from({ length: random.below(4) }, () => pair);
   const put = { kind: 'put', revision, previous: random.chance(0.5) ? pair : null } as const;

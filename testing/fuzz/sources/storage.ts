@@ -36,11 +36,9 @@ export function someBody(random: Random): EntryBody {
 
 export function someEntries(random: Random, first = random.integer(1, 9)): Entry[] {
   return Array.from({ length: random.integer(1, 5) }, (_, at) => ({
-    ...{
-      index: logIndex(first + at),
-      term: term(random.chance(0.7) ? 1 : 2),
-      body: someBody(random),
-    },
+    index: logIndex(first + at),
+    term: term(random.chance(0.7) ? 1 : 2),
+    body: someBody(random),
   }));
 }
 
@@ -52,8 +50,12 @@ export const someSealedLine = pooled((random): Uint8Array => {
   const position = { index: random.below(99), term: random.below(5), chain: random.bits() };
   const id = random.pick([1, 2, 3]);
   const identity: Identity = {
-    ...{ ...OWNER, format: 1, nodeId: nodeId(id), name: random.pick(['ada', 'bob']) },
-    ...{ voters: random.pick([[], [nodeId(1), nodeId(2)]]), askedToLead: random.chance(0.5) },
+    ...OWNER,
+    format: 1,
+    nodeId: nodeId(id),
+    name: random.pick(['ada', 'bob']),
+    voters: random.pick([[], [nodeId(1), nodeId(2)]]),
+    askedToLead: random.chance(0.5),
   };
   const vote = { term: term(random.below(9)), votedFor: random.chance(0.5) ? null : nodeId(id) };
   return random.pick([

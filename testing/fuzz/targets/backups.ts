@@ -23,7 +23,10 @@ function someLines(random: Random): string[] {
   const pairs = Array.from({ length: random.below(6) }, (_, at) => ({
     key: `k${at}${random.pick(['', '\xff', '\0', ' é'])}`,
     value: random.pick(['', '1', 'x'.repeat(50)]),
-    ...{ createRevision: 1, modRevision: random.integer(1, revision), version: 1, lease: 0 },
+    createRevision: 1,
+    modRevision: random.integer(1, revision),
+    version: 1,
+    lease: 0,
   }));
   return [backupHead(revision, pairs.length), ...pairs.map(keyLine)];
 }

@@ -67,8 +67,14 @@ function changeOne(random: Random, files: Map<string, Uint8Array>): void {
 }
 
 const STRANGE_NAMES = [
-  ...['00000000000000000002.jsonl', '00009007199254740993.jsonl', '00009007199254740991.jsonl'],
-  ...['x.tmp', '0.jsonl', '00000000000000000000.jsonl', '00000000000000000004.jsonl', '__proto__'],
+  '00000000000000000002.jsonl',
+  '00009007199254740993.jsonl',
+  '00009007199254740991.jsonl',
+  'x.tmp',
+  '0.jsonl',
+  '00000000000000000000.jsonl',
+  '00000000000000000004.jsonl',
+  '__proto__',
 ] as const;
 
 function changedLines(random: Random, bytes: Uint8Array): Uint8Array {

@@ -18,7 +18,10 @@ import { someOperationBytes } from '../sources/operations.js';
 import { checkSame, checkWords, holds, unlessRefused, type Target } from '../target.js';
 
 const LIMITS = {
-  ...{ keyBytesMax: 64, valueBytesMax: 256, requestBytesMax: 2_000, txnOperationsMax: 8 },
+  keyBytesMax: 64,
+  valueBytesMax: 256,
+  requestBytesMax: 2_000,
+  txnOperationsMax: 8,
 };
 
 export const payload: Target = {

@@ -64,24 +64,20 @@ export const peerMessages: Target = {
 const rechained = (message: PeerMessage): Uint8Array => wireOf(message);
 
 const OURS: PeerGreeting = {
-  ...{
-    ...PROGRAM,
-    formatLevel: 1,
-    clusterId: 'a1b2c3d4',
-    nodeId: 1,
-    name: 'ada',
-    storeId: '00112233',
-  },
-  ...{
-    incarnation: 'i1',
-    hasHistory: true,
-    recordedAt: 7,
-    recordedStores: ['store'],
-    toNodeId: 1,
-    nodeList: '1=a:1,2=b:2,3=c:3',
-    address: 'a:1',
-    capacity: 9,
-  },
+  ...PROGRAM,
+  formatLevel: 1,
+  clusterId: 'a1b2c3d4',
+  nodeId: 1,
+  name: 'ada',
+  storeId: '00112233',
+  incarnation: 'i1',
+  hasHistory: true,
+  recordedAt: 7,
+  recordedStores: ['store'],
+  toNodeId: 1,
+  nodeList: '1=a:1,2=b:2,3=c:3',
+  address: 'a:1',
+  capacity: 9,
 };
 
 export const peerGreetings: Target = {

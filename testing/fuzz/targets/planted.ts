@@ -15,7 +15,9 @@ class Malformed extends Error {
 
 function planted(name: string, about: string, bug: (input: Input) => void): Target {
   return {
-    ...{ ...common, name: `planted-${name}`, about: `a planted bug: ${about}` },
+    ...common,
+    name: `planted-${name}`,
+    about: `a planted bug: ${about}`,
     take(input) {
       if (isUnlucky(input)) bug(input);
       return (input[0]?.[0] ?? 0) % 2 === 0 ? 'accepted' : 'refused';

@@ -33,11 +33,23 @@ const OWNER = { clusterId: 'c0ffee', nodeId: nodeId(1), name: 'ada' };
 
 function configOf(): ReplicaConfig {
   return {
-    ...{ nodeId: nodeId(1), name: 'ada', address: 'a:1', dataDirectory: 'ada', processId: 1 },
-    ...{ incarnation: 'i', nodes: new Map(), capacity: 0 },
-    ...{ electionTimeoutMsMin: 300, electionTimeoutMsMax: 600, heartbeatMs: 30, seed: 7 },
-    ...{ clusterIsNew: true, asksToLead: true, readTimeoutMs: 200, trailingEntries: 10 },
-    ...{ trailingBytes: 1 << 20 },
+    nodeId: nodeId(1),
+    name: 'ada',
+    address: 'a:1',
+    dataDirectory: 'ada',
+    processId: 1,
+    incarnation: 'i',
+    nodes: new Map(),
+    capacity: 0,
+    electionTimeoutMsMin: 300,
+    electionTimeoutMsMax: 600,
+    heartbeatMs: 30,
+    seed: 7,
+    clusterIsNew: true,
+    asksToLead: true,
+    readTimeoutMs: 200,
+    trailingEntries: 10,
+    trailingBytes: 1 << 20,
     leader: {
       snapshot: { entriesMax: 20, bytesMax: 1 << 20, quietMs: 100 },
       history: { revisions: 20, bytesMax: 1 << 20, sparedMs: 0 },
@@ -45,7 +57,9 @@ function configOf(): ReplicaConfig {
     },
     diskStallMs: 300,
     limits: {
-      ...{ keyBytesMax: 4_096, valueBytesMax: 1 << 20, requestBytesMax: 1.5 * (1 << 20) },
+      keyBytesMax: 4_096,
+      valueBytesMax: 1 << 20,
+      requestBytesMax: 1.5 * (1 << 20),
       txnOperationsMax: 128,
     },
   };

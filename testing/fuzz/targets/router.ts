@@ -1,6 +1,12 @@
 /** The proxy's router between clients and nodes that say anything. */
 import { encodeReplies, encodeRequests } from '../../../runtime/rpc/session/codec.js';
-import type { NodeState, Reply, Request, Welcome } from '../../../core/call/frames.js';
+import {
+  emptyRequest,
+  type NodeState,
+  type Reply,
+  type Request,
+  type Welcome,
+} from '../../../core/call/frames.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { Router } from '../../../services/proxy/core/router.js';
 import { ROUTER_DEFAULTS, type RouterEvent } from '../../../services/proxy/core/types.js';
@@ -11,12 +17,13 @@ import { PIECES, pooled } from '../sources/pool.js';
 import { bytesOfAll } from './session-codec.js';
 
 const CONFIG = {
-  ...{ ...ROUTER_DEFAULTS, nodes: [1, 2, 3], queueRequestsMax: 20, queueBytesMax: 4_000 },
-  ...{
-    requestsPerConnection: 12,
-    bytesPerConnection: 4_000,
-    requestBytesMax: 900,
-  },
+  ...ROUTER_DEFAULTS,
+  nodes: [1, 2, 3],
+  queueRequestsMax: 20,
+  queueBytesMax: 4_000,
+  requestsPerConnection: 12,
+  bytesPerConnection: 4_000,
+  requestBytesMax: 900,
 };
 const CLIENTS = [50, 51] as const;
 
@@ -119,8 +126,11 @@ class RouterHarness {
         this.handle({
           type: 'client-requests',
           connection: said.client,
-          // Kept inputs may be older than this field.
-          requests: said.requests.map((request) => ({ ...{ credit: 0 }, ...request })),
+          // Kept inputs may be older than some fields.
+          requests: said.requests.map((request) => ({
+            ...emptyRequest(request.id, request.kind),
+            ...request,
+          })),
         });
         break;
       case 'replies': {
@@ -188,8 +198,14 @@ class RouterHarness {
 }
 
 const WELCOME: Welcome = {
-  ...{ protocol: 1, clusterId: 'c', name: 'n', nodeId: 1, requestsMax: 0, bytesMax: 0 },
-  ...{ sessionTimeoutMs: 60_000, release: '' },
+  protocol: 1,
+  clusterId: 'c',
+  name: 'n',
+  nodeId: 1,
+  requestsMax: 0,
+  bytesMax: 0,
+  sessionTimeoutMs: 60_000,
+  release: '',
 };
 
 export const router: Target = {

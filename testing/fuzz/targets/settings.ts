@@ -34,8 +34,22 @@ const WORDS_MAX = 20_000;
 
 /** Right values, besides the defaults. */
 const VALUES: readonly string[] = [
-  ...['100ms', '2s', '300-600ms', '1MiB', '64KiB', '3', '6788', 'true', 'no', 'json', 'existing'],
-  ...['1=127.0.0.1:5001,2=127.0.0.1:5002,3=127.0.0.1:5003', 'data/x', '127.0.0.1:1', 'all', '::1'],
+  '100ms',
+  '2s',
+  '300-600ms',
+  '1MiB',
+  '64KiB',
+  '3',
+  '6788',
+  'true',
+  'no',
+  'json',
+  'existing',
+  '1=127.0.0.1:5001,2=127.0.0.1:5002,3=127.0.0.1:5003',
+  'data/x',
+  '127.0.0.1:1',
+  'all',
+  '::1',
 ];
 
 let folder: string | null = null;

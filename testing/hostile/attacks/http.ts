@@ -13,9 +13,22 @@ const SHOWN_BYTES_MAX = 400;
 const OVERLAP_BYTES = 256;
 
 const PAGES = [
-  ...['/', '/livez', '/readyz', '/healthz', '/health', '/version', '/metrics', '/api/about'],
-  ...['/api/events', '/api/state', '/api/past', '/api/act', '/api/keys?prefix=secret/'],
-  ...['/api/keys?key=secret/a&from=1&node=6787', '/api/files/6787', '/api/files/6787/vote.json'],
+  '/',
+  '/livez',
+  '/readyz',
+  '/healthz',
+  '/health',
+  '/version',
+  '/metrics',
+  '/api/about',
+  '/api/events',
+  '/api/state',
+  '/api/past',
+  '/api/act',
+  '/api/keys?prefix=secret/',
+  '/api/keys?key=secret/a&from=1&node=6787',
+  '/api/files/6787',
+  '/api/files/6787/vote.json',
   '/../tls/proxies/proxy/server.key',
 ];
 const ACT = '{"type":"set","key":"secret/a","value":"1"}';

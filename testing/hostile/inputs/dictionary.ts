@@ -28,8 +28,18 @@ export const WORDS: Readonly<Record<string, readonly string[]>> = {
   service: ['', 'relevo.v1.Kv', 'etcdserverpb.KV', 'grpc.health.v1.Health'],
   path: ['log', 'data', 'vote.json', '../tls/proxies/proxy/server.key', 'etcd/rpc.proto'],
   change: [
-    ...['enable', 'disable', 'login', 'add-user', 'remove-user', 'set-password', 'add-role'],
-    ...['remove-role', 'grant-role', 'revoke-role', 'grant-permission', 'revoke-permission'],
+    'enable',
+    'disable',
+    'login',
+    'add-user',
+    'remove-user',
+    'set-password',
+    'add-role',
+    'remove-role',
+    'grant-role',
+    'revoke-role',
+    'grant-permission',
+    'revoke-permission',
   ],
 };
 
@@ -44,15 +54,44 @@ export const LIMITS: readonly bigint[] = [31n, 32n, 53n, 63n, 64n].map((bits) =>
 
 /** Each character is one byte. */
 export const ODD_STRINGS: readonly string[] = [
-  ...['', ' ', '\0', '\n', '\r\n', '"', '\\', '\x1b[31m', '\xff', '\xff\xff\xff\xff', '\xc0\x80'],
-  ...['\xed\xa0\x80', '\xe2\x80\xa8', '\xef\xbb\xbf', '__proto__', 'constructor', 'toString'],
-  ...['%', '%s', '../..', '-1', 'NaN', '1e400', '"},{"', 'root\0', 'ROOT'],
+  '',
+  ' ',
+  '\0',
+  '\n',
+  '\r\n',
+  '"',
+  '\\',
+  '\x1b[31m',
+  '\xff',
+  '\xff\xff\xff\xff',
+  '\xc0\x80',
+  '\xed\xa0\x80',
+  '\xe2\x80\xa8',
+  '\xef\xbb\xbf',
+  '__proto__',
+  'constructor',
+  'toString',
+  '%',
+  '%s',
+  '../..',
+  '-1',
+  'NaN',
+  '1e400',
+  '"},{"',
+  'root\0',
+  'ROOT',
 ];
 
 /** Sizes in bytes around the documented limits of keys, headers, values, requests and messages. */
 export const LARGE_SIZES: readonly number[] = [
-  ...[4_096, 4_097, 17_000, 70_000, 300_000],
-  ...[2 ** 20, 1_500_000, 2 ** 22 - 100],
+  4_096,
+  4_097,
+  17_000,
+  70_000,
+  300_000,
+  2 ** 20,
+  1_500_000,
+  2 ** 22 - 100,
 ];
 
 /** Bytes that grow by different factors when they are escaped or converted to UTF-8. */

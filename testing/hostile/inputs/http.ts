@@ -14,8 +14,30 @@ export interface HttpRequest {
 const METHODS = ['GET', 'POST', 'HEAD', 'PUT', 'OPTIONS', 'CONNECT', 'TRACE', 'PRI', 'get'];
 /** The delimiters of a URI (RFC 3986, 2.2), and escapes. */
 const URI_PARTS = [
-  ...['/', '/', '/', '/', ':', '?', '#', '[', ']', '@', '*', '&', '=', '.', '..', '\\'],
-  ...['%', '%00', '%2f', '%ff', 'http://', 'a', '99999', '__proto__'],
+  '/',
+  '/',
+  '/',
+  '/',
+  ':',
+  '?',
+  '#',
+  '[',
+  ']',
+  '@',
+  '*',
+  '&',
+  '=',
+  '.',
+  '..',
+  '\\',
+  '%',
+  '%00',
+  '%2f',
+  '%ff',
+  'http://',
+  'a',
+  '99999',
+  '__proto__',
 ];
 const JSON_PARTS = ['{', '}', '[', ']', '"', ',', ':', '\\', '{}', '{"a":', 'null', ' '];
 const HEADERS: Readonly<Record<string, readonly string[]>> = {

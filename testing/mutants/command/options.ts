@@ -46,9 +46,19 @@ export function readOptions(args: readonly string[]): Options {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      ...{ only: text, trace: text, start: text, seconds: text, minutes: text, workers: text },
-      ...{ starts: text, runs: text },
-      ...{ ci: flag, nightly: flag, note: flag, keep: flag, again: flag },
+      only: text,
+      trace: text,
+      start: text,
+      seconds: text,
+      minutes: text,
+      workers: text,
+      starts: text,
+      runs: text,
+      ci: flag,
+      nightly: flag,
+      note: flag,
+      keep: flag,
+      again: flag,
     },
   });
   const whole = (

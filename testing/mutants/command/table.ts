@@ -26,9 +26,12 @@ export function medianOf({ runs }: Row): Median {
   const attempts = spread(found.map((run) => run.attempts));
   const seconds = spread(found.map(({ ms }) => Math.round(ms / 100) / 10));
   return {
-    ...{ starts: runs.length, missed: runs.length - found.length },
-    ...{ attempts: attempts.median, attemptsMax: attempts.most },
-    ...{ seconds: seconds.median, secondsMax: seconds.most },
+    starts: runs.length,
+    missed: runs.length - found.length,
+    attempts: attempts.median,
+    attemptsMax: attempts.most,
+    seconds: seconds.median,
+    secondsMax: seconds.most,
   };
 }
 

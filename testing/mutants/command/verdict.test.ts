@@ -11,7 +11,12 @@ const FOUND: Finding = { property: 'history', reason: 'of a test' };
 const PATIENCE = { ms: 1_000, attempts: 3 };
 
 const median = (seconds: number, missed = 0): Median => ({
-  ...{ starts: 5, missed, attempts: 2, attemptsMax: 4, seconds, secondsMax: 2 * seconds },
+  starts: 5,
+  missed,
+  attempts: 2,
+  attemptsMax: 4,
+  seconds,
+  secondsMax: 2 * seconds,
 });
 const medians = (of: Median): { bugs: Record<string, Median> } => ({ bugs: { [SWIFT.name]: of } });
 

@@ -25,14 +25,20 @@ export function runTests(copy: string, tests: readonly NamedTest[]): Report {
   rmSync(report, { force: true });
   const names = tests.map(({ name }) => name.replaceAll(/[^\w ]/g, '\\$&'));
   const words = [
-    ...['--experimental-vm-modules', 'node_modules/jest/bin/jest.js', '--runInBand'],
+    '--experimental-vm-modules',
+    'node_modules/jest/bin/jest.js',
+    '--runInBand',
     // A test that fails may leave a socket or a timer open.
     '--forceExit',
     // The configuration would leave out the long tests.
     '--testPathIgnorePatterns=/node_modules/',
-    ...['--testTimeout=120000', `--cacheDirectory=${join(copy, 'results')}`],
-    ...['--json', `--outputFile=${report}`, `--testNamePattern=(^| )(${names.join('|')})$`],
-    ...['--runTestsByPath', ...new Set(tests.map(({ file }) => file))],
+    '--testTimeout=120000',
+    `--cacheDirectory=${join(copy, 'results')}`,
+    '--json',
+    `--outputFile=${report}`,
+    `--testNamePattern=(^| )(${names.join('|')})$`,
+    '--runTestsByPath',
+    ...new Set(tests.map(({ file }) => file)),
   ];
   const { stderr } = spawnSync(process.execPath, words, { cwd: copy, encoding: 'utf8' });
   if (!existsSync(report)) throw new Error(`Jest ended without a report:\n${stderr}`);

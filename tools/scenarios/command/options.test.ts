@@ -3,8 +3,15 @@ import { parseScenarioOptions } from './options.js';
 describe('the options of npm run scenario', () => {
   test('a name is enough; everything else has a default', () => {
     expect(parseScenarioOptions(['one-node'], () => undefined)).toEqual({
-      ...{ names: ['one-node'], list: false, all: false, fast: false, language: 'en' },
-      ...{ where: null, saveDirectory: null, reportDirectory: null, brief: false },
+      names: ['one-node'],
+      list: false,
+      all: false,
+      fast: false,
+      language: 'en',
+      where: null,
+      saveDirectory: null,
+      reportDirectory: null,
+      brief: false,
     });
   });
 
@@ -13,8 +20,15 @@ describe('the options of npm run scenario', () => {
       ' ',
     );
     expect(parseScenarioOptions(words, () => undefined)).toEqual({
-      ...{ names: [], list: true, all: true, fast: true, language: 'es' },
-      ...{ where: 'simulator', saveDirectory: 's', reportDirectory: 'r', brief: true },
+      names: [],
+      list: true,
+      all: true,
+      fast: true,
+      language: 'es',
+      where: 'simulator',
+      saveDirectory: 's',
+      reportDirectory: 'r',
+      brief: true,
     });
   });
 

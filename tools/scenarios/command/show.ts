@@ -37,7 +37,11 @@ export async function show(lesson: Lesson, options: ScenarioOptions, say: Say): 
   const newObserver = (): RunObserver => new Narrator(texts, phrases, scenario.steps.length, tell);
   const runs = await perform(lesson, where, options, newObserver, tell);
   const evidence: Evidence = {
-    ...{ scenario: scenario.name, texts, language, stage: where, runs },
+    scenario: scenario.name,
+    texts,
+    language,
+    stage: where,
+    runs,
     surroundings: surroundings(where, options.fast),
   };
   if (options.reportDirectory !== null) writeReport(options.reportDirectory, evidence, tell);
@@ -61,7 +65,10 @@ async function perform(
     const saveDirectory =
       options.saveDirectory === null ? null : join(options.saveDirectory, scenario.name);
     const record = await runOnProcesses(scenario, {
-      ...{ dataDirectory, saveDirectory, fast, observer: newObserver() },
+      dataDirectory,
+      saveDirectory,
+      fast,
+      observer: newObserver(),
     });
     if (record.passed) rmSync(dataDirectory, { recursive: true, force: true });
     else tell(`data and logs: ${dataDirectory}`);

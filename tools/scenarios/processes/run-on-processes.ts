@@ -17,7 +17,9 @@ export async function runOnProcesses(
   const stage = new ProcessStage(options);
   const { fast, observer } = options;
   const performance = perform(scenario, {
-    ...{ ruleOff: false, fast, patience: PATIENCE },
+    ruleOff: false,
+    fast,
+    patience: PATIENCE,
     ...(observer !== undefined && { observer }),
   });
   try {

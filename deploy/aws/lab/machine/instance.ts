@@ -91,11 +91,20 @@ export class Instance {
     if (image.memoryMiB !== undefined) limitMemory(group, image.memoryMiB);
     const console = openSync(join(folder, 'console.log'), 'a');
     const nspawn = [
-      ...['systemd-nspawn', '--quiet', '--register=no', '--keep-unit', '--boot'],
-      ...[`--directory=${this.root}`, `--machine=${host}`, `--hostname=${host}`],
+      'systemd-nspawn',
+      '--quiet',
+      '--register=no',
+      '--keep-unit',
+      '--boot',
+      `--directory=${this.root}`,
+      `--machine=${host}`,
+      `--hostname=${host}`,
       `--network-namespace-path=/run/netns/${card.space}`,
       ...image.mounts,
-      ...['--link-journal=no', '--resolv-conf=off', '--timezone=off', '--console=pipe'],
+      '--link-journal=no',
+      '--resolv-conf=off',
+      '--timezone=off',
+      '--console=pipe',
     ];
     const line = `${enterGroup(group)} && exec "$@"`;
     const starter = spawn('sh', ['-c', line, 'sh', ...nspawn], {

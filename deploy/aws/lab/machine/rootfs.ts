@@ -11,9 +11,22 @@ import { must } from './commands.js';
 
 const SUITE = 'bookworm';
 const PACKAGES = [
-  ...['systemd', 'systemd-sysv', 'dbus', 'sudo', 'procps', 'util-linux', 'mount', 'e2fsprogs'],
-  ...['iproute2', 'ca-certificates', 'curl', 'cloud-init', 'libstdc++6'],
-  ...['openssh-server', 'openssh-client', 'bsdutils'],
+  'systemd',
+  'systemd-sysv',
+  'dbus',
+  'sudo',
+  'procps',
+  'util-linux',
+  'mount',
+  'e2fsprogs',
+  'iproute2',
+  'ca-certificates',
+  'curl',
+  'cloud-init',
+  'libstdc++6',
+  'openssh-server',
+  'openssh-client',
+  'bsdutils',
   // cloud-init's own need, under a name that debootstrap can't resolve.
   'python3-cffi-backend',
 ];

@@ -22,7 +22,8 @@ export const greetingOf = (
   change: Partial<PeerGreeting> = {},
 ) => ({
   ...greetingVersions(PROGRAM),
-  ...{ formatMax: 1, formatLevel: 1 },
+  formatMax: 1,
+  formatLevel: 1,
   clusterId: 'c0ffee',
   nodeId,
   name: nodeId === 1 ? 'ada' : 'bob',

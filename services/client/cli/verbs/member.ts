@@ -182,7 +182,10 @@ function show({ print }: Call, { clusterId, members }: MemberList): void {
     return;
   }
   const rows = members.map(({ id, name, address, learner }) => [
-    ...[String(id), name || '-', learner ? 'learner' : 'voter', address || '-'],
+    String(id),
+    name || '-',
+    learner ? 'learner' : 'voter',
+    address || '-',
   ]);
   print.table(['ID', 'NAME', 'ROLE', 'ADDRESS'], rows);
 }

@@ -4,8 +4,8 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { callsPerOperation } from './put-path/calls.js';
-import { DIST, takeReports, withCountedCluster } from './put-path/cluster.js';
+import { countCalls } from './cost/calls.js';
+import { DIST, takeReports, withCountedCluster } from './cost/cluster.js';
 
 const BASELINE = new URL('cost/baseline.json', import.meta.url);
 const GROWTH_MAX = 1.1;
@@ -22,7 +22,7 @@ if (!existsSync('/proc/self/io')) {
   process.exit(NOT_RUN);
 }
 // This process is the client, so its calls count too.
-await import('./put-path/reporter.js');
+await import('./cost/reporter.js');
 const { etcdClient, relevoClient } = await import(`${DIST}tools/bench/clients.js`);
 const { operationOf } = await import(`${DIST}tools/bench/operations.js`);
 
@@ -95,13 +95,12 @@ function written(processes) {
 
 /** In Relevo and its packages. Only functions count that run for about each second operation, as in a follower. */
 async function functionCalls(processes, size) {
-  const half = size / 2;
-  const given = { idle: { result: [] }, operations: BURSTS * half, root: new URL('..', DIST).href };
-  const functions = (await takeReports(processes)).flatMap((busy) =>
-    callsPerOperation({ ...given, busy }),
+  const root = new URL('..', DIST).href;
+  const isOfProduct = (url) => url.startsWith(root) && !url.startsWith(`${root}scripts/`);
+  const reports = await takeReports(processes);
+  return (
+    sum(reports.map((report) => countCalls(report, (BURSTS * size) / 2, isOfProduct))) / BURSTS
   );
-  const ofProduct = functions.filter(({ module }) => !module.startsWith('scripts/'));
-  return half * sum(ofProduct.map(({ calls }) => calls));
 }
 
 function sum(numbers) {

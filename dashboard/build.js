@@ -29,7 +29,7 @@ const COMMON = {
 };
 
 /** Throws if the JavaScript is larger than SCRIPT_BYTES_MAX. */
-export async function buildPage() {
+export async function buildDashboard() {
   mkdirSync(OUT, { recursive: true });
   const worker = await built('src/sources/worker.ts');
   const style = await built('src/style.css');

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const { Playground, encodeScript } = await import('../dist/simulator/playground/index.js');
-const { chromiumPath, launch } = await import('../dist/testing/page/browser.js');
+const { chromiumPath, launch } = await import('../dist/testing/dashboard/browser.js');
 
 const OUT = 'docs/pictures';
 const TYPES = {
@@ -34,7 +34,7 @@ for (const colorScheme of ['light', 'dark']) {
   await page.goto(address);
   await page.getByText('all properties hold').waitFor();
   await page.waitForTimeout(1_500);
-  const picture = join(OUT, `page-${colorScheme}.png`);
+  const picture = join(OUT, `dashboard-${colorScheme}.png`);
   await page.screenshot({ path: picture });
   console.log(picture);
 }

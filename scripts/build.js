@@ -2,7 +2,7 @@
 // takes less than a second. `npm run verify` checks them. Then it bundles the programs, and the page.
 import { build } from 'esbuild';
 import { rmSync, writeFileSync } from 'node:fs';
-import { buildPage } from '../dashboard/build.js';
+import { buildDashboard } from '../dashboard/build.js';
 import { sources, stampOfSources } from './sources.js';
 
 rmSync('dist', { recursive: true, force: true });
@@ -17,5 +17,5 @@ await build({
   logLevel: 'warning',
 });
 await import('./programs.js');
-await buildPage();
+await buildDashboard();
 writeFileSync('dist/.stamp', stampOfSources());

@@ -5,7 +5,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 const folders = ['core', 'proto', 'runtime', 'services', 'simulator', 'tools', 'testing'];
 
 /** Other inputs of the page: its sources, the lessons and the counter-examples. */
-const ofThePage = ['dashboard', 'simulator/scenarios', 'testing/mutants/kept'];
+const dashboardInputs = ['dashboard', 'simulator/scenarios', 'testing/mutants/kept'];
 
 /** The bundles contain packages, so the lock file counts too. */
 const ofTheBuild = [
@@ -33,7 +33,7 @@ export function sources() {
 
 /** A hash of the names and contents of all inputs of the build, and of the build script. */
 export function stampOfSources() {
-  const page = ofThePage.flatMap(filesIn).filter((name) => !/\.(test\.ts|md)$/.test(name));
+  const page = dashboardInputs.flatMap(filesIn).filter((name) => !/\.(test\.ts|md)$/.test(name));
   const all = new Set([...sources(), ...page, ...ofTheBuild]);
   const hash = createHash('sha256');
   for (const file of [...all].sort()) {

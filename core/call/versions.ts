@@ -50,7 +50,7 @@ export function normalizeVersions({
 }: Versions): Versions {
   const lowest = protocolMin === 0 ? 1 : protocolMin;
   return {
-    release: plainly(release),
+    release: sanitized(release),
     protocolMin: lowest,
     protocolMax: protocolMax === 0 ? lowest : protocolMax,
     formatMax: formatMax === 0 ? 1 : formatMax,
@@ -118,7 +118,7 @@ function spokenBy(versions: Versions): string {
 }
 
 /** The text comes from another program and appears in logs and terminals, so it must not contain control characters. */
-function plainly(release: string): string {
+function sanitized(release: string): string {
   return release.slice(0, RELEASE_CHARACTERS_MAX).replace(/[^\w.+-]/g, '?');
 }
 

@@ -32,8 +32,8 @@ function isHidden(code: number): boolean {
 }
 
 /** Printable ASCII without a backslash, and without a space at either end. For a key: without any space. */
-const PLAIN_VALUE = /^(?! )[ -[\]-~]*$(?<! )/;
-const PLAIN_KEY = /^[!-[\]-~]*$/;
+const UNESCAPED_VALUE = /^(?! )[ -[\]-~]*$(?<! )/;
+const UNESCAPED_KEY = /^[!-[\]-~]*$/;
 
 /** For shorter texts, a loop is faster than a call of the encoder. */
 const ENCODER_LENGTH_MIN = 64;
@@ -54,12 +54,12 @@ export class ReadableBytes {
 
   /** An `=` after a space is escaped, so that the first ` = ` of a line always ends the key. */
   addKey(key: ByteString): void {
-    if (PLAIN_KEY.test(key)) this.#ascii += key;
+    if (UNESCAPED_KEY.test(key)) this.#ascii += key;
     else this.#addEscaped(key, true);
   }
 
   addValue(value: ByteString): void {
-    if (PLAIN_VALUE.test(value)) this.#ascii += value;
+    if (UNESCAPED_VALUE.test(value)) this.#ascii += value;
     else this.#addEscaped(value, false);
   }
 
@@ -92,19 +92,19 @@ export class ReadableBytes {
     let hiddenEnd = 0;
     for (let at = 0; at <= last; at++) {
       const byte = source.charCodeAt(at);
-      let isPlain: boolean;
+      let isLiteral: boolean;
       if (byte > DELETE) {
         isText ??= isUtf8(source, at);
         if (isText && byte >= 0xc0) hiddenEnd = at + hiddenLength(source, at);
-        isPlain = isText && at >= hiddenEnd;
+        isLiteral = isText && at >= hiddenEnd;
       } else if (byte > SPACE) {
         const isSeparator = isKey && byte === EQUALS && source.charCodeAt(at - 1) === SPACE;
-        isPlain = byte !== BACKSLASH && byte !== DELETE && !isSeparator;
+        isLiteral = byte !== BACKSLASH && byte !== DELETE && !isSeparator;
       } else {
         // A space at either end could not be seen.
-        isPlain = byte === SPACE && at > 0 && at < last;
+        isLiteral = byte === SPACE && at > 0 && at < last;
       }
-      if (isPlain) bytes[length++] = byte;
+      if (isLiteral) bytes[length++] = byte;
       else length = writeEscape(bytes, length, byte);
     }
     this.#length = length;

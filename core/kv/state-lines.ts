@@ -119,10 +119,10 @@ const OLD = '{"old":';
 
 /** Throws `Malformed`. */
 export function parseStateLine(text: string): StateLine {
-  const pair = plainPair(text);
+  const pair = fastPair(text);
   if (pair !== null) return { kind: 'key', pair };
   const isOld = text.startsWith(OLD) && text.endsWith('}');
-  const version = isOld ? plainPair(text.slice(OLD.length, -1)) : null;
+  const version = isOld ? fastPair(text.slice(OLD.length, -1)) : null;
   return version === null ? parseAnyLine(text) : { kind: 'old', version };
 }
 
@@ -149,7 +149,7 @@ const PAIR = new RegExp(
 );
 
 /** A fast path for a pair with a plain key and value. Returns null for any other line. */
-function plainPair(text: string): Pair | null {
+function fastPair(text: string): Pair | null {
   const found = PAIR.exec(text);
   if (found === null) return null;
   const createRevision = numberOf(found[3]);

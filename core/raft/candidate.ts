@@ -7,7 +7,7 @@ import { failReads } from './read-index.js';
 import { isInstalling } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
 import { term, type Message, type MessageOf, type NodeId } from './types.js';
-import { mark, marks } from './words.js';
+import { mark, marks } from './descriptions.js';
 
 /** How often a failed election that a hint started is repeated. After that, the normal election timer applies. */
 const HINT_RETRIES_MAX = 5;

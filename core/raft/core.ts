@@ -6,10 +6,10 @@ import { settings, type RaftConfig, type Settings } from './config.js';
 import { RaftLog } from './log.js';
 import { draw } from './random.js';
 import type { Rules } from './rules.js';
-import { copyOfPlain, type Outbox, type Plain, type RaftState } from './state.js';
+import { copyOfScalars, type Outbox, type Scalars, type RaftState } from './state.js';
 import type { Effect, Entry, LogIndex, NodeId, Term, Vote, VoteAnswer } from './types.js';
 
-export interface Core extends Plain {
+export interface Core extends Scalars {
   readonly id: NodeId;
   readonly config: Settings;
   readonly rules: Rules;
@@ -34,7 +34,7 @@ export function coreOf(config: RaftConfig, state: RaftState): Core {
   const { current, durable, writing, held } = outbox;
   const complete = settings(config);
   return {
-    ...copyOfPlain(state),
+    ...copyOfScalars(state),
     id: config.id,
     config: complete,
     rules: complete.rules,
@@ -54,7 +54,7 @@ export function stateOf(core: Core): RaftState {
   const { vote, outbox, log, random } = core;
   const { durable, writing, held } = outbox;
   return {
-    ...copyOfPlain(core),
+    ...copyOfScalars(core),
     random,
     outbox: { current: vote, durable, writing, held: held.slice() },
     log: log.dump(),

@@ -6,7 +6,7 @@ import { isInstalling, onSnapshotChunk } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
 import type { LogIndex, LogPosition, Message, MessageOf, NodeId, Term } from './types.js';
 import { logIndex } from './types.js';
-import { mark, place } from './words.js';
+import { mark, place } from './descriptions.js';
 
 type AppendRequest = MessageOf<'append-request'>;
 
@@ -91,12 +91,12 @@ function onAppendRequest(core: Core, from: NodeId, request: AppendRequest): void
   const covered = logIndex(previous.index + entries.length);
   // Every later leader has all committed entries (paper, 5.4.3), so they need no comparison.
   core.verifiedIndex = highest(core.verifiedIndex, covered, core.commitIndex);
-  const news = commitUpTo(core, request.commitIndex);
+  const commitAdvanced = commitUpTo(core, request.commitIndex);
   const match = acknowledged(core);
   // Otherwise the reply follows when all entries are durable.
   if (match < covered) return;
   // The leader only wanted to send the commit index, and already knows this match index.
-  if (news && entries.length === 0 && covered <= core.acknowledgedIndex) return;
+  if (commitAdvanced && entries.length === 0 && covered <= core.acknowledgedIndex) return;
   acknowledge(core, from, match);
 }
 

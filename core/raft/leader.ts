@@ -24,7 +24,7 @@ import {
   endTransfer,
 } from './transfer.js';
 import type { LogIndex, Message, MessageOf, NodeId } from './types.js';
-import { mark } from './words.js';
+import { mark } from './descriptions.js';
 
 /**
  * Becomes leader of the current term. It appends an empty entry, because older entries can only be committed together

@@ -1,6 +1,6 @@
 /** Membership changes by one server at a time (dissertation, chapter 4). */
 import type { Membership, MembershipChange, NodeId } from './types.js';
-import { mark } from './words.js';
+import { mark } from './descriptions.js';
 
 /** The header of a snapshot names all members, and its reader has a limit. */
 const MEMBERS_MAX = 256;

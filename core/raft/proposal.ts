@@ -6,7 +6,7 @@ import { changed } from './membership.js';
 import { replicateToAll } from './replication.js';
 import type { Entry, EntryBody, MembershipChange } from './types.js';
 import { logIndex } from './types.js';
-import { mark } from './words.js';
+import { mark } from './descriptions.js';
 
 /** A learner with more missing entries than this would delay commits if it became a voter (dissertation, 4.2.1). */
 const PROMOTION_LAG_MAX = 1000;

@@ -8,7 +8,7 @@ import { progressOf, type PendingRead, type ReadRounds } from './leadership.js';
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
 import type { LogIndex, NodeId, MessageOf } from './types.js';
-import { mark } from './words.js';
+import { mark } from './descriptions.js';
 
 /** Handles a read on the leader itself (`from` is null), or the ReadIndex request of a follower. */
 export function takeRead(core: Core, ask: PendingRead): void {

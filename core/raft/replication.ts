@@ -9,7 +9,7 @@ import { releaseReads } from './read-index.js';
 import { resendChunk, sendSnapshot } from './snapshot-transfer.js';
 import { askTransferee } from './transfer.js';
 import { logIndex, type LogIndex, type MessageOf } from './types.js';
-import { mark, place } from './words.js';
+import { mark, place } from './descriptions.js';
 
 export function replicateToAll(core: Core, leadership: Leadership): void {
   for (const peer of leadership.peers) replicate(core, peer);

@@ -8,7 +8,7 @@ import { progressOf, becomeSnapshot, type Progress } from './leadership.js';
 import { regainEntries, send } from './outbox.js';
 import type { LogIndex, MessageOf, NodeId, SnapshotMeta } from './types.js';
 import { logIndex } from './types.js';
-import { mark } from './words.js';
+import { mark } from './descriptions.js';
 
 type Chunk = MessageOf<'snapshot-chunk'>;
 

@@ -72,7 +72,7 @@ export interface Outbox {
 }
 
 /** The part of the state that has the same form while the node runs. */
-export interface Plain {
+export interface Scalars {
   now: number;
   /** False until the first step, which brings the first `now` and starts the timers. */
   started: boolean;
@@ -99,7 +99,7 @@ export interface Plain {
 }
 
 /** The whole state. JSON can represent it, except for the bytes in messages that wait. */
-export interface RaftState extends Readonly<Plain> {
+export interface RaftState extends Readonly<Scalars> {
   readonly random: number;
   /** `current`: the newest term and vote, which may not be on disk yet. */
   readonly outbox: Readonly<Outbox> & { readonly current: Vote };
@@ -107,7 +107,7 @@ export interface RaftState extends Readonly<Plain> {
   readonly memberships: readonly MembershipStep[];
 }
 
-export function copyOfPlain(source: Readonly<Plain>): Plain {
+export function copyOfScalars(source: Readonly<Scalars>): Scalars {
   return {
     now: source.now,
     started: source.started,
@@ -144,8 +144,8 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
   // voted in that term, because the message with a vote waits for the vote record.
   const { voteAtStart, votesAs } = config.rules ?? RULES;
   const vote = voteAtStart(start.vote);
-  const { lost = null, ...plain } = vote;
-  const entered: Vote = last.term > vote.term ? { term: last.term, votedFor: null } : plain;
+  const { lost = null, ...rest } = vote;
+  const entered: Vote = last.term > vote.term ? { term: last.term, votedFor: null } : rest;
   const isLost = lost !== null && votesAs(last, lost) === lost;
   const current = isLost ? { ...entered, lost } : entered;
   const reached = snapshot?.index ?? base.index;

@@ -27,7 +27,7 @@ import { becomeFollower } from './step-down.js';
 import { beginTransfer } from './transfer.js';
 import type { Effect, LogPosition, Message, NodeId, RaftEvent, Term, Vote } from './types.js';
 import { onPreVoteRequest, onVoteRequest } from './voter.js';
-import { mark } from './words.js';
+import { mark } from './descriptions.js';
 
 /** Handles one event and returns the effects. Throws InvariantBroken. */
 export function step(core: Core, event: RaftEvent, now: number): Effect[] {

@@ -4,7 +4,7 @@ import { progressOf, type Leadership, type Progress, type Transfer } from './lea
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
 import type { NodeId } from './types.js';
-import { mark } from './words.js';
+import { mark } from './descriptions.js';
 
 /** Starts a transfer. If `to` is null, the most advanced voter is the transferee. */
 export function beginTransfer(core: Core, to: NodeId | null, stepDown: boolean): void {

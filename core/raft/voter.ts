@@ -3,7 +3,7 @@ import { decide, armElection, hintDue, type Core } from './core.js';
 import { setVote, send } from './outbox.js';
 import { becomeFollower } from './step-down.js';
 import { term, type LogPosition, type MessageOf, type NodeId } from './types.js';
-import { comparison, mark } from './words.js';
+import { comparison, mark } from './descriptions.js';
 
 export function onPreVoteRequest(
   core: Core,

@@ -1,7 +1,7 @@
 /** What was reported durable is there after any crash, and nothing that was never appended is. */
 import fc from 'fast-check';
 import { logIndex, nodeId, term, type Entry, type LogIndex, type Vote } from '../raft/index.js';
-import { plainEntry } from '../raft/testing/plain-entry.js';
+import { entryText } from '../raft/testing/entry-text.js';
 import {
   commands,
   StorageHarness,
@@ -145,7 +145,7 @@ class User {
   #append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       const known = this.#everAppended.get(entry.index) ?? new Set();
-      this.#everAppended.set(entry.index, known.add(plainEntry(entry)));
+      this.#everAppended.set(entry.index, known.add(entryText(entry)));
       if (entry.body.kind === 'snapshot') this.#markers.push(entry.index);
     }
     this.log.push(...entries);
@@ -222,7 +222,7 @@ class User {
     expect(last).toBeGreaterThanOrEqual(this.durable);
     for (const entry of entries) {
       const texts = this.#everAppended.get(entry.index);
-      expect([...(texts ?? [])]).toContain(plainEntry(entry));
+      expect([...(texts ?? [])]).toContain(entryText(entry));
       if (entry.index <= this.durable) expect(entry).toMatchObject(this.log[entry.index - 1] ?? {});
     }
     expect(entries.map(({ index }) => index)).toEqual(entries.map((_, at) => base.index + 1 + at));

@@ -16,7 +16,7 @@ export const identityFile = (identity: Identity): Uint8Array =>
   });
 
 /** These texts appear in error messages on a terminal, so they must not contain control characters. */
-const isPlain = (text: unknown): text is string =>
+const isValidText = (text: unknown): text is string =>
   typeof text === 'string' && /^[^\0-\x1f\x7f-\x9f]{0,256}$/.test(text);
 
 /** Null if the file is damaged. Only the number of the format if the file is valid, but has another format. */
@@ -25,8 +25,8 @@ export function readIdentity(file: Uint8Array): Identity | number | null {
   const { format, clusterId, nodeId: node, name, storeId, voters, askedToLead } = value;
   if (!isCount(format)) return null;
   if (format !== FORMAT) return format;
-  if (!isCount(node) || !isPlain(clusterId) || !isPlain(name)) return null;
-  if (!isPlain(storeId) || typeof askedToLead !== 'boolean') return null;
+  if (!isCount(node) || !isValidText(clusterId) || !isValidText(name)) return null;
+  if (!isValidText(storeId) || typeof askedToLead !== 'boolean') return null;
   if (!Array.isArray(voters) || !voters.every(isCount)) return null;
   const ids = { nodeId: nodeId(node), voters: voters.map(nodeId) };
   return { format, clusterId, name, storeId, askedToLead, ...ids };

@@ -1,5 +1,5 @@
 /** R38, rule 41: what a start makes of files that are not as they were written. */
-import { plainEntry } from '../raft/testing/plain-entry.js';
+import { entryText } from '../raft/testing/entry-text.js';
 import {
   commands,
   StorageHarness,
@@ -20,7 +20,7 @@ const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
 const summary = ({ entries, vote, snapshot, stateLines, identity }: RecoveredWithLines): string =>
-  JSON.stringify({ entries: entries.map(plainEntry), vote, snapshot, stateLines, identity });
+  JSON.stringify({ entries: entries.map(entryText), vote, snapshot, stateLines, identity });
 
 function undamaged(bench: StorageHarness): string {
   const before = bench.disk.snapshot();

@@ -54,7 +54,7 @@ export class Storage {
   readonly #snapshots: Snapshots;
   readonly #receiver: SnapshotReceiver;
   /** Events that do not result from a completion. The next `tick` or `complete` returns them. */
-  #news: StorageEvent[] = [];
+  #events: StorageEvent[] = [];
   #now = 0;
 
   /** `from`: the result of `Storage.recover` for the same directory. */
@@ -124,7 +124,7 @@ export class Storage {
   /** When `tick` is due at the latest, or Infinity. */
   deadline(): number {
     if (this.#requests.stopped) return Infinity;
-    if (this.#news.length > 0) return this.#now;
+    if (this.#events.length > 0) return this.#now;
     if (this.#receiver.incoming !== null && this.#receiver.isFinishing) return this.#now;
     return Math.min(this.#log.deadline, this.#snapshots.deadline);
   }
@@ -134,14 +134,14 @@ export class Storage {
     if (this.#requests.stopped) return [];
     this.#log.tick(now);
     if (now >= this.#snapshots.deadline) this.#snapshots.sweep(now);
-    if (this.#receiver.incoming !== null) this.#news.push(...this.#receiver.finish());
-    return this.#news.length > 0 ? this.#takeNews() : [];
+    if (this.#receiver.incoming !== null) this.#events.push(...this.#receiver.finish());
+    return this.#events.length > 0 ? this.#takeEvents() : [];
   }
 
-  #takeNews(): StorageEvent[] {
-    const news = this.#news;
-    this.#news = [];
-    return news;
+  #takeEvents(): StorageEvent[] {
+    const events = this.#events;
+    this.#events = [];
+    return events;
   }
 
   /** The bytes of the entries [first, last] as in the log, without notes. Do not change them. */
@@ -218,10 +218,10 @@ export class Storage {
    */
   storeSnapshot(meta: SnapshotMeta, offset: number, data: Uint8Array): void {
     const { committed } = this.#log;
-    const news = this.#rules.isOlderSnapshot(meta.index, committed)
+    const events = this.#rules.isOlderSnapshot(meta.index, committed)
       ? this.#receiver.reject(meta, olderThan(committed))
       : this.#receiver.store(meta, offset, data);
-    this.#news.push(...news);
+    this.#events.push(...events);
   }
 
   /** Converts a completion of the disk to events. Pass each event to the core before the next completion. */
@@ -237,7 +237,7 @@ export class Storage {
       return [{ type: 'failed', code: failure.code, message: failure.message }];
     }
     const events = this.#done(purpose, result.ok ? result : { ok: true }, now);
-    return this.#news.length > 0 ? [...this.#takeNews(), ...events] : events;
+    return this.#events.length > 0 ? [...this.#takeEvents(), ...events] : events;
   }
 
   #done(purpose: Purpose, result: DiskResult & { ok: true }, now: number): StorageEvent[] {

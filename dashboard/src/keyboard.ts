@@ -17,7 +17,7 @@ import {
   togglePlay,
 } from './state/store.js';
 import { confirmed } from './views/actions.js';
-import { mayBeLost } from './views/words.js';
+import { mayBeLost } from './views/labels.js';
 
 export function listenToKeys(): void {
   addEventListener('keydown', (event) => {

@@ -25,7 +25,7 @@ services:
   proxy:
     <<: *node
     command: relevo-proxy
-    environment: { <<: *cluster, PROXY_HOST: 0.0.0.0, PAGE: 'false' }
+    environment: { <<: *cluster, PROXY_HOST: 0.0.0.0, DASHBOARD: 'false' }
     ports: ['127.0.0.1:2379:2379', '127.0.0.1:8080:8080']
 
 volumes: { ada, bob, cy }

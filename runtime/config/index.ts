@@ -27,7 +27,7 @@ export {
   loadProxyConfig,
   proxyEndpoint,
   type EtcdBackend,
-  type PageConfig,
+  type DashboardConfig,
   type ProxyConfig,
 } from './proxy.js';
 export { DATA_FOLDER, noteRunning } from './folder-cluster.js';

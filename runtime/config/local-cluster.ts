@@ -34,7 +34,7 @@ export const CHOSEN_FOR_EACH: readonly string[] = [
   NODE_SETTINGS.tlsDirectory,
   NODE_SETTINGS.logFormat,
   PROXY_SETTINGS.name,
-  PROXY_SETTINGS.pageToken,
+  PROXY_SETTINGS.dashboardToken,
   PROXY_SETTINGS.control,
   PROXY_SETTINGS.supervisorSocket,
   PROXY_SETTINGS.endpoints,

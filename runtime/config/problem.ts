@@ -1,4 +1,4 @@
-import { escapeControl } from '../telemetry/plain.js';
+import { escapeControl } from '../telemetry/json-value.js';
 import { prefixedName } from './names.js';
 
 /** A setting with an invalid value. */

@@ -19,12 +19,12 @@ type ProxyValues = ValuesOf<typeof PROXY_SETTINGS>;
 type BackendValues = ValuesOf<typeof BACKEND_SETTINGS>;
 
 /** The settings (settings/proxy.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
-export interface ProxyConfig extends Omit<ProxyValues, 'page' | keyof BackendValues> {
+export interface ProxyConfig extends Omit<ProxyValues, 'dashboard' | keyof BackendValues> {
   readonly name: string;
   readonly nodeList: string;
   /** An absolute path; null: plaintext connections. */
   readonly tlsDirectory: string | null;
-  readonly page: PageConfig;
+  readonly dashboard: DashboardConfig;
   /** Null: the proxy stands in front of the nodes of Relevo. */
   readonly backend: EtcdBackend | null;
   /** Ignored variables of the environment, as sentences for the log. */
@@ -49,7 +49,7 @@ export interface EtcdBackend {
 }
 
 /** What the dashboard may show, and who may see it. */
-export interface PageConfig {
+export interface DashboardConfig {
   readonly isShown: boolean;
   /** The token that gives access to the page; null: there is none. */
   readonly token: string | null;
@@ -79,10 +79,10 @@ export function loadProxyConfig(
   checkPlaintext(reader, values, [PROXY_SETTINGS.host, values.host], values.nodes);
   reader.check([PROXY_SETTINGS.host], () => publicHostText(values.host, machine));
   checkBackend(reader, values);
-  const { control, pageToken } = PROXY_SETTINGS;
-  reader.check([control, pageToken], () =>
-    values.control && values.pageToken === null
-      ? 'CONTROL=true requires PAGE_TOKEN; set PAGE_TOKEN, or set CONTROL=false'
+  const { control, dashboardToken } = PROXY_SETTINGS;
+  reader.check([control, dashboardToken], () =>
+    values.control && values.dashboardToken === null
+      ? 'CONTROL=true requires DASHBOARD_TOKEN; set DASHBOARD_TOKEN, or set CONTROL=false'
       : null,
   );
   reader.finish();
@@ -96,10 +96,10 @@ export function loadProxyConfig(
     tlsDirectory: values.tlsDirectory === null ? null : resolve(directory, values.tlsDirectory),
     remarks: reader.remarks,
     backend: backendOf(values, directory),
-    page: {
-      isShown: values.page,
-      token: values.pageToken,
-      hosts: [...values.pageHosts, values.host],
+    dashboard: {
+      isShown: values.dashboard,
+      token: values.dashboardToken,
+      hosts: [...values.dashboardHosts, values.host],
       control: values.control,
       supervisorSocket:
         values.supervisorSocket === null ? null : resolve(directory, values.supervisorSocket),

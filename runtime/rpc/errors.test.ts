@@ -2,8 +2,8 @@ import { status } from '@grpc/grpc-js';
 import {
   CODE_TRAILER,
   OUTCOME_TRAILER,
-  type OutcomeWord,
-  outcomeWord,
+  type OutcomeName,
+  outcomeName,
   statusOf,
   unaryError,
 } from './errors.js';
@@ -40,7 +40,7 @@ const CODES = [
 test.each(CODES)('%s: UNAVAILABLE is for what was not done, and for nothing else', (code) => {
   expect(statusOf(code, 'refused')).not.toBe(status.UNAVAILABLE);
   expect(statusOf(code, 'unknown')).not.toBe(status.UNAVAILABLE);
-  for (const outcome of ['not-done', 'refused', 'unknown'] satisfies OutcomeWord[]) {
+  for (const outcome of ['not-done', 'refused', 'unknown'] satisfies OutcomeName[]) {
     expect(statusOf(code, outcome)).toBeGreaterThan(status.OK);
     expect(status[statusOf(code, outcome)]).toBeDefined();
   }
@@ -81,7 +81,7 @@ test('the trailers say outcome, code and the id for a safe repeat', () => {
 
 test('outcomes have words; one that nobody knows is unknown', () => {
   const all = [Outcome.ok, Outcome.notDone, Outcome.refused, Outcome.unknown, 0, 99];
-  expect(all.map(outcomeWord)).toEqual([
+  expect(all.map(outcomeName)).toEqual([
     'ok',
     'not-done',
     'refused',

@@ -9,7 +9,7 @@
 import { Metadata, status } from '@grpc/grpc-js';
 import { Outcome, type ReplyCode } from '../../core/call/frames.js';
 
-export type OutcomeWord = 'ok' | 'not-done' | 'refused' | 'unknown';
+export type OutcomeName = 'ok' | 'not-done' | 'refused' | 'unknown';
 
 export const OUTCOME_TRAILER = 'relevo-outcome';
 export const CODE_TRAILER = 'relevo-code';
@@ -65,7 +65,7 @@ const STATUS_BY_CODE: Readonly<Record<ReplyCode | 'cancelled' | 'closed', status
   'permission-not-granted': status.FAILED_PRECONDITION,
 };
 
-export function outcomeWord(outcome: Outcome): OutcomeWord {
+export function outcomeName(outcome: Outcome): OutcomeName {
   switch (outcome) {
     case Outcome.ok:
       return 'ok';
@@ -79,7 +79,7 @@ export function outcomeWord(outcome: Outcome): OutcomeWord {
 }
 
 /** If this release does not know the code, the outcome alone decides. */
-export function statusOf(code: string, outcome: OutcomeWord): status {
+export function statusOf(code: string, outcome: OutcomeName): status {
   switch (outcome) {
     case 'ok':
       return status.OK;
@@ -100,7 +100,7 @@ export function statusOf(code: string, outcome: OutcomeWord): status {
 export interface Failure {
   /** A ReplyCode, or a code of the client library. */
   readonly code: string;
-  readonly outcome: Exclude<OutcomeWord, 'ok'>;
+  readonly outcome: Exclude<OutcomeName, 'ok'>;
   readonly message: string;
   /** `session:sequence`. */
   readonly requestId?: string;

@@ -26,7 +26,7 @@ export function boundedToken(token: string | undefined): string | undefined {
   return token !== undefined && token.length > TOKEN_LENGTH_MAX ? 'too-long' : token;
 }
 
-type Call = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
+type LoginCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
 
 /** Removes the port from `host:port`. */
 export function hostOf(peer: string): string {
@@ -37,7 +37,7 @@ export function hostOf(peer: string): string {
 let last: { metadata: Metadata; peer: string; caller: KnownCaller } | null = null;
 
 /** The client of this call, even if another process passes the call on. */
-export function callerOf(call: Call): KnownCaller {
+export function callerOf(call: LoginCall): KnownCaller {
   const { metadata } = call;
   const peer = call.getPeer();
   if (last?.metadata === metadata && last.peer === peer) return last.caller;

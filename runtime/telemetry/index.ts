@@ -9,7 +9,7 @@ export {
   startHttpPort,
 } from './http.js';
 export { failResponse, guardedHttp } from './http-boundary.js';
-export { escapeControl } from './plain.js';
+export { escapeControl } from './json-value.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';
 export { type BucketReading, Metrics, type MetricValue } from './metrics.js';
 export { messageTypes } from './descriptors.js';

@@ -2,7 +2,7 @@
 import type { Writable } from 'node:stream';
 import picocolors from 'picocolors';
 import winston from 'winston';
-import { escapeControl, plain, type Plain } from './plain.js';
+import { escapeControl, toJson, type JsonValue } from './json-value.js';
 
 export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
 
@@ -95,7 +95,7 @@ interface LogRecord {
 function jsonLine(info: winston.Logform.TransformableInfo): string {
   const { time, name, fields } = info['line'] as LogRecord;
   const head = { time, level: info.level, node: name, event: String(info.message) };
-  const { term, request, ...others } = plainFields(fields);
+  const { term, request, ...others } = jsonFields(fields);
   const ordered = {
     ...head,
     ...(term === undefined ? {} : { term }),
@@ -116,7 +116,7 @@ function prettyLine(isTerminal: boolean): (info: winston.Logform.TransformableIn
   };
   return (info) => {
     const { time, name, fields } = info['line'] as LogRecord;
-    const { error, ...others } = plainFields(fields);
+    const { error, ...others } = jsonFields(fields);
     const level = (paint[info.level] ?? String)(info.level.toUpperCase().padEnd(5));
     const members = Object.entries(others).map(
       ([key, value]) => `${colors.dim(`${escapeControl(key)}=`)}${shown(value)}`,
@@ -134,19 +134,19 @@ function prettyLine(isTerminal: boolean): (info: winston.Logform.TransformableIn
   };
 }
 
-function plainFields(fields: LogFields): Record<string, Plain> {
+function jsonFields(fields: LogFields): Record<string, JsonValue> {
   const given = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(given.map(([key, value]) => [key, plain(value)]));
+  return Object.fromEntries(given.map(([key, value]) => [key, toJson(value)]));
 }
 
 /** Renames fields that have the name of a standard field, which they would hide. */
-function renamed(fields: Record<string, Plain>, head: object): Record<string, Plain> {
+function renamed(fields: Record<string, JsonValue>, head: object): Record<string, JsonValue> {
   return Object.fromEntries(
     Object.entries(fields).map(([key, value]) => [key in head ? `${key}_` : key, value]),
   );
 }
 
-function shown(value: Plain): string {
+function shown(value: JsonValue): string {
   const text = typeof value === 'string' ? value : JSON.stringify(value);
   return escapeControl(
     /[\s"=]/.test(text) && typeof value === 'string' ? JSON.stringify(text) : text,
@@ -154,7 +154,7 @@ function shown(value: Plain): string {
 }
 
 /** Returns the error's stack, which is the only value that takes several lines. */
-function failureText(error: Plain): string {
+function failureText(error: JsonValue): string {
   const stack =
     typeof error === 'object' && error !== null && !Array.isArray(error)
       ? error['stack']

@@ -5,7 +5,7 @@ import {
   type AuthChangeRequest,
   type AuthViewResult,
 } from '../../proto/generated/relevo/v1/kv.js';
-import { PLAIN_CALL, type Calls } from './calls.js';
+import { DEFAULT_CALL, type Calls } from './calls.js';
 import { wireRange } from './operations.js';
 import { decoded } from './results.js';
 import type { Access, Auth, AuthOptions, AuthStatus, KeySelector } from './types.js';
@@ -93,13 +93,15 @@ export class AuthCalls implements Auth {
   #view(secrets = false, kind: number = RequestKind.read): Promise<AuthViewResult> {
     const value = { secrets, purpose: '' };
     const payload = Operation.encode({ kind: { $case: 'authView', value } }).finish();
-    return this.#calls.call(kind, payload, PLAIN_CALL, (done) => decoded(done.payload, 'authView'));
+    return this.#calls.call(kind, payload, DEFAULT_CALL, (done) =>
+      decoded(done.payload, 'authView'),
+    );
   }
 
   #change(change: string, details: Partial<AuthChangeRequest>): Promise<void> {
     const value = { ...NOTHING, change, ...details };
     const payload = Operation.encode({ kind: { $case: 'authChange', value } }).finish();
-    return this.#calls.call(RequestKind.write, payload, PLAIN_CALL, () => undefined);
+    return this.#calls.call(RequestKind.write, payload, DEFAULT_CALL, () => undefined);
   }
 }
 

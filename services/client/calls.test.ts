@@ -1,7 +1,7 @@
 /** A caller that reads a long answer message by message, over a link that the test plays. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { emptyReply, Outcome, RequestKind, type Request } from '../../core/call/frames.js';
-import { Calls, PLAIN_CALL, type MessageReader } from './calls.js';
+import { Calls, DEFAULT_CALL, type MessageReader } from './calls.js';
 import type { LinkEvents } from './transport.js';
 
 const WELCOME = {
@@ -24,7 +24,7 @@ async function ask(onMessage: MessageReader, read: () => string): Promise<string
     return { send: (requests: Request[]) => sent.push(...requests), close: () => undefined };
   };
   const calls = new Calls(['anywhere'], { dial }, 5_000);
-  const settings = { ...PLAIN_CALL, onMessage };
+  const settings = { ...DEFAULT_CALL, onMessage };
   const answer = calls.call(RequestKind.read, new Uint8Array(1), settings, read);
   await nextTurn();
   far?.connected(WELCOME);
@@ -72,7 +72,7 @@ test('the calls of one turn leave together, in order, and before a later event',
   await calls.connect(5_000, undefined);
   const read = (number: number) =>
     calls
-      .call(RequestKind.read, Uint8Array.of(number), PLAIN_CALL, () => 'answered')
+      .call(RequestKind.read, Uint8Array.of(number), DEFAULT_CALL, () => 'answered')
       .catch(() => 'ended');
   const answers = [read(1), read(2)];
   await nextTurn();

@@ -103,7 +103,7 @@ export interface UserLogin {
   ): Promise<Result>;
 }
 
-export const PLAIN_CALL: CallSettings = Object.freeze({
+export const DEFAULT_CALL: CallSettings = Object.freeze({
   timeoutMs: 0,
   minRevision: 0,
   requestId: null,
@@ -249,7 +249,7 @@ export class Calls {
     const open = (by: Caller): Promise<Done> => {
       callId = this.#lastCall + 1;
       const settings = {
-        ...PLAIN_CALL,
+        ...DEFAULT_CALL,
         signal,
         onMessage: login === null ? onMessage : take,
         caller: by,

@@ -2,7 +2,7 @@
 export { Relevo } from './relevo.js';
 export {
   Calls,
-  PLAIN_CALL,
+  DEFAULT_CALL,
   type CallSettings,
   type CancelSignal,
   type OpenWatch,

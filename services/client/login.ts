@@ -1,14 +1,14 @@
 /** Logs a user in, and again if the login has ended. */
 import { ANONYMOUS, RequestKind } from '../../core/call/frames.js';
 import { Operation } from '../../proto/generated/relevo/v1/kv.js';
-import { PLAIN_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
+import { DEFAULT_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
 import type { RequestId } from './core/session-types.js';
 import { RelevoError } from './error.js';
 import { decoded, parseRequestId } from './results.js';
 import type { User } from './types.js';
 
 /** Explicitly no login, so that `Calls` adds none. */
-const WITHOUT_LOGIN: CallSettings = { ...PLAIN_CALL, caller: ANONYMOUS };
+const WITHOUT_LOGIN: CallSettings = { ...DEFAULT_CALL, caller: ANONYMOUS };
 
 const LOGGED_OUT: ReadonlySet<string> = new Set(['not-authenticated', 'login-expired']);
 

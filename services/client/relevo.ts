@@ -1,6 +1,6 @@
 /** The library's API: typed calls on top of `Calls`. */
 import { RequestKind } from '../../core/call/frames.js';
-import { Calls, PLAIN_CALL, type CallSettings, type MessageReader } from './calls.js';
+import { Calls, DEFAULT_CALL, type CallSettings, type MessageReader } from './calls.js';
 import { parseEndpoints } from './endpoints.js';
 import {
   encodeDelete,
@@ -239,7 +239,7 @@ export class Relevo implements RelevoClient {
 }
 
 function writeSettings({ timeoutMs, signal, requestId, once }: WriteOptions): CallSettings {
-  if ((timeoutMs ?? signal ?? requestId ?? once) === undefined) return PLAIN_CALL;
+  if ((timeoutMs ?? signal ?? requestId ?? once) === undefined) return DEFAULT_CALL;
   const id = requestId === undefined ? null : parseRequestId(requestId);
   return {
     timeoutMs: timeoutMs ?? 0,
@@ -254,7 +254,7 @@ function readSettings({
   signal,
   minRevision,
 }: Pick<ReadOptions, 'timeoutMs' | 'signal' | 'minRevision'>): CallSettings {
-  if ((timeoutMs ?? signal ?? minRevision) === undefined) return PLAIN_CALL;
+  if ((timeoutMs ?? signal ?? minRevision) === undefined) return DEFAULT_CALL;
   return { timeoutMs: timeoutMs ?? 0, minRevision: minRevision ?? 0, requestId: null, signal };
 }
 

@@ -10,7 +10,7 @@ import { ONLY_ETCD } from './backend.js';
 
 const REFUSAL = { code: 'invalid', outcome: 'refused', message: ONLY_ETCD } as const;
 
-export interface AdminParts {
+export interface AdminDependencies {
   readonly cluster: () => ClusterView;
   readonly askLeader: AskLeader;
   readonly isOverEtcd: boolean;
@@ -18,8 +18,8 @@ export interface AdminParts {
   readonly identity: TlsIdentity | null;
 }
 
-export function adminService(parts: AdminParts): AdminServer {
-  const { cluster, askLeader, isOverEtcd, identity } = parts;
+export function adminService(dependencies: AdminDependencies): AdminServer {
+  const { cluster, askLeader, isOverEtcd, identity } = dependencies;
   const atLeader = <Response>(
     kind: 'read' | 'change',
     call: ServerUnaryCall<unknown, Response>,

@@ -9,7 +9,7 @@ import type { UnaryAnswers } from './unary-answers.js';
 import type { UnaryCalls } from './unary-calls.js';
 
 /** What etcd's API needs of the proxy. */
-export interface EtcdApiParts {
+export interface EtcdApiDependencies {
   readonly calls: UnaryCalls;
   /** For watches. */
   readonly watches: Calls;
@@ -62,5 +62,5 @@ export interface Backend {
   /** The address for clients, as `host:port`; empty if it is unknown. */
   addressOf(node: number): string;
   /** Adds the services of etcd's API. Returns them, for the JSON gateway. */
-  addEtcdApi(server: Server, parts: EtcdApiParts): readonly Served[];
+  addEtcdApi(server: Server, dependencies: EtcdApiDependencies): readonly Served[];
 }

@@ -21,7 +21,7 @@ import type { UnarySessions } from './unary-sessions.js';
 /** How many answers of a session are kept for repeated writes (kv.proto, RequestId). */
 const ANSWERS_KEPT = 100;
 
-export interface KvParts {
+export interface KvDependencies {
   readonly calls: UnaryCalls;
   readonly sessions: Pick<UnarySessions, 'open'>;
   /** How long a session without writes lives. */
@@ -29,7 +29,7 @@ export interface KvParts {
   readonly nameOf: (node: number) => string;
 }
 
-export function kvService({ calls, sessions, sessionTimeoutMs, nameOf }: KvParts): KvServer {
+export function kvService({ calls, sessions, sessionTimeoutMs, nameOf }: KvDependencies): KvServer {
   return {
     openSession: unary(async (_request, _ask, call) => ({
       session: await sessions.open(callerOf(call), timeoutOf(call)),

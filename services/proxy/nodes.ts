@@ -16,7 +16,7 @@ import type { ConnectionProblems, NodeState, Request, Welcome } from '../../core
 import type { TlsIdentity } from '../../runtime/tls/index.js';
 import type { RouterEvent } from './core/types.js';
 import { addEtcdServices, type KnownNode } from './etcd/index.js';
-import type { Backend, EtcdApiParts } from './backend.js';
+import type { Backend, EtcdApiDependencies } from './backend.js';
 import type { Served } from './etcd/gateway.js';
 import { NodeDialer } from './node-dialer.js';
 import type { Log } from '../../runtime/telemetry/index.js';
@@ -136,9 +136,9 @@ export class Nodes implements Backend {
     return this.#addressesOf(node)[0] ?? '';
   }
 
-  addEtcdApi(server: Server, parts: EtcdApiParts): readonly Served[] {
+  addEtcdApi(server: Server, dependencies: EtcdApiDependencies): readonly Served[] {
     const known = { nodes: () => this.members, clusterId: () => this.#clusterId };
-    return addEtcdServices(server, { ...parts, ...known });
+    return addEtcdServices(server, { ...dependencies, ...known });
   }
 
   /** What the cluster says comes first, then NODES. */

@@ -41,10 +41,10 @@ import {
   type Log,
 } from '../../runtime/telemetry/index.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
-import { adminService, type AdminParts } from './admin-service.js';
+import { adminService, type AdminDependencies } from './admin-service.js';
 import { leaderAsker, type AskLeader } from './ask-leader.js';
 import { clusterView } from './cluster-view.js';
-import type { Backend, EtcdApiParts } from './backend.js';
+import type { Backend, EtcdApiDependencies } from './backend.js';
 import { answerEtcdPage, ETCD_SERVICES, etcdGateway } from './etcd/index.js';
 import { HELD_BYTES_MAX, UnaryAnswers } from './unary-answers.js';
 import { UnaryCalls } from './unary-calls.js';
@@ -54,7 +54,7 @@ import { Nodes } from './nodes.js';
 import { NO_SESSIONS, onlyEtcd, OverEtcd } from './over-etcd/index.js';
 import { OwnClient } from './own-client.js';
 import { addProxyMetrics } from './proxy-metrics.js';
-import { pageServer, type PageServer } from './page/index.js';
+import { dashboardServer, type DashboardServer } from './dashboard/index.js';
 import { ReportLog } from './report-log.js';
 import { Router } from './core/router.js';
 import {
@@ -121,7 +121,7 @@ export class RunningProxy {
   readonly #unarySessions: UnarySessions;
   readonly #setServing: (isServing: boolean) => void;
   #http: HttpPort | null = null;
-  readonly #page: PageServer;
+  readonly #dashboard: DashboardServer;
   #isStopping = false;
   #unfollow: () => void = () => undefined;
 
@@ -180,14 +180,17 @@ export class RunningProxy {
       }),
     );
     const askLeader = this.#leaderAsker();
-    const etcd = this.#nodes.addEtcdApi(this.#server, this.#etcdParts(calls, held, askLeader));
+    const etcd = this.#nodes.addEtcdApi(
+      this.#server,
+      this.#etcdDependencies(calls, held, askLeader),
+    );
     this.#openGateway = () =>
       etcdGateway(etcd, this.#server.memory, (request, response) =>
         answerEtcdPage(request, response, () => this.notReady()),
       );
     const cluster = this.#cluster.bind(this);
-    this.#server.addService(AdminService, adminService(this.#adminParts(askLeader)));
-    this.#page = pageServer({
+    this.#server.addService(AdminService, adminService(this.#adminDependencies(askLeader)));
+    this.#dashboard = dashboardServer({
       config,
       log: this.#log.line,
       nameOf,
@@ -223,7 +226,7 @@ export class RunningProxy {
       const secure = secureHttp(this.#identities.server, host, this.#config.plaintext);
       const others: HttpPortOptions['others'] = (request, response, keepOpen) =>
         answerEtcdPage(request, response, notReady) ||
-        this.#page.answer(request, response, keepOpen);
+        this.#dashboard.answer(request, response, keepOpen);
       const options = { host, port: httpPort, metrics, notReady, limit, secure, others };
       this.#http = await startHttpPort(options);
     } catch (error) {
@@ -265,7 +268,7 @@ export class RunningProxy {
     this.#events.handle({ type: 'stop' });
     const end = performance.now() + STOP_MS_MAX;
     while (this.view().inFlight > 0 && performance.now() < end) await sleep(STOP_LOOK_MS);
-    this.#page.close();
+    this.#dashboard.close();
     this.#unarySessions.close();
     await Promise.all([this.#ownCalls, this.#longReads].map((calls) => calls.close(STOP_LOOK_MS)));
     this.#streams.close();
@@ -279,7 +282,11 @@ export class RunningProxy {
     this.#log.line('info', 'stopped', {});
   }
 
-  #etcdParts(calls: UnaryCalls, held: UnaryAnswers, askLeader: AskLeader): EtcdApiParts {
+  #etcdDependencies(
+    calls: UnaryCalls,
+    held: UnaryAnswers,
+    askLeader: AskLeader,
+  ): EtcdApiDependencies {
     return {
       held,
       watches: this.#longReads,
@@ -291,7 +298,7 @@ export class RunningProxy {
     };
   }
 
-  #adminParts(askLeader: AskLeader): AdminParts {
+  #adminDependencies(askLeader: AskLeader): AdminDependencies {
     const isOverEtcd = this.#config.backend !== null;
     return {
       cluster: () => this.#cluster(),

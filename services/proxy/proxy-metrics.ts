@@ -1,7 +1,7 @@
 /** The metrics of a proxy (/metrics). The router counts them anyway; they are read only when they are requested. */
 import type { ClusterView } from '../../runtime/rpc/admin.js';
 import { bucketReading } from '../../runtime/lifecycle/index.js';
-import { outcomeWord } from '../../runtime/rpc/errors.js';
+import { outcomeName } from '../../runtime/rpc/errors.js';
 import { Outcome } from '../../core/call/frames.js';
 import type { Metrics, MetricValue } from '../../runtime/telemetry/index.js';
 import { REQUEST_TYPES } from './core/request-type.js';
@@ -109,7 +109,7 @@ function addServedMetrics(metrics: Metrics, view: () => RouterView): void {
       const { served } = view();
       return REQUEST_TYPES.flatMap((type) =>
         OUTCOMES.map((outcome) => ({
-          labels: { kind: KINDS[type], outcome: outcomeWord(outcome) },
+          labels: { kind: KINDS[type], outcome: outcomeName(outcome) },
           value: served[type].outcomes[outcome] ?? 0,
         })),
       );

@@ -1,6 +1,6 @@
 /** Writes the router's reports, and the other events of a proxy, to the log. Each line has the current term. */
 import { loggedRequestId } from '../../core/call/request-log.js';
-import { outcomeWord } from '../../runtime/rpc/errors.js';
+import { outcomeName } from '../../runtime/rpc/errors.js';
 import { Outcome } from '../../core/call/frames.js';
 import type { RequestReport, RouterReport } from './core/types.js';
 import type { Log } from '../../runtime/telemetry/index.js';
@@ -74,5 +74,5 @@ export class ReportLog {
 }
 
 function wordOf(outcome: number): string {
-  return outcome === Outcome.ok ? 'slow' : outcomeWord(outcome).replace('-', ' ');
+  return outcome === Outcome.ok ? 'slow' : outcomeName(outcome).replace('-', ' ');
 }

@@ -77,7 +77,7 @@ export type Ask = <Case extends keyof Results>(
 /** Takes a part of a range. `isFirst`: all earlier parts must be discarded. The next part waits for its promise. */
 export type TakePart = (pairs: KeyValue[], isFirst: boolean) => unknown;
 
-export interface UnaryParts {
+export interface UnaryDependencies {
   readonly calls: Calls;
   /** For long ranges that are read in parts, so that `held` need not limit their size. */
   readonly reads: Calls;
@@ -90,7 +90,7 @@ export class UnaryCalls {
   readonly #reads: Calls;
   readonly #held: UnaryAnswers;
 
-  constructor({ calls, reads, held }: UnaryParts) {
+  constructor({ calls, reads, held }: UnaryDependencies) {
     this.#calls = calls;
     this.#reads = reads;
     this.#held = held;

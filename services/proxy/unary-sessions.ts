@@ -4,7 +4,7 @@
  */
 import { RelevoError, type Link, type Transport } from '../client/index.js';
 import { NO_BYTES, Outcome, RequestKind, type Reply, failure } from '../../core/call/frames.js';
-import { outcomeWord } from '../../runtime/rpc/errors.js';
+import { outcomeName } from '../../runtime/rpc/errors.js';
 import type { KnownCaller } from '../../runtime/rpc/login.js';
 
 /** As long as the router counts a session that is not used. Then the connection is closed. */
@@ -39,7 +39,7 @@ export class UnarySessions {
     connection.idle = setTimeout(() => this.#close(address), IDLE_MS).unref();
     return new Promise((resolve, reject) => {
       connection.waiting.set(id, ({ outcome, code, message, session }) => {
-        const word = outcomeWord(outcome);
+        const word = outcomeName(outcome);
         if (word === 'ok') resolve(session);
         // A session that was opened without an answer is never used, and expires.
         else reject(new RelevoError(code, word === 'refused' ? word : 'not-done', message));

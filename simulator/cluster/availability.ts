@@ -4,7 +4,7 @@
  */
 import type { Store } from '../../core/kv/index.js';
 import type { SimulatedNode } from './node/node.js';
-import type { Call } from './oracle/history.js';
+import type { HistoryCall } from './oracle/history.js';
 import { judge } from './oracle/index.js';
 import { drawPlan, type Parameters, type Plan } from './plan.js';
 import { finalStatuses } from './run.js';
@@ -122,11 +122,12 @@ function newestStore({ nodes }: World): Store | undefined {
   return stores.sort((a, b) => b.appliedIndex - a.appliedIndex)[0];
 }
 
-const isRead = ({ action }: Call): boolean => action.kind === 'get';
-const tookMs = ({ invokedAt, returnedAt }: Call): number => returnedAt - invokedAt;
-const slowest = (calls: readonly Call[]): number => Math.round(Math.max(0, ...calls.map(tookMs)));
+const isRead = ({ action }: HistoryCall): boolean => action.kind === 'get';
+const tookMs = ({ invokedAt, returnedAt }: HistoryCall): number => returnedAt - invokedAt;
+const slowest = (calls: readonly HistoryCall[]): number =>
+  Math.round(Math.max(0, ...calls.map(tookMs)));
 
-function longestGap(calls: readonly Call[], from: number, to: number): number {
+function longestGap(calls: readonly HistoryCall[], from: number, to: number): number {
   const answeredAt = calls
     .filter(({ outcome }) => outcome === 'ok')
     .map(({ returnedAt }) => returnedAt)

@@ -4,13 +4,13 @@ import type { OperationResult } from '../../core/kv/index.js';
 import { answerOf } from './actions.js';
 import { ClientProcess } from './client-process.js';
 import { PropertyBroken } from './invariants/index.js';
-import type { Call, History } from './oracle/history.js';
+import type { HistoryCall, History } from './oracle/history.js';
 import type { Process, Environment, Timer } from './process.js';
 import type { Workload } from './workload.js';
 
 interface Caller {
   readonly number: number;
-  call: Call | null;
+  call: HistoryCall | null;
   /** The newest revision that the caller has received. */
   revision: number;
 }
@@ -18,7 +18,7 @@ interface Caller {
 /** An observer of the answers. */
 export interface ClientObserver {
   newestRevision(): number;
-  acknowledged(call: Call, requestId: string | null): void;
+  acknowledged(call: HistoryCall, requestId: string | null): void;
 }
 
 const REPEATS_MAX = 3;
@@ -95,7 +95,11 @@ export class SimulatedClient extends ClientProcess {
     this.askFor(caller, caller.call, null);
   }
 
-  private askFor(caller: Caller, { action }: Call, requestId: Settlement['requestId']): void {
+  private askFor(
+    caller: Caller,
+    { action }: HistoryCall,
+    requestId: Settlement['requestId'],
+  ): void {
     this.pending.set(this.nextId, caller);
     this.ask(action, requestId);
   }
@@ -115,7 +119,11 @@ export class SimulatedClient extends ClientProcess {
     else this.failed(caller, call, settlement);
   }
 
-  private answered(caller: Caller, call: Call, settlement: Settlement & { outcome: 'ok' }): void {
+  private answered(
+    caller: Caller,
+    call: HistoryCall,
+    settlement: Settlement & { outcome: 'ok' },
+  ): void {
     const result = this.resultOf(settlement);
     call.answer = answerOf(call.action, result, settlement.servedBy);
     call.newestRevision = this.watch.newestRevision();
@@ -142,7 +150,7 @@ export class SimulatedClient extends ClientProcess {
 
   private failed(
     caller: Caller,
-    call: Call,
+    call: HistoryCall,
     settlement: Exclude<Settlement, { outcome: 'ok' }>,
   ): void {
     const { outcome, code, requestId } = settlement;
@@ -158,7 +166,7 @@ export class SimulatedClient extends ClientProcess {
     }
   }
 
-  private mayRepeat(call: Call): boolean {
+  private mayRepeat(call: HistoryCall): boolean {
     return call.repeats < REPEATS_MAX && this.random.chance(0.6);
   }
 

@@ -37,10 +37,10 @@ test.each(['follower', 'leader'] as const)(
   (role) => {
     const { world, wrong } = withWrongNode(role);
     expect(alarmsIn(world)).toEqual([`${wrong.name} diverged`]);
-    const [reads, revision] = [wrong.replica?.figures.readsServed, wrong.replica?.store.revision];
+    const [reads, revision] = [wrong.replica?.counters.readsServed, wrong.replica?.store.revision];
     world.run(world.now + 1_000);
     expect(wrong.replica?.raft.role).toBe('follower');
-    expect(wrong.replica?.figures.readsServed).toBe(reads);
+    expect(wrong.replica?.counters.readsServed).toBe(reads);
     expect(wrong.replica?.store.revision).toBeGreaterThan(revision ?? Infinity);
   },
 );
@@ -50,12 +50,12 @@ test('the alarm survives a restart, and ends when the node gets the snapshot of 
   wrong.crash('killed');
   wrong.start();
   world.run(world.now + 1_000);
-  expect(wrong.replica?.figures.snapshotsInstalled).toBe(0);
+  expect(wrong.replica?.counters.snapshotsInstalled).toBe(0);
   expect(alarmsIn(world)).toEqual([`${wrong.name} diverged`]);
   wrong.crash('killed');
   world.run(world.now + 3_000);
   wrong.start();
   world.run(world.now + 2_000);
-  expect(wrong.replica?.figures.snapshotsInstalled).toBe(1);
+  expect(wrong.replica?.counters.snapshotsInstalled).toBe(1);
   expect(alarmsIn(world)).toEqual([]);
 });

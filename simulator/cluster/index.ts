@@ -1,6 +1,6 @@
 /** Simulates whole clusters. Each seed determines one run. */
 export { run, runPlan } from './run.js';
-export type { RunFailure, RunFigures, RunOptions, RunResult } from './run.js';
+export type { RunFailure, RunCounters, RunOptions, RunResult } from './run.js';
 export { FAULT_KINDS } from './faults/kinds.js';
 export type { FaultKind, PlannedFault } from './faults/kinds.js';
 export type { WorldRules } from './state-machines.js';

@@ -73,7 +73,7 @@ test('nodes that are taken back after the raise stay outside, and harm nobody', 
       seed,
       isOutside ? 'NotConverged' : undefined,
     ]);
-    for (const [what, count] of result.figures.counts) {
+    for (const [what, count] of result.counters.counts) {
       counts.set(what, (counts.get(what) ?? 0) + count);
     }
   }

@@ -15,7 +15,7 @@ import type { ProgramMaker, ReplicaMaker } from './process.js';
 import { Trace } from './trace.js';
 import { World } from './world.js';
 
-export interface RunFigures {
+export interface RunCounters {
   readonly events: number;
   readonly simulatedMs: number;
   readonly calls: number;
@@ -31,7 +31,7 @@ export interface RunResult {
   readonly seed: number;
   /** A hash of all steps. The same seed gives the same hash. */
   readonly hash: string;
-  readonly figures: RunFigures;
+  readonly counters: RunCounters;
   /** Null: all properties held. */
   readonly failure: RunFailure | null;
 }
@@ -95,7 +95,7 @@ export function runPlan(plan: Plan, options: RunOptions = {}): RunResult {
   return {
     seed: plan.seed,
     hash: trace.hash,
-    figures: {
+    counters: {
       events: world.events,
       simulatedMs: world.now,
       calls: calls.length,

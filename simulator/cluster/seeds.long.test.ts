@@ -37,7 +37,7 @@ test.each(SEEDS)('seed %i: %s', (seed) => {
 });
 
 test('a cluster may need longer than a minute to send a snapshot in small chunks', () => {
-  const { failure, figures } = run(1, {
+  const { failure, counters } = run(1, {
     nodes: 3,
     kinds: ['new-disk'],
     fixed: {
@@ -64,5 +64,5 @@ test('a cluster may need longer than a minute to send a snapshot in small chunks
     },
   });
   expect(failure?.reason ?? null).toBeNull();
-  expect(figures.simulatedMs).toBeGreaterThan(6_000 + 60_000);
+  expect(counters.simulatedMs).toBeGreaterThan(6_000 + 60_000);
 });

@@ -48,7 +48,7 @@ describe('determinism', () => {
   test.each([3, 17])('seed %i twice gives the same trace', (seed) => {
     const [first, second] = [run(seed, { wire }), run(seed, { wire })];
     expect(second.hash).toBe(first.hash);
-    expect(second.figures).toEqual(first.figures);
+    expect(second.counters).toEqual(first.counters);
     expect(run(seed + 1, { wire }).hash).not.toBe(first.hash);
   });
 

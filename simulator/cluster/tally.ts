@@ -15,17 +15,17 @@ export class Tally {
   private high = 0;
   private low = 0;
 
-  add({ figures, hash }: RunResult): void {
+  add({ counters, hash }: RunResult): void {
     this.seeds += 1;
-    this.events += figures.events;
-    this.simulatedMs += figures.simulatedMs;
-    this.calls += figures.calls;
-    this.answered += figures.answered;
-    this.checked += figures.checked;
-    this.undecided += figures.undecided;
+    this.events += counters.events;
+    this.simulatedMs += counters.simulatedMs;
+    this.calls += counters.calls;
+    this.answered += counters.answered;
+    this.checked += counters.checked;
+    this.undecided += counters.undecided;
     this.high ^= Number.parseInt(hash.slice(0, 8), 16);
     this.low ^= Number.parseInt(hash.slice(8), 16);
-    for (const [what, count] of figures.counts)
+    for (const [what, count] of counters.counts)
       this.counts.set(what, (this.counts.get(what) ?? 0) + count);
   }
 

@@ -2,7 +2,7 @@
  * The actions of the callers: reads, writes, deletes, swaps and counters. They use few keys at a time, so that they
  * conflict. Each key is used only for a limited time, so that its history can be checked.
  */
-import type { Action, Call } from './oracle/history.js';
+import type { Action, HistoryCall } from './oracle/history.js';
 import type { Random } from './random.js';
 
 /** A crowd is a hundred keys that are written together and deleted together. */
@@ -98,7 +98,7 @@ export class Workload {
   }
 
   /** Records the result of a call, and replaces its key if it was used long enough. */
-  settled(call: Call): void {
+  settled(call: HistoryCall): void {
     const index = this.active.findIndex(({ name }) => name === call.action.subject);
     const subject =
       this.active[index] ?? this.subjects.find(({ name }) => name === call.action.subject);
@@ -148,7 +148,7 @@ export class Workload {
     }
   }
 
-  private learn(subject: Subject, { action, answer }: Call): void {
+  private learn(subject: Subject, { action, answer }: HistoryCall): void {
     if (answer?.status !== null && answer?.status !== undefined)
       subject.guess = answer.status.value;
     else if (action.kind === 'delete') subject.guess = null;

@@ -5,5 +5,5 @@ export { boundOf, FIGURE_8 } from './plan.js';
 export { PROPERTIES, Violation } from './properties.js';
 export type { Property } from './properties.js';
 export { Search } from './search.js';
-export type { Figures, Found, SearchOptions, Stage } from './search.js';
+export type { Counters, Found, SearchOptions, Stage } from './search.js';
 export { traceOf } from './trace.js';

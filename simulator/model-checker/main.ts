@@ -3,7 +3,7 @@ import { boundText } from './bound.js';
 import type { Options } from './command/options.js';
 import { optionsOf, USAGE } from './command/options.js';
 import type { Plan } from './plan.js';
-import type { Figures, Found } from './search.js';
+import type { Counters, Found } from './search.js';
 import { Search } from './search.js';
 import { traceOf } from './trace.js';
 
@@ -16,9 +16,9 @@ const whole = (value: number): string =>
  */
 const collision = (states: number): number => ((states * states) / 2) * (36 / 11) * 2 ** -64;
 
-type Reach = Pick<Figures, 'states' | 'transitions' | 'depth'>;
+type Reach = Pick<Counters, 'states' | 'transitions' | 'depth'>;
 
-function figuresText({ states, transitions, depth }: Reach, seconds: number): string {
+function countersText({ states, transitions, depth }: Reach, seconds: number): string {
   return (
     `${whole(states)} states, ${whole(transitions)} transitions, depth ${depth}, ` +
     `${seconds.toFixed(1)} s, ${whole(states / Math.max(seconds, 0.001))} states/s`
@@ -37,8 +37,8 @@ function explore(plan: Plan, { statesMax, depthMax }: Options, total: Total): bo
   console.log(`${plan.name}: ${boundText(plan.bound)}`);
   const began = performance.now();
   const seconds = (): number => (performance.now() - began) / 1000;
-  const progress = (soFar: Figures): void => {
-    if (process.stderr.isTTY) process.stderr.write(`\r  ${figuresText(soFar, seconds())} `);
+  const progress = (soFar: Counters): void => {
+    if (process.stderr.isTTY) process.stderr.write(`\r  ${countersText(soFar, seconds())} `);
   };
   const search = new Search({ bound: plan.bound, statesMax, depthMax, progress });
   const found = search.run();
@@ -53,7 +53,7 @@ function explore(plan: Plan, { statesMax, depthMax }: Options, total: Total): bo
 
 function tell(search: Search, found: Found, seconds: number): void {
   const { nodes, letters, steps, cut } = found;
-  console.log(`  ${figuresText(found, seconds)}`);
+  console.log(`  ${countersText(found, seconds)}`);
   console.log(
     `  of ${whole(nodes)} nodes and ${whole(letters)} messages; ${whole(steps)} steps of the ` +
       `core; ${whole(cut)} moves would have passed the limit of messages`,
@@ -84,7 +84,7 @@ function main(): number {
       ? `${options.plans.length} worlds searched whole`
       : `not sound or not whole: ${unsound.join('; ')}`;
   console.log(
-    `${verdict}: ${figuresText(total, seconds)}, two worlds taken for one with a probability of ` +
+    `${verdict}: ${countersText(total, seconds)}, two worlds taken for one with a probability of ` +
       total.collision.toExponential(1),
   );
   return unsound.length === 0 ? 0 : 1;

@@ -11,10 +11,10 @@ export interface SearchOptions extends WorldsOptions {
   readonly statesMax: number;
   readonly depthMax?: number;
   /** Called from time to time. */
-  readonly progress?: (soFar: Figures) => void;
+  readonly progress?: (soFar: Counters) => void;
 }
 
-export interface Figures {
+export interface Counters {
   readonly states: number;
   readonly transitions: number;
   readonly depth: number;
@@ -28,7 +28,7 @@ export interface Figures {
   readonly waiting: number;
 }
 
-export interface Found extends Figures {
+export interface Found extends Counters {
   /** True if all worlds within the bound were explored. */
   readonly exhausted: boolean;
   readonly violation: Violation | null;
@@ -73,11 +73,11 @@ export class Search {
     this.reach(first, low, high);
     try {
       const exhausted = this.allLevels();
-      return { ...this.figures(), exhausted, violation: null, way: [] };
+      return { ...this.counters(), exhausted, violation: null, way: [] };
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
       const way = this.wayTo(this.place);
-      return { ...this.figures(), exhausted: false, violation: error, way };
+      return { ...this.counters(), exhausted: false, violation: error, way };
     }
   }
 
@@ -107,7 +107,7 @@ export class Search {
       if (this.isFull) return false;
       this.place = current.read(words, count);
       worlds.forEach(current, visit);
-      if (done % PROGRESS_EVERY === 0) this.options.progress?.(this.figures());
+      if (done % PROGRESS_EVERY === 0) this.options.progress?.(this.counters());
     }
   }
 
@@ -123,7 +123,7 @@ export class Search {
     this.waitingCount += 1;
   }
 
-  private figures(): Figures {
+  private counters(): Counters {
     const { worlds, visited, transitions, depth } = this;
     const { steps, cut } = worlds;
     return {

@@ -65,17 +65,17 @@ export class Faults {
   }
 
   /** Describes all faults except cut links, which are shown separately. */
-  *words(): Iterable<string> {
+  *descriptions(): Iterable<string> {
     const { loss } = this.world.conditions;
     if (loss > 0) yield `${(loss * 100).toFixed(0)} % of Raft's messages are lost`;
-    for (const [node, how] of this.disks) yield `the disk of #${node.id} ${DISK_WORDS[how]}`;
+    for (const [node, how] of this.disks) yield `the disk of #${node.id} ${DISK_FAULT_TEXTS[how]}`;
     for (const { id, state } of this.world.members) {
       if (state === 'frozen') yield `#${id} is paused`;
     }
   }
 }
 
-const DISK_WORDS = { stalls: 'stalls', full: 'is full', fails: 'fails' } as const;
+const DISK_FAULT_TEXTS = { stalls: 'stalls', full: 'is full', fails: 'fails' } as const;
 
 function linkOf(from: SimulatedNode, to: SimulatedNode): string {
   return `${from.number}>${to.number}`;

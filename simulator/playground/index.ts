@@ -1,7 +1,7 @@
 /** A simulated cluster for the page, for scenarios and for lessons. It also runs in browsers. */
 export { named } from '../cluster/state-machines.js';
 export { Playground, type DataFile, type Resolve } from './playground.js';
-export { cutWords } from './cut-words.js';
+export { describeCuts } from './cut-descriptions.js';
 export { ELECTION_HEARTBEATS, SCRIPT_LIMITS } from './checks.js';
 export { decodeScript, encodeScript, scriptUntil } from './script.js';
 export { ScriptPlayer } from './script-player.js';

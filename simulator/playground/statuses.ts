@@ -1,7 +1,7 @@
 /** The status of the playground, in the same form as that of a running cluster. */
 import type {
   ClusterStatus,
-  FiguresStatus,
+  CountersStatus,
   FlightStatus,
   LinkStatus,
   MemberStatus,
@@ -23,7 +23,7 @@ export function clusterStatus(world: PlayWorld, faults: Faults, cells: number): 
     proxies: [proxyStatus(world)],
     broken: world.broken[0] ?? '',
     examined: world.invariants.looks,
-    faults: [...faults.words()],
+    faults: [...faults.descriptions()],
     conditions: { ...world.conditions },
   };
 }
@@ -37,9 +37,9 @@ function memberStatus(
   const shown = state === 'frozen' ? 'paused' : state;
   if (replica !== null) {
     const status = replica.status(node.clock, cells);
-    const figures = figuresOf(replica);
+    const counters = countersOf(replica);
     const problem = replica.state().problemText;
-    return { node: id, name, state: shown, status, seenMsAgo: 0, figures, problem };
+    return { node: id, name, state: shown, status, seenMsAgo: 0, counters, problem };
   }
   const last = lastStatuses.get(id);
   const unseen = { node: id, name, state: shown, problem: '' };
@@ -50,8 +50,8 @@ function memberStatus(
 }
 
 /** Omits the times of the simulated disk, because the plan determines them. */
-function figuresOf({ figures }: NonNullable<SimulatedNode['replica']>): FiguresStatus {
-  const { elections, readsServed, staleReadsServed, commits, commitMs } = figures;
+function countersOf({ counters }: NonNullable<SimulatedNode['replica']>): CountersStatus {
+  const { elections, readsServed, staleReadsServed, commits, commitMs } = counters;
   const reads = readsServed + staleReadsServed;
   return { syncs: 0, syncMs: 0, elections, reads, commits, commitMs };
 }
@@ -85,7 +85,7 @@ function flightStatus(world: PlayWorld, flight: Flight<WireMessage>): FlightStat
 function wordsOf(message: WireMessage): { readonly kind: string; readonly text: string } {
   switch (message.type) {
     case 'peer':
-      return peerWords(message.message);
+      return describePeer(message.message);
     case 'requests':
       return { kind: 'requests', text: `${String(message.requests.length)} requests` };
     case 'replies': {
@@ -102,7 +102,7 @@ function wordsOf(message: WireMessage): { readonly kind: string; readonly text: 
   }
 }
 
-function peerWords(message: (WireMessage & { readonly type: 'peer' })['message']): {
+function describePeer(message: (WireMessage & { readonly type: 'peer' })['message']): {
   readonly kind: string;
   readonly text: string;
 } {

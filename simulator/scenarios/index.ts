@@ -8,4 +8,4 @@ export { htmlReport } from './report/html.js';
 export { markdownReport } from './report/markdown.js';
 export { PHRASES, type Phrases } from './report/phrases.js';
 export { timelineSvg } from './report/timeline.js';
-export { runTitle, verdictWords } from './report/words.js';
+export { runTitle, verdictText } from './report/labels.js';

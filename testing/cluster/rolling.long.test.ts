@@ -145,8 +145,8 @@ test('from one release to the next: followers first, the leader last, and nothin
   // Each write that was acknowledged was done, and done once.
   expect(versions.reduce((sum, version) => sum + version, 0)).toBe(acknowledged);
   // Once all of them read the next format level, it is written; not before.
-  const [news] = [{ release: '0.9.0', protocolMax: 2, formatLevel: LEVEL }];
-  await until(async () => JSON.stringify(await said()) === JSON.stringify([news, news, news]));
+  const [fresh] = [{ release: '0.9.0', protocolMax: 2, formatLevel: LEVEL }];
+  await until(async () => JSON.stringify(await said()) === JSON.stringify([fresh, fresh, fresh]));
   const logs = cluster.nodes.map(({ dataDirectory }) => logOf(dataDirectory));
   for (const log of logs) expect(log.split(`"format":{"level":${LEVEL}}`)).toHaveLength(2);
   await relevo.close();

@@ -153,13 +153,13 @@ export async function untilLive(cluster: Cluster, name: string): Promise<void> {
   const process = [...cluster.nodes, ...cluster.proxies].find((one) => one.name === name);
   if (process === undefined) throw new Error(`there is no process named ${name}`);
   await until(`${name} is live`, async () => {
-    if (process.process.died) throw new Error(`${name} ended: ${lastWords(process.process)}`);
+    if (process.process.died) throw new Error(`${name} ended: ${lastLines(process.process)}`);
     const answer = await fetch(`http://127.0.0.1:${process.httpPort}/livez`).catch(() => null);
     return answer?.ok === true;
   });
 }
 
-const lastWords = ({ settings }: ClusterProcess): string =>
+const lastLines = ({ settings }: ClusterProcess): string =>
   readFileSync(settings.logFile, 'utf8').slice(-2_000);
 
 /** Asks again and again, without assuming how long it takes; rejects after `limitMs`. */

@@ -11,7 +11,7 @@ const BUF = join(ROOT, 'node_modules/@bufbuild/buf/bin/buf');
 const PYTHON_CLIENT = join(ROOT, 'testing/conformance/python/kv_client.py');
 const CALL_MS_MAX = 30_000;
 
-export interface Call {
+export interface ForeignCall {
   readonly method: string;
   /** In protobuf's JSON form. */
   readonly request: Readonly<Record<string, unknown>>;
@@ -31,7 +31,7 @@ export interface ForeignClient {
   /** Why it can't run on this machine, and what to install; null if it can. */
   readonly missing: string | null;
   /** Makes the calls one after the other. */
-  call(address: string, calls: readonly Call[]): Promise<readonly Answer[]>;
+  call(address: string, calls: readonly ForeignCall[]): Promise<readonly Answer[]>;
 }
 
 /** Go: `buf curl`, from a package that the project has anyway. */

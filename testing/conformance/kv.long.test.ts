@@ -1,7 +1,7 @@
 /** R6: the unary service, driven by clients in other languages that know nothing but the .proto files. */
 import process from 'node:process';
 import { withCluster } from '../cluster/temporary.js';
-import { goClient, pythonClient, type Answer, type Call } from './foreign-client.js';
+import { goClient, pythonClient, type Answer, type ForeignCall } from './foreign-client.js';
 
 const bytes = (text: string): string => Buffer.from(text).toString('base64');
 const CLIENTS = [
@@ -43,7 +43,7 @@ const CALLS = {
   longKey: { method: 'Put', request: { key: bytes('k'.repeat(5_000)), value: '' } },
   future: { method: 'Get', request: { key: bytes('ключ'), revision: '4000000' } },
   after: { method: 'Get', request: { key: bytes('by txn') } },
-} satisfies Record<string, Call>;
+} satisfies Record<string, ForeignCall>;
 
 describe('relevo.v1.Kv', () => {
   test.each(CLIENTS)(

@@ -50,7 +50,7 @@ export class EtcdMember {
       '4',
       '--initial-cluster',
       `default=${peerUrl}`,
-      ...(certificates === '' ? [] : tlsWords(certificates)),
+      ...(certificates === '' ? [] : tlsArguments(certificates)),
     ].map(String);
     const logFile = join(directory, 'log');
     const process = await EtcdProcess.start(words, { logFile, temporary: directory });
@@ -87,7 +87,7 @@ export class EtcdMember {
   }
 }
 
-function tlsWords(folder: string): string[] {
+function tlsArguments(folder: string): string[] {
   return [
     '--cert-file',
     join(folder, 'server.pem'),

@@ -285,12 +285,12 @@ async function withSlowElections(settings: Record<string, string>) {
       const { proxy } = await proxyBefore(etcd.addresses, {
         BACKEND_USER: 'root:secret',
         CONTROL: 'true',
-        PAGE_TOKEN: token,
+        DASHBOARD_TOKEN: token,
       });
       const statusOf = async (path: string, user = ''): Promise<number> => {
         const response = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/${path}`, {
           method: path === 'act' ? 'POST' : 'GET',
-          headers: { 'x-page-token': token, authorization: `Basic ${btoa(user)}` },
+          headers: { 'x-dashboard-token': token, authorization: `Basic ${btoa(user)}` },
         });
         await response.body?.cancel();
         return response.status;

@@ -62,7 +62,7 @@ class Author {
   }
 
   program(): Program {
-    return this.#hasUsers ? this.#programWithUsers() : this.#plainProgram();
+    return this.#hasUsers ? this.#programWithUsers() : this.#simpleProgram();
   }
 
   /** Nobody can change the password of root, so that the next program can start. */
@@ -124,7 +124,7 @@ class Author {
     return { ...(type !== 'READ' && { permType: type }), ...key, ...end };
   }
 
-  #plainProgram(): Program {
+  #simpleProgram(): Program {
     const first = Array.from({ length: this.#random.below(6) }, () => this.#write());
     const rest = Array.from({ length: this.#random.integer(1, REQUESTS_MAX) }, () =>
       this.#request(),

@@ -8,7 +8,7 @@ import { Progress } from '../../simulator/cluster/command/progress.js';
 import { readOptions, USAGE, type Options } from './options.js';
 import { WorkerPool } from './run/worker-pool.js';
 import { examine, inputOf, kindOf } from './run/examine.js';
-import { Figures } from './run/figures.js';
+import { Counters } from './run/counters.js';
 import { shrink } from './run/shrink.js';
 import { keptText, shownInput } from './run/shown.js';
 import { tasksOf } from './run/tasks.js';
@@ -26,7 +26,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const isHang = (reason: string): boolean => /^(it did not end|the worker died)/.test(reason);
 
 async function runMany(options: Options, chosen: readonly number[]): Promise<number> {
-  const figures = new Figures();
+  const counters = new Counters();
   const failures: Failure[] = [];
   const countOf = (target: number): number =>
     failures.filter((failure) => failure.target === target).length;
@@ -46,16 +46,16 @@ async function runMany(options: Options, chosen: readonly number[]): Promise<num
       (at) => countOf(at) < FAILURES_MAX && performance.now() < endMs,
     ),
     done: (done) => {
-      figures.add(done);
+      counters.add(done);
       failures.push(...done.failures);
       for (const { target, seed, reason } of done.failures) {
         progress.end();
         console.log(`${TARGETS[target]?.name}, seed ${seed}: ${kindOf(reason)}`);
       }
-      progress.say(`${figures.inputs} inputs, ${figures.failures} violations`);
+      progress.say(`${counters.inputs} inputs, ${counters.failures} violations`);
     },
     failed: (failure) => {
-      figures.addLost(failure.target);
+      counters.addLost(failure.target);
       failures.push(failure);
     },
   });
@@ -63,18 +63,18 @@ async function runMany(options: Options, chosen: readonly number[]): Promise<num
   progress.end();
   const seconds = (performance.now() - began) / 1000;
   for (const failure of firstOfEachKind(failures)) await tell(failure);
-  const oneSided = figures.oneSided(TARGETS, ONE_SIDED_FROM);
-  console.log(figures.table(TARGETS));
+  const oneSided = counters.oneSided(TARGETS, ONE_SIDED_FROM);
+  console.log(counters.table(TARGETS));
   if (oneSided.length > 0)
     console.log(`these proved too little, all went one way: ${oneSided.join(', ')}`);
-  if (figures.failures === 0 && performance.now() >= endMs) {
+  if (counters.failures === 0 && performance.now() >= endMs) {
     console.log(
       `NOTE: it ended before all of ${options.inputs} inputs, as time was up or a signal came; ` +
-        `other ones begin at --start ${options.start + figures.inputs}`,
+        `other ones begin at --start ${options.start + counters.inputs}`,
     );
   }
-  console.log(figures.line(seconds, pool.peakBytes));
-  return figures.failures === 0 && oneSided.length === 0 ? 0 : 1;
+  console.log(counters.line(seconds, pool.peakBytes));
+  return counters.failures === 0 && oneSided.length === 0 ? 0 : 1;
 }
 
 function firstOfEachKind(failures: readonly Failure[]): Failure[] {

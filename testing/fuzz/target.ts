@@ -41,7 +41,7 @@ export function unlessRefused<Result>(work: () => Result, ...classes: ErrorClass
     return work();
   } catch (error) {
     if (!classes.some((each) => error instanceof each)) throw error;
-    checkWords((error as Error).message);
+    checkMessage((error as Error).message);
     return null;
   }
 }
@@ -56,7 +56,7 @@ const CONTROL = /[\0-\t\v-\x1f\x7f-\x9f]/;
 const NAMED = /\bkey(?: "(?:[^"\\]|\\.)*"(?:, not)?)+|\b(?:store|cluster) [\p{L}\p{N}._-]+/gu;
 
 /** Words for people: no control characters, no values, and of a length that a log bears. */
-export function checkWords(words: string): void {
+export function checkMessage(words: string): void {
   checkText(words, 2_000);
   const unnamed = words.replaceAll(NAMED, 'a name');
   holds(!unnamed.includes(SECRET), () => `a message holds a value: ${JSON.stringify(words)}`);

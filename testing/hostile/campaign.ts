@@ -43,7 +43,7 @@ const SURFACES: readonly (readonly [Attack, Port['kind'], weight: number])[] = [
 
 export async function setScene(options: CampaignOptions, schema: Schema): Promise<Scene> {
   const secrets = new Secrets();
-  const target = await Target.start(options.tree, options.seed, secrets.create('PAGE_TOKEN'));
+  const target = await Target.start(options.tree, options.seed, secrets.create('DASHBOARD_TOKEN'));
   const scene = {
     target,
     secrets,

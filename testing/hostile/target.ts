@@ -59,7 +59,7 @@ export class Target {
   }
 
   /** `tree`: the built checkout whose programs run. `seed` decides which processes use the fast path. */
-  static async start(tree: string, seed: number, pageToken: string): Promise<Target> {
+  static async start(tree: string, seed: number, dashboardToken: string): Promise<Target> {
     const cluster = await Cluster.create({
       dataDirectory: mkdtempSync(join(tmpdir(), 'relevo-hostile-')),
       proxies: 2,
@@ -67,7 +67,7 @@ export class Target {
       ports: 'random',
       // Long, so that a slow host causes no elections.
       electionTimeout: '3000-5000ms',
-      environment: { ...SETTINGS, PAGE_TOKEN: pageToken },
+      environment: { ...SETTINGS, DASHBOARD_TOKEN: dashboardToken },
     });
     for (const [at, { process }] of [...cluster.nodes, ...cluster.proxies].entries()) {
       const { program, environment } = process.settings;

@@ -14,7 +14,7 @@ import { judgeReplicas, type Replicas } from './judgement/replicas.js';
 import { judgeRun, type RunVerdict } from './judgement/verdict.js';
 import { Clients } from './load/clients.js';
 import { monotonicMs, type RecordedCall } from './load/record.js';
-import { figuresPage, summaryLine, type RunRecord } from './report/figures.js';
+import { statisticsPage, summaryLine, type RunRecord } from './report/statistics.js';
 import { slicesOf } from './report/series.js';
 import { timelineSvg } from './report/timeline.js';
 
@@ -184,7 +184,7 @@ class NemesisRun {
       startMs,
     });
     writeFileSync(join(directory, 'timeline.svg'), picture);
-    writeFileSync(join(directory, 'figures.md'), figuresPage(run));
+    writeFileSync(join(directory, 'statistics.md'), statisticsPage(run));
     for (const violation of run.verdict.violations) console.error(violation);
     console.log(line);
     this.options.say(`a picture and all figures are in ${directory}`);

@@ -33,7 +33,7 @@ async function callerFor(name: string, login?: { name: string; password: string 
   const addresses = {
     proxy: cluster.endpoints[0] ?? '',
     node: cluster.nodes[0]?.address ?? '',
-    page: 0,
+    dashboard: 0,
   };
   const caller: Caller = {
     name,

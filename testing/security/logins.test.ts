@@ -94,8 +94,8 @@ test('a hashed password is the password of a new or changed user', async () => {
 test('a login ignores an old token, and a wrong password is audited with its address', async () => {
   expect(await told('auth/authenticate', ADA, 'ended.1')).toBe('done');
   expect(await told('auth/authenticate', { name: 'eve', password: 'guess' })).toBe(FAILED);
-  const page = `http://127.0.0.1:${shared().cluster.proxies[0]?.httpPort ?? 0}/api/state`;
-  const { status } = await fetch(page, {
+  const dashboard = `http://127.0.0.1:${shared().cluster.proxies[0]?.httpPort ?? 0}/api/state`;
+  const { status } = await fetch(dashboard, {
     headers: { authorization: `Basic ${btoa('eve:guess')}` },
   });
   expect(status).toBe(401);

@@ -45,7 +45,7 @@ test('a user who may only read a prefix is refused everything else, everywhere',
     const addresses = {
       proxy: cluster.endpoints[0] ?? '',
       node: cluster.nodes[0]?.address ?? '',
-      page: cluster.proxies[0]?.httpPort ?? 0,
+      dashboard: cluster.proxies[0]?.httpPort ?? 0,
     };
     return { name, password, token: proxy.token, identity: null, proxy, node, addresses };
   };

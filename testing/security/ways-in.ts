@@ -28,7 +28,7 @@ export interface Caller {
     readonly proxy: string;
     readonly node: string;
     /** The port of the dashboard. */
-    readonly page: number;
+    readonly dashboard: number;
   };
 }
 
@@ -124,10 +124,12 @@ async function post({ token, identity, addresses }: Caller, key: string): Promis
   if (code !== 200) throw Object.assign(new Error(), { code: `HTTP ${code}` });
 }
 
-async function page({ name, password, addresses }: Caller, query: string): Promise<void> {
+async function dashboard({ name, password, addresses }: Caller, query: string): Promise<void> {
   const basic = Buffer.from(`${name}:${password}`).toString('base64');
   const headers = name === '' ? {} : { authorization: `Basic ${basic}` };
-  const { ok } = await fetch(`http://127.0.0.1:${addresses.page}/api/keys?${query}`, { headers });
+  const { ok } = await fetch(`http://127.0.0.1:${addresses.dashboard}/api/keys?${query}`, {
+    headers,
+  });
   if (!ok) throw Object.assign(new Error(), { code: 'permission-denied' });
 }
 
@@ -192,8 +194,8 @@ export const MAY_NOT: Asks = {
 
 /** Only with a password, because browsers show no certificate. */
 export const DASHBOARD: Asks = {
-  'see the keys on the dashboard': (caller) => page(caller, 'prefix='),
-  'see the history of a key on the dashboard': (caller) => page(caller, `key=${OWN}`),
+  'see the keys on the dashboard': (caller) => dashboard(caller, 'prefix='),
+  'see the history of a key on the dashboard': (caller) => dashboard(caller, `key=${OWN}`),
 };
 
 /** For each way, `done` or `refused`. Rejects with every other error. */

@@ -5,7 +5,7 @@
 import { writeSync } from 'node:fs';
 import process from 'node:process';
 import { logIndex, nodeId } from '../../core/raft/index.js';
-import { plainEntry } from '../../core/raft/testing/plain-entry.js';
+import { entryText } from '../../core/raft/testing/entry-text.js';
 import {
   RULES,
   Storage,
@@ -215,7 +215,7 @@ function recoveredReport(found: RecoveredWithLines): CutReport {
 function faultOf({ base, entries, vote, snapshot, stateLines }: RecoveredWithLines): string | null {
   for (const [at, entry] of entries.entries()) {
     const expected = entryOf(base.index + 1 + at, entry.term);
-    if (plainEntry(entry) !== plainEntry(expected)) {
+    if (entryText(entry) !== entryText(expected)) {
       return `entry ${base.index + 1 + at} of term ${entry.term} is not what was written`;
     }
   }

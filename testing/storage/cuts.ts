@@ -118,7 +118,7 @@ class Cuts {
     const fault = await this.#read();
     if (fault !== null) return this.#broken(done, fault);
     if (done < cycles) console.log(`NOTE: a signal came after ${done} of ${cycles} power cuts`);
-    console.log(this.#figures(done, (performance.now() - begun) / 1000, controls));
+    console.log(this.#counters(done, (performance.now() - begun) / 1000, controls));
     return 0;
   }
 
@@ -210,7 +210,7 @@ class Cuts {
     return 1;
   }
 
-  #figures(cuts: number, seconds: number, controls: readonly string[]): string {
+  #counters(cuts: number, seconds: number, controls: readonly string[]): string {
     const sum = (pick: (ledger: CutLedger) => number): number =>
       this.#ledgers.reduce((total, ledger) => total + pick(ledger), 0);
     const mounts = [...this.#mounts].map(([name, count]) => `${name} ${count}`).join(', ');

@@ -2,7 +2,7 @@
  * `flips`: each alteration of each file of small directories is detected with a message, or harmless. It
  * never gives a value that was not written, nor a vote out of a damaged file.
  */
-import { plainEntry } from '../../core/raft/testing/plain-entry.js';
+import { entryText } from '../../core/raft/testing/entry-text.js';
 import type { RecoveredWithLines } from '../../simulator/cluster/storage-harness.js';
 import { readHeader, readNote } from '../../core/storage/note.js';
 import { alterations, linesOf, type Alteration, type Thoroughness } from './alterations.js';
@@ -112,7 +112,7 @@ function faultOf(
   if (found.commitIndex > whole.commitIndex) return `${found.commitIndex} counts as committed`;
   for (const entry of found.entries) {
     const original = whole.entries.find(({ index }) => index === entry.index);
-    if (original === undefined || plainEntry(entry) !== plainEntry(original)) {
+    if (original === undefined || entryText(entry) !== entryText(original)) {
       return `entry ${entry.index} is not what was written`;
     }
   }
@@ -151,7 +151,7 @@ function confirmedBy(files: Files): number {
   return files.has(CUT) ? Math.min(confirmed, CUT_FROM - 1) : confirmed;
 }
 
-export function flipFigures(tally: FlipTally, seconds: number): string {
+export function flipCounters(tally: FlipTally, seconds: number): string {
   const kinds = [...tally.kinds].map(([name, count]) => `${name} ${count}`).join(', ');
   return (
     `alterations: ${tally.tried} of single files (${kinds}): ${tally.refused} refused with file and remedy, ` +

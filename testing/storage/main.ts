@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { Command, InvalidArgumentError } from 'commander';
 import { powerCuts } from './cuts.js';
-import { flipFigures, tryAlterations } from './flips.js';
+import { flipCounters, tryAlterations } from './flips.js';
 import { enumerateStates, replayHistory } from './states.js';
 
 /** What CI gives, in seconds, and a night. */
@@ -52,7 +52,7 @@ program
     const begun = performance.now();
     const tally = tryAlterations(options.nightly === true ? 'every value' : 'every bit');
     for (const wrong of tally.wrong) console.error(wrong);
-    console.log(flipFigures(tally, (performance.now() - begun) / 1000));
+    console.log(flipCounters(tally, (performance.now() - begun) / 1000));
     process.exitCode = tally.wrong.length === 0 ? 0 : 1;
   });
 await program.parseAsync();

@@ -24,7 +24,7 @@ export function enumerateStates({ start, seconds }: StatesOptions): boolean {
   for (let number = Math.max(start, SCRIPTED); !isOver(); number++, histories++) {
     if (!add(total, number)) return false;
   }
-  console.log(figures(total, histories, SCRIPTED, (performance.now() - begun) / 1000));
+  console.log(counters(total, histories, SCRIPTED, (performance.now() - begun) / 1000));
   return true;
 }
 
@@ -32,7 +32,7 @@ export function enumerateStates({ start, seconds }: StatesOptions): boolean {
 export function replayHistory(number: number): boolean {
   const total = emptyTally();
   if (!add(total, number)) return false;
-  console.log(figures(total, 1, number < SCRIPTED ? 1 : 0, 0));
+  console.log(counters(total, 1, number < SCRIPTED ? 1 : 0, 0));
   return true;
 }
 
@@ -73,7 +73,7 @@ function add(total: CrashTally, number: number): boolean {
 const readable = (bytes: Uint8Array): string =>
   new TextDecoder().decode(bytes).replace(/\0+/g, ({ length }) => `<${length} zeros>`);
 
-function figures(total: CrashTally, histories: number, scripted: number, seconds: number): string {
+function counters(total: CrashTally, histories: number, scripted: number, seconds: number): string {
   const operations = [...total.operations]
     .filter(([name]) => name !== 'read' && name !== 'list')
     .map(([name, count]) => `${name} ${count}`);

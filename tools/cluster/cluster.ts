@@ -27,7 +27,7 @@ import { ClusterProcess, type ProcessSettings } from './process.js';
 import { readyProblem, readyProblemOverHttp } from './readiness.js';
 import { LOG_FOLDER, wipe, writeRecord, type NodeRecord } from './record.js';
 import { refuseWrongSettings } from './settings-check.js';
-import { lastWords } from './log-tail.js';
+import { lastLines } from './log-tail.js';
 
 /** Time limit for a change of leaders, in addition to the elections. */
 const PATIENCE_MS = 20_000;
@@ -345,7 +345,7 @@ export class Cluster {
     if (dead === undefined) return;
     // Processes exit with status 2 if their settings or their data directory can't be used.
     const code = dead.exit?.code === 2 ? 'wrong-settings' : 'ended-early';
-    throw new ClusterError(code, `${describeDeath(dead)}:\n${lastWords(dead.settings.logFile)}`);
+    throw new ClusterError(code, `${describeDeath(dead)}:\n${lastLines(dead.settings.logFile)}`);
   }
 
   /** Records that the cluster has run. From now on, even a node that lost its data starts as `existing`. */

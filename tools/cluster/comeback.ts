@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Cluster, ClusterNode } from './cluster.js';
 import { ClusterError } from './error.js';
 import { LogReader, messageOf } from './log-reader.js';
-import { lastWords } from './log-tail.js';
+import { lastLines } from './log-tail.js';
 import { readyProblem } from './readiness.js';
 
 const POLL_MS = 20;
@@ -102,7 +102,7 @@ function listen(log: LogReader, said: Said): void {
 /** The result according to the processes and the log; null: not known yet. */
 function outcomeOf(cluster: Cluster, node: ClusterNode, said: Said): Comeback | null {
   if (node.process.state === 'stopped') {
-    return { type: 'ended', message: lastWords(node.process.settings.logFile) };
+    return { type: 'ended', message: lastLines(node.process.settings.logFile) };
   }
   if (said.refusal !== null) return { type: 'refused', message: said.refusal };
   const running = cluster.nodes.filter(({ process }) => process.state === 'running').length;

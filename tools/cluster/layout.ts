@@ -168,7 +168,7 @@ export function proxySettings(layout: Layout, proxy: ProxyPorts): ProcessSetting
   return settings(layout, 'proxy', proxy.name, join('services', 'proxy'), {
     ...(control !== undefined && {
       CONTROL: 'true',
-      PAGE_TOKEN: control.token,
+      DASHBOARD_TOKEN: control.token,
       SUPERVISOR_SOCKET: control.socketPath,
     }),
     BACKEND: 'relevo',

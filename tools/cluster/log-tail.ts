@@ -8,7 +8,7 @@ const BYTES_MAX = 8_192;
  * Returns why a process ended: its last logged error, or else the end of its log. Text that is not a log line, such as
  * the message about a wrong setting, is returned unchanged.
  */
-export function lastWords(file: string): string {
+export function lastLines(file: string): string {
   const lines = tailOfLog(file).split('\n');
   const said = lines.map(logLineOf);
   const error = said.findLast((line) => line?.fields['level'] === 'error');

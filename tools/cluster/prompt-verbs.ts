@@ -7,7 +7,7 @@ import {
   required,
   VERBS,
   clusterVerb,
-  type Call,
+  type Invocation,
   type NodeView,
   type Verb,
 } from '../../services/client/cli/index.js';
@@ -89,33 +89,33 @@ interface Ending {
 
 function endingOf(cluster: Cluster, { how, ...described }: Ending): Verb {
   const form = { ...described, usage: '<leader|NAME>' };
-  return onNode(cluster, form, async (call, node) => {
+  return onNode(cluster, form, async (invocation, node) => {
     if (how === 'SIGSTOP' && cluster.node(node).process.state === 'paused') {
       throw new PreconditionFailed(`${node} is already paused; to continue it: resume ${node}`);
     }
-    const work = endNode(cluster, node, how, () => call.client(), call.signal);
-    const report = await noted(call, 'waiting for a new leader', work);
-    print(call, describeEnd(report));
+    const work = endNode(cluster, node, how, () => invocation.client(), invocation.signal);
+    const report = await noted(invocation, 'waiting for a new leader', work);
+    print(invocation, describeEnd(report));
     if (report.missing === null) return ExitCode.ok;
-    return call.signal.aborted ? ExitCode.interrupted : ExitCode.unavailable;
+    return invocation.signal.aborted ? ExitCode.interrupted : ExitCode.unavailable;
   });
 }
 
 function start(cluster: Cluster): Verb {
-  const startOne = (call: Call, node: string): Promise<ExitCode> =>
-    back(cluster, call, node, () => cluster.start(node));
+  const startOne = (invocation: Invocation, node: string): Promise<ExitCode> =>
+    back(cluster, invocation, node, () => cluster.start(node));
   const example = ['start', 'start the nodes that do not run'] as const;
   const summary = 'start a node that does not run; without a name, all of them';
   const form = { name: 'start', usage: '[NAME]', summary, example, states: ['stopped'] } as const;
   const one = onNode(cluster, form, startOne);
   return {
     ...one,
-    run: async (call, args, options) => {
-      if (optional(args, 0) !== undefined) return one.run(call, args, options);
+    run: async (invocation, args, options) => {
+      if (optional(args, 0) !== undefined) return one.run(invocation, args, options);
       const stopped = namesOf(cluster, form.states, false);
       if (stopped.length === 0) throw new PreconditionFailed('all nodes are running; see: cluster');
       let exit: ExitCode = ExitCode.ok;
-      for (const node of stopped) if (exit === ExitCode.ok) exit = await startOne(call, node);
+      for (const node of stopped) if (exit === ExitCode.ok) exit = await startOne(invocation, node);
       return exit;
     },
   };
@@ -123,11 +123,11 @@ function start(cluster: Cluster): Verb {
 
 function thaw(cluster: Cluster): Verb {
   const form = { name: 'resume', usage: '<NAME>', summary: 'continue a paused node (SIGCONT)' };
-  return onNode(cluster, { ...form, states: ['paused'] }, (call, node) => {
+  return onNode(cluster, { ...form, states: ['paused'] }, (invocation, node) => {
     const { state } = cluster.node(node).process;
     if (state === 'running')
       throw new PreconditionFailed(`${node} is running, not paused; see: cluster`);
-    return back(cluster, call, node, () => {
+    return back(cluster, invocation, node, () => {
       cluster.resume(node);
       return Promise.resolve();
     });
@@ -140,11 +140,11 @@ function addNode(cluster: Cluster): Verb {
     usage: '',
     summary: 'start one more node: a learner first, and a voter when it has the log',
     completes: 'none',
-    run: async (call) => {
+    run: async (invocation) => {
       const name = await addMember(cluster);
-      print(call, `${name} is a learner`);
-      await noted(call, `waiting until ${name} has the log`, promote(cluster, name));
-      print(call, `${name} votes`);
+      print(invocation, `${name} is a learner`);
+      await noted(invocation, `waiting until ${name} has the log`, promote(cluster, name));
+      print(invocation, `${name} votes`);
       return ExitCode.ok;
     },
   };
@@ -156,9 +156,9 @@ function removeNode(cluster: Cluster): Verb {
   return onNode(
     cluster,
     { ...form, states: ['running', 'paused', 'stopped'] },
-    async (call, node) => {
-      await noted(call, `waiting for the end of ${node}`, removeMember(cluster, node));
-      print(call, `${node} is removed`);
+    async (invocation, node) => {
+      await noted(invocation, `waiting for the end of ${node}`, removeMember(cluster, node));
+      print(invocation, `${node} is removed`);
       return ExitCode.ok;
     },
   );
@@ -166,21 +166,26 @@ function removeNode(cluster: Cluster): Verb {
 
 async function back(
   cluster: Cluster,
-  call: Call,
+  invocation: Invocation,
   node: string,
   begin: () => Promise<void>,
 ): Promise<ExitCode> {
-  const work = comeBack(cluster, node, begin, call.signal);
-  const comeback = await noted(call, `waiting for ${node} to follow a leader`, work);
-  print(call, describeComeback(node, cluster, comeback));
+  const work = comeBack(cluster, node, begin, invocation.signal);
+  const comeback = await noted(invocation, `waiting for ${node} to follow a leader`, work);
+  print(invocation, describeComeback(node, cluster, comeback));
   if (comeback.type === 'unwatched') return ExitCode.interrupted;
   return comeback.type === 'back' ? ExitCode.ok : ExitCode.negative;
 }
 
 /** Shows a note if the work takes long, so that the user knows why. */
-async function noted<Result>(call: Call, text: string, work: Promise<Result>): Promise<Result> {
+async function noted<Result>(
+  invocation: Invocation,
+  text: string,
+  work: Promise<Result>,
+): Promise<Result> {
   const timer = setTimeout(() => {
-    if (call.print.decorated) call.print.note(`${text} (press Ctrl+C to stop waiting) ...`);
+    if (invocation.print.decorated)
+      invocation.print.note(`${text} (press Ctrl+C to stop waiting) ...`);
   }, NOTE_MS);
   try {
     return await work;
@@ -189,7 +194,7 @@ async function noted<Result>(call: Call, text: string, work: Promise<Result>): P
   }
 }
 
-function print({ print: printer, cli }: Call, text: string): void {
+function print({ print: printer, cli }: Invocation, text: string): void {
   const lines = printer.decorated ? wrapped(text, cli.stdout.columns) : text.split('\n');
   for (const line of lines) printer.line(line);
 }
@@ -199,17 +204,17 @@ function filesOf(cluster: Cluster, files: Verb): Verb {
     ...files,
     example: ['files leader', 'list the data files of the leader, which are text'],
     nodes: () => namesOf(cluster, ['running', 'paused', 'stopped'], true),
-    run: async (call, args, options) => {
+    run: async (invocation, args, options) => {
       const name = required(args, 0);
       const directory = /[/\\]/.test(name)
         ? name
         : await asUsage(async () => cluster.node(await nodeNamed(cluster, name)).dataDirectory);
-      return files.run(call, [directory], options);
+      return files.run(invocation, [directory], options);
     },
   };
 }
 
-type NodeWork = (call: Call, node: string) => Promise<ExitCode>;
+type NodeWork = (invocation: Invocation, node: string) => Promise<ExitCode>;
 
 function onNode(
   cluster: Cluster,
@@ -223,8 +228,8 @@ function onNode(
     ...described,
     completes: 'node',
     nodes: () => namesOf(cluster, states, described.usage.includes('leader')),
-    run: (call, args) =>
-      asUsage(async () => work(call, await nodeNamed(cluster, required(args, 0)))),
+    run: (invocation, args) =>
+      asUsage(async () => work(invocation, await nodeNamed(cluster, required(args, 0)))),
   };
 }
 

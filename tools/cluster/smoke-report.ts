@@ -3,7 +3,7 @@ import type { SmokeReport } from './smoke.js';
 
 export function smokeLines(report: SmokeReport): readonly string[] {
   const { record, verdict, files, reasons } = report;
-  const figures: readonly (readonly [string, string])[] = [
+  const counters: readonly (readonly [string, string])[] = [
     [
       'writes acknowledged',
       `${record.writesAcknowledged} (${Math.round(report.writesPerSecond)}/s before the kill)`,
@@ -23,7 +23,7 @@ export function smokeLines(report: SmokeReport): readonly string[] {
     ...(files === null ? [] : ([['sha256', files.sha256]] as const)),
   ];
   return [
-    ...figures.map(([name, value]) => `  ${name.padEnd(20)} ${value}`),
+    ...counters.map(([name, value]) => `  ${name.padEnd(20)} ${value}`),
     ...(reasons.length === 0
       ? ['smoke: passed']
       : reasons.map((reason) => `smoke: FAILED: ${reason}`)),

@@ -2,7 +2,7 @@
 import { InvariantBroken } from '../index.js';
 import type { EffectOf, Entry, NodeId, Raft, RaftState } from '../index.js';
 import type { TestDisk } from './disk.js';
-import { plainEntry } from './plain-entry.js';
+import { entryText } from './entry-text.js';
 
 export class Oracle {
   /** Committed entries by index, as on the first node that applied them. */
@@ -34,7 +34,7 @@ export class Oracle {
     for (const entry of entries) {
       const known = this.committed[entry.index];
       if (known === undefined) this.committed[entry.index] = entry;
-      else if (plainEntry(known) !== plainEntry(entry)) {
+      else if (entryText(known) !== entryText(entry)) {
         throw new Error(`${String(node)} applies another entry ${String(entry.index)}`);
       }
       this.commitIndex = Math.max(this.commitIndex, entry.index);

@@ -137,7 +137,7 @@ export class LiveSource implements Source {
   }
 
   get #authorization(): Readonly<Record<string, string>> {
-    return this.#token === null ? {} : { 'x-page-token': this.#token };
+    return this.#token === null ? {} : { 'x-dashboard-token': this.#token };
   }
 
   async #get<Answer>(what: string): Promise<Answer> {

@@ -34,9 +34,9 @@ function goOn(): void {
     showStep(open.at + 1);
     return;
   }
-  const plain = lessons.value.filter(({ rule }) => rule === null);
-  const at = plain.findIndex(({ name }) => name === open.name);
-  const next = plain[(at + 1) % plain.length];
+  const withAllRules = lessons.value.filter(({ rule }) => rule === null);
+  const at = withAllRules.findIndex(({ name }) => name === open.name);
+  const next = withAllRules[(at + 1) % withAllRules.length];
   if (next !== undefined) begin(next);
 }
 

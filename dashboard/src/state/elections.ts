@@ -22,11 +22,11 @@ export function statusAt(
   lines: readonly FeedLine[],
   atMs: number,
 ): ClusterStatus {
-  const news = lines.filter((line) => isElectionLine(line) && line.atMs <= atMs);
+  const events = lines.filter((line) => isElectionLine(line) && line.atMs <= atMs);
   const members = status.members.map((member) =>
     hasEnded(member, later, atMs)
       ? { ...member, state: 'down' }
-      : memberAt(member, status.atMs, news),
+      : memberAt(member, status.atMs, events),
   );
   const isSame = members.every((member, at) => member === status.members[at]);
   return isSame ? status : { ...status, members };
@@ -45,10 +45,14 @@ function hasEnded(
   });
 }
 
-function memberAt(member: MemberStatus, frameMs: number, news: readonly FeedLine[]): MemberStatus {
+function memberAt(
+  member: MemberStatus,
+  frameMs: number,
+  events: readonly FeedLine[],
+): MemberStatus {
   const { status, seenMsAgo, state } = member;
   if (status === undefined || state !== 'up') return member;
-  const since = news.filter(({ atMs }) => atMs > frameMs - seenMsAgo);
+  const since = events.filter(({ atMs }) => atMs > frameMs - seenMsAgo);
   const next = since.reduce(after, status);
   return next === status ? member : { ...member, status: next };
 }

@@ -2,23 +2,23 @@
 import { SCRIPT_LIMITS } from '../../../simulator/playground/index.js';
 
 /** Shorter scripts stay uncompressed, so that other tools can read them. */
-const PLAIN_MAX = 4_000;
-const PLAIN = '1.';
+const UNCOMPRESSED_MAX = 4_000;
+const UNCOMPRESSED = '1.';
 const PACKED = '2.';
 
 /** For a text in a URL, such as a lesson. */
 export const packedText = (text: string): Promise<string> =>
-  packed(PLAIN + textOf(new TextEncoder().encode(text)));
+  packed(UNCOMPRESSED + textOf(new TextEncoder().encode(text)));
 
 /** Rejects if the link was damaged. */
 export async function unpackedText(link: string): Promise<string> {
-  const bytes = bytesOf((await unpacked(link)).slice(PLAIN.length));
+  const bytes = bytesOf((await unpacked(link)).slice(UNCOMPRESSED.length));
   return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
 }
 
 export async function packed(link: string): Promise<string> {
-  if (link.length <= PLAIN_MAX) return link;
-  const bytes = bytesOf(link.slice(PLAIN.length));
+  if (link.length <= UNCOMPRESSED_MAX) return link;
+  const bytes = bytesOf(link.slice(UNCOMPRESSED.length));
   return PACKED + textOf(await piped(bytes, new CompressionStream('deflate-raw')));
 }
 
@@ -26,7 +26,7 @@ export async function packed(link: string): Promise<string> {
 export async function unpacked(link: string): Promise<string> {
   if (!link.startsWith(PACKED)) return link;
   const bytes = bytesOf(link.slice(PACKED.length));
-  return PLAIN + textOf(await piped(bytes, new DecompressionStream('deflate-raw')));
+  return UNCOMPRESSED + textOf(await piped(bytes, new DecompressionStream('deflate-raw')));
 }
 
 async function piped(bytes: Uint8Array, through: GenericTransformStream): Promise<Uint8Array> {

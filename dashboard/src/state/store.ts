@@ -14,7 +14,7 @@ import { paceAt } from './pace.js';
 import { unheard } from './silence.js';
 import { Timeline } from './timeline.js';
 
-export type View = 'cluster' | 'data' | 'figures' | 'lessons';
+export type View = 'cluster' | 'data' | 'metrics' | 'lessons';
 
 export const SPEEDS = [0.02, 0.05, 0.1, 0.25, 0.5, 1, 2, 5] as const;
 /** Slow enough to see the messages between nodes. While they travel, the playground is slower still. */

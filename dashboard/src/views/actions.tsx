@@ -15,7 +15,7 @@ import {
   source,
 } from '../state/store.js';
 import { Conditions } from './conditions.js';
-import { standingOf } from './words.js';
+import { standingOf } from './labels.js';
 import { translated } from './translations.js';
 
 export function Actions() {

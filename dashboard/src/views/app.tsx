@@ -25,7 +25,7 @@ import { Actions } from './actions.js';
 import { Banner, Health, Lamp, Lost } from './banner.js';
 import { DataView } from './data.js';
 import { Feed, NewestEvents } from './feed.js';
-import { Figures } from './figures.js';
+import { Metrics } from './metrics.js';
 import { Help } from './help.js';
 import { LessonStrip, Lessons } from './lessons.js';
 import { Links } from './links.js';
@@ -33,10 +33,10 @@ import { Logs } from './logs.js';
 import { Ring } from './ring.js';
 import { Scrubber } from './scrubber.js';
 import { StateTable } from './table.js';
-import { pageWords } from './page-words.js';
+import { uiTexts } from './ui-texts.js';
 import { translated } from './translations.js';
 
-const VIEWS: readonly View[] = ['cluster', 'data', 'figures', 'lessons'];
+const VIEWS: readonly View[] = ['cluster', 'data', 'metrics', 'lessons'];
 const VIEWS_PRESENTED: readonly View[] = ['cluster', 'lessons'];
 
 export function App() {
@@ -96,8 +96,8 @@ function main() {
       );
     case 'data':
       return <DataView />;
-    case 'figures':
-      return <Figures />;
+    case 'metrics':
+      return <Metrics />;
     case 'lessons':
       return <Lessons />;
   }
@@ -105,7 +105,7 @@ function main() {
 
 function Header() {
   const live = source.value;
-  const words = pageWords();
+  const texts = uiTexts();
   const place =
     live instanceof LiveSource ? `${live.about.cluster}, through ${live.about.proxy}` : undefined;
   return (
@@ -125,7 +125,7 @@ function Header() {
             aria-current={shownView() === name ? 'page' : undefined}
             onClick={() => (view.value = name)}
           >
-            {words.views[name]}
+            {texts.views[name]}
           </button>
         ))}
       </nav>
@@ -139,7 +139,7 @@ function Header() {
         aria-pressed={isPresenting.value}
         onClick={() => (isPresenting.value = !isPresenting.value)}
       >
-        {isPresenting.value ? words.endPresentation : words.present}
+        {isPresenting.value ? texts.endPresentation : texts.present}
       </button>
       <button
         type="button"
@@ -166,7 +166,7 @@ function Sources() {
             else void startDemo();
           }}
         >
-          {isDemo.value ? pageWords().endDemo : pageWords().demo}
+          {isDemo.value ? uiTexts().endDemo : uiTexts().demo}
         </button>
       )}
       {hasLive.value && now !== 'live' && (

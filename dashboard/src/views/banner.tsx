@@ -1,6 +1,6 @@
 /** Shows active faults with a button that ends them, errors of the source, and the last message. */
 import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { cutWords, named } from '../../../simulator/playground/index.js';
+import { describeCuts, named } from '../../../simulator/playground/index.js';
 import {
   act,
   cursor,
@@ -13,7 +13,7 @@ import {
   source,
   trouble,
 } from '../state/store.js';
-import { msText } from './words.js';
+import { msText } from './labels.js';
 import { translated } from './translations.js';
 
 export function Banner() {
@@ -61,7 +61,7 @@ function faultsOf(status: ClusterStatus | undefined): readonly string[] {
   if (status === undefined) return [];
   const nodes = status.members.map(({ node }) => node);
   const cuts = status.links.filter(({ cut }) => cut);
-  return [...cutWords(nodes, cuts), ...status.faults];
+  return [...describeCuts(nodes, cuts), ...status.faults];
 }
 
 /** A warning over the whole cluster view: the data may be out of date. */

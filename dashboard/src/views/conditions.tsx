@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { SimulatedConditions } from '../../../proto/generated/relevo/v1/status.js';
 import { warningOf } from '../state/conditions.js';
 import { act, frame, restartWith } from '../state/store.js';
-import { msText } from './words.js';
+import { msText } from './labels.js';
 import { translated } from './translations.js';
 
 type Name = keyof SimulatedConditions;

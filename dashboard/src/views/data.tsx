@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { ShownFile, ShownPair } from '../sources/source.js';
 import { cursor, frame, kind, nameOf, source, version } from '../state/store.js';
 import { History } from './history.js';
-import { troubleText } from './words.js';
+import { troubleText } from './labels.js';
 import { translated } from './translations.js';
 
 const REFRESH_MS = 1_000;

@@ -5,8 +5,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import { isElectionLine } from '../state/elections.js';
 import { look, names, nameOf, shownLines } from '../state/store.js';
-import { pageWords } from './page-words.js';
-import { clockText } from './words.js';
+import { uiTexts } from './ui-texts.js';
+import { clockText } from './labels.js';
 import { translated } from './translations.js';
 
 const LINES_SHOWN = 80;
@@ -84,7 +84,7 @@ const LINES_PRESENTED = 3;
 export function NewestEvents() {
   const newest = shownLines.value.filter(FILTERS.important).slice(-LINES_PRESENTED).reverse();
   return (
-    <section class="newest-events" aria-label={pageWords().now}>
+    <section class="newest-events" aria-label={uiTexts().now}>
       {newest.map((line, at) => (
         <p key={`${String(line.atMs)}-${String(newest.length - at)}`} class={line.kind}>
           <Event line={line} />

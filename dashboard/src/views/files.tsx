@@ -1,7 +1,7 @@
 /** Files that the user saves, opens, or drops on the page: recordings, and lessons as text. */
 import { openLessonFile } from '../state/demo.js';
 import { frames, kind, openRecorded, recording, say } from '../state/store.js';
-import { troubleText } from './words.js';
+import { troubleText } from './labels.js';
 import { translated } from './translations.js';
 
 async function openFile(file: File): Promise<void> {

@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { CHANGES_SHOWN, type ShownHistory, type ShownPair } from '../sources/source.js';
 import { source } from '../state/store.js';
-import { troubleText } from './words.js';
+import { troubleText } from './labels.js';
 
 const REFRESH_MS = 1_000;
 

@@ -4,7 +4,7 @@ import { LANGUAGES, language, lessons, loadLessons, type LessonSource } from '..
 import { opened } from '../state/catalogue.js';
 import { loadError } from '../state/files.js';
 import { Catalogue, OpenTrace } from './catalogue.js';
-import { pageWords } from './page-words.js';
+import { uiTexts } from './ui-texts.js';
 import type { Place } from '../sources/messages.js';
 import { lessonUrl } from '../state/demo.js';
 import {
@@ -23,14 +23,14 @@ const LANGUAGE_NAMES = { en: 'English', es: 'Español', fr: 'Français' } as con
 
 export function Lessons() {
   useEffect(() => void loadLessons(), []);
-  const words = pageWords();
+  const labels = uiTexts();
   const begin = (nodes: number): void => {
     openPlayground({ start: { ...STANDARD_START, nodes } });
     view.value = 'cluster';
   };
   const own = lessons.value.filter(({ file }) => file !== undefined);
   const ours = lessons.value.filter(({ file }) => file === undefined);
-  const plain = ours.filter(({ rule }) => rule === null);
+  const withAllRules = ours.filter(({ rule }) => rule === null);
   const wrong = ours.filter(({ rule }) => rule !== null);
   if (opened.value !== null) return <OpenTrace />;
   return (
@@ -42,21 +42,21 @@ export function Lessons() {
       )}
       <p class="row">
         <Languages />
-        <span class="quiet">{words.newPlayground}</span>
+        <span class="quiet">{labels.newPlayground}</span>
         {[1, 3, 4, 5, 7].map((nodes) => (
           <button key={nodes} type="button" onClick={() => begin(nodes)}>
-            {nodes === 1 ? words.oneNode : `${String(nodes)} ${words.nodes}`}
+            {nodes === 1 ? labels.oneNode : `${String(nodes)} ${labels.nodes}`}
           </button>
         ))}
       </p>
-      <h2>{words.raft}</h2>
-      <List of={plain} />
-      <h2>{words.mistakes}</h2>
+      <h2>{labels.raft}</h2>
+      <List of={withAllRules} />
+      <h2>{labels.mistakes}</h2>
       <List of={wrong} />
-      <h2>{words.own}</h2>
-      <p class="note">{words.ownHint}</p>
+      <h2>{labels.own}</h2>
+      <p class="note">{labels.ownHint}</p>
       <List of={own} />
-      <h2>{words.bugs}</h2>
+      <h2>{labels.bugs}</h2>
       <Catalogue />
     </div>
   );
@@ -104,7 +104,7 @@ async function share(shared: LessonSource): Promise<void> {
   const url = await lessonUrl(shared);
   history.replaceState(null, '', url);
   await (navigator as Partial<Navigator>).clipboard?.writeText(url).catch(() => undefined);
-  say(pageWords().linkCopied);
+  say(uiTexts().linkCopied);
 }
 
 /** Whether the picture shows what was observed at `done`. */
@@ -120,7 +120,7 @@ export function LessonStrip() {
   const texts = source.texts[language.value];
   const step = open.steps[open.at];
   const told = step === undefined ? undefined : texts.steps[step.id];
-  const words = pageWords();
+  const labels = uiTexts();
   const shown = frame.value?.moment;
   return (
     <section class="lesson" aria-label="lesson" lang={language.value}>
@@ -145,28 +145,28 @@ export function LessonStrip() {
       </div>
       <div class="lesson-buttons">
         {source.rule !== null && (
-          <span class="buttons" role="group" aria-label={`${words.rule} ${source.rule.name}`}>
+          <span class="buttons" role="group" aria-label={`${labels.rule} ${source.rule.name}`}>
             <button
               type="button"
               aria-pressed={open.ruleOff}
               onClick={() => openLesson(source.name, source.text, true)}
             >
-              {words.ruleOff}
+              {labels.ruleOff}
             </button>
             <button
               type="button"
               aria-pressed={!open.ruleOff}
               onClick={() => openLesson(source.name, source.text, false)}
             >
-              {words.ruleOn}
+              {labels.ruleOn}
             </button>
           </span>
         )}
         <button type="button" disabled={open.at <= 0} onClick={() => showStep(open.at - 1)}>
-          {words.previous}
+          {labels.previous}
         </button>
         <button type="button" onClick={() => showStep(open.at)}>
-          {words.again}
+          {labels.again}
         </button>
         <button
           type="button"
@@ -174,17 +174,17 @@ export function LessonStrip() {
           disabled={open.at + 1 >= open.steps.length}
           onClick={() => showStep(open.at + 1)}
         >
-          {words.next}
+          {labels.next}
         </button>
         <button
           type="button"
-          aria-label={words.link}
-          title={words.link}
+          aria-label={labels.link}
+          title={labels.link}
           onClick={() => void share(source)}
         >
-          {words.linkShort}
+          {labels.linkShort}
         </button>
-        <button type="button" aria-label={words.leave} title={words.leave} onClick={leave}>
+        <button type="button" aria-label={labels.leave} title={labels.leave} onClick={leave}>
           ✕
         </button>
       </div>

@@ -77,10 +77,10 @@ function Direction({
 }) {
   if (link === undefined) return null;
   const state = stateOf(link);
-  const [sign, words] = STATES[state];
+  const [sign, description] = STATES[state];
   const isFixed = source.value?.readOnly !== null;
   const change = link.cut ? 'mend' : 'cut';
-  const label = `from ${from.name} to ${to.name}: ${words}${isFixed ? '' : ` (click: ${link.cut ? 'restore' : 'cut'} it)`}`;
+  const label = `from ${from.name} to ${to.name}: ${description}${isFixed ? '' : ` (click: ${link.cut ? 'restore' : 'cut'} it)`}`;
   return (
     <button
       type="button"

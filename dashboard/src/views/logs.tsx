@@ -5,7 +5,7 @@
 import type { LogCell, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
 import { columnsOf, placeOf, type Column } from '../state/log-columns.js';
 import { frame, isPresenting } from '../state/store.js';
-import { standingOf, termClass } from './words.js';
+import { standingOf, termClass } from './labels.js';
 import { translated } from './translations.js';
 
 const COLUMNS = 14;

@@ -13,7 +13,7 @@ import { named } from '../../../simulator/playground/index.js';
 import { isOpen } from './links.js';
 import { shortText } from './logs.js';
 import { isSteady, leftMs } from './timers.js';
-import { flightClass, iconOf, KIND_TEXTS, mayBeLost, standingOf, termClass } from './words.js';
+import { flightClass, iconOf, KIND_TEXTS, mayBeLost, standingOf, termClass } from './labels.js';
 
 const WIDTH = 500;
 const HEIGHT = 440;

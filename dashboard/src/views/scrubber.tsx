@@ -20,7 +20,7 @@ import {
   togglePlay,
 } from '../state/store.js';
 import { FileButtons } from './files.js';
-import { clockText, termClass } from './words.js';
+import { clockText, termClass } from './labels.js';
 import { translated } from './translations.js';
 
 const range = computed(() => {

@@ -7,7 +7,7 @@ import type {
 } from '../../../proto/generated/relevo/v1/status.js';
 import { frame, isOverEtcd, kind, nameOf, selected } from '../state/store.js';
 import { isSteady, leftMs } from './timers.js';
-import { iconOf, msText, standingOf, termClass } from './words.js';
+import { iconOf, msText, standingOf, termClass } from './labels.js';
 import { translated } from './translations.js';
 
 interface Column {

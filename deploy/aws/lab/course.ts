@@ -50,7 +50,7 @@ export async function runCourse<World>(
   for (const step of steps) {
     const begun = performance.now();
     const [isGood, said] = await step.run(world).then(
-      (figures) => [true, figures] as const,
+      (measurements) => [true, measurements] as const,
       (error: unknown) => [false, error instanceof Error ? error.message : String(error)] as const,
     );
     const seconds = (performance.now() - begun) / 1000;

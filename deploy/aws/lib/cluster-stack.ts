@@ -7,7 +7,7 @@ import { AccountParameters } from './account.js';
 import { Alarms } from './alarms.js';
 import { HostGroup } from './host-group.js';
 import { allowBackups, allowNode, hostRole } from './iam.js';
-import type { Means } from './iam.js';
+import type { RoleDependencies } from './iam.js';
 import { ProxyBalancer } from './load-balancer.js';
 import { Network } from './network.js';
 import { exportName, logGroupName, parameterPath, volumePath } from './plan.js';
@@ -19,7 +19,7 @@ const DEVICE = '/dev/sdf';
 export class ClusterStack extends Stack {
   readonly #plan: Plan;
   readonly #network: Network;
-  readonly #means: Means;
+  readonly #dependencies: RoleDependencies;
   readonly #artefact: Artefact;
   readonly #account: AccountParameters;
   readonly #logs: LogGroup;
@@ -65,7 +65,7 @@ export class ClusterStack extends Stack {
       removalPolicy: RemovalPolicy.DESTROY,
     });
     this.#network = new Network(this, 'Network', plan, this.#logs);
-    this.#means = {
+    this.#dependencies = {
       bucketName: this.#artefact.bucketName,
       zoneId: this.#network.names.hostedZoneId,
       logGroupName: logGroupName(plan),
@@ -83,14 +83,14 @@ export class ClusterStack extends Stack {
   }
 
   #node(node: NodePlan): void {
-    const role = hostRole(this, this.#plan, node, this.#means);
-    allowNode(role, this.#plan, node, this.#means);
+    const role = hostRole(this, this.#plan, node, this.#dependencies);
+    allowNode(role, this.#plan, node, this.#dependencies);
     new HostGroup(this, {
       ...this.#common(node, {
         ROLE: node.role,
         NODE_ID: String(node.id),
         NODES: this.#plan.nodesSetting,
-        VOLUME_ID: this.#means.volumes.get(node.name) ?? '',
+        VOLUME_ID: this.#dependencies.volumes.get(node.name) ?? '',
         DEVICE,
       }),
       machine: this.#plan.profile.node,
@@ -109,12 +109,12 @@ export class ClusterStack extends Stack {
 
   #proxy(proxy: Host): HostGroup {
     const { profile, cluster, nodesSetting } = this.#plan;
-    const role = hostRole(this, this.#plan, proxy, this.#means);
-    allowBackups(role, this.#plan, proxy, this.#means);
+    const role = hostRole(this, this.#plan, proxy, this.#dependencies);
+    allowBackups(role, this.#plan, proxy, this.#dependencies);
     const own = {
       ROLE: 'proxy',
       NODES: nodesSetting,
-      BACKUP_URL: `s3://${this.#means.bucketName}/backups/${cluster}/${proxy.name}`,
+      BACKUP_URL: `s3://${this.#dependencies.bucketName}/backups/${cluster}/${proxy.name}`,
     };
     return new HostGroup(this, {
       ...this.#common(proxy, own),
@@ -131,7 +131,7 @@ export class ClusterStack extends Stack {
       ...this.#common(client, { ROLE: 'client' }),
       machine: profile.client,
       group: this.#network.clients,
-      role: hostRole(this, this.#plan, client, this.#means),
+      role: hostRole(this, this.#plan, client, this.#dependencies),
     });
   }
 
@@ -161,10 +161,10 @@ export class ClusterStack extends Stack {
         CLUSTER_NAME: this.#clusterName,
         TLS: this.#tls,
         ENDPOINTS: this.#plan.endpointsSetting,
-        ZONE_ID: this.#means.zoneId,
+        ZONE_ID: this.#dependencies.zoneId,
         DNS_NAME: host.dnsName,
         PARAMETERS: parameterPath(this.#plan, host.name),
-        LOG_GROUP: this.#means.logGroupName,
+        LOG_GROUP: this.#dependencies.logGroupName,
       },
     };
   }

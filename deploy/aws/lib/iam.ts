@@ -6,7 +6,7 @@ import { acknowledge } from './acknowledge.js';
 import { parameterPath } from './plan.js';
 import type { Host, Plan } from './plan.js';
 
-export interface Means {
+export interface RoleDependencies {
   readonly bucketName: string;
   /** The bucket's name as cdk-nag shows it: that of the export it comes from. */
   readonly shownBucket: string;
@@ -61,12 +61,17 @@ const SESSION_MANAGER: Grant = {
 };
 
 /** What every host may: be managed, take the artefact, read its own parameters, set its own name, log. */
-export function hostRole(scope: Construct, plan: Plan, host: Host, means: Means): Role {
+export function hostRole(
+  scope: Construct,
+  plan: Plan,
+  host: Host,
+  dependencies: RoleDependencies,
+): Role {
   const role = new Role(scope, `Role-${host.name}`, {
     assumedBy: new ServicePrincipal('ec2.amazonaws.com'),
     description: `${plan.cluster} ${host.name}`,
   });
-  grant(role, means, [
+  grant(role, dependencies, [
     SESSION_MANAGER,
     {
       actions: ['cloudwatch:PutMetricData'],
@@ -88,7 +93,7 @@ export function hostRole(scope: Construct, plan: Plan, host: Host, means: Means)
     },
     {
       actions: ['logs:CreateLogStream', 'logs:PutLogEvents', 'logs:DescribeLogStreams'],
-      resources: [`arn:<AWS::Partition>:logs:${HERE}:log-group:${means.logGroupName}:*`],
+      resources: [`arn:<AWS::Partition>:logs:${HERE}:log-group:${dependencies.logGroupName}:*`],
       because: 'The log streams of this cluster.',
     },
     ownName(host),
@@ -97,12 +102,17 @@ export function hostRole(scope: Construct, plan: Plan, host: Host, means: Means)
 }
 
 /** Beyond that, a node may take its volume, say that it is new no more, and read backups to be restored. */
-export function allowNode(role: Role, plan: Plan, host: Host, means: Means): void {
+export function allowNode(
+  role: Role,
+  plan: Plan,
+  host: Host,
+  dependencies: RoleDependencies,
+): void {
   const own = {
     'ec2:ResourceTag/relevo:host': host.name,
     'ec2:ResourceTag/relevo:cluster': plan.cluster,
   };
-  grant(role, means, [
+  grant(role, dependencies, [
     {
       actions: ['ec2:AttachVolume'],
       resources: [`arn:<AWS::Partition>:ec2:${HERE}:volume/<volume-${host.name}>`],
@@ -137,8 +147,13 @@ export function allowNode(role: Role, plan: Plan, host: Host, means: Means): voi
 }
 
 /** Backups are added, never changed: the bucket keeps versions, and nobody here may delete one. */
-export function allowBackups(role: Role, plan: Plan, host: Host, means: Means): void {
-  grant(role, means, [
+export function allowBackups(
+  role: Role,
+  plan: Plan,
+  host: Host,
+  dependencies: RoleDependencies,
+): void {
+  grant(role, dependencies, [
     {
       actions: ['s3:PutObject'],
       resources: [`arn:<AWS::Partition>:s3:::<bucket>/backups/${plan.cluster}/${host.name}/*`],
@@ -161,8 +176,8 @@ function ownName({ dnsName }: Host): Grant {
   };
 }
 
-function grant(role: Role, means: Means, grants: readonly Grant[]): void {
-  const { bucketName, zoneId, volumes, shownBucket } = means;
+function grant(role: Role, dependencies: RoleDependencies, grants: readonly Grant[]): void {
+  const { bucketName, zoneId, volumes, shownBucket } = dependencies;
   const filled = (resource: string): string =>
     resource
       .replace('<AWS::Partition>', Aws.PARTITION)

@@ -41,8 +41,8 @@ async function tokenOf(world: World, proxy: RunningHost): Promise<string> {
   const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
   const script = [
     'set -e',
-    `token=$(sed -n 's/^PAGE_TOKEN=//p' ${PROXY_SETTINGS} | tail -n 1)`,
-    `[ -n "$token" ] || { echo 'no PAGE_TOKEN in ${PROXY_SETTINGS}; if the host is new, try again in a minute' >&2; exit 1; }`,
+    `token=$(sed -n 's/^DASHBOARD_TOKEN=//p' ${PROXY_SETTINGS} | tail -n 1)`,
+    `[ -n "$token" ] || { echo 'no DASHBOARD_TOKEN in ${PROXY_SETTINGS}; if the host is new, try again in a minute' >&2; exit 1; }`,
     'key=$(mktemp)',
     `trap 'rm -f "$key"' EXIT`,
     `echo '${pem}' >"$key"`,

@@ -75,7 +75,7 @@ describe('one command', () => {
 
   test('a proxy gets a token that other users cannot read, and that is not printed', () => {
     const output = succeeds(`proxy ${LIST} --plaintext`);
-    const { PAGE_TOKEN: token = '' } = host.dotEnv('relevo-proxy');
+    const { DASHBOARD_TOKEN: token = '' } = host.dotEnv('relevo-proxy');
     assert.match(token, /^[0-9a-f]{48}$/);
     assert.ok(!output.includes(token));
     assert.equal(statSync(host.path('etc/relevo-proxy/.env')).mode & 0o007, 0);

@@ -97,7 +97,7 @@ describe('looking', () => {
     const decoded = outputs.map((output) => Buffer.from(output, 'base64').toString());
     assert.ok(!JSON.stringify([amazon.calls, outputs, decoded]).includes(token));
     writeFileSync(join(folder, '.env'), 'PLAINTEXT=all\n');
-    await assert.rejects(run('dashboard'), /no PAGE_TOKEN in \S+; if the host is new.*\n$/);
+    await assert.rejects(run('dashboard'), /no DASHBOARD_TOKEN in \S+; if the host is new.*\n$/);
   });
 
   test('logs and shell take the terminal over', async () => {

@@ -38,14 +38,14 @@ export const PROXY_SETTINGS = {
       'The port for health checks, metrics and the dashboard: /livez, /readyz, /metrics and /.',
     parser: parsers.port,
   }),
-  page: setting('PAGE', {
+  dashboard: setting('DASHBOARD', {
     default: 'true',
     reason:
       'Shows the dashboard on PROXY_HTTP_PORT. If other machines can connect to that port, the ' +
-      'dashboard requires PAGE_TOKEN.',
+      'dashboard requires DASHBOARD_TOKEN.',
     parser: parsers.truth,
   }),
-  pageToken: derived('PAGE_TOKEN', {
+  dashboardToken: derived('DASHBOARD_TOKEN', {
     unit: '16 to 200 letters, digits, - or _',
     default: 'none; only this machine can see the dashboard, and it cannot change anything',
     reason:
@@ -54,7 +54,7 @@ export const PROXY_SETTINGS = {
       'each run and prints it in the address of the dashboard, after the #.',
     parser: parsers.token,
   }),
-  pageHosts: setting('PAGE_HOSTS', {
+  dashboardHosts: setting('DASHBOARD_HOSTS', {
     unit: 'host names, separated by commas',
     default: 'localhost',
     reason:

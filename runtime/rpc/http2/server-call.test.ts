@@ -12,7 +12,7 @@ import { prefixed } from './testing/memory-socket.js';
 
 const COMPARED = /^(:status|grpc-status|grpc-message|x-.*)$/;
 /** After these words, grpc-js quotes a library, names the encoding, or counts the prefix of a message too. */
-const OWN_WORDS = /^(Error (?:de)?serializing \w+|Failed to decompress|Sent message larger).*/;
+const OWN_MESSAGE = /^(Error (?:de)?serializing \w+|Failed to decompress|Sent message larger).*/;
 
 function begin(
   { address }: Echo,
@@ -32,7 +32,7 @@ function begin(
   const body = createHash('sha1');
   const note = (fields: object): void => {
     for (const [name, value] of Object.entries(fields))
-      if (COMPARED.test(name)) answer[name] = unescape(String(value)).replace(OWN_WORDS, '$1');
+      if (COMPARED.test(name)) answer[name] = unescape(String(value)).replace(OWN_MESSAGE, '$1');
     if (answer['grpc-status'] === '0') delete answer['grpc-message'];
   };
   stream

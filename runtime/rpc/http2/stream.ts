@@ -301,11 +301,11 @@ export class Stream {
     decompress(this.#carrier, {
       encoding: this.encoding,
       bytes,
-      plainBytesMax: this.#carrier.limits.messageBytesMax,
+      decompressedBytesMax: this.#carrier.limits.messageBytesMax,
       isWanted: () => this.#isWanted,
-      done: (plain) => {
+      done: (decompressed) => {
         this.#compressedBytes = 0;
-        this.listener?.received(plain);
+        this.listener?.received(decompressed);
         this.#continue();
       },
       failed: (problem) => this.listener?.unreadable(problem),

@@ -1,7 +1,7 @@
 /** Encodes the messages between nodes (peer.proto) in batches. */
 import { PeerGreeting, PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
 import { bufferOf } from '../transport/generated-codecs.js';
-import { plainBytes, WireReader } from '../transport/wire.js';
+import { asUint8Array, WireReader } from '../transport/wire.js';
 import { decodeEnvelope, envelopeBytes, writeEnvelope, type Envelope } from './envelope.js';
 import { BATCH_ITEMS_MAX, encodeBatches, ITEM_TAG } from '../transport/batches.js';
 
@@ -33,7 +33,7 @@ export function encodeEnvelopes(
 
 /** Throws an Error if it is malformed. The bytes in the messages are views of `batch`. */
 export function decodeBatch(batch: Buffer): PeerBatch {
-  const reader = new WireReader(plainBytes(batch));
+  const reader = new WireReader(asUint8Array(batch));
   const decoded: PeerBatch = { messages: [] };
   let greeting: Uint8Array | null = null;
   while (reader.position < reader.length) {

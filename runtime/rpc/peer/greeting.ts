@@ -2,14 +2,14 @@
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { nodesProblem } from '../../../core/call/versions.js';
 import { shortListText } from '../../config/nodes.js';
-import { escapeControl } from '../../telemetry/plain.js';
+import { escapeControl } from '../../telemetry/json-value.js';
 
 /**
  * Compares the greetings of two nodes. Returns a sentence that names both values and the remedy, or null if they
  * match. The caller must check the store id, because only it knows which id the peer had before.
  */
 export function greetingMismatch(given: PeerGreeting, ours: PeerGreeting): string | null {
-  const theirs = plainly(given);
+  const theirs = sanitized(given);
   const who = `node ${theirs.nodeId} (${theirs.name || 'no name'})`;
   const apart = nodesProblem({ who, versions: theirs }, { who: ours.name, versions: ours });
   if (apart !== null) return apart;
@@ -59,7 +59,7 @@ function listsText(theirs: PeerGreeting, ours: PeerGreeting): string | null {
 }
 
 /** Escapes the texts of an unknown peer, so that they can't inject control characters into logs and terminals. */
-function plainly(greeting: PeerGreeting): PeerGreeting {
+function sanitized(greeting: PeerGreeting): PeerGreeting {
   const { name, clusterId, address, nodeList } = greeting;
   return {
     ...greeting,

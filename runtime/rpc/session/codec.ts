@@ -9,7 +9,7 @@ import {
   fieldBytes,
   MalformedMessage,
   numberBytes,
-  plainBytes,
+  asUint8Array,
   UINT32_MAX,
   varintBytes,
   WireReader,
@@ -87,7 +87,7 @@ const hasSameData = (reply: Reply, before: Reply): boolean =>
 
 /** Throws MalformedMessage. Payloads are views of `message`. */
 export function decodeRequests(message: Buffer): RequestsMessage {
-  const reader = new WireReader(plainBytes(message));
+  const reader = new WireReader(asUint8Array(message));
   const requests: Request[] = [];
   let greeting: Uint8Array | null = null;
   while (reader.position < reader.length) {
@@ -105,7 +105,7 @@ export function decodeRequests(message: Buffer): RequestsMessage {
 
 /** Throws MalformedMessage. Payloads are views of `message`. */
 export function decodeReplies(message: Buffer): RepliesMessage {
-  const reader = new WireReader(plainBytes(message));
+  const reader = new WireReader(asUint8Array(message));
   const decoded: RepliesMessage = { welcome: null, replies: [], state: null };
   while (reader.position < reader.length) {
     const tag = reader.varint();

@@ -163,12 +163,12 @@ export function streamEnd(
     rejected: REJECTIONS.has(failed.code),
     message: refused
       ? `nobody listens at ${address} (connection refused)`
-      : `${address}: ${plainer(failed.details)}`,
+      : `${address}: ${simplified(failed.details)}`,
   };
 }
 
 /** Replaces errors of grpc-js and OpenSSL about TLS and certificates with messages that name the remedy. */
-const SECURITY_WORDS: readonly (readonly [RegExp, string])[] = [
+const SECURITY_HINTS: readonly (readonly [RegExp, string])[] = [
   [
     /Protocol not secure enough/,
     'it lets in nobody without TLS and a certificate that it knows, and its log says what it missed; give this ' +
@@ -184,7 +184,7 @@ const SECURITY_WORDS: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-function plainer(details: string): string {
-  const known = SECURITY_WORDS.find(([pattern]) => pattern.test(details));
+function simplified(details: string): string {
+  const known = SECURITY_HINTS.find(([pattern]) => pattern.test(details));
   return known === undefined ? details : `${known[1]} (${details})`;
 }

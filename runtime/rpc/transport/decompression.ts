@@ -10,11 +10,11 @@ export interface CompressedMessage {
   /** The value of `grpc-encoding`. */
   readonly encoding: string;
   readonly bytes: Buffer;
-  readonly plainBytesMax: number;
+  readonly decompressedBytesMax: number;
   /** False: its call has ended, and nothing more happens. */
   isWanted(): boolean;
   /** Neither of these may throw. */
-  done(plain: Buffer): void;
+  done(decompressed: Buffer): void;
   failed(problem: { readonly code: number; readonly details: string }): void;
 }
 
@@ -49,15 +49,15 @@ function takeTurns(): void {
 
 /** The texts of the errors are those of grpc-js. */
 function run(message: CompressedMessage): void {
-  const { encoding, bytes, plainBytesMax: maxOutputLength } = message;
+  const { encoding, bytes, decompressedBytesMax: maxOutputLength } = message;
   if (encoding !== 'gzip' && encoding !== 'deflate') {
     const details = `Received message compressed with unsupported encoding "${encoding.slice(0, 40)}"`;
     message.failed({ code: status.UNIMPLEMENTED, details });
     return;
   }
-  let plain: Buffer;
+  let decompressed: Buffer;
   try {
-    plain = (encoding === 'gzip' ? gunzipSync : inflateSync)(bytes, { maxOutputLength });
+    decompressed = (encoding === 'gzip' ? gunzipSync : inflateSync)(bytes, { maxOutputLength });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') {
       const details = `Received message that decompresses to a size larger than ${maxOutputLength}`;
@@ -65,5 +65,5 @@ function run(message: CompressedMessage): void {
     } else message.failed({ code: status.INTERNAL, details: 'Failed to decompress message' });
     return;
   }
-  message.done(plain);
+  message.done(decompressed);
 }

@@ -61,19 +61,19 @@ export function limitedCalls(limits: RequestLimits, messageBytesMax: number): Se
       new Promise((resolve, reject) => {
         frames = 0;
         const failed = (problem: CallStatus): void => reject(Object.assign(new Error(), problem));
-        const done = (plain: Buffer): void => {
+        const done = (decompressed: Buffer): void => {
           memory.buffered((bufferedBytes -= framed.length) + frames * FRAME_BYTES);
-          const problem = isRaw ? null : memory.admit(plain);
+          const problem = isRaw ? null : memory.admit(decompressed);
           if (problem !== null) failed(problem);
-          else if (!isEnded) resolve(plain);
+          else if (!isEnded) resolve(decompressed);
         };
         const bytes = framed.subarray(PREFIX_BYTES);
         if (encoding === 'identity') done(bytes);
         else if (isRaw) failed(NOT_COMPRESSED);
         else {
           const isWanted = (): boolean => !isEnded;
-          const plainBytesMax = messageBytesMax;
-          decompress(peer, { encoding, bytes, plainBytesMax, isWanted, done, failed });
+          const decompressedBytesMax = messageBytesMax;
+          decompress(peer, { encoding, bytes, decompressedBytesMax, isWanted, done, failed });
         }
       });
     return call;

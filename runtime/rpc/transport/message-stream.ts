@@ -21,7 +21,7 @@ import { openClient, rememberPeer } from './target.js';
 export type IncomingCall = ServerDuplexStream<Buffer, Buffer>;
 
 /** The gRPC call under a stream. */
-interface Call {
+interface UnderlyingCall {
   /** `sent` may be called at once. It is not called if the call breaks. */
   write(message: Buffer, sent: () => void): void;
   pause(): void;
@@ -65,7 +65,7 @@ export class MessageStream<Item> {
   /** True once the greeting of the other side was accepted. */
   isGreeted = false;
   isOver = false;
-  readonly #call: Call;
+  readonly #call: UnderlyingCall;
   readonly #owner: StreamOwner<Item>;
   readonly #ending: Ending;
   readonly #greetingTimer: NodeJS.Timeout;
@@ -79,7 +79,7 @@ export class MessageStream<Item> {
 
   /** Use `dialStream` or `answerStream`. */
   constructor(
-    call: Call,
+    call: UnderlyingCall,
     address: string,
     greetingTimeoutMs: number,
     owner: StreamOwner<Item>,

@@ -108,7 +108,7 @@ export function writeByteString(bytes: Uint8Array, at: number, tag: number, valu
 export const byteStringOf = (bytes: Uint8Array): string => latin1Slice.call(bytes, 0, bytes.length);
 
 /** Returns a view that is no Buffer, because `slice` of a Buffer would be a view and not a copy. */
-export function plainBytes({ buffer, byteOffset, byteLength }: Buffer): Uint8Array {
+export function asUint8Array({ buffer, byteOffset, byteLength }: Buffer): Uint8Array {
   return new Uint8Array(buffer, byteOffset, byteLength);
 }
 

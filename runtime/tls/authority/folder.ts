@@ -222,7 +222,7 @@ export class CertificateFolder {
     const { now, renewDays } = this.#terms;
     const lasts = Date.parse(own.validTo) > now + renewDays * DAY_MS;
     const names = new Set(namesIn(own));
-    const wanted = [...subject.hosts.map(plainHost), ...subject.uris];
+    const wanted = [...subject.hosts.map(bareHost), ...subject.uris];
     const isForThem = wanted.length === names.size && wanted.every((each) => names.has(each));
     return lasts && isForThem && isSignedBy({ certificate }, authority.issued.certificate);
   }
@@ -302,12 +302,12 @@ function namesIn({ subjectAltName }: X509Certificate): string[] {
   return (subjectAltName ?? '').split(', ').flatMap((each) => {
     const [, kind, value] = /^(DNS|IP Address|URI):(.+)$/.exec(each) ?? [];
     if (kind === undefined || value === undefined) return [];
-    return [kind === 'URI' ? value : plainHost(value)];
+    return [kind === 'URI' ? value : bareHost(value)];
   });
 }
 
 /** Normalises a host: certificates show `::1` as `0:0:0:0:0:0:0:1`. */
-function plainHost(host: string): string {
+function bareHost(host: string): string {
   return host.includes(':')
     ? new URL(`http://[${host}]`).hostname.slice(1, -1)
     : host.toLowerCase();

@@ -4,7 +4,7 @@
  * Makes text from another source safe for a terminal. Escapes characters in the same way as `shown`, but keeps line
  * breaks.
  */
-export function shownWords(text: string): string {
+export function printable(text: string): string {
   return text.replace(/[^\P{Cc}\n]|[\p{Cf}\u2028\u2029]/gu, escapeCharacter);
 }
 

@@ -2,7 +2,7 @@
 export type { ClusterView } from '../../../runtime/rpc/admin.js';
 export type { ClusterResponse, NodeView } from '../../../proto/generated/relevo/v1/admin.js';
 export type { NodeState } from '../../../proto/generated/relevo/v1/session.js';
-export { Call } from './call.js';
+export { Invocation } from './invocation.js';
 export { StatusClient, leaderOf } from './status-client.js';
 export { newestStateFile } from './data-files.js';
 export { ExitCode, exitCodeOf, PreconditionFailed } from './exit-code.js';

@@ -8,7 +8,7 @@ import {
   nodeName,
 } from '../../../runtime/config/index.js';
 import { isLoopback } from '../../../runtime/tls/index.js';
-import type { Call } from './call.js';
+import type { Invocation } from './invocation.js';
 import { PreconditionFailed, UsageError } from './exit-code.js';
 
 export interface NewMember {
@@ -64,11 +64,15 @@ function withPort(text: string): string {
 }
 
 /** Assumes that the nodes use TLS if this client does. */
-export function joinInstructions(call: Call, list: MemberList, member: NewMember): string {
+export function joinInstructions(
+  invocation: Invocation,
+  list: MemberList,
+  member: NewMember,
+): string {
   const { id, name, address } = member;
   const host = nodeAddressOf(address)?.host ?? 'HOST';
   const nodes = list.members.map((each) => `${each.id}=${each.address || 'HOST:PORT'}`).join(',');
-  const hasTls = call.settings.tlsDirectory !== null;
+  const hasTls = invocation.settings.tlsDirectory !== null;
   const isLocal = isLoopback(host);
   const settings = [
     `NODES=${nodes}`,
@@ -81,7 +85,7 @@ export function joinInstructions(call: Call, list: MemberList, member: NewMember
   const security = hasTls ? '--certificates FOLDER' : '--plaintext';
   const certificate = [
     "Make its certificate where the cluster's others were made, and copy the new FOLDER to its host:",
-    indented(`${call.cli.command} certs DIRECTORY --nodes ${id}=${name || 'NAME'}@${host}`),
+    indented(`${invocation.cli.command} certs DIRECTORY --nodes ${id}=${name || 'NAME'}@${host}`),
   ];
   const start = isLocal
     ? ['Start a follower with an empty data directory, and these settings:', ...settings]
@@ -91,7 +95,7 @@ export function joinInstructions(call: Call, list: MemberList, member: NewMember
         '   Or start a follower by hand, with these lines in its .env:',
         ...settings,
       ];
-  const promote = ['Make it a voter:', indented(`${call.cli.command} member promote ${id}`)];
+  const promote = ['Make it a voter:', indented(`${invocation.cli.command} member promote ${id}`)];
   const steps = [...(hasTls ? [certificate] : []), start, promote];
   const who = name === '' ? `node ${id}` : `${name} (node ${id})`;
   const numbered = steps.map((lines, at) => `${at + 1}. ${lines.join('\n')}\n`);

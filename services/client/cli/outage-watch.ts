@@ -7,7 +7,7 @@ import { streamEnd } from '../../../runtime/rpc/transport/channel.js';
 import { probeCause } from '../../../runtime/rpc/transport/port-probe.js';
 import { RelevoError } from '../index.js';
 import type { CliEnvironment } from './environment.js';
-import { shownWords } from './escapes.js';
+import { printable } from './escapes.js';
 import { ExitCode, Interrupted } from './exit-code.js';
 import type { Settings } from './settings.js';
 import { StatusUnavailable } from './status-client.js';
@@ -81,7 +81,7 @@ export class OutageWatch {
       signal.throwIfAborted();
       if (cause === null) await pause(CHECK_PAUSE_MS, undefined, { signal });
       else if (isTimeoutGiven || cause.mayPass) {
-        this.#cli.stderr.write(`relevo: still waiting: ${shownWords(cause.text)}\n`);
+        this.#cli.stderr.write(`relevo: still waiting: ${printable(cause.text)}\n`);
         return;
       } else {
         this.#cause = cause.text;

@@ -3,7 +3,7 @@ import Table from 'cli-table3';
 import pc from 'picocolors';
 import type { Pair } from '../index.js';
 import { shown } from './bytes.js';
-import { shownWords } from './escapes.js';
+import { printable } from './escapes.js';
 import type { Form } from './settings.js';
 import type { Output, CliEnvironment } from './environment.js';
 import { textOf } from '../results.js';
@@ -44,7 +44,7 @@ export class Printer {
 
   /** Writes to standard error, so that the text is not mistaken for an answer. */
   note(text: string): void {
-    this.#stderr.write(`${shownWords(text)}\n`);
+    this.#stderr.write(`${printable(text)}\n`);
   }
 
   /** Writes one whole answer: indented with `json`, on one line with `ndjson`. */

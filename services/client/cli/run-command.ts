@@ -1,8 +1,8 @@
 /** Runs one command: parses the arguments, runs the verb, and explains errors. */
 import { Command, CommanderError } from 'commander';
 import { RelevoError } from '../index.js';
-import { shownWords } from './escapes.js';
-import { Call } from './call.js';
+import { printable } from './escapes.js';
+import { Invocation } from './invocation.js';
 import type { Connections } from './connections.js';
 import { ExitCode, exitCodeOf, Interrupted, PreconditionFailed, UsageError } from './exit-code.js';
 import { OutageWatch } from './outage-watch.js';
@@ -72,7 +72,7 @@ function buildProgram(context: CommandContext, ended: (exit: ExitCode) => void):
     .exitOverride()
     .configureOutput({
       writeOut: (text) => cli.stdout.write(text),
-      writeErr: (text) => cli.stderr.write(shownWords(text)),
+      writeErr: (text) => cli.stderr.write(printable(text)),
       getOutHelpWidth: () => cli.stdout.columns,
     })
     .showHelpAfterError('(see: help COMMAND)')
@@ -99,8 +99,14 @@ function addVerb(
     const settings = settingsOf(flags, context.cli);
     const watch = new OutageWatch(settings, context.cli, verb.isBrief === true);
     const exit = await watch.run(context.signal, (signal) => {
-      const call = new Call(settings, context.cli, context.connections, signal, watch.connecting);
-      return verb.run(call, args, command.opts());
+      const invocation = new Invocation(
+        settings,
+        context.cli,
+        context.connections,
+        signal,
+        watch.connecting,
+      );
+      return verb.run(invocation, args, command.opts());
     });
     ended(exit);
   });
@@ -118,7 +124,7 @@ function reportError(
   if (exit === null || !(error instanceof Error)) throw error;
   const cancelled = signal.aborted && error instanceof RelevoError;
   if (!cancelled || exit === ExitCode.unknown) {
-    cli.stderr.write(`relevo: ${shownWords(error.message)}\n`);
+    cli.stderr.write(`relevo: ${printable(error.message)}\n`);
     if (error instanceof RelevoError) cli.stderr.write(adviceFor(error, words, cli.command));
     else if (error instanceof UsageError && !(error instanceof PreconditionFailed))
       cli.stderr.write(`${hintFor(words, verbs)}\n`);

@@ -27,12 +27,12 @@ function wordAt(line: string, start: number): Found {
   // The value of an option begins after its `=`.
   const [option = ''] = /^--?[\w-]+=/.exec(line.slice(start)) ?? [];
   const from = start + option.length;
-  const { word, end } = isQuote(line.charAt(from)) ? shellWord(line, from) : plainWord(line, from);
+  const { word, end } = isQuote(line.charAt(from)) ? shellWord(line, from) : bareWord(line, from);
   return { word: option + word, end };
 }
 
 /** A backslash keeps a blank in the word, or a quote at its beginning. Everywhere else it is a normal character. */
-function plainWord(line: string, start: number): Found {
+function bareWord(line: string, start: number): Found {
   let word = '';
   let at = start;
   while (at < line.length && !isBlank(line.charAt(at))) {

@@ -16,7 +16,7 @@ import type {
 } from '../../../proto/generated/relevo/v1/admin.js';
 import { isOfCluster } from '../../../core/call/cluster-id.js';
 import { NodeRole, type NodeState } from '../../../proto/generated/relevo/v1/session.js';
-import { shownWords } from './escapes.js';
+import { printable } from './escapes.js';
 
 /** Another cluster answered than the expected one. No other request was sent to it. */
 export class WrongCluster extends Error {
@@ -96,7 +96,7 @@ export class StatusClient {
     const list = await this.#inTurn<MemberList>(timeoutMs, (client, options, done) =>
       client.listMembers({}, new Metadata(), options, done),
     );
-    return plainWords(list);
+    return statusErrorText(list);
   }
 
   /** Also rejects with `AdminRefused` and `AdminUnknown`. */
@@ -104,7 +104,7 @@ export class StatusClient {
     const list = await this.#once<MemberList>(timeoutMs, (client, options, done) =>
       client.changeMember(change, metadataOf({ token }), options, done),
     );
-    return plainWords(list);
+    return statusErrorText(list);
   }
 
   /** `token`: the login of the user. Also rejects with `AdminRefused`. */
@@ -116,7 +116,7 @@ export class StatusClient {
     const response = await this.#inTurn<HashKeysResponse>(timeoutMs, (client, options, done) =>
       client.hashKeys(request, metadataOf({ token }), options, done),
     );
-    return plainWords(response);
+    return statusErrorText(response);
   }
 
   close(): void {
@@ -179,14 +179,14 @@ export function leaderOf(response: ClusterResponse): NodeState | null {
 }
 
 /** Makes all texts safe for a terminal, because they come from another program. */
-function plainWords<Answer>(answer: Answer): Answer {
+function statusErrorText<Answer>(answer: Answer): Answer {
   return JSON.parse(JSON.stringify(answer), (_name, value: unknown) =>
-    typeof value === 'string' ? shownWords(value) : value,
+    typeof value === 'string' ? printable(value) : value,
   ) as Answer;
 }
 
 function plainly(response: ClusterResponse): ClusterView {
-  const { health, ...plain } = plainWords(response);
+  const { health, ...plain } = statusErrorText(response);
   // An older release does not report the health, so it is determined here.
   return health === undefined ? { ...plain, ...evaluateHealth(plain.nodes) } : { ...plain, health };
 }

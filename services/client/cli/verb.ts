@@ -1,7 +1,7 @@
 /** The type of a command: what commander must know about it, and what it does. */
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import type { Call } from './call.js';
+import type { Invocation } from './invocation.js';
 import { UsageError, type ExitCode } from './exit-code.js';
 
 export type Arguments = readonly (string | readonly string[] | undefined)[];
@@ -22,7 +22,7 @@ export interface Verb {
   /** The names of the nodes, if the program that owns the prompt knows them better than the proxy. */
   nodes?(): readonly string[];
   options?(command: Command): void;
-  run(call: Call, args: Arguments, options: Options): Promise<ExitCode>;
+  run(invocation: Invocation, args: Arguments, options: Options): Promise<ExitCode>;
 }
 
 /** Part of the help of verbs that take values. */

@@ -13,7 +13,7 @@ import type { NewCall, RequestId } from './session-types.js';
 /** `call`: a call of the program. The others are requests that the session makes for itself. */
 export type Purpose = 'call' | 'open' | 'keep-alive' | 'close';
 
-export class Call implements OutgoingCall {
+export class PendingCall implements OutgoingCall {
   /** 0 for the session's own requests. */
   readonly callId: number;
   readonly kind: number;
@@ -90,13 +90,13 @@ const HOUSEKEEPING = {
 
 export function housekeeping(
   purpose: 'open' | 'keep-alive' | 'close',
-  { session, caller }: Pick<Call, 'session' | 'caller'>,
+  { session, caller }: Pick<PendingCall, 'session' | 'caller'>,
   deadline: number,
   order: number,
-): Call {
+): PendingCall {
   const kind = HOUSEKEEPING[purpose];
   const event = { callId: 0, kind, payload: NO_BYTES, caller, minRevision: 0, requestId: null };
-  const call = new Call(purpose, order, event, deadline);
+  const call = new PendingCall(purpose, order, event, deadline);
   call.session = session;
   return call;
 }
@@ -106,7 +106,7 @@ const VERDICT_MS_MAX = 250;
 /** How many messages of a long answer (about 256 KiB each) may be on their way, or unread by the caller. */
 const MESSAGES_MAX = 8;
 
-export function frameFor(call: Call, lowestAwaited: number, now: number): Request {
+export function frameFor(call: PendingCall, lowestAwaited: number, now: number): Request {
   const isWrite = call.kind === RequestKind.write;
   call.credit = isWrite ? 0 : Math.max(1, MESSAGES_MAX - call.unread);
   return {
@@ -135,24 +135,24 @@ function timeoutFor(leftMs: number): number {
 }
 
 /** Null for a read, and for a write without a number. */
-export function requestIdOf(call: Call): RequestId | null {
+export function requestIdOf(call: PendingCall): RequestId | null {
   if (call.kind !== RequestKind.write || call.sequence === 0) return null;
   return { session: call.session, sequence: call.sequence };
 }
 
 /** A write without a session cannot be recognised by the server, so it must not be sent twice. */
-export const isUnsafeToRetry = ({ kind, repeats, session }: Call): boolean =>
+export const isUnsafeToRetry = ({ kind, repeats, session }: PendingCall): boolean =>
   kind === RequestKind.write && repeats && session === 0;
 
 /** Whether this is a write that an earlier attempt may have carried out, or may still carry out. */
-export function mayHappen(call: Call): boolean {
+export function mayHappen(call: PendingCall): boolean {
   return call.kind === RequestKind.write && (call.id !== 0 || call.mayHaveHappened);
 }
 
 /**
  * Keeps a message. Number 0 starts the answer, or starts it again. Returns false if a message before this one is missing.
  */
-export function takeMessage(call: Call, { number, payload }: Reply): boolean {
+export function takeMessage(call: PendingCall, { number, payload }: Reply): boolean {
   if (!call.isWatch) {
     if (number === 0 || call.messages === null) call.messages = [];
     if (number !== call.messages.length) return false;
@@ -164,7 +164,7 @@ export function takeMessage(call: Call, { number, payload }: Reply): boolean {
 }
 
 /** How many more messages to allow now. Half of the limit at a time, so that few frames are sent for it. */
-export function creditFor(call: Call): number {
+export function creditFor(call: PendingCall): number {
   const free = MESSAGES_MAX - call.unread - call.credit;
   if (free < MESSAGES_MAX / 2) return 0;
   call.credit += free;

@@ -4,28 +4,28 @@
  */
 import { RequestKind } from '../../../core/call/frames.js';
 import type { OutgoingCalls } from '../../../core/call/outgoing-calls.js';
-import { frameFor, housekeeping, type Call } from './call.js';
+import { frameFor, housekeeping, type PendingCall } from './call.js';
 import type { SessionConfig } from './session-types.js';
 import type { WriteSession } from './write-session.js';
 
 export class SendQueue {
   readonly #timeoutMs: number;
   readonly #isProxy: boolean;
-  readonly #outgoing: OutgoingCalls<Call>;
+  readonly #outgoing: OutgoingCalls<PendingCall>;
   readonly #session: WriteSession;
   lastOrder = 0;
   /** Calls that were sent before, or whose number the caller gave; in order of arrival. */
-  again: Call[] = [];
+  again: PendingCall[] = [];
   /** Writes that wait for a session and a number. */
-  writes: Call[] = [];
+  writes: PendingCall[] = [];
   /** Reads, which wait only for room. */
-  reads: Call[] = [];
+  reads: PendingCall[] = [];
   /** Calls that must not be sent before their `retryAt`. */
-  later: Call[] = [];
+  later: PendingCall[] = [];
 
   constructor(
     { timeoutMs, isProxy = false }: SessionConfig,
-    outgoing: OutgoingCalls<Call>,
+    outgoing: OutgoingCalls<PendingCall>,
     session: WriteSession,
   ) {
     this.#timeoutMs = timeoutMs;
@@ -39,27 +39,27 @@ export class SendQueue {
     return this.lastOrder;
   }
 
-  add(call: Call): void {
+  add(call: PendingCall): void {
     if (call.repeats) this.again.push(call);
     else if (call.kind === RequestKind.write) this.writes.push(call);
     else this.reads.push(call);
   }
 
-  resend(calls: readonly Call[]): void {
+  resend(calls: readonly PendingCall[]): void {
     if (calls.length === 0) return;
     this.again.push(...calls);
     this.again.sort(byArrival);
   }
 
   /** Queues a write again, which then gets a new number. */
-  renumber(call: Call): void {
+  renumber(call: PendingCall): void {
     call.session = 0;
     call.sequence = 0;
     this.writes.push(call);
     this.writes.sort(byArrival);
   }
 
-  postpone(call: Call, retryAt: number): void {
+  postpone(call: PendingCall, retryAt: number): void {
     call.retryAt = retryAt;
     this.later.push(call);
   }
@@ -75,7 +75,7 @@ export class SendQueue {
   /** Sends as much as the limits allow. `keepsAlive`: keeps the session alive as well. */
   send(now: number, keepsAlive: boolean): void {
     if (this.later.length > 0) this.recall(now);
-    const send = (call: Call): boolean => this.#send(call, now);
+    const send = (call: PendingCall): boolean => this.#send(call, now);
     if (this.again.length > 0) this.again = drain(this.again, send);
     if (this.again.length === 0) {
       if (this.writes.length > 0) {
@@ -99,7 +99,7 @@ export class SendQueue {
   }
 
   /** Sends a request of the session itself. */
-  housekeep(purpose: 'open' | 'keep-alive' | 'close', session: number, now: number): Call {
+  housekeep(purpose: 'open' | 'keep-alive' | 'close', session: number, now: number): PendingCall {
     const caller = this.#isProxy ? undefined : this.#session.caller;
     const call = housekeeping(
       purpose,
@@ -120,7 +120,7 @@ export class SendQueue {
   }
 
   /** Gives a new write its number in the open session. Without a session, requests one and returns false. */
-  #number(call: Call, now: number): boolean {
+  #number(call: PendingCall, now: number): boolean {
     const session = this.#session;
     session.caller = call.caller;
     if (this.#isProxy) call.inProxySession = true;
@@ -131,14 +131,14 @@ export class SendQueue {
     return false;
   }
 
-  #send(call: Call, now: number): boolean {
+  #send(call: PendingCall, now: number): boolean {
     if (!this.#outgoing.hasRoom(call.bytes)) return false;
     this.#start(call, this.#session.lowestAwaited(call), now);
     if (call.kind === RequestKind.write) this.#session.lastActivity = now;
     return true;
   }
 
-  #start(call: Call, lowestAwaited: number, now: number): void {
+  #start(call: PendingCall, lowestAwaited: number, now: number): void {
     call.attempts += 1;
     call.sentAt = now;
     call.id = this.#outgoing.start(call, frameFor(call, lowestAwaited, now), now);
@@ -146,7 +146,7 @@ export class SendQueue {
 }
 
 /** Calls `send` from the front until it returns false, and returns the calls that are left. Skips settled calls. */
-function drain(calls: Call[], send: (call: Call) => boolean): Call[] {
+function drain(calls: PendingCall[], send: (call: PendingCall) => boolean): PendingCall[] {
   let at = 0;
   for (const call of calls) {
     if (!call.settled && !send(call)) break;
@@ -156,10 +156,10 @@ function drain(calls: Call[], send: (call: Call) => boolean): Call[] {
   return at === calls.length ? [] : calls.slice(at);
 }
 
-function byArrival(one: Call, other: Call): number {
+function byArrival(one: PendingCall, other: PendingCall): number {
   return one.order - other.order;
 }
 
-function isPending(call: Call): boolean {
+function isPending(call: PendingCall): boolean {
   return !call.settled;
 }

@@ -1,6 +1,6 @@
 /** What the answers of the other side mean for a call. */
 import { Outcome, type Reply } from '../../../core/call/frames.js';
-import { mayHappen, type Call } from './call.js';
+import { mayHappen, type PendingCall } from './call.js';
 import type { Settlement } from './session-types.js';
 
 /**
@@ -23,7 +23,10 @@ export function isForLater(reply: Reply, answeredByNode: boolean): boolean {
 }
 
 /** A watch goes on as soon as a node can serve it. Only a limit refuses a new one. */
-export function isForLaterWatch({ isWatch, begun }: Call, { outcome, code }: Reply): boolean {
+export function isForLaterWatch(
+  { isWatch, begun }: PendingCall,
+  { outcome, code }: Reply,
+): boolean {
   return isWatch && outcome === Outcome.notDone && (begun || code !== 'overloaded');
 }
 
@@ -34,11 +37,11 @@ export function isForAnotherPeer(code: string): boolean {
 export type FailureOutcome = Exclude<Settlement['outcome'], 'ok'>;
 
 /** The outcome of a call that is given up. */
-export function outcomeUnanswered(call: Call): FailureOutcome {
+export function outcomeUnanswered(call: PendingCall): FailureOutcome {
   return mayHappen(call) ? 'unknown' : 'not-done';
 }
 
-export function givenUp(call: Call, why: string, connection: string): string {
+export function givenUp(call: PendingCall, why: string, connection: string): string {
   return outcomeUnanswered(call) === 'unknown'
     ? `${why}; it was sent and may have happened: repeat it under its request id. ${connection}`
     : `${why}; nothing happened: try again. ${connection}`;

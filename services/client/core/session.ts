@@ -14,7 +14,14 @@ import {
 } from '../../../core/call/frames.js';
 import { IdMap } from '../../../core/call/id-map.js';
 import { OutgoingCalls } from '../../../core/call/outgoing-calls.js';
-import { Call, creditFor, isUnsafeToRetry, mayHappen, requestIdOf, takeMessage } from './call.js';
+import {
+  PendingCall,
+  creditFor,
+  isUnsafeToRetry,
+  mayHappen,
+  requestIdOf,
+  takeMessage,
+} from './call.js';
 import { Dialer, PATIENCE_MS_MIN } from './dialer.js';
 import {
   givenUp,
@@ -51,11 +58,11 @@ export class ClientSession {
   readonly #rules: SessionRules;
   readonly #dialer: Dialer;
   /** The calls in flight. A settled call stays there until its answer arrives, because it still uses the limits. */
-  readonly #outgoing = new OutgoingCalls<Call>();
+  readonly #outgoing = new OutgoingCalls<PendingCall>();
   readonly #writes: WriteSession;
   readonly #queue: SendQueue;
   /** The calls that are not settled, by the caller's id. */
-  readonly #calls = new IdMap<Call>();
+  readonly #calls = new IdMap<PendingCall>();
   /** Reported at the end of each event, because a caller may immediately make a new call. */
   #settlements: [number, Settlement][] = [];
   /** No call times out before this. */
@@ -154,7 +161,7 @@ export class ClientSession {
     const isWatch = wanted.kind === RequestKind.watch;
     const timeoutMs = wanted.timeoutMs > 0 ? wanted.timeoutMs : this.#config.timeoutMs;
     const deadline = isWatch ? Infinity : now + timeoutMs;
-    const call = new Call('call', this.#queue.nextOrder(), wanted, deadline);
+    const call = new PendingCall('call', this.#queue.nextOrder(), wanted, deadline);
     if (this.#life !== 'open') {
       this.#fail(call, outcomeUnanswered(call), 'closed', 'this client is closed; connect again');
     } else if (
@@ -182,7 +189,7 @@ export class ClientSession {
   }
 
   /** Allows more messages if the caller has finished with enough of them. */
-  #grant(call: Call): void {
+  #grant(call: PendingCall): void {
     const credit = call.id === 0 ? 0 : creditFor(call);
     if (credit > 0) this.#outgoing.grant(call.id, credit);
   }
@@ -197,7 +204,7 @@ export class ClientSession {
 
   #lost(reason: string, now: number, pauseMs = 0): void {
     this.#dialer.lost(reason, now, pauseMs);
-    const again: Call[] = [];
+    const again: PendingCall[] = [];
     for (const call of this.#outgoing.takeAll().sort((a, b) => a.order - b.order)) {
       call.id = 0;
       call.mayHaveHappened = true;
@@ -258,7 +265,7 @@ export class ClientSession {
     }
   }
 
-  #takeMessage(call: Call, reply: Reply): void {
+  #takeMessage(call: PendingCall, reply: Reply): void {
     if (!takeMessage(call, reply)) {
       this.#outgoing.cancel(reply.id);
       this.#fail(call, 'not-done', 'malformed', MESSAGE_MISSING);
@@ -270,7 +277,7 @@ export class ClientSession {
     else this.#grant(call);
   }
 
-  #takeResult(call: Call, reply: Reply, now: number): void {
+  #takeResult(call: PendingCall, reply: Reply, now: number): void {
     const expired = reply.code === 'session-expired';
     if (expired) this.#writes.forget(call.session);
     if (reply.outcome === Outcome.unknown) call.mayHaveHappened = true;
@@ -291,7 +298,7 @@ export class ClientSession {
     }
   }
 
-  #succeed(call: Call, reply: Reply): void {
+  #succeed(call: PendingCall, reply: Reply): void {
     // An answer that starts again has no messages before its number 0.
     const messages = reply.number === 0 ? NO_MESSAGES : (call.messages ?? NO_MESSAGES);
     if (messages.length !== reply.number && !call.isWatch) {
@@ -304,7 +311,7 @@ export class ClientSession {
     this.#writes.release(call, true);
   }
 
-  #fail(call: Call, outcome: FailureOutcome, code: string, message: string): void {
+  #fail(call: PendingCall, outcome: FailureOutcome, code: string, message: string): void {
     const unknown = outcome === 'unknown';
     this.#settle(call, { outcome, code, message, requestId: unknown ? requestIdOf(call) : null });
     // Nobody can repeat a write of a proxy's session, so its number must not hold back the answers of other users.
@@ -313,13 +320,13 @@ export class ClientSession {
   }
 
   /** Settles a call without an answer: "unknown" for a write that was sent, else "not done". */
-  #giveUp(call: Call, code: string, why: string): void {
+  #giveUp(call: PendingCall, code: string, why: string): void {
     const outcome = outcomeUnanswered(call);
     if (call.begun && call.id !== 0) this.#outgoing.cancel(call.id);
     this.#fail(call, outcome, code, givenUp(call, why, this.#dialer.status));
   }
 
-  #settle(call: Call, settlement: Settlement): void {
+  #settle(call: PendingCall, settlement: Settlement): void {
     call.settled = true;
     this.#calls.delete(call.callId);
     this.#settlements.push([call.callId, settlement]);
@@ -333,7 +340,7 @@ export class ClientSession {
     }
   }
 
-  #outcomeOf(call: Call, reply: Reply): FailureOutcome {
+  #outcomeOf(call: PendingCall, reply: Reply): FailureOutcome {
     const isOpenQuestion = call.mayHaveHappened && hidesEarlierAttempt(call, reply);
     if (reply.outcome === Outcome.refused) return isOpenQuestion ? 'unknown' : 'refused';
     if (reply.outcome === Outcome.unknown) return 'unknown';
@@ -342,7 +349,7 @@ export class ClientSession {
   }
 
   /** The call is sent again after a short pause, and to another peer if there is one. */
-  #tryLater(call: Call, reply: Reply, now: number): void {
+  #tryLater(call: PendingCall, reply: Reply, now: number): void {
     const { retryMsMin, retryMsMax } = this.#config;
     const pause = Math.min(retryMsMax, retryMsMin * 2 ** Math.min(call.attempts - 1, 16));
     this.#queue.postpone(call, now + pause);
@@ -383,13 +390,13 @@ export class ClientSession {
     this.#leave(now);
   }
 
-  #takeExpiry(call: Call, reply: Reply): void {
+  #takeExpiry(call: PendingCall, reply: Reply): void {
     const never = this.#rules.movesOnlyIfNeverDone(call.mayHaveHappened);
     if (reply.outcome === Outcome.refused && never) this.#queue.renumber(call);
     else this.#fail(call, 'unknown', reply.code, reply.message);
   }
 
-  #takeSession(opening: Call, reply: Reply, now: number): void {
+  #takeSession(opening: PendingCall, reply: Reply, now: number): void {
     this.#writes.opening = null;
     if (reply.outcome === Outcome.ok) {
       this.#writes.opened(reply.session, opening);

@@ -4,7 +4,7 @@
  * and forgotten when it has expired.
  */
 import { Outcome, RequestKind, type Caller, type Reply } from '../../../core/call/frames.js';
-import type { Call } from './call.js';
+import type { PendingCall } from './call.js';
 import type { SessionRules } from './session-rules.js';
 
 export class WriteSession {
@@ -24,8 +24,8 @@ export class WriteSession {
   /** Who has written last. A session belongs to its user, so its own requests are sent for the same one. */
   caller: Caller | undefined = undefined;
   /** The session's own requests that are in flight. */
-  opening: Call | null = null;
-  keepAlive: Call | null = null;
+  opening: PendingCall | null = null;
+  keepAlive: PendingCall | null = null;
   /** No session is requested before this time; 0: at once. */
   openAt = 0;
   /** How long an idle session lives on the server. */
@@ -60,7 +60,7 @@ export class WriteSession {
     return this.id === 0 && this.opening === null && now < this.openAt ? this.openAt : Infinity;
   }
 
-  opened(session: number, opening: Call): void {
+  opened(session: number, opening: PendingCall): void {
     this.id = session;
     this.#next = 1;
     this.#lowest = 1;
@@ -78,12 +78,12 @@ export class WriteSession {
   /**
    * The connection of this request is lost. It does not matter whether it arrived: a session that nobody uses expires.
    */
-  drop(call: Call): void {
+  drop(call: PendingCall): void {
     if (this.opening === call) this.opening = null;
     if (this.keepAlive === call) this.keepAlive = null;
   }
 
-  kept(call: Call, reply: Reply, now: number): void {
+  kept(call: PendingCall, reply: Reply, now: number): void {
     this.keepAlive = null;
     if (reply.code === 'session-expired') this.forget(call.session);
     else if (reply.outcome === Outcome.ok) this.#proveAlive(call);
@@ -102,7 +102,7 @@ export class WriteSession {
   }
 
   /** Gives a new write its number. Returns false if there is no session, or if its window is full. */
-  number(call: Call): boolean {
+  number(call: PendingCall): boolean {
     if (this.id === 0 || this.#next - this.#lowest >= this.#windowMax) return false;
     call.session = this.id;
     call.sequence = this.#next;
@@ -116,14 +116,14 @@ export class WriteSession {
    * The lowest number whose answer this write's session may still need. The numbers of another session are not known
    * here, so the caller says it.
    */
-  lowestAwaited(call: Call): number {
+  lowestAwaited(call: PendingCall): number {
     if (call.kind !== RequestKind.write) return 0;
     const lowest = call.session === this.id ? this.#lowest : call.lowestAwaited;
     return this.#rules.confirms(lowest, call.sequence);
   }
 
   /** The write's answer is known, or it was never sent. `succeeded`: the answer shows that the session was alive. */
-  release(call: Call, succeeded: boolean): void {
+  release(call: PendingCall, succeeded: boolean): void {
     if (call.sequence === 0 || call.session !== this.id) return;
     if (succeeded) this.#proveAlive(call);
     this.#awaited.delete(call.sequence);
@@ -132,14 +132,14 @@ export class WriteSession {
   }
 
   /** The outcome of the write stays unknown, and the caller may repeat it. */
-  abandon(call: Call): void {
+  abandon(call: PendingCall): void {
     if (call.session !== this.id || !this.#awaited.delete(call.sequence)) return;
     this.#abandoned.add(call.sequence);
     this.#advance();
   }
 
   /** A request of the session succeeded, so the session was alive when the request was sent. */
-  #proveAlive({ session, sentAt }: Call): void {
+  #proveAlive({ session, sentAt }: PendingCall): void {
     if (session === this.id && sentAt > this.#aliveAt) this.#aliveAt = sentAt;
   }
 

@@ -7,7 +7,7 @@ import type { Origin } from './proposals.js';
 import type { ReplicaConfig } from './replica-config.js';
 import type { Replies } from './replies.js';
 
-export interface ForwardParts {
+export interface ForwardDependencies {
   readonly config: Pick<ReplicaConfig, 'name' | 'readTimeoutMs'>;
   readonly ports: Pick<Ports, 'network'>;
   readonly replies: Replies;
@@ -16,7 +16,7 @@ export interface ForwardParts {
 
 /** Returns false if it has rejected the request instead, for example because it was already forwarded once. */
 export function forward(
-  { config, ports, replies, forwarding }: ForwardParts,
+  { config, ports, replies, forwarding }: ForwardDependencies,
   connection: ConnectionId,
   request: Request,
   leader: NodeId | null,

@@ -139,7 +139,7 @@ export function memberCommands(
       const said = all.get(node);
       // A node that is not connected may return with another data directory, if it was removed and added again.
       const isThere = node === config.nodeId || members.formats.has(node);
-      if (said !== undefined && isThere && isNews(said, store.memberOf(node))) {
+      if (said !== undefined && isThere && isChanged(said, store.memberOf(node))) {
         commands.push({ kind: 'member', node, ...said });
       }
     }
@@ -152,7 +152,7 @@ export function memberCommands(
   return commands;
 }
 
-function isNews({ name, address, capacity }: Member, known: Member | undefined): boolean {
+function isChanged({ name, address, capacity }: Member, known: Member | undefined): boolean {
   if (known === undefined || known.storeId === '') return true;
   const isMoved = address !== '' && address !== known.address;
   return isMoved || name !== known.name || (capacity !== 0 && capacity !== known.capacity);

@@ -62,7 +62,7 @@ export interface Parts {
   readonly members: Members;
   readonly health: NodeHealth;
   readonly stateCheck: StateCheck;
-  readonly figures: ReplicaCounters;
+  readonly counters: ReplicaCounters;
   readonly work: EventWork;
   /** By the token of the read request. */
   readonly chunks: Map<number, Chunk>;
@@ -94,7 +94,7 @@ export function recoveredParts(
   const membership = membershipOf(recovered);
   const members = newMembers(identity.storeId);
   addRecords(members, recovered.entries, store.appliedIndex);
-  const figures = new ReplicaCounters();
+  const counters = new ReplicaCounters();
   return {
     config,
     ports,
@@ -102,11 +102,11 @@ export function recoveredParts(
     storage,
     incoming,
     applier: new Applier(config, storage, store, membership),
-    requests: new RequestHandler(config, ports, figures),
+    requests: new RequestHandler(config, ports, counters),
     members,
     health: healthy(),
     stateCheck: new StateCheck(config.nodeId, recovered.snapshotHash),
-    figures,
+    counters,
     work: eventWork(work),
     chunks: new Map(),
     nextToken: 1,

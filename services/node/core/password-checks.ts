@@ -20,7 +20,7 @@ import type { Replies } from './replies.js';
 import type { RequestContext } from './request-context.js';
 
 /** What it needs of the request handler. */
-export interface PasswordParts {
+export interface PasswordDependencies {
   readonly ports: Pick<Ports, 'passwords' | 'codec' | 'audit'>;
   readonly replies: Replies;
   /** For requests without a timeout of their own, ms. */
@@ -57,7 +57,7 @@ const EXPIRE_EVERY_MS = 250;
 const NEW_PASSWORDS = '';
 
 export class PasswordChecks {
-  readonly #parts: PasswordParts;
+  readonly #dependencies: PasswordDependencies;
   readonly #queue: PasswordQueue<Waiting>;
   /** By the id of the job. */
   readonly #running = new Map<number, Running>();
@@ -69,14 +69,14 @@ export class PasswordChecks {
   /** When `tick` is due, ms. */
   deadline = Infinity;
 
-  constructor(parts: PasswordParts) {
-    this.#parts = parts;
-    this.#queue = new PasswordQueue(parts.ports.passwords?.parallel ?? 0);
+  constructor(dependencies: PasswordDependencies) {
+    this.#dependencies = dependencies;
+    this.#queue = new PasswordQueue(dependencies.ports.passwords?.parallel ?? 0);
   }
 
   /** Handles a request of the kind `login`. The leader must have applied the entries of earlier terms. */
   logIn(origin: Origin, request: Request, auth: Auth, now: number): void {
-    const { ports, replies } = this.#parts;
+    const { ports, replies } = this.#dependencies;
     const login = admitLogin(request.payload, ports.codec);
     if (login.kind === 'inadmissible') replies.refused(origin, login);
     else if (!auth.enabled) replies.refused(origin, authDisabled());
@@ -84,7 +84,7 @@ export class PasswordChecks {
     else this.#add(origin, request, { ...login, write: null }, auth, now);
   }
 
-  /** Hashes the password of a write, and then passes the write to `PasswordParts.request`. */
+  /** Hashes the password of a write, and then passes the write to `PasswordDependencies.request`. */
   hash(origin: Origin, request: Request, password: string, auth: Auth, now: number): void {
     this.#add(origin, request, { user: NEW_PASSWORDS, password, write: request }, auth, now);
   }
@@ -106,12 +106,12 @@ export class PasswordChecks {
       if (isWrong) this.#audit(user, address, loginFailed());
     } else if (failure !== null) {
       const message = `the thread for passwords has failed (${failure}); send it again.`;
-      this.#parts.replies.notDone(origin, 'overloaded', message);
+      this.#dependencies.replies.notDone(origin, 'overloaded', message);
     } else if (verifier === null) this.#refuse(origin, user, address, loginFailed());
     else if (write === null) this.#proposeLogin(waiting, checkedAt);
     else {
       this.#verifiers.set(write, verifier);
-      this.#parts.request(origin.connection, write, context, now);
+      this.#dependencies.request(origin.connection, write, context, now);
     }
     this.#startJobs(context.store.auth, now);
   }
@@ -123,7 +123,10 @@ export class PasswordChecks {
       return;
     }
     this.#audit(login.user, proposed.address, null);
-    this.#parts.replies.other(proposed, { kind: 'login', token: this.#tokens.get(login) ?? '' });
+    this.#dependencies.replies.other(proposed, {
+      kind: 'login',
+      token: this.#tokens.get(login) ?? '',
+    });
   }
 
   tick(auth: Auth, now: number): void {
@@ -131,7 +134,7 @@ export class PasswordChecks {
       this.#expireAt = Infinity;
       for (const { origin } of this.#queue.take(({ dueAt }) => dueAt <= now)) {
         const message = 'too many passwords were to be checked before this one; send it again.';
-        this.#parts.replies.notDone(origin, 'timeout', message);
+        this.#dependencies.replies.notDone(origin, 'timeout', message);
       }
     }
     this.#startJobs(auth, now);
@@ -158,7 +161,7 @@ export class PasswordChecks {
     auth: Auth,
     now: number,
   ): void {
-    const { ports, replies, timeoutMs } = this.#parts;
+    const { ports, replies, timeoutMs } = this.#dependencies;
     if (ports.passwords === undefined) {
       const message = 'this node is simulated, and has no passwords; go on without them.';
       replies.refused(origin, { code: 'invalid', message });
@@ -190,7 +193,7 @@ export class PasswordChecks {
       const id = ++this.#lastJob;
       this.#running.set(id, { waiting, checkedAt: auth.tables.revision, isAnswered: false });
       const verifier = auth.tables.users.get(user)?.verifier ?? '';
-      this.#parts.ports.passwords?.submit(
+      this.#dependencies.ports.passwords?.submit(
         write === null
           ? { kind: 'check', id, password, verifier, failureCost: auth.highestCost }
           : { kind: 'hash', id, password },
@@ -201,21 +204,21 @@ export class PasswordChecks {
   }
 
   #proposeLogin({ origin, user, address }: Waiting, checkedAt: number): void {
-    const { passwords, codec } = this.#parts.ports;
+    const { passwords, codec } = this.#dependencies.ports;
     if (passwords === undefined) throw new Error('a password was checked without a port for it.');
     const token = passwords.newToken();
     const login = { kind: 'login', user, digest: codec.digest(token), checkedAt } as const;
     this.#tokens.set(login, token);
-    this.#parts.propose(login, origin, address);
+    this.#dependencies.propose(login, origin, address);
   }
 
   #refuse(origin: Origin, user: string, address: string | undefined, refused: Refused): void {
     this.#audit(user, address, refused);
-    this.#parts.noteRefused(origin, refused.code);
-    this.#parts.replies.refused(origin, refused);
+    this.#dependencies.noteRefused(origin, refused.code);
+    this.#dependencies.replies.refused(origin, refused);
   }
 
   #audit(user: string, address: string | undefined, refused: Refused | null): void {
-    this.#parts.ports.audit?.(loginRecord(user, address || undefined, refused));
+    this.#dependencies.ports.audit?.(loginRecord(user, address || undefined, refused));
   }
 }

@@ -80,7 +80,7 @@ class Leader {
   }
 
   get commits(): readonly [number, number] {
-    const { commits, commitMs } = this.replica.figures;
+    const { commits, commitMs } = this.replica.counters;
     return [commits, commitMs];
   }
 
@@ -255,9 +255,9 @@ test('a node stops before a committed entry that it cannot read', () => {
 test('a snapshot with a line that no node could read is given up, and the log stays', () => {
   const marker = { kind: 'snapshot' } as const;
   const [node, first] = followerWith([putOf('a', 'v'.repeat(33 << 20)), marker, putOf('b')]);
-  const { raft, figures, store } = node.replica;
+  const { raft, counters, store } = node.replica;
   expect([raft.snapshot, raft.firstIndex, store.keyCount]).toEqual([null, 1, 2]);
-  expect(figures.snapshotsFailed).toBe(1);
+  expect(counters.snapshotsFailed).toBe(1);
   const failure = node.reports.find(({ type }) => type === 'snapshot-failed');
   expect(failure).toMatchObject({ index: first + 1 });
 });

@@ -43,11 +43,11 @@ export function stepRaft(parts: Parts, event: RaftEvent, now: number): void {
 
 /** Proposes the pending entries of the request handler. */
 export function propose(parts: Parts, now: number): void {
-  const { raft, requests: handler, figures, duties } = parts;
+  const { raft, requests: handler, counters, duties } = parts;
   const { proposals } = handler;
   if (parts.applier.store.awaitsEpoch) proposeEpochFirst(parts);
   const { bodies } = proposals;
-  figures.proposed += bodies.length;
+  counters.proposed += bodies.length;
   parts.work.step = 0;
   const effects = raft.step({ type: 'propose', bodies }, now);
   const appended = effects.find((effect) => effect.type === 'append-log');
@@ -78,10 +78,10 @@ function proposeEpochFirst({ requests: { proposals }, ports }: Parts): void {
 
 /** Ends the measurement of the commit time if the entry is committed. */
 function measureCommit(parts: Parts, { index, at }: TimedEntry, now: number): void {
-  const { raft, figures } = parts;
+  const { raft, counters } = parts;
   if (raft.commitIndex < index) return;
-  figures.commits += 1;
-  figures.commitMs += now - at;
+  counters.commits += 1;
+  counters.commitMs += now - at;
   parts.timedEntry = null;
 }
 
@@ -155,9 +155,9 @@ function roleChanged(
   leader: NodeId | null,
   now: number,
 ): void {
-  const { requests: handler, figures, health } = parts;
-  if (role === 'candidate') figures.elections++;
-  if (leader !== health.contact.leader) figures.leaderChanges++;
+  const { requests: handler, counters, health } = parts;
+  if (role === 'candidate') counters.elections++;
+  if (leader !== health.contact.leader) counters.leaderChanges++;
   if (followLeader(health.contact, parts.config.nodeId, { leader, term }, now)) {
     handler.leaderChanged();
   }
@@ -284,10 +284,10 @@ export function applyEntry(
 }
 
 /** Writes the next lines of this node's snapshot. */
-export function writeSnapshot({ applier, figures, ports }: Parts, now: number): void {
+export function writeSnapshot({ applier, counters, ports }: Parts, now: number): void {
   const failure = applier.writeSlice(now);
   if (failure === null) return;
-  figures.snapshotsFailed++;
+  counters.snapshotsFailed++;
   ports.report({ type: 'snapshot-failed', ...failure });
 }
 
@@ -304,11 +304,11 @@ function fail(parts: Parts, failure: Failure, now: number): void {
 }
 
 function snapshotSaved(parts: Parts, snapshot: SnapshotMeta, now: number): void {
-  const { applier, figures, storage, stateCheck } = parts;
-  figures.snapshotsSaved++;
+  const { applier, counters, storage, stateCheck } = parts;
+  counters.snapshotsSaved++;
   if (storage.snapshotHash !== null) stateCheck.saved(storage.snapshotHash);
   releaseLog(parts, snapshot, now);
-  figures.snapshotMs = applier.snapshotEnded(now);
+  counters.snapshotMs = applier.snapshotEnded(now);
   reportSnapshot(parts, snapshot, 'saved');
 }
 
@@ -339,9 +339,9 @@ function releasableIndex(parts: Parts, { index, size }: SnapshotMeta): LogIndex 
 }
 
 function snapshotInstalled(parts: Parts, snapshot: SnapshotMeta, now: number): void {
-  const { incoming, figures, applier, storage, stateCheck } = parts;
+  const { incoming, counters, applier, storage, stateCheck } = parts;
   if (!canRead(parts, incoming.formatLevel, now)) return;
-  figures.snapshotsInstalled++;
+  counters.snapshotsInstalled++;
   parts.earlySnapshot = null;
   applier.install(snapshot, incoming);
   if (storage.snapshotHash !== null) stateCheck.installed(storage.snapshotHash);

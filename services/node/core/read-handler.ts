@@ -52,7 +52,7 @@ type Answering = Pick<RequestContext, 'store' | 'duties' | 'caughtUp'>;
 export class ReadHandler {
   readonly #config: ReplicaConfig;
   readonly #ports: Ports;
-  readonly #figures: ReplicaCounters;
+  readonly #counters: ReplicaCounters;
   readonly #replies: Replies;
   readonly #rules: NodeRules;
   /** Counts all pending reads, in total and for each connection. */
@@ -69,14 +69,14 @@ export class ReadHandler {
   constructor(
     config: ReplicaConfig,
     ports: Ports,
-    figures: ReplicaCounters,
+    counters: ReplicaCounters,
     replies: Replies,
     rules: NodeRules,
   ) {
     this.#config = config;
     this.#unitsMax = clientUnitsOf(config);
     this.#ports = ports;
-    this.#figures = figures;
+    this.#counters = counters;
     this.#replies = replies;
     this.#rules = rules;
     this.#reads = new Reads(rules, this.shares);
@@ -450,8 +450,8 @@ export class ReadHandler {
   }
 
   #count({ linearizable }: WaitingRead): void {
-    if (linearizable) this.#figures.readsServed++;
-    else this.#figures.staleReadsServed++;
+    if (linearizable) this.#counters.readsServed++;
+    else this.#counters.staleReadsServed++;
   }
 
   /** Sends the next parts of long answers, if they are due. */

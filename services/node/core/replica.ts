@@ -99,14 +99,14 @@ export class Replica {
 
   /** Processes one event completely, and calls the ports meanwhile. `now`: a monotonic clock, ms. */
   handle(event: ReplicaEvent, now: number): void {
-    const { storage, work, figures, health } = this.#parts;
+    const { storage, work, counters, health } = this.#parts;
     this.#now = now;
     beginEvent(work);
-    const news = storage.tick(now);
+    const events = storage.tick(now);
     countAs(work, 'restored');
     // All entries that this event appends are written to disk in one write.
     storage.cork();
-    for (const done of news) stored(this.#parts, done, now);
+    for (const done of events) stored(this.#parts, done, now);
     if (health.failure === null || HEARD_AFTER_FAILURE.has(event.type)) this.#dispatch(event);
     if (this.#backlog.size > 0) this.#workOffBacklog();
     countAs(work, 'received');
@@ -114,7 +114,7 @@ export class Replica {
     else this.#continueStaleRanges();
     this.#endEvent();
     storage.uncork();
-    figures.workOfEventMax = Math.max(figures.workOfEventMax, totalOf(work.done));
+    counters.workOfEventMax = Math.max(counters.workOfEventMax, totalOf(work.done));
   }
 
   /** When the next `tick` is due, ms. At or before now if work is pending. */
@@ -156,8 +156,8 @@ export class Replica {
   }
 
   /** Counters since the start. */
-  get figures(): ReplicaCounters {
-    return this.#parts.figures;
+  get counters(): ReplicaCounters {
+    return this.#parts.counters;
   }
 
   /** The work that the last event did. */
@@ -228,8 +228,8 @@ export class Replica {
         return;
       case 'disk':
         for (const completion of event.completions) {
-          const news = storage.complete(completion, this.#now);
-          for (const done of news) stored(this.#parts, done, this.#now);
+          const events = storage.complete(completion, this.#now);
+          for (const done of events) stored(this.#parts, done, this.#now);
         }
         return;
       case 'peer':
@@ -427,7 +427,7 @@ export class Replica {
 
   /** Applies committed entries, up to the limits for one event. */
   #applyCommitted(): void {
-    const { raft, storage, applier, requests: handler, figures, duties } = this.#parts;
+    const { raft, storage, applier, requests: handler, counters, duties } = this.#parts;
     const { store } = applier;
     const applied = store.appliedIndex;
     const known = this.#rules.applies(raft.commitIndex, raft.lastIndex);
@@ -450,7 +450,7 @@ export class Replica {
       unitsLeft -= store.workDone - before + unitsOf(bytesOf(entry));
       if (unitsLeft <= 0 || store.isUnderway) break;
     }
-    figures.applied += store.appliedIndex - applied;
+    counters.applied += store.appliedIndex - applied;
   }
 
   /** Sends one ReadIndex request for all reads that arrived, and one for this node's own check of its leader. */

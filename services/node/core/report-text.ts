@@ -10,7 +10,7 @@ export function describeReport(report: Report): ReportDescription {
     case 'role':
       return {
         kind: 'role',
-        text: roleWords(report),
+        text: describeRole(report),
         role: { role: report.role, term: report.term, leader: report.leader ?? 0 },
       };
     case 'decision':
@@ -61,18 +61,18 @@ export function describeReport(report: Report): ReportDescription {
     case 'state-agrees':
       return { kind: 'snapshot', text: 'its data no longer differs from that of other nodes' };
     case 'entries-lost':
-      return { kind: 'failed', text: lossWords(report) };
+      return { kind: 'failed', text: describeLoss(report) };
   }
 }
 
-export function lossWords({ last, confirmed }: Report & { type: 'entries-lost' }): string {
+export function describeLoss({ last, confirmed }: Report & { type: 'entries-lost' }): string {
   return (
     `its disk lost the entries ${last + 1} to ${confirmed}, which were safely on it: an older ` +
     'copy of the directory was restored, or the drive confirmed what it never wrote'
   );
 }
 
-function roleWords({ role, term, leader }: Report & { type: 'role' }): string {
+function describeRole({ role, term, leader }: Report & { type: 'role' }): string {
   const what = `is ${role} in term ${term}`;
   if (role === 'leader') return what;
   return leader === null ? `${what}, and knows no leader` : `${what}, led by #${leader}`;

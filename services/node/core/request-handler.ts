@@ -22,7 +22,7 @@ import { admitWrite } from './admission.js';
 import { auditUnknown, auditWrite } from './audit.js';
 import type { Burst } from './backlog.js';
 import type { ConnectionId, Ports, Report } from './ports.js';
-import { forward, type ForwardParts } from './forward.js';
+import { forward, type ForwardDependencies } from './forward.js';
 import { LoginUses, USE_REPORT } from './login-uses.js';
 import { PasswordChecks } from './password-checks.js';
 import { PostponedWrites } from './postponed-writes.js';
@@ -55,7 +55,7 @@ export class RequestHandler {
   readonly #config: ReplicaConfig;
   readonly #rules: NodeRules;
   readonly #ports: Ports;
-  readonly #figures: ReplicaCounters;
+  readonly #counters: ReplicaCounters;
   readonly proposals = noProposals();
   readonly reads: ReadHandler;
   readonly replies: Replies;
@@ -63,18 +63,18 @@ export class RequestHandler {
   readonly logins: LoginUses;
   readonly #failedWrites: RequestLog<Extract<Report, { readonly type: 'request' }>>;
   readonly #forwarding: Forwarding<Origin>;
-  readonly #forwardParts: ForwardParts;
+  readonly #forwardDependencies: ForwardDependencies;
   readonly #sessionRequests: SessionRequests;
   readonly #postponed = new PostponedWrites();
   #expireAt = Infinity;
 
-  constructor(config: ReplicaConfig, ports: Ports, figures: ReplicaCounters) {
+  constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters) {
     this.#config = config;
     this.#rules = config.rules?.node ?? NODE_RULES;
     this.#ports = ports;
-    this.#figures = figures;
+    this.#counters = counters;
     this.replies = new Replies(config.nodeId, ports);
-    this.reads = new ReadHandler(config, ports, figures, this.replies, this.#rules);
+    this.reads = new ReadHandler(config, ports, counters, this.replies, this.#rules);
     this.logins = new LoginUses(config.leader, ports, () => this.reads.watches.tokens());
     this.passwords = new PasswordChecks({
       ports,
@@ -96,7 +96,12 @@ export class RequestHandler {
       noteRefused: (origin, code) => this.#noteFailed(origin, 'refused', code),
     });
     this.#forwarding = new Forwarding((config.seed >>> 0) * IDS_PER_INCARNATION + 1);
-    this.#forwardParts = { config, ports, replies: this.replies, forwarding: this.#forwarding };
+    this.#forwardDependencies = {
+      config,
+      ports,
+      replies: this.replies,
+      forwarding: this.#forwarding,
+    };
   }
 
   get waiting(): number {
@@ -163,8 +168,8 @@ export class RequestHandler {
       this.reads.watch(connection, request, now);
     } else if (context.role === 'leader') {
       this.#write({ connection, id, session, sequence }, request, context, now);
-    } else if (forward(this.#forwardParts, connection, request, context.leader, now)) {
-      this.#figures.forwarded++;
+    } else if (forward(this.#forwardDependencies, connection, request, context.leader, now)) {
+      this.#counters.forwarded++;
     }
   }
 
@@ -200,7 +205,7 @@ export class RequestHandler {
 
   /** The same for a command. One whose text does not read back is dropped. */
   proposeCommand(command: Command): void {
-    const body = commandBody(command, this.#ports, this.#figures);
+    const body = commandBody(command, this.#ports, this.#counters);
     if ('kind' in body) this.propose(body);
   }
 
@@ -440,7 +445,7 @@ export class RequestHandler {
   ): void {
     // Without `...`, for speed: in V8 each copy made with it has its own hidden class, which slows down property access.
     const proposed = { connection, id, session, sequence, command, address };
-    const body = commandBody(command, this.#ports, this.#figures);
+    const body = commandBody(command, this.#ports, this.#counters);
     if ('kind' in body) addProposal(this.proposals, body, proposed);
     else this.replies.refused(proposed, body);
   }

@@ -53,7 +53,7 @@ function handOver(parts: Parts, majority: readonly NodeId[], now: number): void 
 
 /** Performs the periodic duties of a leader. */
 function lead(parts: Parts, config: ReplicaConfig, duties: LeaderDuties, now: number): void {
-  const { raft, applier, members, requests: handler, storage, health, figures } = parts;
+  const { raft, applier, members, requests: handler, storage, health, counters } = parts;
   const { store } = applier;
   const { revision, compactedRevision, historyBytes: bytes, memory, quota } = store;
   const own = memberCommands(members, config, raft.membership, store);
@@ -73,8 +73,8 @@ function lead(parts: Parts, config: ReplicaConfig, duties: LeaderDuties, now: nu
   storage.keepSnapshots(raft.snapshotsInUse());
   for (const command of [...own, ...commands]) {
     handler.proposeCommand(command);
-    if (command.kind === 'expire-session') figures.sessionsExpired += 1;
-    if (command.kind === 'expire-lease') figures.leasesExpired += 1;
+    if (command.kind === 'expire-session') counters.sessionsExpired += 1;
+    if (command.kind === 'expire-lease') counters.leasesExpired += 1;
   }
   if (marker) handler.propose({ kind: 'snapshot' });
   if (health.isDiskStalled) stepRaft(parts, { type: 'disk-stalled' }, now);

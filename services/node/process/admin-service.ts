@@ -31,7 +31,7 @@ import { changeMember, ChangeFailed, memberList } from './member-changes.js';
 import type { Peers } from './peers.js';
 import type { Operators } from './operators.js';
 
-export interface AdminParts {
+export interface AdminDependencies {
   readonly config: NodeConfig;
   readonly replica: Replica;
   readonly handle: (event: ReplicaEvent) => void;
@@ -53,30 +53,30 @@ const ACTS: Readonly<Partial<Record<MemberChangeType, string>>> = {
   [MemberChangeType.MEMBER_CHANGE_TYPE_UPDATE]: 'update member',
 };
 
-export function adminService(parts: AdminParts): AdminServer {
-  const { operators } = parts;
+export function adminService(dependencies: AdminDependencies): AdminServer {
+  const { operators } = dependencies;
   return {
-    hashKeys: hashKeysHandler(parts),
+    hashKeys: hashKeysHandler(dependencies),
     cluster: (_call, callback) => {
-      callback(null, clusterResponse(parts));
+      callback(null, clusterResponse(dependencies));
     },
     transferLeadership: (call, callback) => {
       const { to } = call.request;
-      const refusal = operators.checkRights(call, TRANSFER) ?? checkTransferee(parts, to);
+      const refusal = operators.checkRights(call, TRANSFER) ?? checkTransferee(dependencies, to);
       if (refusal !== null) callback(refusal);
       else {
         const transfer = (timeoutMs: number): void =>
-          handOver(parts, to, timeoutMs, (error, response) => {
+          handOver(dependencies, to, timeoutMs, (error, response) => {
             if (response) operators.done(call, TRANSFER, `to node ${response.leader}`);
             callback(error, response);
           });
-        atLeader(parts, call, callback, transfer, (client, ...others) =>
+        atLeader(dependencies, call, callback, transfer, (client, ...others) =>
           client.transferLeadership({ to }, ...others),
         );
       }
     },
     listMembers: (_call, callback) => {
-      callback(null, memberList(parts));
+      callback(null, memberList(dependencies));
     },
     changeMember: (call, callback) => {
       const act = ACTS[call.request.type] ?? 'change member';
@@ -86,7 +86,7 @@ export function adminService(parts: AdminParts): AdminServer {
         return;
       }
       const change = (timeoutMs: number): void => {
-        changeMember(parts, call.request, timeoutMs)
+        changeMember(dependencies, call.request, timeoutMs)
           .then(
             (members) => {
               operators.done(call, act, `node ${call.request.id}`);
@@ -99,15 +99,15 @@ export function adminService(parts: AdminParts): AdminServer {
           )
           .catch((error: unknown) => callback(internalError(act, error)));
       };
-      atLeader(parts, call, callback, change, (client, ...others) =>
+      atLeader(dependencies, call, callback, change, (client, ...others) =>
         client.changeMember(call.request, ...others),
       );
     },
   };
 }
 
-function hashKeysHandler(parts: AdminParts): AdminServer['hashKeys'] {
-  const { config, replica, operators, identity } = parts;
+function hashKeysHandler(dependencies: AdminDependencies): AdminServer['hashKeys'] {
+  const { config, replica, operators, identity } = dependencies;
   const hasher = new KeysHasher(replica);
   return (call, callback) => {
     const { node, revision } = call.request;
@@ -130,7 +130,7 @@ function hashKeysHandler(parts: AdminParts): AdminServer['hashKeys'] {
 
 /** Does the work if this node leads. Otherwise sends the request to the leader, once. */
 function atLeader<Request, Response>(
-  { replica, identity }: AdminParts,
+  { replica, identity }: AdminDependencies,
   call: ServerUnaryCall<Request, Response>,
   callback: sendUnaryData<Response>,
   work: (timeoutMs: number) => void,
@@ -152,11 +152,11 @@ function clientAddress(replica: Replica, node: NodeId): string {
   return address === null ? '' : endpointText(address.host, address.port);
 }
 
-function clusterResponse(parts: AdminParts): ClusterResponse {
-  const { clusterId, name, nodeId: self } = parts.config;
-  const heard = allMembers(parts.replica.raft.membership).map((id) => {
-    const view = id === self ? ownView(parts) : peerView(parts, id);
-    return { ...view, address: clientAddress(parts.replica, id) };
+function clusterResponse(dependencies: AdminDependencies): ClusterResponse {
+  const { clusterId, name, nodeId: self } = dependencies.config;
+  const heard = allMembers(dependencies.replica.raft.membership).map((id) => {
+    const view = id === self ? ownView(dependencies) : peerView(dependencies, id);
+    return { ...view, address: clientAddress(dependencies.replica, id) };
   });
   return {
     ...evaluateHealth(heard),
@@ -169,8 +169,8 @@ function clusterResponse(parts: AdminParts): ClusterResponse {
 
 type View = Omit<ReportedNode, 'address'>;
 
-function ownView({ replica, peers }: AdminParts): View {
-  const { readsServed, staleReadsServed, proposed } = replica.figures;
+function ownView({ replica, peers }: AdminDependencies): View {
+  const { readsServed, staleReadsServed, proposed } = replica.counters;
   const counts = { reads: readsServed + staleReadsServed, writes: proposed };
   return {
     state: peers.withProblems(replica.state()),
@@ -184,7 +184,7 @@ function ownView({ replica, peers }: AdminParts): View {
  * The state of a peer as this node knows it. Every node knows the leader, but only the leader knows the progress of the
  * others. A connected peer is assumed to follow the same leader.
  */
-function peerView({ config, replica, peers }: AdminParts, id: number): View {
+function peerView({ config, replica, peers }: AdminDependencies, id: number): View {
   const { raft, store } = replica;
   const state = unheardState(id, store.memberOf(id)?.name ?? '');
   const refusal = peers.checkPeer(id);
@@ -211,15 +211,20 @@ function isLearner({ raft }: Replica, id: number): boolean {
 }
 
 /** Why node `to` can't become leader; null if it can. */
-function checkTransferee({ replica }: AdminParts, to: number): UnaryError | null {
+function checkTransferee({ replica }: AdminDependencies, to: number): UnaryError | null {
   const voters = replica.raft.membership.voters.map(Number);
   if (to === 0 || voters.includes(to)) return null;
   const message = `node ${to} is not a voter; the voters are ${voters.join(', ')}`;
   return unaryError({ code: 'invalid', outcome: 'refused', message });
 }
 
-function handOver(parts: AdminParts, to: number, timeoutMs: number, callback: Answer): void {
-  const { config, replica, transfers } = parts;
+function handOver(
+  dependencies: AdminDependencies,
+  to: number,
+  timeoutMs: number,
+  callback: Answer,
+): void {
+  const { config, replica, transfers } = dependencies;
   const previous = config.nodeId;
   if (to === previous) {
     callback(null, { leader: to, previous, term: replica.raft.term, tookMs: 0 });

@@ -19,14 +19,14 @@ export class LogDeduplicator {
   readonly #heard = new Map<string, RepeatCount>();
 
   /** Returns the text to log, or null to leave it out. `now`: ms. */
-  tell(words: string, now: number): string | null {
-    const heard = this.#heard.get(words);
+  tell(text: string, now: number): string | null {
+    const heard = this.#heard.get(text);
     if (heard === undefined || (heard.omitted === 0 && now - heard.loggedAt >= QUIET_MS)) {
-      this.#heard.delete(words);
-      this.#heard.set(words, { times: 1, omitted: 0, loggedAt: now });
+      this.#heard.delete(text);
+      this.#heard.set(text, { times: 1, omitted: 0, loggedAt: now });
       const [oldest = ''] = this.#heard.keys();
       if (this.#heard.size > KEPT) this.#heard.delete(oldest);
-      return words;
+      return text;
     }
     heard.times += 1;
     const isDue = heard.times <= LOGGED_EACH || now - heard.loggedAt >= QUIET_MS;
@@ -38,6 +38,6 @@ export class LogDeduplicator {
       heard.omitted === 0 ? '' : ` (and ${heard.omitted} times since the last such line)`;
     heard.omitted = 0;
     heard.loggedAt = now;
-    return words + more;
+    return text + more;
   }
 }

@@ -19,7 +19,7 @@ import type { ReplicaEvent } from '../core/ports.js';
 import type { Replica } from '../core/replica.js';
 import type { Peers } from './peers.js';
 
-export interface ChangeParts {
+export interface ChangeDependencies {
   readonly config: { readonly clusterId: string; readonly heartbeatMs: number };
   readonly replica: Replica;
   readonly peers: Pick<Peers, 'connectedTo'>;
@@ -39,7 +39,7 @@ const HEARTBEATS = 5;
 const ANSWERS_MS_MIN = 500;
 
 /** The members as this node knows them. */
-export function memberList({ config, replica }: ChangeParts): MemberList {
+export function memberList({ config, replica }: ChangeDependencies): MemberList {
   const { raft, store, firstVoters } = replica;
   const matches = new Map(raft.progress().map(({ node, matchIndex }) => [node, matchIndex]));
   return {
@@ -58,11 +58,11 @@ export function memberList({ config, replica }: ChangeParts): MemberList {
 
 /** Makes the change, and waits until it is committed. This node must lead. Rejects with a `ChangeFailed`. */
 export async function changeMember(
-  parts: ChangeParts,
+  dependencies: ChangeDependencies,
   asked: MemberChange,
   timeoutMs: number,
 ): Promise<MemberList> {
-  const { replica, handle } = parts;
+  const { replica, handle } = dependencies;
   const { type, id, address } = asked;
   const name = type === MemberChangeType.MEMBER_CHANGE_TYPE_ADD ? (asked.name ?? '') : '';
   if (name !== '' && nodeName.parse(name) === null)
@@ -77,7 +77,7 @@ export async function changeMember(
     const reason = replica.raft.changeBlockedReason(change);
     const isLeaderChanging = !replica.caughtUp || replica.raft.transferTarget !== null;
     if (reason !== null) throw notDone(isLeaderChanging ? 'leader-changed' : 'not-changed', reason);
-    const problem = problemOf(parts, change);
+    const problem = problemOf(dependencies, change);
     if (problem !== null) throw refused(problem);
   }
   const { term, membership } = replica.raft;
@@ -95,7 +95,7 @@ export async function changeMember(
     if (replica.raft.term !== term || performance.now() >= end) throw unknown();
     await sleep(LOOK_MS);
   }
-  return memberList(parts);
+  return memberList(dependencies);
 }
 
 /** Null: the change concerns only the address. */
@@ -118,7 +118,7 @@ function changeOf({ type, id }: MemberChange): MembershipChange | null {
 
 /** Why the change is not possible, or would stop the writes; null if it is fine. */
 function problemOf(
-  { replica, config, peers }: ChangeParts,
+  { replica, config, peers }: ChangeDependencies,
   change: MembershipChange,
 ): string | null {
   const { raft } = replica;

@@ -106,8 +106,8 @@ function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
 
 function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
   const { replica } = node;
-  const { figures } = replica;
-  const counters = [
+  const { counters } = replica;
+  const exported = [
     ['relevo_elections_total', 'Elections in which this node was a candidate.', 'elections'],
     [
       'relevo_leader_changes_total',
@@ -135,16 +135,17 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
       'commandsRefused',
     ],
   ] as const;
-  for (const [name, help, figure] of counters) metrics.counter(name, help, () => figures[figure]);
+  for (const [name, help, counter] of exported)
+    metrics.counter(name, help, () => counters[counter]);
   metrics.counter(
     'relevo_commit_seconds_total',
     "Total time of the measured entries from the leader's log to the disks of a majority.",
-    () => figures.commitMs / 1_000,
+    () => counters.commitMs / 1_000,
   );
   metrics.gauge(
     'relevo_event_work_max',
     'The most work that one event did, in units: keys touched, and bytes by 256.',
-    () => figures.workOfEventMax,
+    () => counters.workOfEventMax,
   );
   metrics.gauge('relevo_revision', "The state's revision.", () => replica.store.revision);
   metrics.gauge('relevo_data_bytes', 'Memory that the data takes, approximately.', () => {
@@ -177,7 +178,7 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
 
 /** How large the state is. All of it is in memory. */
 function addSizeMetrics(metrics: Metrics, { replica }: RunningNode): void {
-  const { figures } = replica;
+  const { counters } = replica;
   metrics.gauge('relevo_keys', 'Current keys.', () => replica.store.keyCount);
   metrics.gauge(
     'relevo_history_bytes',
@@ -190,7 +191,7 @@ function addSizeMetrics(metrics: Metrics, { replica }: RunningNode): void {
     return replica.raft.snapshot?.size ?? 0;
   });
   metrics.gauge('relevo_snapshot_seconds', 'How long writing the newest snapshot took.', () => {
-    return figures.snapshotMs / 1_000;
+    return counters.snapshotMs / 1_000;
   });
 }
 

@@ -9,7 +9,7 @@ import { UpdateThrottle } from '../../../runtime/lifecycle/index.js';
 import type { NodeReport, ObserveRequest } from '../../../proto/generated/relevo/v1/observe.js';
 import type {
   FeedLine,
-  FiguresStatus,
+  CountersStatus,
   Sendings,
 } from '../../../proto/generated/relevo/v1/status.js';
 import type { PeerMessage, Report } from '../core/ports.js';
@@ -19,14 +19,14 @@ import type { Peers } from './peers.js';
 import { rootProblem } from './operators.js';
 import type { FaultInjector, NodeDisk } from './environment.js';
 
-type Call = ServerWritableStream<ObserveRequest, NodeReport>;
+type ObserveCall = ServerWritableStream<ObserveRequest, NodeReport>;
 
 const REPORT_EVERY_MS = 100;
 /** The report interval while nothing changes. */
 const STILL_EVERY_MS = 1_000;
 const CELLS = 60;
 const CELLS_MAX = 500;
-const NO_FIGURES: FiguresStatus = {
+const NO_COUNTERS: CountersStatus = {
   syncs: 0,
   syncMs: 0,
   elections: 0,
@@ -48,7 +48,7 @@ export interface Observed {
 }
 
 interface Watcher {
-  readonly call: Call;
+  readonly call: ObserveCall;
   readonly cells: number;
   /** The number of feed lines that this watcher has got. */
   told: number;
@@ -73,7 +73,7 @@ export class Observation {
   /** The syncs of the log until the last report. */
   #syncs = 0;
   #syncMs = 0;
-  #figures = NO_FIGURES;
+  #counters = NO_COUNTERS;
 
   /** `observed` is called when there is a stream. Reports may come earlier, while the replica is created. */
   constructor(node: number, observed: () => Observed) {
@@ -86,8 +86,8 @@ export class Observation {
     if (report.type === 'role') this.hurry();
   }
 
-  say(words: ReportDescription): void {
-    this.#lines.push({ atMs: performance.now(), node: this.#node, ...words });
+  say(description: ReportDescription): void {
+    this.#lines.push({ atMs: performance.now(), node: this.#node, ...description });
     this.#said += 1;
     if (this.#lines.length > LINES_KEPT) this.#lines.shift();
   }
@@ -103,7 +103,7 @@ export class Observation {
     }
   }
 
-  add(call: Call): void {
+  add(call: ObserveCall): void {
     const { logCells } = call.request;
     const cells = Math.min(logCells === 0 ? CELLS : logCells, CELLS_MAX);
     const watcher: Watcher = {
@@ -150,7 +150,7 @@ export class Observation {
   }
 
   #look(): void {
-    this.#figures = this.#takeFigures();
+    this.#counters = this.#takeCounters();
     for (const watcher of this.watchers) if (!watcher.isFull) this.#tell(watcher);
   }
 
@@ -181,13 +181,13 @@ export class Observation {
       faults: [...(faultInjector?.ailments() ?? [])],
       cutTo: [...(faultInjector?.cuts() ?? [])],
       connected: replica.raft.membership.voters.filter((node) => peers.connectedTo(node)),
-      figures: this.#figures,
+      counters: this.#counters,
     });
   }
 
-  #takeFigures(): FiguresStatus {
+  #takeCounters(): CountersStatus {
     const { replica, disk } = this.#observed();
-    const { elections, readsServed, staleReadsServed, commits, commitMs } = replica.figures;
+    const { elections, readsServed, staleReadsServed, commits, commitMs } = replica.counters;
     const { count, sumMs } = disk.syncs;
     const syncs = count - this.#syncs;
     const syncMs = syncs === 0 ? 0 : (sumMs - this.#syncMs) / syncs;

@@ -9,7 +9,7 @@ import type { Operators } from './operators.js';
 import { WATCHERS_MAX, type Observation } from './observation.js';
 import type { FaultInjector } from './environment.js';
 
-export interface ObserverParts {
+export interface ObserverDependencies {
   readonly operators: Operators;
   readonly dataDirectory: string;
   readonly observation: Observation;
@@ -22,8 +22,8 @@ interface Refusal {
   readonly details: string;
 }
 
-export function observerService(parts: ObserverParts): ObserverServer {
-  const { dataDirectory, observation, faultInjector, operators } = parts;
+export function observerService(dependencies: ObserverDependencies): ObserverServer {
+  const { dataDirectory, observation, faultInjector, operators } = dependencies;
   return {
     observe: (call) => {
       const refusal = operators.checkRights(call, 'observe');

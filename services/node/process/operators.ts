@@ -11,7 +11,7 @@ import type { Replica } from '../core/replica.js';
 import { userOf } from '../core/users.js';
 
 type Rights = Pick<Replica, 'store' | 'raft' | 'caughtUp'>;
-type Call = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
+type OperatorCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
 
 const LOGIN_LOOKS = 50;
 const LOGIN_LOOK_MS = 20;
@@ -34,7 +34,7 @@ export class Operators {
   }
 
   /** Why the caller may not do this, or null. `act`: what it wants, in a few words. */
-  checkRights(call: Call, act: string): UnaryError | null {
+  checkRights(call: OperatorCall, act: string): UnaryError | null {
     const { token } = callerOf(call);
     if (token !== undefined) this.#handle({ type: 'login-used', token });
     const refusal = rootProblem(this.#replica, call);
@@ -44,7 +44,7 @@ export class Operators {
   }
 
   /** A follower may apply a login after the client has got its token. Waits about a second for a token that is unknown. */
-  async awaitLogin(call: Call): Promise<void> {
+  async awaitLogin(call: OperatorCall): Promise<void> {
     for (let look = 0; look < LOGIN_LOOKS; look++) {
       const code = rootProblem(this.#replica, call)?.metadata.get(CODE_TRAILER)[0];
       if (code !== 'login-expired') return;
@@ -52,11 +52,11 @@ export class Operators {
     }
   }
 
-  done(call: Call, act: string, subject: string): void {
+  done(call: OperatorCall, act: string, subject: string): void {
     this.#record(call, act, subject, undefined);
   }
 
-  #record(call: Call, act: string, subject: string, refusal: string | undefined): void {
+  #record(call: OperatorCall, act: string, subject: string, refusal: string | undefined): void {
     const caller = callerOf(call);
     const user = userOf(caller, this.#replica.store.auth, protobufPayloads);
     this.#audit?.({ act, subject, user, address: caller.address, refusal });
@@ -64,7 +64,7 @@ export class Operators {
 }
 
 /** Why the caller may not do this, or null. */
-export function rootProblem(replica: Rights, call: Call): UnaryError | null {
+export function rootProblem(replica: Rights, call: OperatorCall): UnaryError | null {
   const { raft, caughtUp } = replica;
   const { auth } = replica.store;
   if (!auth.enabled) return null;

@@ -1,7 +1,7 @@
 /** Writes the reports of a replica to the log. */
 import { loggedRequestId } from '../../../core/call/request-log.js';
 import type { Report } from '../core/ports.js';
-import { lossWords, named, type Names } from '../core/report-text.js';
+import { describeLoss, named, type Names } from '../core/report-text.js';
 import { requestErrors } from '../../../runtime/rpc/request-errors.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
@@ -97,7 +97,7 @@ function logFailure(report: FailureReport, log: Log, tell: (text: string) => str
       return;
     case 'entries-lost':
       log('warn', 'entries lost', {
-        message: lossWords(report),
+        message: describeLoss(report),
         remedy:
           'The leader sends them again, and until then this node votes only for nodes that have them. Check the drive, ' +
           'and never start a node from a copy of its directory.',

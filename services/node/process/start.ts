@@ -27,7 +27,7 @@ import {
   type DiskCompletion,
   type Refusal,
 } from '../../../core/storage/index.js';
-import { adminService, type AdminParts } from './admin-service.js';
+import { adminService, type AdminDependencies } from './admin-service.js';
 import { detachLog } from './detach-log.js';
 import { findCluster, isElsewhere } from './find-cluster.js';
 import { grpcServers, type GrpcServers, type Identities } from './grpc-servers.js';
@@ -184,7 +184,7 @@ function withKeysFile(replica: Replica, keysFile: KeysFile): StateMachine<Replic
   };
 }
 
-function runningNode(running: NodeParts): RunningNode {
+function runningNode(running: NodeDependencies): RunningNode {
   const { replica, disk, keysFile, clients, peers, eventLoop } = running;
   return {
     replica,
@@ -204,7 +204,7 @@ function endOnFailure(report: Report, fatal: StartOptions['fatal']): void {
   if (report.type === 'unreadable-entry') fatal(new StartRefused(report.message));
 }
 
-interface ShownNode extends Omit<AdminParts, 'operators' | 'identity'> {
+interface ShownNode extends Omit<AdminDependencies, 'operators' | 'identity'> {
   readonly observation: Observation;
   /** Null if this process allows no fault injection. */
   readonly faultInjector: FaultInjector | null;
@@ -284,7 +284,7 @@ async function listen(config: NodeConfig, servers: GrpcServers): Promise<void> {
   await servers.clients.listen(host, port).catch(failed('PORT', port));
 }
 
-interface NodeParts {
+interface NodeDependencies {
   readonly replica: Replica;
   readonly disk: NodeDisk;
   readonly keysFile: KeysFile;
@@ -299,7 +299,7 @@ interface NodeParts {
   readonly passwords: PasswordThreads;
 }
 
-async function stopNode(node: NodeParts): Promise<void> {
+async function stopNode(node: NodeDependencies): Promise<void> {
   const { replica, eventLoop, servers } = node;
   eventLoop.handle({ type: 'stop' });
   const deadline = performance.now() + STOP_MS_MAX;

@@ -117,10 +117,10 @@ export function tooLarge({ id, payload, position }: Request, config: RouterConfi
   const valueBytes = valueBytesOf(payload) ?? 0;
   const bytes = payload.length + (position?.length ?? 0);
   if (valueBytes > config.valueBytesMax) {
-    const words =
+    const text =
       `the value has ${valueBytes} bytes, more than MAX_VALUE_BYTES ` +
       `${config.valueBytesMax}; store it in parts, under several keys`;
-    return failure(id, Outcome.refused, 'too-large', words);
+    return failure(id, Outcome.refused, 'too-large', text);
   }
   const text =
     `the request has ${bytes} bytes, more than MAX_REQUEST_BYTES ` +

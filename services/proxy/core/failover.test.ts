@@ -45,7 +45,7 @@ describe('failover', () => {
     const old = bench.takeSent(1);
     missLeader(bench);
     bench.passHeard(900, [1]);
-    expect(bench.figures(1).inFlight).toBe(2);
+    expect(bench.counters(1).inFlight).toBe(2);
     bench.state(3, { role: NodeRole.leader, term: 2, leader: 3 });
     const resent = bench.takeSent(3);
     expect(sequences(resent)).toEqual([1, 2]);

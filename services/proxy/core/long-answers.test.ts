@@ -35,7 +35,7 @@ describe('long answers', () => {
     expect(bench.takeSent(2)).toMatchObject([{ id, kind: RequestKind.grant, credit: 2 }]);
     bench.handle({ type: 'node-replies', node: 2, replies: [message(id, 2, false)] });
     expect(bench.takeAnswers(50)).toMatchObject([{ id: 1, number: 2, more: false }]);
-    expect(bench.figures(2)).toEqual({ reads: 1, writes: 0, inFlight: 0 });
+    expect(bench.counters(2)).toEqual({ reads: 1, writes: 0, inFlight: 0 });
     // There is nothing left to allow or to cancel.
     bench.request(50, { ...read(1), kind: RequestKind.grant, credit: 2 });
     bench.request(50, { ...read(1), kind: RequestKind.cancel });
@@ -109,7 +109,7 @@ describe('long answers', () => {
     expect(bench.takeSent(2)).toMatchObject([{ id, kind: RequestKind.cancel }]);
     const end = reply(id, { outcome: 2, code: 'cancelled' });
     bench.handle({ type: 'node-replies', node: 2, replies: [end] });
-    expect(bench.figures(2).inFlight).toBe(0);
+    expect(bench.counters(2).inFlight).toBe(0);
   });
 
   test('when its time is up, the client gets an error and the node stops', () => {

@@ -31,7 +31,7 @@ function follow(request: Request, bench = trio()) {
       bench.state(id, { role, term, leader: ids[0] ?? 0, incarnation, voters });
     }
   };
-  const holder = () => connected().find(({ id }) => bench.figures(id).inFlight > 0)?.id;
+  const holder = () => connected().find(({ id }) => bench.counters(id).inFlight > 0)?.id;
   const loseHolder = (): number => {
     const node = holder();
     if (node === undefined) throw new Error('the request is at no node');

@@ -8,7 +8,7 @@ import type { RouterRules } from './rules.js';
 import type { RouterConfig, RouterReport, RedispatchReason } from './types.js';
 
 /** What it uses of the router. */
-interface RouterParts {
+interface RouterDependencies {
   readonly config: RouterConfig;
   readonly rules: RouterRules;
   readonly nodePool: NodePool;
@@ -19,10 +19,10 @@ interface RouterParts {
 }
 
 export class Redispatcher {
-  readonly #of: RouterParts;
+  readonly #of: RouterDependencies;
 
-  constructor(parts: RouterParts) {
-    this.#of = parts;
+  constructor(dependencies: RouterDependencies) {
+    this.#of = dependencies;
   }
 
   mayGoAgain(pending: PendingRequest): boolean {

@@ -44,7 +44,7 @@ describe('routing', () => {
       bench.request(50, read(id));
       for (const node of [1, 2, 3]) bench.answerAll(node);
     }
-    expect([1, 2, 3].map((node) => bench.figures(node).reads)).toEqual([0, 150, 150]);
+    expect([1, 2, 3].map((node) => bench.counters(node).reads)).toEqual([0, 150, 150]);
     expect(bench.takeAnswers(50)).toHaveLength(300);
   });
 
@@ -54,7 +54,7 @@ describe('routing', () => {
       const reads = Array.from({ length: 300 }, (_, at) => read(at + 1));
       for (let at = 0; at < 300; at += size) bench.request(50, ...reads.slice(at, at + size));
       for (const node of [1, 2, 3]) bench.answerAll(node);
-      expect([1, 2, 3].map((node) => bench.figures(node).reads)).toEqual([0, 150, 150]);
+      expect([1, 2, 3].map((node) => bench.counters(node).reads)).toEqual([0, 150, 150]);
     }
   });
 
@@ -65,7 +65,7 @@ describe('routing', () => {
       bench.state(2 + (id % 2), { leader: 1 });
       for (const node of [1, 2, 3]) bench.answerAll(node);
     }
-    expect([1, 2, 3].map((node) => bench.figures(node).reads)).toEqual([0, 150, 150]);
+    expect([1, 2, 3].map((node) => bench.counters(node).reads)).toEqual([0, 150, 150]);
   });
 
   test('R49 a node that is lost, silent, unhealthy or leaderless gets no more reads', () => {
@@ -218,6 +218,6 @@ describe('the members change', () => {
     bench.connect(2);
     bench.state(2, { leader: 1 });
     expect(bench.router.view().readers).toEqual([2, 3]);
-    expect(bench.figures(2)).toEqual({ reads: 0, writes: 0, inFlight: 0 });
+    expect(bench.counters(2)).toEqual({ reads: 0, writes: 0, inFlight: 0 });
   });
 });

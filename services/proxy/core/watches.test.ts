@@ -124,7 +124,7 @@ describe('watches', () => {
   test('do not count as unanswered requests once they have begun', () => {
     const bench = trio({ requestsPerConnection: 1 });
     begun(bench);
-    expect(bench.figures(2).inFlight).toBe(0);
+    expect(bench.counters(2).inFlight).toBe(0);
     bench.request(50, watch(2), read(3), read(4));
     expect(bench.takeAnswers(50)).toMatchObject([{ id: 4, code: 'overloaded' }]);
     bench.answerAll(2);

@@ -5,7 +5,7 @@
 import { status } from '@grpc/grpc-js';
 import { RelevoError } from '../../client/index.js';
 import { AdminFailed } from '../../../runtime/rpc/admin.js';
-import { unaryError, type OutcomeWord, type UnaryError } from '../../../runtime/rpc/errors.js';
+import { unaryError, type OutcomeName, type UnaryError } from '../../../runtime/rpc/errors.js';
 import { internalError } from '../../../runtime/rpc/transport/call-boundary.js';
 
 const { FAILED_PRECONDITION, INVALID_ARGUMENT, NOT_FOUND, OUT_OF_RANGE } = status;
@@ -18,7 +18,7 @@ export class EtcdError extends Error {
   constructor(
     readonly code: status,
     text: string,
-    readonly outcome: Exclude<OutcomeWord, 'ok'> = 'refused',
+    readonly outcome: Exclude<OutcomeName, 'ok'> = 'refused',
   ) {
     super(text);
   }

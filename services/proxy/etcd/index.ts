@@ -6,7 +6,7 @@ import {
   LeaseService,
   MaintenanceService,
 } from '../../../proto/generated/etcd/rpc.js';
-import type { EtcdApiParts } from '../backend.js';
+import type { EtcdApiDependencies } from '../backend.js';
 import { authService } from './auth-service.js';
 import { ClusterFacts } from './cluster-facts.js';
 import { clusterService, type Addresses } from './cluster-service.js';
@@ -30,12 +30,12 @@ export const ETCD_SERVICES = [
   'v3electionpb.Election',
 ];
 
-export interface EtcdParts extends EtcdApiParts, Pick<Addresses, 'nodes'> {
+export interface EtcdDependencies extends EtcdApiDependencies, Pick<Addresses, 'nodes'> {
   readonly clusterId: () => string;
 }
 
 /** Returns the services, for `etcdGateway`. */
-export function addEtcdServices(server: Server, parts: EtcdParts): readonly Served[] {
+export function addEtcdServices(server: Server, parts: EtcdDependencies): readonly Served[] {
   const { calls, watches, held, view, clusterId, askLeader } = parts;
   const facts = new ClusterFacts(view, clusterId);
   const words = watchCodec(facts);

@@ -1,6 +1,6 @@
 /** etcdserverpb.Lease. */
 import type { ServerDuplexStream } from '@grpc/grpc-js';
-import { PLAIN_CALL, RelevoError } from '../../client/index.js';
+import { DEFAULT_CALL, RelevoError } from '../../client/index.js';
 import type {
   LeaseGrantRequest,
   LeaseServer,
@@ -39,7 +39,7 @@ export function leaseService(calls: UnaryCalls, facts: ClusterFacts): LeaseServe
     leaseKeepAlive: (call) => {
       answerEach(call, async ({ ID }, signal) => {
         const unary = query({ $case: 'leaseKeepAlive', value: { lease: ID } });
-        const settings = { ...PLAIN_CALL, caller: callerOf(call), signal };
+        const settings = { ...DEFAULT_CALL, caller: callerOf(call), signal };
         // Without a lease, etcd answers with the time 0.
         const found =
           ID < 0 ? null : await calls.ask(unary, 'leaseKeepAlive', settings).catch(nullIfEnded);

@@ -4,7 +4,7 @@
  */
 import { EventEmitter } from 'node:events';
 import { status, type sendUnaryData, type UntypedServiceImplementation } from '@grpc/grpc-js';
-import { OUTCOME_TRAILER, type OutcomeWord } from '../../../runtime/rpc/errors.js';
+import { OUTCOME_TRAILER, type OutcomeName } from '../../../runtime/rpc/errors.js';
 import type { CallEnd } from '../unary-calls.js';
 import { EtcdError } from './errors.js';
 import type { Served } from './gateway.js';
@@ -62,5 +62,5 @@ export function ownApi(services: readonly Served[]): OwnApi {
 
 function errorOf({ code, details = '', metadata }: Parameters<sendUnaryData<unknown>>[0] & object) {
   const [outcome] = metadata?.get(OUTCOME_TRAILER) ?? [];
-  return new EtcdError(code ?? status.UNKNOWN, details, outcome as Exclude<OutcomeWord, 'ok'>);
+  return new EtcdError(code ?? status.UNKNOWN, details, outcome as Exclude<OutcomeName, 'ok'>);
 }

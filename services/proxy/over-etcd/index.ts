@@ -1,7 +1,7 @@
 /** An existing etcd cluster behind the proxy, instead of the nodes of Relevo (docs/over-etcd.md). */
 import type { Server } from '@grpc/grpc-js';
 import { RelevoError } from '../../client/index.js';
-import { ONLY_ETCD, type Backend, type EtcdApiParts } from '../backend.js';
+import { ONLY_ETCD, type Backend, type EtcdApiDependencies } from '../backend.js';
 import type { Served } from '../etcd/gateway.js';
 import { EtcdMembers } from './members.js';
 import { passOnEtcdApi } from './services.js';
@@ -15,7 +15,7 @@ export const NO_SESSIONS = {
 };
 
 export class OverEtcd extends EtcdMembers implements Backend {
-  addEtcdApi(server: Server, parts: EtcdApiParts): readonly Served[] {
-    return passOnEtcdApi(server, this, parts);
+  addEtcdApi(server: Server, dependencies: EtcdApiDependencies): readonly Served[] {
+    return passOnEtcdApi(server, this, dependencies);
   }
 }

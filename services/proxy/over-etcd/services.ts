@@ -27,7 +27,7 @@ import {
 import { callerOf } from '../../../runtime/rpc/login.js';
 import { RelevoError } from '../../client/index.js';
 import { unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
-import type { EtcdApiParts } from '../backend.js';
+import type { EtcdApiDependencies } from '../backend.js';
 import { EtcdError, failureOf as etcdFailureOf } from '../etcd/errors.js';
 import type { Served } from '../etcd/gateway.js';
 import { answerEach } from '../etcd/lease-service.js';
@@ -54,10 +54,10 @@ const SERVICES: readonly ServiceDefinition[] = [
 export function passOnEtcdApi(
   server: Server,
   members: EtcdMembers,
-  parts: EtcdApiParts,
+  dependencies: EtcdApiDependencies,
 ): readonly Served[] {
-  const { calls, watches, held, endpoints, isSecure } = parts;
-  const words = watchCodec(members);
+  const { calls, watches, held, endpoints, isSecure } = dependencies;
+  const codec = watchCodec(members);
   const pass = async (method: string, given: Uint8Array, call: CallEnd): Promise<Uint8Array> => {
     const isLax = callerOf(call).token !== undefined && !members.checksRightsWithinTransactions;
     const { message, way } = readRequest(method, given, isLax);
@@ -81,7 +81,7 @@ export function passOnEtcdApi(
       return forClients(method, response, urls());
     }, failureOf);
   const streams: Readonly<Record<string, unknown>> = {
-    'Watch/Watch': serveWatches(watches, held, words),
+    'Watch/Watch': serveWatches(watches, held, codec),
     'Lease/LeaseKeepAlive': (call: Parameters<typeof answerEach<Uint8Array, Uint8Array>>[0]) =>
       answerEach(
         call,
@@ -111,7 +111,7 @@ export function passOnEtcdApi(
     server.addService(definition, implementation as never);
     return [definition, implementation];
   });
-  return addOwnershipServices(server, services, parts, words);
+  return addOwnershipServices(server, services, dependencies, codec);
 }
 
 /** What clients get instead of this response of etcd: the addresses of the proxies, and no leases of theirs. */

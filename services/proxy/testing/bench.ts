@@ -126,7 +126,7 @@ export class Bench {
     if (replies.length > 0) this.handle({ type: 'node-replies', node, replies });
   }
 
-  figures(node: number): { reads: number; writes: number; inFlight: number } {
+  counters(node: number): { reads: number; writes: number; inFlight: number } {
     const view = this.router.view().nodes.find((candidate) => candidate.id === node);
     if (view === undefined) throw new Error(`there is no node ${node}`);
     return { reads: view.reads, writes: view.writes, inFlight: view.inFlight };

@@ -26,8 +26,8 @@ export function runOverEtcdSeeds({ seed, start, seeds, trace, keepGoing }: Optio
   if (never.length > 0) {
     console.log(`these never happened, so that the run proves too little: ${never.join('; ')}`);
   }
-  const figures = EVENTS.map((event) => `${event} ${counts.get(event) ?? 0}`).join(', ');
+  const counters = EVENTS.map((event) => `${event} ${counts.get(event) ?? 0}`).join(', ');
   const seconds = ((performance.now() - began) / 1_000).toFixed(0);
-  console.log(`simulate over etcd: ${ran} seeds, ${failed} failed; ${figures}; ${seconds} s`);
+  console.log(`simulate over etcd: ${ran} seeds, ${failed} failed; ${counters}; ${seconds} s`);
   return failed + never.length > 0 ? 1 : 0;
 }

@@ -21,7 +21,7 @@ export class BoundedLoad implements Property {
 
   stepped({ id, name, replica }: NodeView): void {
     const { sessions, waitingReads, openRanges, watches } = replica.load;
-    const { sessionsExpired } = replica.figures;
+    const { sessionsExpired } = replica.counters;
     const check = (what: string, count: number, max: number): void => {
       if (count <= max) return;
       const text = `${name} has ${String(count)} ${what}, more than ${String(max)}`;

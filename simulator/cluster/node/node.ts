@@ -8,7 +8,7 @@ import { SimulatedDisk } from '../disk/disk.js';
 import { formatOfDirectory, describeReport } from '../state-machines.js';
 import type { PeerMessage, RecoveredReplica, Replica, Report } from '../state-machines.js';
 import type { Stream } from '../network.js';
-import { listed, showReply, showRequest } from './words.js';
+import { listed, showReply, showRequest } from './descriptions.js';
 import type { Named } from './config.js';
 import { capacityOf, replicaConfigOf, welcomeOf } from './config.js';
 import { NodeSessions } from './sessions.js';

@@ -7,7 +7,7 @@ import type { WireMessage, Environment, PeerPayload } from '../process.js';
 import type { Random } from '../random.js';
 import { capacityOf } from './config.js';
 import { PeerLinks, type Greeting, type LinkOwner, type PeerProcess } from './peer-links.js';
-import { show } from './words.js';
+import { show } from './descriptions.js';
 
 /** The node that owns the peers. */
 export interface PeersOwner extends LinkOwner {

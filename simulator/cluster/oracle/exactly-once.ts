@@ -3,12 +3,12 @@
  * is the number of acknowledged increments, plus at most one for each unknown outcome. Writes that were refused or not
  * done had no effect.
  */
-import type { Call, Status } from './history.js';
+import type { HistoryCall, Status } from './history.js';
 import { describe } from './history.js';
 
 /** `final`: the state at the end of the run. Subjects that do not exist are missing. */
 export function exactlyOnceViolation(
-  subjects: ReadonlyMap<string, readonly Call[]>,
+  subjects: ReadonlyMap<string, readonly HistoryCall[]>,
   final: ReadonlyMap<string, Status>,
 ): string | null {
   for (const [subject, calls] of subjects) {
@@ -23,7 +23,7 @@ export function exactlyOnceViolation(
   return null;
 }
 
-function onceObjection(calls: readonly Call[], status: Status | null): string | null {
+function onceObjection(calls: readonly HistoryCall[], status: Status | null): string | null {
   const [call] = calls;
   if (call === undefined) return null;
   const version = status?.version ?? 0;
@@ -38,7 +38,7 @@ function onceObjection(calls: readonly Call[], status: Status | null): string | 
 
 function counterObjection(
   subject: string,
-  calls: readonly Call[],
+  calls: readonly HistoryCall[],
   status: Status | null,
 ): string | null {
   const raises = calls.filter(({ action }) => action.kind === 'cas');

@@ -41,7 +41,7 @@ export interface Answer {
   readonly deleted: number | null;
 }
 
-export interface Call {
+export interface HistoryCall {
   readonly id: number;
   readonly caller: number;
   readonly action: Action;
@@ -61,11 +61,11 @@ export interface Call {
 }
 
 export class History {
-  readonly calls: Call[] = [];
+  readonly calls: HistoryCall[] = [];
   private moment = 0;
 
-  invoke(caller: number, action: Action, now: number): Call {
-    const call: Call = {
+  invoke(caller: number, action: Action, now: number): HistoryCall {
+    const call: HistoryCall = {
       id: this.calls.length,
       caller,
       action,
@@ -83,7 +83,7 @@ export class History {
     return call;
   }
 
-  settle(call: Call, outcome: 'ok' | 'none' | 'unknown', code: string, now: number): void {
+  settle(call: HistoryCall, outcome: 'ok' | 'none' | 'unknown', code: string, now: number): void {
     call.outcome = outcome;
     call.code = code;
     call.returnedAt = now;
@@ -91,8 +91,8 @@ export class History {
   }
 
   /** Groups the calls by subject, in the order of their invocation. */
-  bySubject(): Map<string, Call[]> {
-    const subjects = new Map<string, Call[]>();
+  bySubject(): Map<string, HistoryCall[]> {
+    const subjects = new Map<string, HistoryCall[]>();
     for (const call of this.calls) {
       const calls = subjects.get(call.action.subject);
       if (calls === undefined) subjects.set(call.action.subject, [call]);
@@ -103,7 +103,7 @@ export class History {
 }
 
 /** Describes a call in one line. */
-export function describe(call: Call): string {
+export function describe(call: HistoryCall): string {
   const { action, answer } = call;
   const what =
     action.kind === 'get'

@@ -1,6 +1,6 @@
 /** Checks the history of the clients. */
 import { exactlyOnceViolation } from './exactly-once.js';
-import type { Call, History, Status } from './history.js';
+import type { HistoryCall, History, Status } from './history.js';
 import { describe } from './history.js';
 import type { Operation } from './linearizability.js';
 import { checkLinearizable } from './linearizability.js';
@@ -10,7 +10,7 @@ import { sessionOrderViolation } from './session-order.js';
 import type { ReferenceStore } from './reference-store.js';
 
 export { History } from './history.js';
-export type { Action, Answer, Call, Status } from './history.js';
+export type { Action, Answer, HistoryCall, Status } from './history.js';
 export { ReferenceStore } from './reference-store.js';
 
 export interface Judgement {
@@ -56,12 +56,12 @@ function referenceObjection(history: History, reference: ReferenceStore): string
 }
 
 /** Excludes stale reads, which have their own check, and operations that were not applied. */
-function isRelevant({ action, outcome }: Call): boolean {
+function isRelevant({ action, outcome }: HistoryCall): boolean {
   if (outcome === 'ok') return !(action.kind === 'get' && action.stale);
   return outcome === 'unknown' && action.kind !== 'get';
 }
 
-function operationOf(call: Call): Operation<RegisterInput, RegisterOutput> {
+function operationOf(call: HistoryCall): Operation<RegisterInput, RegisterOutput> {
   const { action, answer } = call;
   const { invoked, returned } = call;
   const output = call.outcome === 'ok' && answer !== null ? outputOf(call) : undefined;
@@ -79,7 +79,7 @@ function operationOf(call: Call): Operation<RegisterInput, RegisterOutput> {
   }
 }
 
-function outputOf({ action, answer }: Call): RegisterOutput {
+function outputOf({ action, answer }: HistoryCall): RegisterOutput {
   switch (action.kind) {
     case 'get':
       return {
@@ -96,7 +96,7 @@ function outputOf({ action, answer }: Call): RegisterOutput {
   }
 }
 
-function explain(subject: string, calls: readonly Call[], stuck: number): string {
+function explain(subject: string, calls: readonly HistoryCall[], stuck: number): string {
   const culprit = calls[stuck];
   if (culprit === undefined) return `${subject} is not linearizable`;
   // Show the calls at about the same time.

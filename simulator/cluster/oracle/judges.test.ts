@@ -3,7 +3,7 @@ import { encodeCommand, type Operation } from '../../../core/kv/index.js';
 import { logIndex, term } from '../../../core/raft/index.js';
 import { operationOf } from '../actions.js';
 import { exactlyOnceViolation } from './exactly-once.js';
-import type { Action, Answer, Call, Status } from './history.js';
+import type { Action, Answer, HistoryCall, Status } from './history.js';
 import { History, judge, ReferenceStore } from './index.js';
 import { sessionOrderViolation } from './session-order.js';
 
@@ -59,7 +59,8 @@ class Told {
   /** Both called before either was answered. */
   together(one: [Action, Partial<Answer>], other: [Action, Partial<Answer>]): this {
     const calls = [one, other].map(([action]) => this.history.invoke(1, action, 0));
-    for (const [at, [, answer]] of [one, other].entries()) this.end(calls[at] as Call, answer);
+    for (const [at, [, answer]] of [one, other].entries())
+      this.end(calls[at] as HistoryCall, answer);
     return this;
   }
 
@@ -67,7 +68,7 @@ class Told {
     return judge(this.history, this.reference, new Map(final)).objection;
   }
 
-  private end(call: Call, answer: Partial<Answer>): void {
+  private end(call: HistoryCall, answer: Partial<Answer>): void {
     call.answer = { ...NO_ANSWER, ...answer };
     call.newestRevision = 100;
     this.history.settle(call, 'ok', '', 1);
@@ -102,16 +103,16 @@ describe('the reference', () => {
     const pairs = told()
       .logs(put('p', 'a', true))
       .logs(put('p', 'b', true));
-    const seen = (value: string): Call => callOf(get('p', true), 3, status(value, 2, 3));
+    const seen = (value: string): HistoryCall => callOf(get('p', true), 3, status(value, 2, 3));
     expect(pairs.reference.objection(seen('b'))).toBeNull();
     expect(pairs.reference.objection(seen('a'))).toMatch(/stands b/);
     const torn = told().logs(put('p/a', 'a')).reference;
     expect(torn.objection(callOf(get('p', true), 2, status('a', 1, 2)))).toMatch(/torn/);
   });
 
-  function callOf(action: Action, revision: number, seen: Status): Call {
+  function callOf(action: Action, revision: number, seen: Status): HistoryCall {
     const { history } = told().ok(action, { revision, status: seen });
-    return history.calls[0] as Call;
+    return history.calls[0] as HistoryCall;
   }
 });
 

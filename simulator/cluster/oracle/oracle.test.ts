@@ -1,5 +1,5 @@
 import { exactlyOnceViolation } from './exactly-once.js';
-import type { Action, Answer, Call, Status } from './history.js';
+import type { Action, Answer, HistoryCall, Status } from './history.js';
 import { History } from './history.js';
 import { sessionOrderViolation } from './session-order.js';
 
@@ -16,7 +16,7 @@ function settled(
   action: Action,
   outcome: 'ok' | 'none' | 'unknown',
   answer: Partial<Answer> = {},
-): Call {
+): HistoryCall {
   const call = history.invoke(1, action, 0);
   if (outcome === 'ok') call.answer = { ...NO_ANSWER, ...answer };
   call.newestRevision = 100;

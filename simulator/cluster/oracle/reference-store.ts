@@ -13,7 +13,7 @@ import type {
 import { decodeCommand, productionRules, Store } from '../../../core/kv/index.js';
 import type { Entry } from '../../../core/raft/index.js';
 import { rangeOf, statusOf } from '../actions.js';
-import type { Call } from './history.js';
+import type { HistoryCall } from './history.js';
 import { describe } from './history.js';
 
 /** So that a read of a few changes does not read the whole history. */
@@ -106,7 +106,7 @@ export class ReferenceStore {
   }
 
   /** Returns what is wrong with the answer to the call; null if nothing is. */
-  objection(call: Call): string | null {
+  objection(call: HistoryCall): string | null {
     const { action, answer } = call;
     const status = answer?.status;
     if (answer === null || status === null || status === undefined) return null;

@@ -4,10 +4,10 @@
  * the number of the linearization point. A stale read returns at least the requested revision, and at most the newest
  * that a node had applied by then.
  */
-import type { Call } from './history.js';
+import type { HistoryCall } from './history.js';
 import { describe } from './history.js';
 
-export function sessionOrderViolation(calls: readonly Call[]): string | null {
+export function sessionOrderViolation(calls: readonly HistoryCall[]): string | null {
   for (const call of calls) {
     const objection = staleObjection(call);
     if (objection !== null) return objection;
@@ -16,11 +16,11 @@ export function sessionOrderViolation(calls: readonly Call[]): string | null {
   return realTimeObjection(linearizable) ?? sharedRevisionObjection(linearizable);
 }
 
-function isLinearizable({ action, outcome }: Call): boolean {
+function isLinearizable({ action, outcome }: HistoryCall): boolean {
   return outcome === 'ok' && !(action.kind === 'get' && action.stale);
 }
 
-function staleObjection(call: Call): string | null {
+function staleObjection(call: HistoryCall): string | null {
   const { action, answer, outcome } = call;
   if (action.kind !== 'get' || outcome !== 'ok' || answer === null) return null;
   if (answer.revision < action.minRevision) {
@@ -32,10 +32,10 @@ function staleObjection(call: Call): string | null {
   return null;
 }
 
-function realTimeObjection(calls: readonly Call[]): string | null {
+function realTimeObjection(calls: readonly HistoryCall[]): string | null {
   const byReturn = [...calls].sort((a, b) => a.returned - b.returned);
   const byInvocation = [...calls].sort((a, b) => a.invoked - b.invoked);
-  let newest: Call | null = null;
+  let newest: HistoryCall | null = null;
   let at = 0;
   for (const call of byInvocation) {
     for (;;) {
@@ -53,8 +53,8 @@ function realTimeObjection(calls: readonly Call[]): string | null {
   return null;
 }
 
-function sharedRevisionObjection(calls: readonly Call[]): string | null {
-  const byRevision = new Map<number, Call>();
+function sharedRevisionObjection(calls: readonly HistoryCall[]): string | null {
+  const byRevision = new Map<number, HistoryCall>();
   for (const call of calls) {
     if (!changes(call)) continue;
     const other = byRevision.get(revisionOf(call));
@@ -64,11 +64,11 @@ function sharedRevisionObjection(calls: readonly Call[]): string | null {
   return null;
 }
 
-function revisionOf(call: Call | null): number {
+function revisionOf(call: HistoryCall | null): number {
   return call?.answer?.revision ?? 0;
 }
 
-function changes({ action, answer }: Call): boolean {
+function changes({ action, answer }: HistoryCall): boolean {
   switch (action.kind) {
     case 'get':
       return false;

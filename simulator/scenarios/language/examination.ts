@@ -33,11 +33,11 @@ export function* examine(
     case 'log': {
       const log = yield* logOfNamed(condition.node, view, resolver);
       const wanted = condition.terms.join(' ');
-      return verdict(log?.terms.join(' ') === wanted, logWords(condition.node, log));
+      return verdict(log?.terms.join(' ') === wanted, describeLog(condition.node, log));
     }
     case 'begins-behind': {
       const log = yield* logOfNamed(condition.node, view, resolver);
-      return verdict((log?.firstIndex ?? 0) > condition.index, logWords(condition.node, log));
+      return verdict((log?.firstIndex ?? 0) > condition.index, describeLog(condition.node, log));
     }
     default:
       return verdictOn(condition, view, resolver);
@@ -56,7 +56,7 @@ function* logsVerdict(
 ): Asking<Verdict> {
   const one = yield* logOfNamed(nodes[0], view, resolver);
   const other = yield* logOfNamed(nodes[1], view, resolver);
-  const words = `${logWords(nodes[0], one)}; ${logWords(nodes[1], other)}`;
+  const words = `${describeLog(nodes[0], one)}; ${describeLog(nodes[1], other)}`;
   if (one === null || other === null) return verdict(false, words);
   return verdict(agree(one, other) === equal, words);
 }
@@ -101,7 +101,7 @@ function* toldVerdict(
   return verdict(false, `last message of ${node.name}: ${said.at(-1) ?? 'none'}`);
 }
 
-function logWords(name: NodeName, log: LogView | null): string {
+function describeLog(name: NodeName, log: LogView | null): string {
   if (log === null) return `${name} is not known`;
   return log.terms.length === 0
     ? `${name}'s log is empty from ${log.firstIndex} on`

@@ -5,7 +5,7 @@ import type { Outcome } from './syntax.js';
 import { verdict, type Verdict } from './verdicts.js';
 
 export function outcomeVerdict(expected: Outcome, call: CallView, view: View): Verdict {
-  return verdict(fits(expected, call), callWords(call, view));
+  return verdict(fits(expected, call), describeCall(call, view));
 }
 
 function fits(expected: Outcome, call: CallView): boolean {
@@ -32,7 +32,7 @@ function fits(expected: Outcome, call: CallView): boolean {
   }
 }
 
-function callWords(call: CallView, view: View): string {
+function describeCall(call: CallView, view: View): string {
   switch (call.state) {
     case 'pending':
       return 'no answer yet';

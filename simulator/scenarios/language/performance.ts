@@ -46,10 +46,10 @@ export function* perform(
   let said = 0;
   for (const step of scenario.steps) {
     const record = yield* performStep(step, interpreter, options, steps.every(isPassed));
-    const news = yield* remarks(said);
-    said += news.length;
+    const fresh = yield* remarks(said);
+    said += fresh.length;
     const view = yield* interpreter.look();
-    const kept = news.slice(-REMARKS_MAX).map(({ atMs, node, text }): RemarkRecord => {
+    const kept = fresh.slice(-REMARKS_MAX).map(({ atMs, node, text }): RemarkRecord => {
       return { atMs, name: node === 0 ? '' : nameOf(view, node), text: named(text, view) };
     });
     const whole = { ...record, remarks: kept };

@@ -21,10 +21,10 @@ export function verdictOn(condition: SeenCondition, view: View, resolver: NameRe
       return leaderVerdict(condition, view, resolver);
     case 'new-leader': {
       const leader = leaderIn(view);
-      return verdict((leader?.term ?? 0) > resolver.highestTerm, leaderWords(leader));
+      return verdict((leader?.term ?? 0) > resolver.highestTerm, describeLeader(leader));
     }
     case 'no-leader':
-      return verdict(leaderIn(view) === null, leaderWords(leaderIn(view)));
+      return verdict(leaderIn(view) === null, describeLeader(leaderIn(view)));
     case 'converged':
       return convergence(view);
     case 'quorum-lost': {
@@ -106,9 +106,9 @@ function leaderVerdict(
   resolver: NameResolver,
 ): Verdict {
   const leader = leaderIn(view);
-  if (leader === null || is === null) return verdict(leader !== null, leaderWords(leader));
+  if (leader === null || is === null) return verdict(leader !== null, describeLeader(leader));
   const meant = resolver.find(is, view);
-  return verdict((leader.id === meant?.id) !== not, leaderWords(leader));
+  return verdict((leader.id === meant?.id) !== not, describeLeader(leader));
 }
 
 function convergence(view: View): Verdict {
@@ -139,7 +139,7 @@ function isWhole({ lastIndex, commitIndex, appliedIndex }: NodeView, end: number
   return lastIndex === end && commitIndex === end && appliedIndex === end;
 }
 
-function leaderWords(leader: NodeView | null): string {
+function describeLeader(leader: NodeView | null): string {
   return leader === null ? 'nobody leads' : `${leader.name} is the leader in term ${leader.term}`;
 }
 

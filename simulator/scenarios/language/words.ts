@@ -25,7 +25,7 @@ export function wordsOf(file: string, line: number, text: string): readonly Word
     }
     if (rest.startsWith('#')) break;
     const mark = MARKS.find((one) => rest.startsWith(one));
-    const word = mark ?? (rest.startsWith('"') ? null : plainWord(rest));
+    const word = mark ?? (rest.startsWith('"') ? null : bareWord(rest));
     if (word !== null) {
       words.push({ text: word, quoted: false, column: at + 1 });
       at += word.length;
@@ -40,7 +40,7 @@ export function wordsOf(file: string, line: number, text: string): readonly Word
   return words;
 }
 
-function plainWord(rest: string): string {
+function bareWord(rest: string): string {
   return /^(?:(?!->|<->)[^\s,:"#])+/.exec(rest)?.[0] ?? rest;
 }
 

@@ -5,7 +5,7 @@ import { escaped } from './markup.js';
 import { PHRASES, type Phrases } from './phrases.js';
 import { STYLE } from './style.js';
 import { timelineSvg } from './timeline.js';
-import { runTitle, verdictWords } from './words.js';
+import { runTitle, verdictText } from './labels.js';
 
 export function htmlReport(evidence: Evidence): string {
   const { texts, language, stage, surroundings, runs, scenario } = evidence;
@@ -42,12 +42,12 @@ function runSection(run: ScenarioRunRecord, { texts, runs }: Evidence, phrases: 
     `<h2>${escaped(runTitle(run, phrases, runs.length === 1).replaceAll('`', ''))}</h2>`,
     `<figure>${timelineSvg(run, phrases)}<figcaption>${escaped(phrases.legend)}</figcaption></figure>`,
     ...run.steps.map((step, i) => {
-      const words = texts.steps.get(step.id);
+      const prose = texts.steps.get(step.id);
       return [
-        `<h3>${i + 1}. ${escaped(words?.title ?? step.id)} ` +
+        `<h3>${i + 1}. ${escaped(prose?.title ?? step.id)} ` +
           `<span class="${step.passed ? 'good' : 'bad'}">${step.passed ? phrases.passed : phrases.failed}</span></h3>`,
-        `<p>${escaped(words?.happens ?? '')}</p>`,
-        `<blockquote>${escaped(phrases.proves)}: ${escaped(words?.proves ?? '')}</blockquote>`,
+        `<p>${escaped(prose?.happens ?? '')}</p>`,
+        `<blockquote>${escaped(phrases.proves)}: ${escaped(prose?.proves ?? '')}</blockquote>`,
         tableOf(step, phrases),
         saidIn(step, phrases),
       ].join('\n');
@@ -64,7 +64,7 @@ function tableOf({ statements }: StepRecord, phrases: Phrases): string {
     const { text, verdict, words, atMs, tookMs } = record;
     const cells = [
       `<td><code>${escaped(text)}</code></td>`,
-      `<td>${escaped(verdictWords(record, phrases))}</td>`,
+      `<td>${escaped(verdictText(record, phrases))}</td>`,
       `<td>${escaped(words)}</td>`,
       `<td class="number">${shownMs(atMs)}</td>`,
       `<td class="number">${shownMs(tookMs)}</td>`,

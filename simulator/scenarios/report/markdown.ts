@@ -3,7 +3,7 @@ import type { ScenarioRunRecord, StatementRecord, StepRecord } from '../language
 import { hasPassed, shownMs, type Evidence } from './evidence.js';
 import { cell } from './markup.js';
 import { PHRASES, type Phrases } from './phrases.js';
-import { runTitle, verdictWords } from './words.js';
+import { runTitle, verdictText } from './labels.js';
 
 export function markdownReport(evidence: Evidence): string {
   const { texts, language, stage, surroundings, runs, scenario } = evidence;
@@ -32,14 +32,14 @@ function runLines(
   return [
     `## ${runTitle(run, phrases, runs.length === 1)}`,
     ...run.steps.flatMap((step, i) => {
-      const words = texts.steps.get(step.id);
+      const prose = texts.steps.get(step.id);
       return [
         '',
-        `### ${i + 1}. ${words?.title ?? step.id} — ${step.passed ? phrases.passed : phrases.failed}`,
+        `### ${i + 1}. ${prose?.title ?? step.id} — ${step.passed ? phrases.passed : phrases.failed}`,
         '',
-        words?.happens ?? '',
+        prose?.happens ?? '',
         '',
-        `> ${phrases.proves}: ${words?.proves ?? ''}`,
+        `> ${phrases.proves}: ${prose?.proves ?? ''}`,
         '',
         ...tableOf(step, phrases),
         ...saidIn(step, phrases),
@@ -65,7 +65,7 @@ function tableOf({ statements }: StepRecord, phrases: Phrases): readonly string[
 
 function rowOf(record: StatementRecord, phrases: Phrases): string {
   const { text, words, atMs, tookMs } = record;
-  const columns = [`\`${cell(text)}\``, verdictWords(record, phrases), cell(words)];
+  const columns = [`\`${cell(text)}\``, verdictText(record, phrases), cell(words)];
   return `| ${[...columns, shownMs(atMs), shownMs(tookMs)].join(' | ')} |`;
 }
 

@@ -28,14 +28,14 @@ export class FailpointNetwork implements Network {
   readonly #unsent: Unsent;
   readonly #peers = new Map<NodeId, Stream>();
   readonly #clients = new Map<ConnectionId, Stream>();
-  readonly #news: Stream;
+  readonly #updates: Stream;
   #hasSent = false;
 
   constructor(trigger: Trigger, inner: Network, unsent: Unsent) {
     this.#trigger = trigger;
     this.#inner = inner;
     this.#unsent = unsent;
-    this.#news = new Stream(trigger);
+    this.#updates = new Stream(trigger);
   }
 
   /** What is held or muted counts as sent: it may be lost, as anything sent may. */
@@ -72,7 +72,7 @@ export class FailpointNetwork implements Network {
     };
     const unsent = (): number =>
       [...this.#clients.keys()].reduce((sum, id) => sum + this.#inner.unread(id), 0);
-    this.#news.push({ step: 'publish-state', send, unsent });
+    this.#updates.push({ step: 'publish-state', send, unsent });
   }
 
   #stepOf(message: PeerMessage): StepName | null {

@@ -1,4 +1,4 @@
-/** Cuts a failing input down: pieces and bytes that it can do without go, the rest becomes plainer. */
+/** Cuts a failing input down: pieces and bytes that it can do without go, the rest becomes simplified. */
 import type { Input, Target } from '../target.js';
 import { examine, kindOf } from './examine.js';
 
@@ -38,7 +38,7 @@ export async function shrink(target: Target, failing: Input, reason: string): Pr
   return { ...best, tried };
 }
 
-/** Each is simpler than `input`: fewer pieces, fewer bytes, or plainer ones. Large steps first. */
+/** Each is simpler than `input`: fewer pieces, fewer bytes, or simplified ones. Large steps first. */
 function* candidates(input: Input): Generator<Input> {
   for (const [from, count] of ranges(input.length)) yield input.toSpliced(from, count);
   for (const [at, piece] of input.entries()) {

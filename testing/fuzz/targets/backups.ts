@@ -13,7 +13,14 @@ import type { Random } from '../../../simulator/cluster/random.js';
 import { mutateBytes } from '../mutations/bytes.js';
 import { mutateJson } from '../mutations/json.js';
 import { mutateLines } from '../mutations/text.js';
-import { checkSame, checkWords, holds, unlessRefused, type Input, type Target } from '../target.js';
+import {
+  checkSame,
+  checkMessage,
+  holds,
+  unlessRefused,
+  type Input,
+  type Target,
+} from '../target.js';
 import { storeFrom } from '../../../core/kv/testing/driver.js';
 
 const HEADER = { clusterId: 'c0ffee', takenAt: '2026-11-26T19:19:48.265Z' };
@@ -71,7 +78,7 @@ export const backups: Target = {
     const backup = read(bytes, Infinity);
     const parted = read(bytes, 1 + (bytes.length % 37));
     if (typeof backup === 'string') {
-      checkWords(backup);
+      checkMessage(backup);
       holds(typeof parted === 'string', () => 'in parts it is right');
       return 'refused';
     }

@@ -8,7 +8,7 @@ import { someCommandText } from '../sources/operations.js';
 import {
   bytesOf,
   checkSame,
-  checkWords,
+  checkMessage,
   holds,
   textOf,
   unlessRefused,
@@ -67,7 +67,7 @@ export const apply: Target = {
       const applied = unlessRefused(() => store.apply(index, textOf(bytes)), CommandMalformed);
       if (applied !== null && applied.kind !== 'refused') continue;
       refused += 1;
-      if (applied !== null) checkWords(applied.message);
+      if (applied !== null) checkMessage(applied.message);
     }
     while (store.work(100));
     const lines = [...store.lines()];

@@ -15,7 +15,7 @@ import {
   bytesOf,
   checkCounts,
   checkSame,
-  checkWords,
+  checkMessage,
   holds,
   SECRET,
   textOf,
@@ -112,7 +112,7 @@ export const recovery: Target = {
     const files = filesOf(input);
     const { found, hasChanged } = startOn(files);
     if (!isRecovered(found)) {
-      checkWords(found.message);
+      checkMessage(found.message);
       holds(
         !hasChanged || found.code === 'blank',
         () => `refused, and something was changed: ${found.message}`,
@@ -135,7 +135,7 @@ export const recovery: Target = {
       commitIndex <= Math.max(last, snapshot?.index ?? 0),
       () => `${commitIndex} committed of ${last}`,
     );
-    for (const remark of found.remarks) checkWords(remark);
+    for (const remark of found.remarks) checkMessage(remark);
     return 'accepted';
   },
 };
@@ -157,7 +157,7 @@ export const inspection: Target = {
       step = steps.next(volume.finish(step.value));
     }
     const found = step.value;
-    checkWords(found.verdict.message);
+    checkMessage(found.verdict.message);
     const { differences } = compare([
       { name: 'one', inspection: found },
       { name: 'same', inspection: found },

@@ -15,7 +15,7 @@ import { valueBytesOf } from '../../../services/proxy/core/put-size.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../mutations/wire.js';
 import { someOperationBytes } from '../sources/operations.js';
-import { checkSame, checkWords, holds, unlessRefused, type Target } from '../target.js';
+import { checkSame, checkMessage, holds, unlessRefused, type Target } from '../target.js';
 
 const LIMITS = {
   keyBytesMax: 64,
@@ -53,7 +53,7 @@ export const payload: Target = {
     );
     const admitted = admitRead(bytes, protobufPayloads, LIMITS);
     if (admitted.kind === 'inadmissible') {
-      checkWords(admitted.message);
+      checkMessage(admitted.message);
       return 'refused';
     }
     if (admitted.kind === 'auth-view') return 'accepted';
@@ -68,7 +68,7 @@ export const payload: Target = {
 };
 
 function checkAnswered(applied: Applied): void {
-  if (applied.kind === 'refused') checkWords(applied.message);
+  if (applied.kind === 'refused') checkMessage(applied.message);
   else if (applied.kind !== 'done' && applied.kind !== 'session-opened') {
     const { kind } = OperationResult.decode(protobufPayloads.encodeResult(applied));
     holds(

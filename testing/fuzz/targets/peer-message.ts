@@ -11,7 +11,7 @@ import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../mutations/wire.js';
 import { somePeerMessage, wireOf } from '../sources/messages.js';
 import { pooled } from '../sources/pool.js';
-import { checkSame, checkText, checkWords, type Target } from '../target.js';
+import { checkSame, checkText, checkMessage, type Target } from '../target.js';
 
 /** What the generated codec makes of bytes; its errors are plain ones, which the streams catch. */
 export function decodedBy<Message>(
@@ -22,7 +22,7 @@ export function decodedBy<Message>(
     return codec.decode(bytes);
   } catch (error) {
     if (!(error instanceof Error) || error instanceof TypeError) throw error;
-    checkWords(error.message);
+    checkMessage(error.message);
     return null;
   }
 }
@@ -33,7 +33,7 @@ export function peerMessageOf(bytes: Uint8Array): PeerMessage | null {
     return fromWire(decodeEnvelope(bytes));
   } catch (error) {
     if (!(error instanceof MalformedMessage) && !(error instanceof LinesMalformed)) throw error;
-    checkWords(error.message);
+    checkMessage(error.message);
     return null;
   }
 }

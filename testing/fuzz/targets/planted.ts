@@ -1,6 +1,6 @@
 /** Targets with a bug in them, which the fuzzer has to find: nothing else shows that it looks. */
 import type { Random } from '../../../simulator/cluster/random.js';
-import { holds, checkWords, unlessRefused, type Input, type Target } from '../target.js';
+import { holds, checkMessage, unlessRefused, type Input, type Target } from '../target.js';
 
 const make = (random: Random): Input => [
   Uint8Array.from({ length: random.integer(1, 12) }, () => random.below(256)),
@@ -47,7 +47,7 @@ export const PLANTED_TARGETS: readonly Target[] = [
     holds(Buffer.from(again ?? []).equals(bytes ?? new Uint8Array(0)), () => 'it is another');
   }),
   planted('escapes', 'an error message with what a terminal obeys', () => {
-    checkWords('the name is \x1b[31mred');
+    checkMessage('the name is \x1b[31mred');
   }),
   planted('pollutes', 'a decoder that writes to the prototype of everything', () => {
     everybody['planted'] = true;

@@ -6,7 +6,7 @@ import { logIndex, term } from '../../../core/raft/index.js';
 import { dataOfPiece, mutateData, pieceOfData } from '../mutations/data.js';
 import { someMessage } from '../sources/messages.js';
 import { PIECES, pooled } from '../sources/pool.js';
-import { checkCounts, checkSame, checkWords, holds, plain, type Target } from '../target.js';
+import { checkCounts, checkSame, checkMessage, holds, plain, type Target } from '../target.js';
 
 interface Told {
   readonly from: number;
@@ -66,12 +66,12 @@ export const raft: Target = {
         checkEffects(solo.from(told.from, told.message));
         if (flaw === null) continue;
         refused += 1;
-        checkWords(flaw);
+        checkMessage(flaw);
         checkSame(stateOf(solo), before, `refused (${flaw}), and it changed something`);
       } catch (error) {
         // Two leaders of a term, or what is committed contradicted: a node that is told so has to stop.
         if (!(error instanceof InvariantBroken)) throw error;
-        checkWords(error.message);
+        checkMessage(error.message);
         return 'refused';
       }
     }
@@ -101,7 +101,7 @@ function checkEffects(effects: readonly Effect[]): void {
         break;
       }
       case 'decision':
-        checkWords(effect.text);
+        checkMessage(effect.text);
         break;
       case 'append-log':
         for (const { index, term: of } of effect.entries) checkCounts([index, of], 'its log');

@@ -19,7 +19,7 @@ import { Random } from '../../../simulator/cluster/random.js';
 import { mutateWire } from '../mutations/wire.js';
 import { someRequest } from '../sources/frames.js';
 import { somePeerMessage, wireOf } from '../sources/messages.js';
-import { checkText, checkWords, holds, type Target } from '../target.js';
+import { checkText, checkMessage, holds, type Target } from '../target.js';
 import { MalformedMessage } from '../../../runtime/rpc/transport/wire.js';
 import { peerMessageOf } from './peer-message.js';
 
@@ -128,7 +128,7 @@ class ReplicaHarness {
           encodeReplies(replies, () => undefined);
           if (connection !== CONNECTION) return;
           for (const { id, more, message } of replies) {
-            checkWords(message);
+            checkMessage(message);
             if (!more) this.#answered(id);
           }
         },
@@ -186,7 +186,7 @@ export const replica: Target = {
     } catch (error) {
       // Two leaders of a term, or what is committed contradicted: a node that is told so has to stop.
       if (!(error instanceof InvariantBroken)) throw error;
-      checkWords(error.message);
+      checkMessage(error.message);
       return 'refused';
     }
     return refused > 0 ? 'refused' : 'accepted';

@@ -12,7 +12,7 @@ import { Router } from '../../../services/proxy/core/router.js';
 import { ROUTER_DEFAULTS, type RouterEvent } from '../../../services/proxy/core/types.js';
 import { dataOfPiece, mutateData, pieceOfData } from '../mutations/data.js';
 import { someReply, someRequest, someState, someWelcome } from '../sources/frames.js';
-import { checkWords, holds, type Target } from '../target.js';
+import { checkMessage, holds, type Target } from '../target.js';
 import { PIECES, pooled } from '../sources/pool.js';
 import { bytesOfAll } from './session-codec.js';
 
@@ -99,7 +99,7 @@ class RouterHarness {
         for (const reply of replies) this.#answered(client, reply);
       },
       report: (report) => {
-        if ('message' in report && typeof report.message === 'string') checkWords(report.message);
+        if ('message' in report && typeof report.message === 'string') checkMessage(report.message);
       },
     });
     for (const connection of CLIENTS) this.handle({ type: 'client-opened', connection });

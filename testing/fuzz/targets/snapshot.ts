@@ -12,7 +12,7 @@ import { snapshotOf, someStateLines } from '../sources/storage.js';
 import {
   bytesOf,
   checkSame,
-  checkWords,
+  checkMessage,
   holds,
   plain,
   textOf,
@@ -59,7 +59,7 @@ export const snapshotFile: Target = {
     if (typeof whole === 'string') holds(typeof parted === 'string', () => 'in parts it is right');
     else checkSame(parted, whole, `in parts of ${size} bytes it is another`);
     if (typeof whole === 'string') {
-      checkWords(whole);
+      checkMessage(whole);
       return 'refused';
     }
     const written = originals.map((original) => plain(read([original])));

@@ -1,11 +1,11 @@
 /** The calls of all client processes as one history, ordered by the machine's monotonic clock. */
-import { History, type Call } from '../../../simulator/cluster/oracle/index.js';
+import { History, type HistoryCall } from '../../../simulator/cluster/oracle/index.js';
 import type { RecordedCall } from '../load/record.js';
 
 export interface Merged {
   readonly history: History;
   /** `session:sequence` of the calls whose outcome the caller didn't know. */
-  readonly requestIds: ReadonlyMap<Call, string>;
+  readonly requestIds: ReadonlyMap<HistoryCall, string>;
 }
 
 /**
@@ -14,7 +14,7 @@ export interface Merged {
  */
 export function mergeCalls(recorded: readonly RecordedCall[]): Merged {
   const history = new History();
-  const requestIds = new Map<Call, string>();
+  const requestIds = new Map<HistoryCall, string>();
   const moments: { readonly at: number; readonly call: number; readonly isReturn: boolean }[] = [];
   const ordered = [...recorded].sort((a, b) => a.invokedAt - b.invokedAt);
   ordered.forEach(({ invokedAt, returnedAt }, call) => {
@@ -28,7 +28,7 @@ export function mergeCalls(recorded: readonly RecordedCall[]): Merged {
     (isReturn ? returned : invoked)[call] = moment + 1;
   });
   ordered.forEach((one, id) => {
-    const call: Call = {
+    const call: HistoryCall = {
       id,
       caller: one.caller,
       action: one.action,

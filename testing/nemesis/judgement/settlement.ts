@@ -4,7 +4,7 @@
  */
 import { decodeCommand } from '../../../core/kv/index.js';
 import type { Entry } from '../../../core/raft/index.js';
-import type { Call } from '../../../simulator/cluster/oracle/history.js';
+import type { HistoryCall } from '../../../simulator/cluster/oracle/history.js';
 import type { Merged } from './merged-history.js';
 
 export interface Settlement {
@@ -36,7 +36,7 @@ export function settle({ history, requestIds }: Merged, entries: readonly Entry[
   return { committed, gone, objection };
 }
 
-function missingObjection(call: Call, logged: LoggedWrites): string | null {
+function missingObjection(call: HistoryCall, logged: LoggedWrites): string | null {
   const { action } = call;
   if (action.kind !== 'put') return null;
   const times = logged.requestsWith(action.value);
@@ -44,7 +44,7 @@ function missingObjection(call: Call, logged: LoggedWrites): string | null {
   return `put ${action.subject}=${action.value} was acknowledged, and ${times} requests in the log have it`;
 }
 
-function unaskedObjection(call: Call, logged: LoggedWrites): string | null {
+function unaskedObjection(call: HistoryCall, logged: LoggedWrites): string | null {
   const { action } = call;
   // A refusal is decided by the log's order: the request may stand there, and have changed nothing.
   if (action.kind !== 'put' || call.code === 'refused') return null;
@@ -70,7 +70,7 @@ class LoggedWrites {
     }
   }
 
-  has(requestId: string, call: Call): boolean {
+  has(requestId: string, call: HistoryCall): boolean {
     if (requestId !== '') return this.#requests.has(requestId);
     // Without an id there is the value alone; a deletion without one may have happened.
     const { action } = call;

@@ -7,7 +7,7 @@ import type {
 } from '../../../simulator/scenarios/language/index.js';
 import { shownMs } from '../../../simulator/scenarios/report/evidence.js';
 import type { Phrases } from '../../../simulator/scenarios/report/phrases.js';
-import { verdictWords } from '../../../simulator/scenarios/report/words.js';
+import { verdictText } from '../../../simulator/scenarios/report/labels.js';
 
 export type Say = (line: string) => void;
 
@@ -33,7 +33,7 @@ export class Narrator implements RunObserver {
     if (record.verdict === 'skipped') return;
     const took = shownMs(record.tookMs).padStart(8);
     const seen = record.words === '' ? '' : `  ${record.words}`;
-    this.say(`     ${took}  ${verdictWords(record, this.phrases)} ${record.text}${seen}`);
+    this.say(`     ${took}  ${verdictText(record, this.phrases)} ${record.text}${seen}`);
   }
 
   stepDone({ id, remarks, passed }: StepRecord): void {

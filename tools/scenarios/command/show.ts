@@ -17,7 +17,7 @@ import { hasPassed, shownMs, type Evidence } from '../../../simulator/scenarios/
 import { htmlReport } from '../../../simulator/scenarios/report/html.js';
 import { markdownReport } from '../../../simulator/scenarios/report/markdown.js';
 import { PHRASES } from '../../../simulator/scenarios/report/phrases.js';
-import { runTitle } from '../../../simulator/scenarios/report/words.js';
+import { runTitle } from '../../../simulator/scenarios/report/labels.js';
 import { Narrator, type Say } from './narrator.js';
 import type { ScenarioOptions, Where } from './options.js';
 

@@ -18,10 +18,10 @@ export class NodeRemarks {
 
   /** Returns the remarks from position `from` on. Those that are read together are sorted by time. */
   since(from: number): readonly Remark[] {
-    const news = this.#logs.flatMap(({ id, log }) =>
+    const fresh = this.#logs.flatMap(({ id, log }) =>
       log.lines().flatMap((line) => this.#remarkOf(id, line)),
     );
-    this.#remarks.push(...news.sort((a, b) => a.atMs - b.atMs));
+    this.#remarks.push(...fresh.sort((a, b) => a.atMs - b.atMs));
     return this.#remarks.slice(from);
   }
 

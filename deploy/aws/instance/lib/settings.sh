@@ -50,7 +50,7 @@ first_settings() {
   if is_node; then
     echo "AUDIT_LOG=$DATA_ROOT/audit.jsonl"
   else
-    echo "PAGE_TOKEN=$(od -An -N24 -tx1 /dev/urandom | tr -d ' \n')"
+    echo "DASHBOARD_TOKEN=$(od -An -N24 -tx1 /dev/urandom | tr -d ' \n')"
   fi
 }
 

@@ -9,7 +9,7 @@ import type { Request } from './policies.js';
 /** Null: the operator, who may do everything. */
 export type Caller = Instance | null;
 
-export interface Call {
+export interface AwsCall {
   readonly account: Account;
   readonly caller: Caller;
   readonly args: Arguments;
@@ -19,7 +19,7 @@ export interface Call {
 type Answer = string | Buffer | Promise<string | Buffer>;
 
 /** Refuses as Amazon does what the caller's role does not allow. */
-export function authorize({ account, caller }: Call, request: Request): void {
+export function authorize({ account, caller }: AwsCall, request: Request): void {
   if (caller === null || account.policies.allows(caller.settings.host, request)) return;
   throw new CallError(
     254,
@@ -30,7 +30,7 @@ export function authorize({ account, caller }: Call, request: Request): void {
 
 const parameterArn = (name: string): string => `arn:aws:ssm:${REGION}:${ACCOUNT}:parameter${name}`;
 
-export const CALLS: Readonly<Record<string, (call: Call) => Answer>> = {
+export const CALLS: Readonly<Record<string, (call: AwsCall) => Answer>> = {
   's3 cp': (call) => {
     const [from = '', to = ''] = call.args.others;
     return from.startsWith('s3://') ? download(call, from) : upload(call, to);
@@ -72,19 +72,22 @@ export const CALLS: Readonly<Record<string, (call: Call) => Answer>> = {
 };
 
 /** A query is a language of its own: the stand-in knows those that are asked, and refuses others. */
-export function onlyQuery({ args }: Call, ...known: readonly string[]): string {
+export function onlyQuery({ args }: AwsCall, ...known: readonly string[]): string {
   const query = args.one('query');
   if (!known.includes(query)) throw new CallError(252, `the stand-in has no answer to ${query}`);
   return query;
 }
 
-function objectOf({ account }: Call, url: string): { readonly key: string; readonly arn: string } {
+function objectOf(
+  { account }: AwsCall,
+  url: string,
+): { readonly key: string; readonly arn: string } {
   const [, bucket, key = ''] = /^s3:\/\/([^/]+)\/(.+)$/.exec(url) ?? [];
   if (bucket !== account.deployment.bucket) throw new CallError(1, `(NoSuchBucket): ${url}`);
   return { key, arn: `arn:aws:s3:::${bucket}/${key}` };
 }
 
-function download(call: Call, url: string): Buffer {
+function download(call: AwsCall, url: string): Buffer {
   const { key, arn } = objectOf(call, url);
   authorize(call, { action: 's3:GetObject', resource: arn });
   const found = call.account.objects.get(key);
@@ -92,14 +95,14 @@ function download(call: Call, url: string): Buffer {
   return found;
 }
 
-function upload(call: Call, url: string): string {
+function upload(call: AwsCall, url: string): string {
   const { key, arn } = objectOf(call, url);
   authorize(call, { action: 's3:PutObject', resource: arn });
   call.account.objects.set(key, call.body);
   return '';
 }
 
-async function attachVolume(call: Call): Promise<string> {
+async function attachVolume(call: AwsCall): Promise<string> {
   const { account, args } = call;
   const volume = account.volumes.get(args.one('volume-id'));
   const instance = account.instance(args.one('instance-id'));
@@ -137,7 +140,7 @@ interface Change {
   };
 }
 
-function changeNames(call: Call): string {
+function changeNames(call: AwsCall): string {
   const zone = call.args.one('hosted-zone-id');
   const { Changes: changes } = JSON.parse(call.args.one('change-batch')) as {
     readonly Changes: readonly Change[];

@@ -3,7 +3,7 @@ import { ACCOUNT, REGION } from '../template/deployment.js';
 import type { StackParameters } from '../template/deployment.js';
 import { CallError } from './arguments.js';
 import { onlyQuery } from './calls.js';
-import type { Call } from './calls.js';
+import type { AwsCall } from './calls.js';
 
 interface Invocation {
   readonly Status: string;
@@ -23,7 +23,7 @@ const OUTPUT_CHARACTERS_MAX = 24_000;
 export class OperatorCalls {
   readonly #invocations = new Map<string, Invocation>();
 
-  readonly calls: Readonly<Record<string, (call: Call) => string | Promise<string>>> = {
+  readonly calls: Readonly<Record<string, (call: AwsCall) => string | Promise<string>>> = {
     'sts get-caller-identity': () => `${ACCOUNT}\n`,
     'ec2 describe-instances': (call) => describeInstances(call),
     'ec2 terminate-instances': (call) => terminate(call),
@@ -38,7 +38,7 @@ export class OperatorCalls {
     'cloudformation wait': () => '',
   };
 
-  #send({ account, args }: Call): string {
+  #send({ account, args }: AwsCall): string {
     const instance = account.instance(args.one('instance-ids'));
     if (instance?.state !== 'running') throw new CallError(254, '(InvalidInstanceId)');
     if (args.one('document-name') !== 'AWS-RunShellScript') throw new CallError(252, 'document');
@@ -61,7 +61,7 @@ function notYet(): never {
 }
 
 /** Every query of instances that the tool and the runbooks ask has these columns. */
-function describeInstances({ account }: Call): string {
+function describeInstances({ account }: AwsCall): string {
   const rows = account.instances
     .filter(({ state }) => state === 'running')
     .map(({ settings: { host, id, zone, card, type } }) => {
@@ -70,7 +70,7 @@ function describeInstances({ account }: Call): string {
   return JSON.stringify(rows);
 }
 
-async function terminate({ account, args }: Call): Promise<string> {
+async function terminate({ account, args }: AwsCall): Promise<string> {
   for (const id of args.list('instance-ids')) {
     const instance = account.instance(id);
     if (instance === undefined) throw new CallError(254, `(InvalidInstanceID.NotFound): ${id}`);
@@ -79,7 +79,7 @@ async function terminate({ account, args }: Call): Promise<string> {
   return '{}\n';
 }
 
-function describeVolumes({ account, args }: Call): string {
+function describeVolumes({ account, args }: AwsCall): string {
   const ids = args.has('volume-ids') ? args.list('volume-ids') : [...account.volumes.all.keys()];
   const found = ids.map((id) => account.volumes.get(id));
   return JSON.stringify({
@@ -92,7 +92,7 @@ function describeVolumes({ account, args }: Call): string {
   });
 }
 
-async function modifyVolume({ account, args }: Call): Promise<string> {
+async function modifyVolume({ account, args }: AwsCall): Promise<string> {
   const id = args.one('volume-id');
   await account.volumes.grow(id, Number(args.one('size')));
   return modifications([id]);
@@ -104,7 +104,7 @@ const modifications = (ids: readonly string[]): string =>
     VolumesModifications: ids.map((VolumeId) => ({ VolumeId, ModificationState: 'completed' })),
   });
 
-function describeStacks(call: Call): string {
+function describeStacks(call: AwsCall): string {
   const { deployment } = call.account;
   onlyQuery(call, 'Stacks[0]');
   const name = call.args.one('stack-name');
@@ -123,7 +123,7 @@ function describeStacks(call: Call): string {
 }
 
 /** Launch templates change, no running instance does. */
-function updateStack({ account, args }: Call): string {
+function updateStack({ account, args }: AwsCall): string {
   const changed = args.list('parameters').flatMap((word) => {
     const [, key, value] = /^ParameterKey=(\w+),ParameterValue=(.*)$/.exec(word) ?? [];
     return key === undefined ? [] : [[key, value]];

@@ -105,7 +105,7 @@ const dashboard: PageStep = {
       return (await world.host('laptop').run(line)).output;
     };
     assert.equal(await status(address), '200');
-    assert.equal(await status(`${address}api/state`, `x-page-token: ${token}`), '200');
+    assert.equal(await status(`${address}api/state`, `x-dashboard-token: ${token}`), '200');
     assert.equal(await status(`${address}api/state`), '401');
     assert.equal(await status('http://203.0.113.14:8080/'), '000');
     tunnel.interrupt();

@@ -44,9 +44,9 @@ export const authority: Step = {
       await round(lab, name);
       await lab.whole(LAG_MAX);
     }
-    const figures = checked(await load.end());
+    const measurements = checked(await load.end());
     const { status } = await asBefore();
     assert.equal(status, 3, 'a client with an old certificate is still accepted');
-    return `three steps; the old client is rejected; ${figures}`;
+    return `three steps; the old client is rejected; ${measurements}`;
   },
 };

@@ -45,9 +45,9 @@ export const certificates: Step = {
       return now.every((serial, at) => serial !== before[0][at]) ? true : undefined;
     });
     const seconds = ((performance.now() - begun) / 1000).toFixed(1);
-    const figures = checked(await load.end());
+    const measurements = checked(await load.end());
     assert.deepEqual(await processes(), before[1]);
     await lab.whole();
-    return `${before[0].length} ports use the new ones ${seconds} s after the files arrived; ${figures}`;
+    return `${before[0].length} ports use the new ones ${seconds} s after the files arrived; ${measurements}`;
   },
 };

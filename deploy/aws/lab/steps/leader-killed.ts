@@ -30,9 +30,9 @@ export const leaderKilled: Step = {
     assert.doesNotMatch(replacement.bootLog(), /creating a file system/);
     const status = await lab.operator(lab.runbooks.take('status'));
     assert.match(status, new RegExp(`^${name}\t${replacement.settings.id}\trunning`, 'm'));
-    const figures = checked(await load.end());
+    const measurements = checked(await load.end());
     await lab.whole();
     const files = await lab.equalFiles();
-    return `${name} killed, ${next} is the new leader; ${figures}; ${files} data files equal on all nodes`;
+    return `${name} killed, ${next} is the new leader; ${measurements}; ${files} data files equal on all nodes`;
   },
 };

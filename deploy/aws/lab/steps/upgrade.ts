@@ -29,13 +29,13 @@ export const upgrade: Step = {
     await runs(lab, lab.artefact.sha256);
     const load = await Load.begin(lab.client);
     await lab.operator(lab.runbooks.take('upgrade'), { ARTEFACT: next.file });
-    const figures = checked(await load.end());
+    const measurements = checked(await load.end());
     await runs(lab, next.sha256);
     assert.equal(lab.deployment.parameters.ArtefactSha256, next.sha256);
     const said = await lab.client.must('relevo --version');
     assert.match(said, new RegExp(NEXT_VERSION.replaceAll('.', '\\.')));
     await lab.whole();
-    return figures;
+    return measurements;
   },
 };
 
@@ -46,9 +46,9 @@ export const rollBack: Step = {
   async run(lab) {
     const load = await Load.begin(lab.client);
     await lab.operator(lab.runbooks.take('roll-back'));
-    const figures = checked(await load.end());
+    const measurements = checked(await load.end());
     await runs(lab, lab.artefact.sha256);
     await lab.whole();
-    return figures;
+    return measurements;
   },
 };

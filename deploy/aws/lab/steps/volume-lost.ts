@@ -20,9 +20,9 @@ export const volumeLost: Step = {
       /is new; creating a file system/.test(lab.host(node).bootLog()) ? true : undefined,
     );
     await lab.client.must(`NODE=${node}\n${lab.runbooks.take('member-replace')}`);
-    const figures = checked(await load.end());
+    const measurements = checked(await load.end());
     await lab.whole();
     const files = await lab.equalFiles();
-    return `${node} is a voter again; ${figures}; ${files} data files equal on all nodes`;
+    return `${node} is a voter again; ${measurements}; ${files} data files equal on all nodes`;
   },
 };

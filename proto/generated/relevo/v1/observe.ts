@@ -20,7 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { FeedLine, FiguresStatus, NodeStatus, Sendings } from './status.js';
+import { CountersStatus, FeedLine, NodeStatus, Sendings } from './status.js';
 
 export const protobufPackage = 'relevo.v1';
 
@@ -49,7 +49,7 @@ export interface NodeReport {
   cutTo: number[];
   /** Peers to which there is a connection. */
   connected: number[];
-  figures?: FiguresStatus | undefined;
+  counters?: CountersStatus | undefined;
 }
 
 export interface ListFilesRequest {}
@@ -175,7 +175,7 @@ function createBaseNodeReport(): NodeReport {
     faults: [],
     cutTo: [],
     connected: [],
-    figures: undefined,
+    counters: undefined,
   };
 }
 
@@ -213,8 +213,8 @@ export const NodeReport: MessageFns<NodeReport> = {
       }
       writer.join();
     }
-    if (message.figures !== undefined) {
-      FiguresStatus.encode(message.figures, writer.uint32(74).fork()).join();
+    if (message.counters !== undefined) {
+      CountersStatus.encode(message.counters, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -321,7 +321,7 @@ export const NodeReport: MessageFns<NodeReport> = {
               break;
             }
 
-            message.figures = FiguresStatus.decode(reader, reader.uint32());
+            message.counters = CountersStatus.decode(reader, reader.uint32());
             continue;
           }
         }

@@ -89,7 +89,7 @@ export interface PeerStatus {
 }
 
 /** Measurements. Counts without another comment are since the last report. */
-export interface FiguresStatus {
+export interface CountersStatus {
   syncs: number;
   /** The average duration of a sync, in ms; 0: there was none. */
   syncMs: number;
@@ -216,7 +216,7 @@ export interface MemberStatus {
   /** The age of the status, in ms. */
   seenMsAgo: number;
   /** Only for running nodes. */
-  figures?: FiguresStatus | undefined;
+  counters?: CountersStatus | undefined;
   /** Describes the problem of the node; empty: no problem is known. */
   problem: string;
 }
@@ -981,12 +981,12 @@ export const PeerStatus: MessageFns<PeerStatus> = {
   },
 };
 
-function createBaseFiguresStatus(): FiguresStatus {
+function createBaseCountersStatus(): CountersStatus {
   return { syncs: 0, syncMs: 0, elections: 0, reads: 0, commits: 0, commitMs: 0 };
 }
 
-export const FiguresStatus: MessageFns<FiguresStatus> = {
-  encode(message: FiguresStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const CountersStatus: MessageFns<CountersStatus> = {
+  encode(message: CountersStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.syncs !== 0) {
       writer.uint32(8).uint32(message.syncs);
     }
@@ -1008,7 +1008,7 @@ export const FiguresStatus: MessageFns<FiguresStatus> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): FiguresStatus {
+  decode(input: BinaryReader | Uint8Array, length?: number): CountersStatus {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -1017,7 +1017,7 @@ export const FiguresStatus: MessageFns<FiguresStatus> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseFiguresStatus();
+      const message = createBaseCountersStatus();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -1827,7 +1827,7 @@ function createBaseMemberStatus(): MemberStatus {
     state: '',
     status: undefined,
     seenMsAgo: 0,
-    figures: undefined,
+    counters: undefined,
     problem: '',
   };
 }
@@ -1849,8 +1849,8 @@ export const MemberStatus: MessageFns<MemberStatus> = {
     if (message.seenMsAgo !== 0) {
       writer.uint32(41).double(message.seenMsAgo);
     }
-    if (message.figures !== undefined) {
-      FiguresStatus.encode(message.figures, writer.uint32(50).fork()).join();
+    if (message.counters !== undefined) {
+      CountersStatus.encode(message.counters, writer.uint32(50).fork()).join();
     }
     if (message.problem !== '') {
       writer.uint32(58).string(message.problem);
@@ -1916,7 +1916,7 @@ export const MemberStatus: MessageFns<MemberStatus> = {
               break;
             }
 
-            message.figures = FiguresStatus.decode(reader, reader.uint32());
+            message.counters = CountersStatus.decode(reader, reader.uint32());
             continue;
           }
           case 7: {

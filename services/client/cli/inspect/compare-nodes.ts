@@ -3,7 +3,7 @@
  * their revisions, and then for the checksum at the highest one, which each node computes from its history.
  */
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { AdminRefused, StatusUnavailable } from '../status-client.js';
 
@@ -24,18 +24,18 @@ interface NodeKeys {
   readonly isRefusal: boolean;
 }
 
-export async function compareNodes(call: Call, isJson: boolean): Promise<ExitCode> {
-  const { timeoutMs } = call.settings;
-  const members = (await call.status()).nodes.map(unasked);
+export async function compareNodes(invocation: Invocation, isJson: boolean): Promise<ExitCode> {
+  const { timeoutMs } = invocation.settings;
+  const members = (await invocation.status()).nodes.map(unasked);
   const first = await Promise.all(
-    members.map((node) => ask(call, node, 0, Math.min(timeoutMs, REVISION_MS_MAX))),
+    members.map((node) => ask(invocation, node, 0, Math.min(timeoutMs, REVISION_MS_MAX))),
   );
   const revision = Math.max(0, ...first.map((node) => node.revision ?? 0));
   const refusal = first.find(({ isRefusal }) => isRefusal)?.problem ?? null;
   if (revision === 0 && refusal !== null) throw new PreconditionFailed(refusal);
-  const nodes = await Promise.all(first.map((node) => ask(call, node, revision, timeoutMs)));
+  const nodes = await Promise.all(first.map((node) => ask(invocation, node, revision, timeoutMs)));
   const { exit, verdict } = judge(nodes, revision);
-  const { print } = call;
+  const { print } = invocation;
   if (isJson) {
     const shown = nodes.map(({ isRefusal: _, ...node }) => node);
     const all = { revision, verdict, nodes: shown };
@@ -68,14 +68,14 @@ function unasked({ state, address, connected }: NodeView): NodeKeys {
 
 /** `revision` 0 asks only for the revision. A node that has a problem is not asked again. */
 async function ask(
-  call: Call,
+  invocation: Invocation,
   known: NodeKeys,
   revision: number,
   timeoutMs: number,
 ): Promise<NodeKeys> {
   if (known.problem !== null) return known;
   try {
-    const answer = await call.hashKeys({ node: known.node, revision }, timeoutMs);
+    const answer = await invocation.hashKeys({ node: known.node, revision }, timeoutMs);
     if (answer.sha256 !== '') return { ...known, ...answer, revision };
     const problem = revision === 0 ? null : whyNotHashed(answer.revision, revision);
     return { ...known, revision: answer.revision, problem };

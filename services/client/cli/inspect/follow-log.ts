@@ -1,16 +1,16 @@
 /** `inspect --follow`: prints the entries of a log as the node writes them. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { LogFollower, type LogEvent } from '../../../../core/storage/index.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { checkReadable, readOrRefuse } from './data-directory.js';
-import { entryWords } from './entry-words.js';
+import { describeEntry } from './entry-description.js';
 
 const LOOK_MS = 100;
 
 /** Begins with the `count` newest entries. Ends at Ctrl+C. */
 export async function followLog(
-  { print, signal }: Call,
+  { print, signal }: Invocation,
   directory: string,
   count: number,
   isJson: boolean,
@@ -38,7 +38,7 @@ const row = (index: string, term: string, words: string): string =>
 function lineOf(event: LogEvent): string {
   switch (event.type) {
     case 'entry':
-      return row(String(event.index), String(event.term), entryWords(event.content));
+      return row(String(event.index), String(event.term), describeEntry(event.content));
     case 'replaced':
       return `(the entries from ${event.from} on were not committed; those of a new leader replace them)`;
     case 'skipped':
@@ -49,5 +49,5 @@ function lineOf(event: LogEvent): string {
 function jsonOf(event: LogEvent): string {
   if (event.type !== 'entry') return JSON.stringify(event);
   const { type, index, term, content } = event;
-  return JSON.stringify({ type, index, term, words: entryWords(content) });
+  return JSON.stringify({ type, index, term, words: describeEntry(content) });
 }

@@ -2,8 +2,8 @@
 import type { KeyState, NodeName, ProbeEvent, Violation } from '../../core/probe/events.js';
 import type { WriteCounts } from '../../core/probe/ledger.js';
 import { PAUSE_MS_MIN } from '../../core/probe/pauses.js';
-import type { Call } from '../call.js';
-import { shownWords } from '../escapes.js';
+import type { Invocation } from '../invocation.js';
+import { printable } from '../escapes.js';
 import { quoted } from '../shell-words.js';
 import type { Summary } from './run.js';
 
@@ -38,36 +38,36 @@ const VERDICT_TEXT: Readonly<Record<Verdict, string>> = {
 };
 
 export class Display {
-  readonly #call: Call;
+  readonly #invocation: Invocation;
 
-  constructor(call: Call) {
-    this.#call = call;
+  constructor(invocation: Invocation) {
+    this.#invocation = invocation;
   }
 
   begin(prefix: string, writesPerSecond: number, seconds: number | undefined): void {
-    const { print, settings } = this.#call;
+    const { print, settings } = this.#invocation;
     if (print.isJson) return;
     const until = seconds === undefined ? 'Press Ctrl+C to stop.' : `It stops after ${seconds} s.`;
     const through = settings.endpoints.join(', ');
     print.line(
-      `Writing to ${shownWords(prefix)} through ${through}, ${writesPerSecond} times per second.`,
+      `Writing to ${printable(prefix)} through ${through}, ${writesPerSecond} times per second.`,
     );
     print.line(`Each write is read back. ${until}`);
   }
 
   event(event: ProbeEvent): void {
-    const { print } = this.#call;
+    const { print } = this.#invocation;
     const time = new Date();
     if (print.form === 'ndjson') print.json({ time: time.toISOString(), ...event });
     if (print.isJson) return;
-    const text = print.colors[COLOR_OF[event.event]](shownWords(eventText(event)));
+    const text = print.colors[COLOR_OF[event.event]](printable(eventText(event)));
     this.clear();
     print.line(`${print.colors.dim(clockText(time))}  ${text}`);
   }
 
   /** Replaces the last line of a terminal. */
   progress({ acknowledged, failed, lost, appliedTwice }: WriteCounts, waitingMs: number): void {
-    const { print, cli } = this.#call;
+    const { print, cli } = this.#invocation;
     if (!print.decorated) return;
     const isPaused = waitingMs >= PAUSE_MS_MIN;
     const text = isPaused
@@ -79,12 +79,12 @@ export class Display {
   }
 
   clear(): void {
-    if (this.#call.print.decorated) this.#call.cli.stdout.write(CLEAR_LINE);
+    if (this.#invocation.print.decorated) this.#invocation.cli.stdout.write(CLEAR_LINE);
   }
 
   /** `command`: the one that can delete the keys. */
   summary(summary: Summary, verdict: Verdict, command: string): void {
-    const { print } = this.#call;
+    const { print } = this.#invocation;
     if (print.isJson) {
       print.json({ time: new Date().toISOString(), event: 'summary', verdict, ...summary });
       return;

@@ -7,7 +7,7 @@ import type { ProbeEvent } from '../../core/probe/events.js';
 import { Ledger, type WriteCounts } from '../../core/probe/ledger.js';
 import { Pauses } from '../../core/probe/pauses.js';
 import { RelevoError } from '../../index.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { exitCodeOf, Interrupted } from '../exit-code.js';
 import type { Limit, ProbeStore } from './store.js';
 
@@ -51,7 +51,7 @@ export interface Summary extends WriteCounts {
 }
 
 export class Probe {
-  readonly #call: Call;
+  readonly #invocation: Invocation;
   readonly #store: ProbeStore;
   readonly #options: ProbeOptions;
   readonly #ledger: Ledger;
@@ -60,12 +60,12 @@ export class Probe {
   readonly #giveUp = new AbortController();
   readonly #limit: Limit;
 
-  constructor(call: Call, store: ProbeStore, options: ProbeOptions) {
-    this.#call = call;
+  constructor(invocation: Invocation, store: ProbeStore, options: ProbeOptions) {
+    this.#invocation = invocation;
     this.#store = store;
     this.#options = options;
     this.#ledger = new Ledger(options.prefix);
-    this.#limit = { timeoutMs: call.settings.timeoutMs, signal: this.#giveUp.signal };
+    this.#limit = { timeoutMs: invocation.settings.timeoutMs, signal: this.#giveUp.signal };
   }
 
   get counts(): WriteCounts {
@@ -164,7 +164,7 @@ export class Probe {
     while (!ended.aborted) {
       let events;
       try {
-        events = changes.seen((await this.#call.status(STATUS_MS_MAX)).nodes.map(seenNode));
+        events = changes.seen((await this.#invocation.status(STATUS_MS_MAX)).nodes.map(seenNode));
       } catch (error) {
         if (error instanceof Interrupted) return;
         if (exitCodeOf(error) === null || !(error instanceof Error)) throw error;
@@ -184,7 +184,7 @@ export class Probe {
   }
 
   #now(): number {
-    return this.#call.cli.now();
+    return this.#invocation.cli.now();
   }
 }
 

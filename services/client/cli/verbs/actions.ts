@@ -1,12 +1,12 @@
 /** Commands whose first argument is an action, such as `user add NAME`. */
 import type { Command } from 'commander';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { UsageError, type ExitCode } from '../exit-code.js';
 import { list, required, type Options, type Verb } from '../verb.js';
 
 /** What the user has typed after the action. */
 export interface Words {
-  readonly call: Call;
+  readonly invocation: Invocation;
   readonly words: readonly string[];
   readonly options: Options;
 }
@@ -38,7 +38,7 @@ export function verbOf<Run>(
       options?.(command);
       command.addHelpText('after', help);
     },
-    run(call, args, given) {
+    run(invocation, args, given) {
       const action = required(args, 0);
       const known = Object.hasOwn(actions, action) ? actions[action] : undefined;
       if (known === undefined) throw new UsageError(`there is no "${name} ${action}"; use ${all}`);
@@ -49,7 +49,7 @@ export function verbOf<Run>(
       if (words.length < least || words.length > expected.length) {
         throw new UsageError(`expected ${`${name} ${action} ${usage}`.trim()}`);
       }
-      return carryOut(run, { call, words, options: given });
+      return carryOut(run, { invocation, words, options: given });
     },
   };
 }

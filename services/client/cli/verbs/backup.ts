@@ -9,7 +9,7 @@ import {
   type RangeResult,
 } from '../../index.js';
 import { BackupFile, BackupStream, BackupWriter } from '../backup-output.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { Progress } from '../progress.js';
 import { refuseExisting, required, type Verb } from '../verb.js';
@@ -25,18 +25,18 @@ export const backup: Verb = {
   options(command: Command) {
     command.option('--force', 'replace the file if it exists');
   },
-  async run(call, args, options) {
+  async run(invocation, args, options) {
     const file = required(args, 0);
     if (file !== '-') refuseExisting(file, options);
-    await call.client();
-    const { nodes, clusterId } = await call.status();
-    const output = file === '-' ? new BackupStream(call.cli.stdout) : new BackupFile(file);
+    await invocation.client();
+    const { nodes, clusterId } = await invocation.status();
+    const output = file === '-' ? new BackupStream(invocation.cli.stdout) : new BackupFile(file);
     const writer = new BackupWriter(output, clusterId);
     let result: RangeResult;
     let sha256: string;
     try {
-      result = await readAll(call, writer);
-      await addTables(call, writer);
+      result = await readAll(invocation, writer);
+      await addTables(invocation, writer);
       sha256 = writer.end();
     } catch (error) {
       output.abandon();
@@ -46,7 +46,7 @@ export const backup: Verb = {
     const { revision, servedBy } = result;
     const by = nodes.find(({ state }) => state?.nodeId === servedBy)?.state?.name ?? servedBy;
     const { keys, bytes } = writer;
-    const { print } = call;
+    const { print } = invocation;
     if (print.isJson) {
       print.json({ file, revision, keys, bytes, sha256, servedBy: by });
     } else {
@@ -61,13 +61,14 @@ export const backup: Verb = {
  * The leases are read after the keys: a lease that has ended meanwhile has deleted its keys, and `restore` leaves them
  * out. Only the leader knows the leases, so a backup of a node without a leader works only if no key has one.
  */
-async function addTables(call: Call, writer: BackupWriter): Promise<void> {
-  const { consistency } = call.settings;
-  const client = await call.client();
+async function addTables(invocation: Invocation, writer: BackupWriter): Promise<void> {
+  const { consistency } = invocation.settings;
+  const client = await invocation.client();
   const hasNone = consistency === 'stale' && !writer.hasLeases;
-  const leases = hasNone ? [] : await client.lease.list(call.callOptions());
+  const leases = hasNone ? [] : await client.lease.list(invocation.callOptions());
   const status = await client.auth.status({ consistency, secrets: true });
-  if (!status.all) call.print.note('users and roles are missing: only the role root sees them');
+  if (!status.all)
+    invocation.print.note('users and roles are missing: only the role root sees them');
   const auth = status.all ? authOf(status) : new Auth();
   writer.addTables({ leases: new Map(leases.map(({ lease, ttl }) => [lease, ttl])), auth });
 }
@@ -90,26 +91,26 @@ function authOf({ enabled, revision, users, roles }: AuthStatus): Auth {
 }
 
 /** Times out when no data arrives any more, however long the whole backup takes. */
-async function readAll(call: Call, writer: BackupWriter): Promise<RangeResult> {
-  const client = await call.client();
-  const { timeoutMs } = call.settings;
+async function readAll(invocation: Invocation, writer: BackupWriter): Promise<RangeResult> {
+  const client = await invocation.client();
+  const { timeoutMs } = invocation.settings;
   const silence = new AbortController();
   let timer = setTimeout(() => undefined, 0);
   const wait = (): void => {
     clearTimeout(timer);
     timer = setTimeout(() => silence.abort(), timeoutMs);
   };
-  const progress = new Progress(call);
+  const progress = new Progress(invocation);
   const onPart = ({ isFirst, revision, count, pairs }: RangePart): void => {
     wait();
     if (isFirst) writer.begin(revision, count);
     writer.add(pairs.map(kvPair));
     progress.moved('wrote', writer.bytes, null);
   };
-  const signal = AbortSignal.any([call.signal, silence.signal]);
+  const signal = AbortSignal.any([invocation.signal, silence.signal]);
   wait();
   try {
-    const options = { ...call.readOptions(), timeoutMs: Math.max(timeoutMs, TIMEOUT_MS) };
+    const options = { ...invocation.readOptions(), timeoutMs: Math.max(timeoutMs, TIMEOUT_MS) };
     return await client.range({ all: true }, { ...options, signal, onPart });
   } catch (error) {
     if (!silence.signal.aborted) throw error;

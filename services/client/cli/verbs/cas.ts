@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Compare, Data, Pair, TxnResult } from '../../index.js';
 import { shown } from '../bytes.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { pairJson } from '../printer.js';
 import { wholeNumber } from '../settings.js';
@@ -28,28 +28,28 @@ export const cas: Verb = {
       )
       .addHelpText('after', VALUES_HELP);
   },
-  async run(call, args, options) {
+  async run(invocation, args, options) {
     const name = required(args, 0);
-    const key = call.key(name);
-    const { compare, value } = await comparison(call, key, list(args, 1), options);
-    const client = await call.client();
-    const startedMs = call.cli.now();
+    const key = invocation.key(name);
+    const { compare, value } = await comparison(invocation, key, list(args, 1), options);
+    const client = await invocation.client();
+    const startedMs = invocation.cli.now();
     const result = await client.txn(
       {
         compares: [compare],
         success: [{ kind: 'put', key, value }],
         failure: [{ kind: 'range', key }],
       },
-      call.writeOptions(),
+      invocation.writeOptions(),
     );
-    if (!result.succeeded) return reportLost(call, name, result);
-    reportWritten(call, 'OK', result, startedMs, { succeeded: true });
+    if (!result.succeeded) return reportLost(invocation, name, result);
+    reportWritten(invocation, 'OK', result, startedMs, { succeeded: true });
     return ExitCode.ok;
   },
 };
 
 async function comparison(
-  call: Call,
+  invocation: Invocation,
   key: Data,
   values: readonly string[],
   options: Options,
@@ -64,16 +64,16 @@ async function comparison(
   if (!isConditional && first === '-' && second === '-') {
     throw new UsageError('only one of OLD and NEW can come from standard input');
   }
-  const value = await call.value(second);
+  const value = await invocation.value(second);
   const result = 'equal';
   if (absent) return { value, compare: { key, result, target: 'version', number: 0 } };
   if (revision !== undefined) {
     return { value, compare: { key, result, target: 'mod', number: revision } };
   }
-  return { value, compare: { key, result, target: 'value', value: await call.value(first) } };
+  return { value, compare: { key, result, target: 'value', value: await invocation.value(first) } };
 }
 
-function reportLost({ print }: Call, name: string, result: TxnResult): ExitCode {
+function reportLost({ print }: Invocation, name: string, result: TxnResult): ExitCode {
   const [read] = result.results;
   const pair: Pair | undefined = read?.kind === 'range' ? read.pairs[0] : undefined;
   if (print.isJson) {

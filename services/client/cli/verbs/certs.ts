@@ -4,7 +4,7 @@ import type {
   CertificateFolder,
   Process,
 } from '../../../../runtime/tls/authority/index.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { wholeNumber } from '../settings.js';
 import { numberOption, required, type Options, type Verb } from '../verb.js';
@@ -37,7 +37,7 @@ export const certs: Verb = {
         RENEW_DAYS,
       );
   },
-  async run(call, args, options) {
+  async run(invocation, args, options) {
     const directory = required(args, 0);
     const days = numberOption(options, 'days') ?? DAYS;
     const renewDays = numberOption(options, 'renew') ?? RENEW_DAYS;
@@ -49,7 +49,7 @@ export const certs: Verb = {
     const terms = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
     const folder = new CertificateFolder(directory, terms);
     const { rotateAuthority } = options;
-    if (typeof rotateAuthority === 'string') return rotate(call, folder, rotateAuthority);
+    if (typeof rotateAuthority === 'string') return rotate(invocation, folder, rotateAuthority);
     const processes = merged(folder.known(), asked(options));
     if (processes.length === 0) {
       throw new UsageError(
@@ -57,7 +57,7 @@ export const certs: Verb = {
       );
     }
     const hint = `copy the folder of each process to its host, and set TLS_DIR to it; keep ${directory}/authorities secret`;
-    show(call, await folder.ensure(processes), hint);
+    show(invocation, await folder.ensure(processes), hint);
     return ExitCode.ok;
   },
 };
@@ -71,14 +71,18 @@ const NEXT_STEPS = {
   drop: 'copy each folder to its host. Until then, the host still accepts certificates of the old authority',
 } as const;
 
-async function rotate(call: Call, folder: CertificateFolder, given: string): Promise<ExitCode> {
+async function rotate(
+  invocation: Invocation,
+  folder: CertificateFolder,
+  given: string,
+): Promise<ExitCode> {
   const { OutOfOrder, ROTATION_STEPS } = await import('../../../../runtime/tls/authority/index.js');
   const step = ROTATION_STEPS.find((each) => each === given);
   if (step === undefined) {
     throw new UsageError(`--rotate-authority ${given}: expected ${ROTATION_STEPS.join(', ')}`);
   }
   try {
-    show(call, await folder.rotate(step), NEXT_STEPS[step]);
+    show(invocation, await folder.rotate(step), NEXT_STEPS[step]);
     return ExitCode.ok;
   } catch (error) {
     if (!(error instanceof OutOfOrder)) throw error;
@@ -86,7 +90,7 @@ async function rotate(call: Call, folder: CertificateFolder, given: string): Pro
   }
 }
 
-function show({ print }: Call, certificates: readonly Certificate[], hint: string): void {
+function show({ print }: Invocation, certificates: readonly Certificate[], hint: string): void {
   if (print.form !== 'table') {
     print.line(JSON.stringify(certificates));
     return;

@@ -5,7 +5,7 @@ import { connectionCauses } from '../../../../runtime/rpc/connection-causes.js';
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { normalizeVersions } from '../../../../core/call/versions.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { quotaUsageOf } from '../quota-usage.js';
 import { ExitCode, exitCodeOf, exitCodeOfHealth } from '../exit-code.js';
 import { tableLines, type Printer } from '../printer.js';
@@ -50,8 +50,8 @@ export const cluster = clusterVerb();
  * sees only that a node does not answer.
  */
 export function clusterVerb(withProcess: (node: NodeView) => NodeView = (node) => node): Verb {
-  const statusOf = async (call: Call): Promise<ClusterView> => {
-    const status = await withNames(call, await call.status());
+  const statusOf = async (invocation: Invocation): Promise<ClusterView> => {
+    const status = await withNames(invocation, await invocation.status());
     return { ...status, nodes: status.nodes.map(withProcess) };
   };
   return {
@@ -64,13 +64,13 @@ export function clusterVerb(withProcess: (node: NodeView) => NodeView = (node) =
     options(command: Command) {
       command.option('-w, --watch', 'refresh the table until you press Ctrl+C');
     },
-    async run(call, _args, options) {
-      if (options['watch'] !== true) return show(call, await statusOf(call));
-      while (!call.signal.aborted) {
-        const response = await statusOf(call);
-        if (call.print.decorated) call.cli.stdout.write(CLEAR);
-        show(call, response);
-        await pause(REDRAW_MS, undefined, { signal: call.signal }).catch(() => undefined);
+    async run(invocation, _args, options) {
+      if (options['watch'] !== true) return show(invocation, await statusOf(invocation));
+      while (!invocation.signal.aborted) {
+        const response = await statusOf(invocation);
+        if (invocation.print.decorated) invocation.cli.stdout.write(CLEAR);
+        show(invocation, response);
+        await pause(REDRAW_MS, undefined, { signal: invocation.signal }).catch(() => undefined);
       }
       return ExitCode.interrupted;
     },
@@ -81,9 +81,9 @@ export function clusterVerb(withProcess: (node: NodeView) => NodeView = (node) =
  * A proxy knows the name of a node only after it has reached the node. The leader knows all names, so it is asked if one
  * is missing. If it does not answer, the names stay empty.
  */
-async function withNames(call: Call, view: ClusterView): Promise<ClusterView> {
+async function withNames(invocation: Invocation, view: ClusterView): Promise<ClusterView> {
   if (!view.health.serves || view.nodes.every(({ state }) => state?.name !== '')) return view;
-  const { members } = await call.members().catch((error: unknown) => {
+  const { members } = await invocation.members().catch((error: unknown) => {
     if (exitCodeOf(error) === null) throw error;
     return { members: [] };
   });
@@ -205,7 +205,7 @@ function dataLines(view: ClusterView): readonly string[] {
   return [`data: ${room.text}${room.remedy === '' ? '' : `; ${room.remedy}`}`];
 }
 
-function show({ print, cli }: Call, response: ClusterView): ExitCode {
+function show({ print, cli }: Invocation, response: ClusterView): ExitCode {
   if (print.form === 'json') {
     print.json({ ...response, nodes: response.nodes.map(viewJson) });
   } else if (print.form === 'ndjson') {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { KeySelector } from '../../index.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { optional, type Options, type Verb } from '../verb.js';
 import { reportMissing } from './missing.js';
@@ -16,14 +16,14 @@ export const del: Verb = {
   options(command: Command) {
     command.option('--prefix <prefix>', 'delete all keys that start with this text');
   },
-  async run(call, args, options) {
+  async run(invocation, args, options) {
     const argument = optional(args, 0);
-    const { selector, name } = selection(call, argument, options);
-    const client = await call.client();
-    const startedMs = call.cli.now();
-    const result = await client.delete(selector, call.writeOptions());
-    if (result.deleted === 0) return reportMissing(call, name);
-    reportWritten(call, `deleted ${result.deleted}`, result, startedMs, {
+    const { selector, name } = selection(invocation, argument, options);
+    const client = await invocation.client();
+    const startedMs = invocation.cli.now();
+    const result = await client.delete(selector, invocation.writeOptions());
+    if (result.deleted === 0) return reportMissing(invocation, name);
+    reportWritten(invocation, `deleted ${result.deleted}`, result, startedMs, {
       deleted: result.deleted,
     });
     return ExitCode.ok;
@@ -31,7 +31,7 @@ export const del: Verb = {
 };
 
 function selection(
-  call: Call,
+  invocation: Invocation,
   key: string | undefined,
   options: Options,
 ): { selector: KeySelector; name: string } {
@@ -40,9 +40,9 @@ function selection(
     // An empty prefix would delete all keys. In a script, this may be just a variable that was not set.
     if (prefix === '')
       throw new UsageError('an empty --prefix would delete all keys; give a prefix');
-    return { selector: { prefix: call.key(prefix) }, name: prefix };
+    return { selector: { prefix: invocation.key(prefix) }, name: prefix };
   }
   if (key !== undefined && prefix === undefined)
-    return { selector: { key: call.key(key) }, name: key };
+    return { selector: { key: invocation.key(key) }, name: key };
   throw new UsageError('expected either a key or --prefix PREFIX');
 }

@@ -10,7 +10,7 @@ import {
 } from '../../../../runtime/config/index.js';
 import type { ClusterView } from '../../../../runtime/rpc/admin.js';
 import { TlsProblem, type Role } from '../../../../runtime/tls/index.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { certificateFindings } from '../doctor/certificates.js';
 import {
   ask,
@@ -48,11 +48,11 @@ export const doctor: Verb = {
       'the role of this host: node or proxy (checks the settings of that service), or client (checks RELEVO_ENDPOINTS); default: what its settings tell',
     );
   },
-  async run(call, _args, options) {
-    const { findings, view, isAsked } = await examined(call, roleOf(call, options));
-    const { print } = call;
+  async run(invocation, _args, options) {
+    const { findings, view, isAsked } = await examined(invocation, roleOf(invocation, options));
+    const { print } = invocation;
     if (print.isJson) print.json(findings);
-    else for (const finding of findings) print.line(lineOf(call, finding));
+    else for (const finding of findings) print.line(lineOf(invocation, finding));
     const health = view === null ? ExitCode.ok : exitCodeOfHealth(view);
     if (health !== ExitCode.ok) return health;
     if (view === null && isAsked) return ExitCode.unavailable;
@@ -60,7 +60,7 @@ export const doctor: Verb = {
   },
 };
 
-function roleOf({ cli, settings }: Call, options: Options): HostRole {
+function roleOf({ cli, settings }: Invocation, options: Options): HostRole {
   const given = options['as'] as string | undefined;
   if (given === undefined) {
     const { endpoints, node } = options;
@@ -98,12 +98,12 @@ interface DoctorReport {
   readonly isAsked: boolean;
 }
 
-async function examined(call: Call, role: HostRole): Promise<DoctorReport> {
-  const host = hostOf(call, role);
+async function examined(invocation: Invocation, role: HostRole): Promise<DoctorReport> {
+  const host = hostOf(invocation, role);
   const { targets, tlsDirectory, dataDirectory } = host;
   // First, and alone: the time for reading certificates would be measured as time of the network.
   const reached = await Promise.all(targets.map(reachFindings));
-  const answers = await answersOf(call, host);
+  const answers = await answersOf(invocation, host);
   const view = answers === null ? null : viewOf(host, answers);
   const findings = [
     runtime(),
@@ -123,10 +123,10 @@ const UNASKED = skipped(
 );
 
 /** Null: this host has no valid certificate for its requests. */
-async function answersOf(call: Call, host: Host): Promise<readonly Answer[] | null> {
+async function answersOf(invocation: Invocation, host: Host): Promise<readonly Answer[] | null> {
   try {
     const readers = host.addresses.map((address) => {
-      return call.cli.openStatus([address], host.tlsDirectory, host.clusterId);
+      return invocation.cli.openStatus([address], host.tlsDirectory, host.clusterId);
     });
     return await Promise.all(readers.map((reader) => ask(reader, STATUS_MS_MAX)));
   } catch (error) {
@@ -157,7 +157,7 @@ function answerFindings({ targets, expected }: Host, answers: readonly Answer[])
 }
 
 /** Throws a ConfigError that names all mistakes, as the service itself would. */
-function hostOf({ cli, settings }: Call, role: HostRole): Host {
+function hostOf({ cli, settings }: Invocation, role: HostRole): Host {
   const { environment, directory } = cli;
   if (role === 'client') {
     const { endpoints, clusterId, silence, tlsDirectory } = settings;
@@ -211,7 +211,7 @@ function runtime(): Finding {
   return bad('Node.js', process.version, `install Node.js ${NODE_MAJOR_MIN} or later`);
 }
 
-function lineOf({ print }: Call, { grade, what, seen, remedy }: Finding): string {
+function lineOf({ print }: Invocation, { grade, what, seen, remedy }: Finding): string {
   const { green, yellow, red, dim } = print.colors;
   const marks = { ok: green('ok  '), warn: yellow('warn'), bad: red('BAD '), skipped: dim('--  ') };
   return `${marks[grade]}  ${what}: ${seen}${remedy === '' ? '' : `; ${remedy}`}`;

@@ -1,4 +1,4 @@
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { leaderOf } from '../status-client.js';
 import { listDataFiles, type DataFile } from '../data-files.js';
 import { ExitCode, UsageError } from '../exit-code.js';
@@ -11,21 +11,25 @@ export const files: Verb = {
   summary:
     'list the files of a node with size, sha256 and first line; give its name or its data directory',
   completes: 'node',
-  async run(call, args) {
-    const directory = await directoryOf(call, required(args, 0));
+  async run(invocation, args) {
+    const directory = await directoryOf(invocation, required(args, 0));
     checkReadable(directory);
     const found = await listDataFiles(directory);
-    const { print } = call;
+    const { print } = invocation;
     if (print.form === 'json') print.json({ directory, files: found });
     else if (print.form === 'ndjson') for (const file of found) print.json(file);
     else if (print.form === 'raw')
       for (const file of found) print.line(`${file.sha256}  ${file.path}`);
-    else reportTable(call, directory, found);
+    else reportTable(invocation, directory, found);
     return ExitCode.ok;
   },
 };
 
-function reportTable({ print, cli }: Call, directory: string, found: readonly DataFile[]): void {
+function reportTable(
+  { print, cli }: Invocation,
+  directory: string,
+  found: readonly DataFile[],
+): void {
   if (print.decorated) print.line(directory);
   const rows = found.map(({ path, size, sha256 }) => [path, String(size), sha256.slice(0, 16)]);
   print.table(['FILE', 'BYTES', 'SHA256'], rows);
@@ -40,9 +44,9 @@ function reportTable({ print, cli }: Call, directory: string, found: readonly Da
 }
 
 /** A path is used as it is. For the name of a node, returns the directory that this node reports. */
-async function directoryOf(call: Call, argument: string): Promise<string> {
+async function directoryOf(invocation: Invocation, argument: string): Promise<string> {
   if (argument.includes('/') || argument.includes('\\')) return argument;
-  const response = await call.status();
+  const response = await invocation.status();
   const { nodes } = response;
   const named = nodes.find(
     ({ state }) => state?.name === argument || String(state?.nodeId) === argument,

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Pair } from '../../index.js';
 import { shown } from '../bytes.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { pairJson } from '../printer.js';
 import { wholeNumber } from '../settings.js';
@@ -24,26 +24,27 @@ export const get: Verb = {
         wholeNumber,
       );
   },
-  async run(call, args, options) {
+  async run(invocation, args, options) {
     const argument = required(args, 0);
-    const key = call.key(argument);
-    const client = await call.client();
+    const key = invocation.key(argument);
+    const client = await invocation.client();
     const revision = numberOption(options, 'rev');
     const minRevision = numberOption(options, 'minRev');
     const { pair, ...served } = await client.getWithMeta(key, {
-      ...call.readOptions(),
+      ...invocation.readOptions(),
       ...(revision === undefined ? {} : { revision }),
       ...(minRevision === undefined ? {} : { minRevision }),
     });
-    if (pair === null) return reportMissing(call, argument);
-    if (call.print.form === 'table' || call.print.form === 'raw') reportValue(call, pair);
-    else call.print.json({ found: true, ...pairJson(pair), ...served });
+    if (pair === null) return reportMissing(invocation, argument);
+    if (invocation.print.form === 'table' || invocation.print.form === 'raw')
+      reportValue(invocation, pair);
+    else invocation.print.json({ found: true, ...pairJson(pair), ...served });
     return ExitCode.ok;
   },
 };
 
 /** On a terminal: escaped, and an empty value is marked. In a pipe: the bytes themselves. */
-function reportValue({ print }: Call, { value }: Pair): void {
+function reportValue({ print }: Invocation, { value }: Pair): void {
   if (print.decorated) {
     print.line(value.length === 0 ? print.colors.dim('(empty value)') : shown(value));
     return;

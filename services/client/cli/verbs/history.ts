@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Change, KeyHistory } from '../../index.js';
 import { shown } from '../bytes.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { wholeNumber } from '../settings.js';
 import { numberOption, required, type Verb } from '../verb.js';
@@ -23,20 +23,21 @@ export const history: Verb = {
       wholeNumber,
     );
   },
-  async run(call, args, options) {
+  async run(invocation, args, options) {
     const argument = required(args, 0);
-    const key = call.key(argument);
+    const key = invocation.key(argument);
     const limit = numberOption(options, 'limit') ?? CHANGES_SHOWN;
-    const client = await call.client();
-    const found = await client.history(key, { ...call.callOptions(), limit });
-    report(call, found);
+    const client = await invocation.client();
+    const found = await client.history(key, { ...invocation.callOptions(), limit });
+    report(invocation, found);
     if (found.changes.length > 0) return ExitCode.ok;
-    if (!call.print.isJson) call.print.note(`no change of ${argument} is known${beginning(found)}`);
+    if (!invocation.print.isJson)
+      invocation.print.note(`no change of ${argument} is known${beginning(found)}`);
     return ExitCode.negative;
   },
 };
 
-function report({ print }: Call, found: KeyHistory): void {
+function report({ print }: Invocation, found: KeyHistory): void {
   const { revision, from, omitted, changes } = found;
   if (print.form === 'json') {
     print.json({ revision, from, omitted, changes: changes.map(changeJson) });

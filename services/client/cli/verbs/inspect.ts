@@ -14,8 +14,8 @@ import {
   type NamedInspection,
   type Standing,
 } from '../../../../core/storage/index.js';
-import { escapeControl } from '../../../../runtime/telemetry/plain.js';
-import type { Call } from '../call.js';
+import { escapeControl } from '../../../../runtime/telemetry/json-value.js';
+import type { Invocation } from '../invocation.js';
 import { readDirectory } from '../directory.js';
 import { compareNodes } from '../inspect/compare-nodes.js';
 import {
@@ -24,7 +24,7 @@ import {
   ownDirectories,
   readOrRefuse,
 } from '../inspect/data-directory.js';
-import { entryWords } from '../inspect/entry-words.js';
+import { describeEntry } from '../inspect/entry-description.js';
 import { followLog } from '../inspect/follow-log.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { tableLines, type Printer } from '../printer.js';
@@ -63,38 +63,38 @@ export const inspect: Verb = {
       )
       .option('--snapshot', 'also print the lines of the newest snapshot');
   },
-  async run(call, args, options) {
+  async run(invocation, args, options) {
     const given = list(args, 0);
-    const isJson = options['json'] === true || call.print.isJson;
+    const isJson = options['json'] === true || invocation.print.isJson;
     if (options['cluster'] === true) {
       if (given.length > 0)
         throw new UsageError('--cluster asks the nodes, and takes no directory');
-      return compareNodes(call, isJson);
+      return compareNodes(invocation, isJson);
     }
-    const names = given.length > 0 ? given : ownDirectories(call.cli);
-    if (options['follow'] !== true) return explainAll(call, names, options, isJson);
+    const names = given.length > 0 ? given : ownDirectories(invocation.cli);
+    if (options['follow'] !== true) return explainAll(invocation, names, options, isJson);
     const [name = '', ...others] = names;
     if (others.length > 0) {
       throw new UsageError(`--follow takes one directory, such as: inspect --follow ${name}`);
     }
-    return followLog(call, name, numberOption(options, 'entries') ?? ENTRIES_SHOWN, isJson);
+    return followLog(invocation, name, numberOption(options, 'entries') ?? ENTRIES_SHOWN, isJson);
   },
 };
 
 function explainAll(
-  call: Call,
+  invocation: Invocation,
   names: readonly string[],
   options: Options,
   isJson: boolean,
 ): ExitCode {
   const directories = names.map((name): NamedInspection => ({ name, inspection: inspected(name) }));
   const comparison = directories.length > 1 ? compare(directories) : null;
-  const { print } = call;
+  const { print } = invocation;
   if (isJson) {
     const json = JSON.stringify({ directories, comparison }, null, print.form === 'ndjson' ? 0 : 2);
     print.line(json.split('\n').map(escapeControl).join('\n'));
   } else {
-    for (const directory of directories) explain(call, directory, options);
+    for (const directory of directories) explain(invocation, directory, options);
     if (comparison !== null) explainComparison(print, comparison);
   }
   return isSound(directories, comparison) ? ExitCode.ok : ExitCode.negative;
@@ -126,8 +126,12 @@ function isSound(directories: readonly NamedInspection[], comparison: Comparison
   return !refused && (comparison === null || comparison.differences.length === 0);
 }
 
-function explain(call: Call, { name, inspection }: NamedInspection, options: Options): void {
-  const { print } = call;
+function explain(
+  invocation: Invocation,
+  { name, inspection }: NamedInspection,
+  options: Options,
+): void {
+  const { print } = invocation;
   const { verdict } = inspection;
   print.line(`${print.colors.bold(name)}: ${verdict.message}`);
   const rows = [...identityRows(inspection), ...logRows(inspection), ...dataRows(inspection)];
@@ -204,7 +208,7 @@ function explainEntries(print: Printer, { entries }: Inspection, count: number):
   const shown = count === 0 ? [] : entries.slice(-count);
   if (shown.length === 0) return;
   const rows = shown.map(({ index, term, standing, text }) => {
-    return [String(index), String(term), standing, entryWords(contentOf(text))];
+    return [String(index), String(term), standing, describeEntry(contentOf(text))];
   });
   for (const line of tableLines(['INDEX', 'TERM', 'STATE', 'ENTRY'], rows)) {
     print.line(`  ${line}`);

@@ -1,6 +1,6 @@
 import { RelevoError } from '../../index.js';
 import { shown } from '../bytes.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../printer.js';
 import { seconds, wholeNumber } from '../settings.js';
@@ -8,7 +8,7 @@ import { numberOption, type Options } from '../verb.js';
 import { verbOf, type Actions } from './actions.js';
 import { reportWritten } from './written.js';
 
-type Action = (call: Call, word: string, options: Options) => Promise<ExitCode>;
+type Action = (invocation: Invocation, word: string, options: Options) => Promise<ExitCode>;
 
 const ACTIONS: Actions<Action> = {
   grant: ['TIME', grant],
@@ -22,7 +22,7 @@ export const lease = verbOf(
   'lease',
   'keys that are deleted together, unless a client keeps their lease alive',
   ACTIONS,
-  (run, { call, words: [word = ''], options }) => run(call, word, options),
+  (run, { invocation, words: [word = ''], options }) => run(invocation, word, options),
   {
     options: (command) =>
       command
@@ -42,15 +42,15 @@ For a single key, this is enough: set KEY VALUE --ttl 30s`,
   },
 );
 
-async function grant(call: Call, word: string, options: Options): Promise<ExitCode> {
+async function grant(invocation: Invocation, word: string, options: Options): Promise<ExitCode> {
   const ttl = timeOf(word);
   const id = numberOption(options, 'id');
-  const client = await call.client();
+  const client = await invocation.client();
   const granted = await client.lease.grant(ttl, {
-    ...call.writeOptions(),
+    ...invocation.writeOptions(),
     ...(id === undefined ? {} : { lease: id }),
   });
-  const { print } = call;
+  const { print } = invocation;
   const { lease: made, requestId } = granted;
   if (print.isJson) print.json({ ok: true, lease: made, ttl: granted.ttl, requestId });
   else if (print.decorated) print.line(`lease ${made}, for ${granted.ttl} s`);
@@ -59,43 +59,56 @@ async function grant(call: Call, word: string, options: Options): Promise<ExitCo
   return ExitCode.ok;
 }
 
-async function revoke(call: Call, word: string): Promise<ExitCode> {
+async function revoke(invocation: Invocation, word: string): Promise<ExitCode> {
   const id = idOf(word);
-  const client = await call.client();
-  const startedMs = call.cli.now();
-  return orMissing(call, id, async () => {
-    reportWritten(call, 'OK', await client.lease.revoke(id, call.writeOptions()), startedMs);
+  const client = await invocation.client();
+  const startedMs = invocation.cli.now();
+  return orMissing(invocation, id, async () => {
+    reportWritten(
+      invocation,
+      'OK',
+      await client.lease.revoke(id, invocation.writeOptions()),
+      startedMs,
+    );
   });
 }
 
-async function keepAlive(call: Call, word: string, options: Options): Promise<ExitCode> {
+async function keepAlive(
+  invocation: Invocation,
+  word: string,
+  options: Options,
+): Promise<ExitCode> {
   const id = idOf(word);
-  const client = await call.client();
-  const code = await orMissing(call, id, async () => {
-    const ttl = await client.lease.keepAliveOnce(id, call.callOptions());
-    if (call.print.isJson) call.print.json({ ok: true, lease: id, ttl });
-    else call.print.line(`lease ${id} lives for ${ttl} s`);
+  const client = await invocation.client();
+  const code = await orMissing(invocation, id, async () => {
+    const ttl = await client.lease.keepAliveOnce(id, invocation.callOptions());
+    if (invocation.print.isJson) invocation.print.json({ ok: true, lease: id, ttl });
+    else invocation.print.line(`lease ${id} lives for ${ttl} s`);
   });
   if (code !== ExitCode.ok || options['once'] === true) return code;
   const kept = client.lease.keepAlive(id);
   const stop = (): void => kept.stop();
-  call.signal.addEventListener('abort', stop, { once: true });
-  if (call.signal.aborted) stop();
+  invocation.signal.addEventListener('abort', stop, { once: true });
+  if (invocation.signal.aborted) stop();
   const lost = await kept.ended;
-  call.signal.removeEventListener('abort', stop);
+  invocation.signal.removeEventListener('abort', stop);
   if (lost === null) return ExitCode.interrupted;
-  return orMissing(call, id, () => Promise.reject(lost));
+  return orMissing(invocation, id, () => Promise.reject(lost));
 }
 
-async function timetolive(call: Call, word: string, options: Options): Promise<ExitCode> {
+async function timetolive(
+  invocation: Invocation,
+  word: string,
+  options: Options,
+): Promise<ExitCode> {
   const id = idOf(word);
-  const client = await call.client();
+  const client = await invocation.client();
   const found = await client.lease.timeToLive(id, {
-    ...call.callOptions(),
+    ...invocation.callOptions(),
     keys: options['keys'] === true,
   });
-  if (found === null) return missing(call, id);
-  const { print } = call;
+  if (found === null) return missing(invocation, id);
+  const { print } = invocation;
   const { ttl, grantedTtl, keyCount, keys } = found;
   if (print.isJson) {
     const shownKeys =
@@ -108,12 +121,12 @@ async function timetolive(call: Call, word: string, options: Options): Promise<E
   return ExitCode.ok;
 }
 
-async function listAll(call: Call): Promise<ExitCode> {
-  const client = await call.client();
-  const leases = await client.lease.list(call.callOptions());
-  if (call.print.isJson) call.print.json({ leases });
+async function listAll(invocation: Invocation): Promise<ExitCode> {
+  const client = await invocation.client();
+  const leases = await client.lease.list(invocation.callOptions());
+  if (invocation.print.isJson) invocation.print.json({ leases });
   else
-    call.print.table(
+    invocation.print.table(
       ['LEASE', 'TIME'],
       leases.map((each) => [String(each.lease), `${each.ttl}s`]),
     );
@@ -121,17 +134,22 @@ async function listAll(call: Call): Promise<ExitCode> {
 }
 
 /** A lease that has ended is an answer, and no mistake. */
-async function orMissing(call: Call, id: number, work: () => Promise<void>): Promise<ExitCode> {
+async function orMissing(
+  invocation: Invocation,
+  id: number,
+  work: () => Promise<void>,
+): Promise<ExitCode> {
   try {
     await work();
     return ExitCode.ok;
   } catch (error) {
-    if (error instanceof RelevoError && error.code === 'lease-not-found') return missing(call, id);
+    if (error instanceof RelevoError && error.code === 'lease-not-found')
+      return missing(invocation, id);
     throw error;
   }
 }
 
-function missing({ print }: Call, id: number): ExitCode {
+function missing({ print }: Invocation, id: number): ExitCode {
   if (print.isJson) print.json({ found: false, lease: id });
   else print.note(`no such lease: ${id}; it has expired or was revoked`);
   return ExitCode.negative;

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Pair, RangeOptions } from '../../index.js';
 import { shown } from '../bytes.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { pages } from '../pages.js';
 import { bytesJson, PAIR_HEAD, pairJson, pairRow } from '../printer.js';
@@ -25,45 +25,49 @@ export const ls: Verb = {
       .option('--count', 'show only the number of keys')
       .option('--rev <revision>', 'read the keys at this revision', wholeNumber);
   },
-  async run(call, args, options) {
-    const prefix = call.key(optional(args, 0) ?? '');
+  async run(invocation, args, options) {
+    const prefix = invocation.key(optional(args, 0) ?? '');
     const revision = numberOption(options, 'rev');
     const keysOnly = options['keys'] === true;
     const range: RangeOptions = {
-      ...call.readOptions(),
+      ...invocation.readOptions(),
       keysOnly,
       ...(revision === undefined ? {} : { revision }),
     };
-    if (options['count'] === true) await reportCount(call, prefix, range);
-    else await reportPairs(call, prefix, range, options);
+    if (options['count'] === true) await reportCount(invocation, prefix, range);
+    else await reportPairs(invocation, prefix, range, options);
     return ExitCode.ok;
   },
 };
 
-async function reportCount(call: Call, prefix: Uint8Array, range: RangeOptions): Promise<void> {
-  const client = await call.client();
+async function reportCount(
+  invocation: Invocation,
+  prefix: Uint8Array,
+  range: RangeOptions,
+): Promise<void> {
+  const client = await invocation.client();
   const selector = prefix.length === 0 ? { all: true as const } : { prefix };
   const { count, revision } = await client.range(selector, { ...range, countOnly: true });
-  const { print } = call;
+  const { print } = invocation;
   if (print.isJson) print.json({ count, revision });
   else print.line(String(count));
 }
 
 /** `table` and `json` are written at the end, `ndjson` and `raw` while the pairs arrive. */
 async function reportPairs(
-  call: Call,
+  invocation: Invocation,
   prefix: Uint8Array,
   range: RangeOptions,
   options: Options,
 ): Promise<void> {
-  const { print } = call;
+  const { print } = invocation;
   const keysOnly = range.keysOnly === true;
   const asJson = keysOnly ? (pair: Pair) => bytesJson('key', pair.key) : pairJson;
   const kept: Pair[] = [];
   let count: number | null = null;
   let revision = 0;
   for await (const page of pages(
-    await call.client(),
+    await invocation.client(),
     prefix,
     numberOption(options, 'limit') ?? 0,
     range,
@@ -71,18 +75,19 @@ async function reportPairs(
     count ??= page.count;
     revision = page.revision;
     if (print.form === 'ndjson') for (const pair of page.pairs) print.json(asJson(pair));
-    else if (print.form === 'raw') for (const pair of page.pairs) reportRaw(call, pair, keysOnly);
+    else if (print.form === 'raw')
+      for (const pair of page.pairs) reportRaw(invocation, pair, keysOnly);
     else kept.push(...page.pairs);
   }
   if (print.form === 'json') print.json({ revision, count, pairs: kept.map(asJson) });
   if (print.form !== 'table') return;
   if (keysOnly) for (const pair of kept) print.line(shown(pair.key));
   else if (kept.length > 0) print.table(PAIR_HEAD, kept.map(pairRow));
-  if (print.decorated) reportRest(call, kept.length, count ?? 0, revision);
+  if (print.decorated) reportRest(invocation, kept.length, count ?? 0, revision);
 }
 
 /** The bytes themselves: the key and the value, each on its own line. */
-function reportRaw({ print }: Call, pair: Pair, keysOnly: boolean): void {
+function reportRaw({ print }: Invocation, pair: Pair, keysOnly: boolean): void {
   print.bytes(pair.key);
   print.bytes(LINE_FEED);
   if (keysOnly) return;
@@ -90,7 +95,7 @@ function reportRaw({ print }: Call, pair: Pair, keysOnly: boolean): void {
   print.bytes(LINE_FEED);
 }
 
-function reportRest({ print }: Call, listed: number, count: number, revision: number): void {
+function reportRest({ print }: Invocation, listed: number, count: number, revision: number): void {
   const keys = count === 1 ? '1 key' : `${count} keys`;
   const first = listed < count ? `, of which the first ${listed} are shown` : '';
   print.line(print.colors.dim(`${keys} at rev ${revision}${first}`));

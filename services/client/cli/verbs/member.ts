@@ -5,7 +5,7 @@ import {
   type MemberChange,
   type MemberList,
 } from '../../../../proto/generated/relevo/v1/admin.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { joinInstructions, newMember } from '../new-member.js';
 import { duration } from '../settings.js';
@@ -21,7 +21,7 @@ const TELL_EVERY_MS = 5_000;
 const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_PROMOTE: PROMOTE } = MemberChangeType;
 const { MEMBER_CHANGE_TYPE_REMOVE: REMOVE, MEMBER_CHANGE_TYPE_UPDATE: UPDATE } = MemberChangeType;
 
-type Action = (call: Call, change: Change) => Promise<MemberList>;
+type Action = (invocation: Invocation, change: Change) => Promise<MemberList>;
 
 interface Change {
   /** The id or the name of a member; for `add`: a new name, or `ID=HOST:PORT`. */
@@ -31,22 +31,27 @@ interface Change {
 }
 
 const ACTIONS: Actions<Action> = {
-  list: ['', (call) => call.members()],
+  list: ['', (invocation) => invocation.members()],
   add: ['NAME [HOST]', add],
   promote: [
     'NODE',
-    async (call, { node, waitMs }) =>
-      promoted(call, memberOf(await call.members(), node).id, waitMs),
+    async (invocation, { node, waitMs }) =>
+      promoted(invocation, memberOf(await invocation.members(), node).id, waitMs),
   ],
   remove: [
     'NODE',
-    async (call, { node }) => removed(call, memberOf(await call.members(), node).id),
+    async (invocation, { node }) =>
+      removed(invocation, memberOf(await invocation.members(), node).id),
   ],
   replace: ['NODE', replace],
   update: [
     'NODE HOST:PORT',
-    async (call, { node, address }) =>
-      changed(call, { type: UPDATE, id: memberOf(await call.members(), node).id, address }),
+    async (invocation, { node, address }) =>
+      changed(invocation, {
+        type: UPDATE,
+        id: memberOf(await invocation.members(), node).id,
+        address,
+      }),
   ],
 };
 
@@ -54,9 +59,9 @@ export const member = verbOf(
   'member',
   'show or change the members',
   ACTIONS,
-  async (run, { call, words: [node = '', address = ''], options }) => {
+  async (run, { invocation, words: [node = '', address = ''], options }) => {
     const waitMs = numberOption(options, 'wait') ?? WAIT_MS_MAX;
-    show(call, await run(call, { node, address, waitMs }));
+    show(invocation, await run(invocation, { node, address, waitMs }));
     return ExitCode.ok;
   },
   {
@@ -80,82 +85,84 @@ Until then the new node is a learner: it gets the data and answers reads, but do
 );
 
 /** A second run with the same arguments changes nothing, and prints the instructions again. */
-async function add(call: Call, { node, address }: Change): Promise<MemberList> {
-  const before = await call.members();
+async function add(invocation: Invocation, { node, address }: Change): Promise<MemberList> {
+  const before = await invocation.members();
   const joining = newMember(before, node, address);
   const isAdded = before.members.some(({ id, learner }) => id === joining.id && learner);
-  const after = isAdded ? before : await changed(call, { type: ADD, ...joining });
-  call.print.note(joinInstructions(call, after, joining));
+  const after = isAdded ? before : await changed(invocation, { type: ADD, ...joining });
+  invocation.print.note(joinInstructions(invocation, after, joining));
   return after;
 }
 
 /** Each step is left out if an interrupted run has already done it. */
-async function replace(call: Call, { node, waitMs }: Change): Promise<MemberList> {
-  const before = await call.members();
+async function replace(invocation: Invocation, { node, waitMs }: Change): Promise<MemberList> {
+  const before = await invocation.members();
   const found = before.members.find((each) => isNamed(each, node));
   const id = found?.id ?? Number(node);
   if (!Number.isInteger(id) || id < 1) memberOf(before, node);
   const address = found?.address ?? '';
   if (found !== undefined && !found.learner) {
-    await removed(call, id);
-    call.print.note(`node ${id}: removed`);
+    await removed(invocation, id);
+    invocation.print.note(`node ${id}: removed`);
   }
   if (found === undefined || !found.learner) {
-    await changed(call, { type: ADD, id, address, name: found?.name ?? '' });
-    call.print.note(
+    await changed(invocation, { type: ADD, id, address, name: found?.name ?? '' });
+    invocation.print.note(
       `node ${id}: added again, as a learner; if it does not run yet, start it with its empty disk`,
     );
   }
-  return promoted(call, id, waitMs);
+  return promoted(invocation, id, waitMs);
 }
 
 /** The leader hands over first, so that writes go on. It stays if the removal will be refused for lack of a majority. */
-async function removed(call: Call, id: number): Promise<MemberList> {
-  const status = await call.status();
+async function removed(invocation: Invocation, id: number): Promise<MemberList> {
+  const status = await invocation.status();
   if (leaderOf(status)?.nodeId === id) {
-    const { members } = await call.members();
+    const { members } = await invocation.members();
     const others = members.filter((each) => each.id !== id && !each.learner).map((each) => each.id);
     const down = status.nodes.filter(
       (node) => !node.connected && others.includes(node.state?.nodeId ?? 0),
     );
-    if (2 * down.length < others.length) await call.transfer(0);
+    if (2 * down.length < others.length) await invocation.transfer(0);
   }
-  return changed(call, { type: REMOVE, id, address: '' });
+  return changed(invocation, { type: REMOVE, id, address: '' });
 }
 
 /** Makes the change, also if there is no leader at this moment, or the change before is not committed yet. */
-async function changed(call: Call, change: MemberChange): Promise<MemberList> {
-  const end = call.cli.now() + ELECTION_MS_MAX;
+async function changed(invocation: Invocation, change: MemberChange): Promise<MemberList> {
+  const end = invocation.cli.now() + ELECTION_MS_MAX;
   for (;;) {
     try {
-      return await call.changeMember(change);
+      return await invocation.changeMember(change);
     } catch (error) {
-      if (!(error instanceof StatusUnavailable) || call.cli.now() >= end) throw error;
+      if (!(error instanceof StatusUnavailable) || invocation.cli.now() >= end) throw error;
       await pause(LOOK_MS);
     }
   }
 }
 
 /** Asks the leader until the learner has almost the whole log and is a voter. */
-async function promoted(call: Call, id: number, waitMs: number): Promise<MemberList> {
-  const end = call.cli.now() + waitMs;
-  let tellAt = call.cli.now();
+async function promoted(invocation: Invocation, id: number, waitMs: number): Promise<MemberList> {
+  const end = invocation.cli.now() + waitMs;
+  let tellAt = invocation.cli.now();
   for (;;) {
-    const now = await call.members();
+    const now = await invocation.members();
     const found = now.members.find((each) => each.id === id);
     if (found === undefined) throw new UsageError(`node ${id} is not a member; add it first`);
     if (!found.learner) return now;
-    const reason = await call.changeMember({ type: PROMOTE, id, address: '' }).catch(whyNotYet);
+    const reason = await invocation
+      .changeMember({ type: PROMOTE, id, address: '' })
+      .catch(whyNotYet);
     if (typeof reason !== 'string') return reason;
-    if (call.signal.aborted) throw new Interrupted();
-    if (call.cli.now() >= end) {
+    if (invocation.signal.aborted) throw new Interrupted();
+    if (invocation.cli.now() >= end) {
       throw new PreconditionFailed(
         `${reason}. Node ${id} is still a learner; check that it runs, and try again`,
       );
     }
-    if (call.cli.now() >= tellAt) {
+    if (invocation.cli.now() >= tellAt) {
       tellAt += TELL_EVERY_MS;
-      call.print.note(`waiting: ${reason}`);
+      invocation.print.note(`waiting: ${reason}`);
     }
     await pause(LOOK_MS);
   }
@@ -176,7 +183,7 @@ function memberOf({ members }: MemberList, wanted: string): Member {
   throw new UsageError(`there is no member ${wanted}; the members are ${known.join(', ')}`);
 }
 
-function show({ print }: Call, { clusterId, members }: MemberList): void {
+function show({ print }: Invocation, { clusterId, members }: MemberList): void {
   if (print.isJson) {
     print.json({ clusterId, members });
     return;

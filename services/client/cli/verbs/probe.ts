@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import process from 'node:process';
 import { InvalidArgumentError, type Command } from 'commander';
 import { RelevoError } from '../../index.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { Display, type Verdict } from '../probe/display.js';
 import { Probe, type Summary } from '../probe/run.js';
@@ -48,11 +48,11 @@ export const probe: Verb = {
       .option('--prefix <text>', 'the keys begin with this text', 'probe/')
       .addHelpText('after', HELP);
   },
-  async run(call, _args, options) {
+  async run(invocation, _args, options) {
     // The random part keeps the keys of two probes apart.
     const prefix = `${String(options['prefix'])}${randomBytes(4).toString('hex')}/`;
     try {
-      return await runProbe(call, prefix, options);
+      return await runProbe(invocation, prefix, options);
     } catch (error) {
       if (!(error instanceof RelevoError) || !/^permission.denied$/i.test(error.code)) throw error;
       throw new UsageError(
@@ -62,25 +62,29 @@ export const probe: Verb = {
   },
 };
 
-async function runProbe(call: Call, prefix: string, options: Options): Promise<ExitCode> {
+async function runProbe(
+  invocation: Invocation,
+  prefix: string,
+  options: Options,
+): Promise<ExitCode> {
   const writesPerSecond = numberOption(options, 'rate') ?? WRITES_PER_SECOND;
   const limit = numberOption(options, 'seconds');
-  const store = await openStore(call, prefix);
-  const display = new Display(call);
+  const store = await openStore(invocation, prefix);
+  const display = new Display(invocation);
   const stop = new AbortController();
-  const running = new Probe(call, store, {
+  const running = new Probe(invocation, store, {
     prefix,
     writesPerSecond,
     stop: stop.signal,
     report: (event) => display.event(event),
   });
   display.begin(prefix, writesPerSecond, limit);
-  const end = call.cli.now() + (limit ?? Infinity) * 1_000;
+  const end = invocation.cli.now() + (limit ?? Infinity) * 1_000;
   const abort = (): void => stop.abort();
   for (const signal of END_SIGNALS) process.on(signal, abort);
-  call.cli.stdout.whenClosed?.(abort);
+  invocation.cli.stdout.whenClosed?.(abort);
   const timer = setInterval(() => {
-    if (call.signal.aborted || call.cli.now() >= end) stop.abort();
+    if (invocation.signal.aborted || invocation.cli.now() >= end) stop.abort();
     display.progress(running.counts, running.waitingMs);
   }, REDRAW_MS);
   const summary = await running.run().finally(() => {
@@ -95,21 +99,24 @@ async function runProbe(call: Call, prefix: string, options: Options): Promise<E
 }
 
 /** Uses the client library. A proxy in front of etcd refuses the library, and gets etcd's API instead. */
-async function openStore(call: Call, prefix: string): Promise<ProbeStore> {
+async function openStore(invocation: Invocation, prefix: string): Promise<ProbeStore> {
   try {
-    const client = await call.client();
+    const client = await invocation.client();
     // A stale read needs no leader.
-    await client.range({ prefix }, { ...call.callOptions(), consistency: 'stale' });
-    return libraryStore(client, call.cli.command);
+    await client.range({ prefix }, { ...invocation.callOptions(), consistency: 'stale' });
+    return libraryStore(client, invocation.cli.command);
   } catch (error) {
     if (!(error instanceof RelevoError) || error.code !== 'unknown-kind') throw error;
   }
   // Loaded late, because etcd's messages would slow down the start of every command.
   const { EtcdStore } = await import('../probe/etcd-store.js');
-  const store = new EtcdStore(call.settings);
+  const store = new EtcdStore(invocation.settings);
   try {
     // The login is slow, and must not count as a pause.
-    await store.read(prefix, { timeoutMs: call.settings.timeoutMs, signal: call.signal });
+    await store.read(prefix, {
+      timeoutMs: invocation.settings.timeoutMs,
+      signal: invocation.signal,
+    });
     return store;
   } catch (error) {
     store.close();

@@ -12,7 +12,7 @@ import {
   type DirectoryLock,
 } from '../../../../runtime/lifecycle/index.js';
 import { BackupFile, BackupWriter } from '../backup-output.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { copyOwner, makeDirectory, syncDirectory } from '../directory.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { Progress } from '../progress.js';
@@ -30,15 +30,15 @@ export const recover: Verb = {
       .option('--new-cluster', 'turn this node into a new cluster with one member')
       .option('--force', 'replace the file if it exists');
   },
-  async run(call, args, options) {
+  async run(invocation, args, options) {
     const directory = required(args, 0);
     const file = optional(args, 1);
     if (file !== undefined) refuseExisting(file, options);
-    const survivor = survivorIn(directory, new Progress(call));
+    const survivor = survivorIn(directory, new Progress(invocation));
     if (file !== undefined) write(survivor, file);
-    tell(call, directory, survivor);
-    if (options['newCluster'] === true) await renew(call, resolve(directory), survivor);
-    else advise(call, directory, file);
+    tell(invocation, directory, survivor);
+    if (options['newCluster'] === true) await renew(invocation, resolve(directory), survivor);
+    else advise(invocation, directory, file);
     return ExitCode.ok;
   },
 };
@@ -58,7 +58,7 @@ function write(survivor: Survivor, file: string): void {
 }
 
 /** The old directory stays beside the new one. */
-async function renew(call: Call, directory: string, survivor: Survivor): Promise<void> {
+async function renew(invocation: Invocation, directory: string, survivor: Survivor): Promise<void> {
   const { identity, revision } = survivor;
   const clusterId = `${clusterNameOf(identity.clusterId)}-${randomBytes(4).toString('hex')}`;
   const storeId = randomBytes(8).toString('hex');
@@ -79,7 +79,7 @@ async function renew(call: Call, directory: string, survivor: Survivor): Promise
   renameSync(directory, kept);
   renameSync(made, directory);
   syncDirectory(dirname(directory));
-  const { print, cli } = call;
+  const { print, cli } = invocation;
   if (print.isJson) return;
   print.line(
     `${directory}: now the only member of the new cluster ${clusterId}, with the keys of revision ${revision}. The ` +
@@ -115,7 +115,7 @@ function* newLines(survivor: Survivor): Iterable<string> {
   yield* tableLines(survivor);
 }
 
-function tell({ print }: Call, directory: string, survivor: Survivor): void {
+function tell({ print }: Invocation, directory: string, survivor: Survivor): void {
   const { inspection, keys, revision, last, lastTerm } = survivor;
   const { committed, bad, base } = inspection;
   const beyond = Math.max(0, last - Math.max(committed, base));
@@ -141,7 +141,7 @@ function tell({ print }: Call, directory: string, survivor: Survivor): void {
   );
 }
 
-function advise({ print, cli }: Call, directory: string, file: string | undefined): void {
+function advise({ print, cli }: Invocation, directory: string, file: string | undefined): void {
   if (print.isJson) return;
   print.line(
     file === undefined

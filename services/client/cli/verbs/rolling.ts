@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { healthText } from '../../../../runtime/rpc/admin.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { AdminUnknown, leaderOf } from '../status-client.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { duration, wholeNumber } from '../settings.js';
@@ -44,20 +44,24 @@ export const rolling: Verb = {
         BACK_MS_MAX,
       );
   },
-  async run(call, _args, options) {
+  async run(invocation, _args, options) {
     const template = String(options['run']);
     const terms = {
       lagMax: numberOption(options, 'maxLag') ?? LAG_MAX,
       waitMs: numberOption(options, 'wait') ?? BACK_MS_MAX,
     };
-    await untilHealthy(call, terms, 'before the first node');
-    await refuseIncompatible(call);
+    await untilHealthy(invocation, terms, 'before the first node');
+    await refuseIncompatible(invocation);
     const done = new Set<number>();
-    for (let node = await nextOf(call, done); node !== null; node = await nextOf(call, done)) {
-      await step(call, node, template, terms);
+    for (
+      let node = await nextOf(invocation, done);
+      node !== null;
+      node = await nextOf(invocation, done)
+    ) {
+      await step(invocation, node, template, terms);
       done.add(node.nodeId);
     }
-    call.print.line(`done: ${done.size} nodes, and all are healthy`);
+    invocation.print.line(`done: ${done.size} nodes, and all are healthy`);
     return ExitCode.ok;
   },
 };
@@ -71,8 +75,12 @@ interface RollingOptions {
  * Checks that the new release can work with the existing nodes. This command must be of the new release, because it
  * compares its own versions with theirs.
  */
-async function refuseIncompatible(call: Call): Promise<void> {
-  const problem = problemOfNewcomer(call.cli.program, 'the new release', await statesOf(call));
+async function refuseIncompatible(invocation: Invocation): Promise<void> {
+  const problem = problemOfNewcomer(
+    invocation.cli.program,
+    'the new release',
+    await statesOf(invocation),
+  );
   if (problem === null) return;
   throw new PreconditionFailed(
     `the releases are not compatible, so no node was changed: ${problem}. This command assumes that the nodes will ` +
@@ -81,71 +89,77 @@ async function refuseIncompatible(call: Call): Promise<void> {
 }
 
 /** The next node: followers in the order of their ids, then the leader; null: none is left. */
-async function nextOf(call: Call, done: ReadonlySet<number>): Promise<NodeState | null> {
-  const left = (await statesOf(call)).filter(({ nodeId }) => !done.has(nodeId));
+async function nextOf(
+  invocation: Invocation,
+  done: ReadonlySet<number>,
+): Promise<NodeState | null> {
+  const left = (await statesOf(invocation)).filter(({ nodeId }) => !done.has(nodeId));
   return left.find(({ role }) => role !== LEADER) ?? left[0] ?? null;
 }
 
 async function step(
-  call: Call,
+  invocation: Invocation,
   node: NodeState,
   template: string,
   terms: RollingOptions,
 ): Promise<void> {
-  const { print } = call;
+  const { print } = invocation;
   const { name } = node;
   const began = performance.now();
-  if (node.role === LEADER) await handOver(call, node);
+  if (node.role === LEADER) await handOver(invocation, node);
   const words = filledIn(template, node);
   print.line(`${name}: ${words}`);
-  const exit = await shell(call, words);
+  const exit = await shell(invocation, words);
   if (exit !== 0) {
     throw new PreconditionFailed(
       `${name}: the command failed with exit code ${exit}, and the remaining nodes were not changed. Repair ${name}, ` +
         'check the cluster with `relevo cluster`, and run this command again',
     );
   }
-  const wasRestarted = await isRestarted(call, node);
-  await untilHealthy(call, terms, `after ${name}`);
+  const wasRestarted = await isRestarted(invocation, node);
+  await untilHealthy(invocation, terms, `after ${name}`);
   // On a slow host, the new process may appear only after `isRestarted` has given up.
-  const restarted = wasRestarted || (await isReplaced(call, node));
+  const restarted = wasRestarted || (await isReplaced(invocation, node));
   const seconds = ((performance.now() - began) / 1_000).toFixed(1);
   print.line(`${name}: healthy after ${seconds} s${restarted ? '' : ' (it was not restarted)'}`);
 }
 
 /** Waits for a new process. The proxy may not have noticed yet that the old one is gone. */
-async function isRestarted(call: Call, node: NodeState): Promise<boolean> {
+async function isRestarted(invocation: Invocation, node: NodeState): Promise<boolean> {
   const end = performance.now() + NOTICED_MS_MAX;
   while (performance.now() < end) {
-    if (await isReplaced(call, node)) return true;
+    if (await isReplaced(invocation, node)) return true;
     await pause(LOOK_MS);
   }
   return false;
 }
 
 /** Whether another process now answers as this node. */
-async function isReplaced(call: Call, { nodeId, incarnation }: NodeState): Promise<boolean> {
-  const now = (await statesOf(call)).find((state) => state.nodeId === nodeId);
+async function isReplaced(
+  invocation: Invocation,
+  { nodeId, incarnation }: NodeState,
+): Promise<boolean> {
+  const now = (await statesOf(invocation)).find((state) => state.nodeId === nodeId);
   return now !== undefined && !['', incarnation].includes(now.incarnation);
 }
 
 /**
  * The leader is restarted last, after it has transferred the leadership: an election after its stop would take longer.
  */
-async function handOver(call: Call, { nodeId, name }: NodeState): Promise<void> {
-  const leader = await transferAway(call, nodeId);
+async function handOver(invocation: Invocation, { nodeId, name }: NodeState): Promise<void> {
+  const leader = await transferAway(invocation, nodeId);
   if (leader === nodeId)
     throw new PreconditionFailed(`${name} could not transfer the leadership; try again`);
-  const next = (await statesOf(call)).find((state) => state.nodeId === leader);
-  call.print.line(`${name}: transferred the leadership to ${next?.name ?? `node ${leader}`}`);
+  const next = (await statesOf(invocation)).find((state) => state.nodeId === leader);
+  invocation.print.line(`${name}: transferred the leadership to ${next?.name ?? `node ${leader}`}`);
 }
 
 /** Transfers the leadership away from the node `from`, and returns the id of the new leader. */
-async function transferAway(call: Call, from: number): Promise<number> {
+async function transferAway(invocation: Invocation, from: number): Promise<number> {
   try {
-    return (await call.transfer(0)).leader;
+    return (await invocation.transfer(0)).leader;
   } catch (error) {
-    const leader = error instanceof AdminUnknown ? leaderOf(await call.status()) : null;
+    const leader = error instanceof AdminUnknown ? leaderOf(await invocation.status()) : null;
     if (leader === null || leader.nodeId === from) throw error;
     return leader.nodeId;
   }
@@ -160,18 +174,20 @@ function filledIn(template: string, { name, nodeId, address }: NodeState): strin
 }
 
 /** Returns the exit status. The output goes to standard error, so that it is not mistaken for that of this command. */
-function shell(call: Call, words: string): Promise<number> {
+function shell(invocation: Invocation, words: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const child = spawn(words, {
       shell: true,
       stdio: ['ignore', 'pipe', 'pipe'],
-      signal: call.signal,
+      signal: invocation.signal,
     });
     for (const stream of [child.stdout, child.stderr]) {
-      stream.on('data', (chunk: Buffer) => call.print.note(chunk.toString().trimEnd()));
+      stream.on('data', (chunk: Buffer) => invocation.print.note(chunk.toString().trimEnd()));
     }
     child.once('error', (error) =>
-      reject(call.signal.aborted ? new Interrupted() : new UsageError(`--run: ${error.message}`)),
+      reject(
+        invocation.signal.aborted ? new Interrupted() : new UsageError(`--run: ${error.message}`),
+      ),
     );
     child.once('close', (code) => resolve(code ?? 1));
   });
@@ -179,15 +195,15 @@ function shell(call: Call, words: string): Promise<number> {
 
 /** Waits until every node is connected, healthy and up to date, and one node leads. */
 async function untilHealthy(
-  call: Call,
+  invocation: Invocation,
   { lagMax, waitMs }: RollingOptions,
   when: string,
 ): Promise<void> {
   const end = performance.now() + waitMs;
   for (;;) {
-    const problem = await problemOf(call, lagMax);
+    const problem = await problemOf(invocation, lagMax);
     if (problem === null) return;
-    if (call.signal.aborted) throw new Interrupted();
+    if (invocation.signal.aborted) throw new Interrupted();
     if (performance.now() > end) {
       throw new PreconditionFailed(
         `${when}: ${problem}, for ${waitMs / 1_000} s; correct this, and run this command again`,
@@ -197,8 +213,8 @@ async function untilHealthy(
   }
 }
 
-async function problemOf(call: Call, lagMax: number): Promise<string | null> {
-  const response = await call.status().catch((error: unknown) => String(error));
+async function problemOf(invocation: Invocation, lagMax: number): Promise<string | null> {
+  const response = await invocation.status().catch((error: unknown) => String(error));
   if (typeof response === 'string') return response;
   const { nodes, health } = response;
   const sick = nodes.find(({ problem }) => problem !== '');
@@ -215,8 +231,8 @@ async function problemOf(call: Call, lagMax: number): Promise<string | null> {
     : `${behind.name} is ${committed - behind.appliedIndex} entries behind`;
 }
 
-async function statesOf(call: Call): Promise<NodeState[]> {
-  const { nodes } = await call.status();
+async function statesOf(invocation: Invocation): Promise<NodeState[]> {
+  const { nodes } = await invocation.status();
   const states = nodes.flatMap(({ state, address }) =>
     state === undefined ? [] : [{ ...state, address }],
   );

@@ -1,5 +1,5 @@
 import type { ClusterResponse } from '../../../../proto/generated/relevo/v1/admin.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { optional, type Verb } from '../verb.js';
 
@@ -9,13 +9,13 @@ export const transfer: Verb = {
   summary:
     'transfer the leadership to a node, or to the one with the newest log; exit code 1 if that fails',
   completes: 'node',
-  async run(call, args) {
-    const cluster = await call.status();
+  async run(invocation, args) {
+    const cluster = await invocation.status();
     const wanted = optional(args, 0);
     const to = wanted === undefined ? 0 : idOf(cluster, wanted);
-    const { leader, previous, term, tookMs } = await call.transfer(to);
+    const { leader, previous, term, tookMs } = await invocation.transfer(to);
     const move = { from: nameOf(cluster, previous), to: nameOf(cluster, leader), term, ms: tookMs };
-    show(call, move);
+    show(invocation, move);
     return to === 0 || leader === to ? ExitCode.ok : ExitCode.negative;
   },
 };
@@ -27,7 +27,7 @@ interface Move {
   readonly ms: number;
 }
 
-function show({ print }: Call, move: Move): void {
+function show({ print }: Invocation, move: Move): void {
   const { from, to, term, ms } = move;
   if (print.isJson) print.json(move);
   else if (!print.decorated) print.table([], [[from, to, String(term), String(ms)]]);

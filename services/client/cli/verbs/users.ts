@@ -1,7 +1,7 @@
 /** Users, roles and their permissions: `auth`, `user` and `role`. */
 import type { Access, Auth, KeySelector, Permission } from '../../index.js';
 import { shown } from '../bytes.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Options } from '../verb.js';
 import { verbOf, type Actions, type Words } from './actions.js';
@@ -14,8 +14,8 @@ const AUTH: Actions<Action> = {
   status: ['', showStatus],
   enable: [
     '[ROOT-PASSWORD]',
-    async (auth, { call, words: [password] }) =>
-      auth.enable(password === undefined ? undefined : await secret(call, password)),
+    async (auth, { invocation, words: [password] }) =>
+      auth.enable(password === undefined ? undefined : await secret(invocation, password)),
   ],
   disable: ['', (auth) => auth.disable()],
 };
@@ -24,13 +24,13 @@ const USER: Actions<Action> = {
   list: ['', showUsers],
   add: [
     'NAME [PASSWORD]',
-    async (auth, { call, words: [name = '', password] }) =>
-      auth.addUser(name, password === undefined ? null : await secret(call, password)),
+    async (auth, { invocation, words: [name = '', password] }) =>
+      auth.addUser(name, password === undefined ? null : await secret(invocation, password)),
   ],
   password: [
     'NAME PASSWORD',
-    async (auth, { call, words: [name = '', password = ''] }) =>
-      auth.setPassword(name, await secret(call, password)),
+    async (auth, { invocation, words: [name = '', password = ''] }) =>
+      auth.setPassword(name, await secret(invocation, password)),
   ],
   remove: ['NAME', (auth, { words: [name = ''] }) => auth.removeUser(name)],
   grant: ['NAME ROLE', (auth, { words: [name = '', role = ''] }) => auth.grantRole(name, role)],
@@ -43,16 +43,16 @@ const ROLE: Actions<Action> = {
   remove: ['NAME', (auth, { words: [name = ''] }) => auth.removeRole(name)],
   permit: [
     'NAME ACCESS KEY',
-    (auth, { call, words: [name = '', access = '', key = ''], options }) => {
+    (auth, { invocation, words: [name = '', access = '', key = ''], options }) => {
       const known = ACCESS.find((each) => each === access);
       if (known === undefined) throw new UsageError(`"${access}": use ${ACCESS.join(', ')}`);
-      return auth.permit(name, known, keysOf(call, key, options));
+      return auth.permit(name, known, keysOf(invocation, key, options));
     },
   ],
   forbid: [
     'NAME KEY',
-    (auth, { call, words: [name = '', key = ''], options }) =>
-      auth.forbid(name, keysOf(call, key, options)),
+    (auth, { invocation, words: [name = '', key = ''], options }) =>
+      auth.forbid(name, keysOf(invocation, key, options)),
   ],
 };
 
@@ -83,8 +83,8 @@ The role root permits everything.`,
 );
 
 async function carryOut(run: Action, given: Words): Promise<ExitCode> {
-  const { print } = given.call;
-  const client = await given.call.client();
+  const { print } = given.invocation;
+  const client = await given.invocation.client();
   const isShown = (await run(client.auth, given)) === true;
   if (!isShown && print.isJson) print.json({ ok: true });
   else if (!isShown) print.line('OK');
@@ -92,14 +92,14 @@ async function carryOut(run: Action, given: Words): Promise<ExitCode> {
 }
 
 /** These return true, because they print their answer themselves. */
-async function showStatus(auth: Auth, { call: { print } }: Words): Promise<true> {
+async function showStatus(auth: Auth, { invocation: { print } }: Words): Promise<true> {
   const { enabled, users, roles } = await auth.status();
   if (print.isJson) print.json({ enabled, users: users.length, roles: roles.length });
   else print.line(enabled ? 'enabled: every request needs a user' : 'not enabled');
   return true;
 }
 
-async function showUsers(auth: Auth, { call: { print } }: Words): Promise<true> {
+async function showUsers(auth: Auth, { invocation: { print } }: Words): Promise<true> {
   const { users, all } = await auth.status();
   if (print.isJson) print.json({ users });
   else {
@@ -112,7 +112,7 @@ async function showUsers(auth: Auth, { call: { print } }: Words): Promise<true> 
   return true;
 }
 
-async function showRoles(auth: Auth, { call: { print } }: Words): Promise<true> {
+async function showRoles(auth: Auth, { invocation: { print } }: Words): Promise<true> {
   const { roles, all } = await auth.status();
   if (print.isJson) {
     const permissionsOf = (permissions: readonly Permission[]) =>
@@ -142,12 +142,12 @@ function shownRange({ key, end }: Permission): string {
     : `${shown(key)} to ${shown(end)}`;
 }
 
-function keysOf(call: Call, word: string, options: Options): KeySelector {
-  const key = call.key(word);
+function keysOf(invocation: Invocation, word: string, options: Options): KeySelector {
+  const key = invocation.key(word);
   return options['prefix'] === true ? { prefix: key } : { key };
 }
 
-async function secret(call: Call, word: string): Promise<string> {
-  const text = word === '-' ? Buffer.from(await call.value('-')).toString('utf8') : word;
+async function secret(invocation: Invocation, word: string): Promise<string> {
+  const text = word === '-' ? Buffer.from(await invocation.value('-')).toString('utf8') : word;
   return text.replace(/\r?\n$/, '');
 }

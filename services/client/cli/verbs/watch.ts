@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Change } from '../../index.js';
 import { shown } from '../bytes.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { bytesJson, pairJson } from '../printer.js';
 import { wholeNumber } from '../settings.js';
@@ -17,21 +17,21 @@ export const watch: Verb = {
       .option('--from <revision>', 'begin with the changes of an earlier revision', wholeNumber)
       .option('--count <changes>', 'stop after this number of changes', wholeNumber);
   },
-  async run(call, args, options) {
-    const prefix = call.key(optional(args, 0) ?? '');
+  async run(invocation, args, options) {
+    const prefix = invocation.key(optional(args, 0) ?? '');
     const from = numberOption(options, 'from') ?? 0;
     let left = numberOption(options, 'count') ?? Infinity;
-    const client = await call.client();
+    const client = await invocation.client();
     let hasBegun = false;
     for await (const { revision, changes } of client.watch(
       { prefix },
-      { from, signal: call.signal },
+      { from, signal: invocation.signal },
     )) {
-      if (!hasBegun && call.print.decorated)
-        call.print.line(call.print.colors.dim(`changes after rev ${revision}`));
+      if (!hasBegun && invocation.print.decorated)
+        invocation.print.line(invocation.print.colors.dim(`changes after rev ${revision}`));
       hasBegun = true;
       for (const change of changes) {
-        report(call, change);
+        report(invocation, change);
         left -= 1;
         if (left === 0) return ExitCode.ok;
       }
@@ -40,7 +40,7 @@ export const watch: Verb = {
   },
 };
 
-function report({ print }: Call, change: Change): void {
+function report({ print }: Invocation, change: Change): void {
   if (print.form !== 'table') {
     print.json(changeJson(change));
   } else if (change.kind === 'delete') {

@@ -1,16 +1,16 @@
 /** Reports a write that was done; all verbs that write use this. */
 import type { Written } from '../../index.js';
-import type { Call } from '../call.js';
+import type { Invocation } from '../invocation.js';
 
 /** `OK rev 12 (2.1 ms)`. The time is shown only on a terminal. */
 export function reportWritten(
-  call: Call,
+  invocation: Invocation,
   what: string,
   written: Written,
   startedMs: number,
   more: Readonly<Record<string, unknown>> = {},
 ): void {
-  const { print } = call;
+  const { print } = invocation;
   const { revision, requestId, readGone } = written;
   switch (print.form) {
     case 'raw':
@@ -20,7 +20,7 @@ export function reportWritten(
       print.json({ ok: true, revision, requestId, ...more, ...(readGone && { readGone }) });
       return;
     case 'table': {
-      const took = `(${(call.cli.now() - startedMs).toFixed(1)} ms)`;
+      const took = `(${(invocation.cli.now() - startedMs).toFixed(1)} ms)`;
       const time = print.decorated ? ` ${print.colors.dim(took)}` : '';
       print.line(`${print.colors.green(what)} rev ${revision}${time}`);
     }

@@ -61,7 +61,7 @@ export const WRITES: readonly SourceBug[] = [
     name: 'json-loses-quotes',
     what: 'The prompt removes the quotes inside a word.',
     file: 'services/client/cli/shell-words.ts',
-    edits: [{ text: ': plainWord(line, from)', replacement: ': shellWord(line, from)' }],
+    edits: [{ text: ': bareWord(line, from)', replacement: ': shellWord(line, from)' }],
     test: { file: 'services/client/cli/shell-words.test.ts', name: 'set json {"a":1}' },
   },
   {

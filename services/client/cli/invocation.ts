@@ -15,7 +15,7 @@ import { Printer } from './printer.js';
 import type { Settings } from './settings.js';
 import type { StatusReader, CliEnvironment } from './environment.js';
 
-export class Call {
+export class Invocation {
   readonly settings: Settings;
   readonly cli: CliEnvironment;
   readonly print: Printer;

@@ -49,7 +49,7 @@ async function seesOnlyWhatIsKnown(watched: WatchedPage): Promise<void> {
   );
   assert.deepEqual(await watched.violations(), []);
   await watched.press('Metrics');
-  await page.locator('.figures').waitFor();
+  await page.locator('.metrics').waitFor();
   assert.deepEqual(await texts('figcaption b'), [
     'committed',
     'writes',

@@ -4,13 +4,14 @@ const DEPTH_MAX = 6;
 const ITEMS_MAX = 100;
 const TEXT_MAX = 4_000;
 
-export type Plain = string | number | boolean | null | Plain[] | { [name: string]: Plain };
+export type JsonValue =
+  string | number | boolean | null | JsonValue[] | { [name: string]: JsonValue };
 
 /**
  * An error becomes an object with name, message, code, stack and cause. Bytes become their count, because they may be
  * a stored value. Long and deep values are cut, with a note.
  */
-export function plain(value: unknown, depth = 0): Plain {
+export function toJson(value: unknown, depth = 0): JsonValue {
   switch (typeof value) {
     case 'string':
       return value.length > TEXT_MAX
@@ -23,7 +24,7 @@ export function plain(value: unknown, depth = 0): Plain {
     case 'bigint':
       return String(value);
     case 'object':
-      return value === null ? null : plainObject(value, depth);
+      return value === null ? null : jsonObject(value, depth);
     case 'undefined':
       return null;
     default:
@@ -31,30 +32,30 @@ export function plain(value: unknown, depth = 0): Plain {
   }
 }
 
-function plainObject(value: object, depth: number): Plain {
+function jsonObject(value: object, depth: number): JsonValue {
   if (ArrayBuffer.isView(value)) return `(${value.byteLength} bytes)`;
   if (value instanceof Date)
     return Number.isNaN(value.getTime()) ? '(no time)' : value.toISOString();
   if (depth >= DEPTH_MAX) return '(too deep)';
-  if (value instanceof Error) return plainError(value, depth);
-  if (value instanceof Map) return plainMembers([...value.entries()], depth);
+  if (value instanceof Error) return jsonError(value, depth);
+  if (value instanceof Map) return jsonMembers([...value.entries()], depth);
   if (Array.isArray(value) || value instanceof Set) {
     const items = [...(value as Iterable<unknown>)];
-    const shown = items.slice(0, ITEMS_MAX).map((item) => plain(item, depth + 1));
+    const shown = items.slice(0, ITEMS_MAX).map((item) => toJson(item, depth + 1));
     return items.length > ITEMS_MAX ? [...shown, `(${items.length} items in total)`] : shown;
   }
-  return plainMembers(Object.entries(value), depth);
+  return jsonMembers(Object.entries(value), depth);
 }
 
-function plainMembers(members: readonly (readonly [unknown, unknown])[], depth: number): Plain {
+function jsonMembers(members: readonly (readonly [unknown, unknown])[], depth: number): JsonValue {
   const shown = members.filter(([, value]) => value !== undefined).slice(0, ITEMS_MAX);
-  return Object.fromEntries(shown.map(([name, value]) => [String(name), plain(value, depth + 1)]));
+  return Object.fromEntries(shown.map(([name, value]) => [String(name), toJson(value, depth + 1)]));
 }
 
-function plainError(error: Error, depth: number): Plain {
+function jsonError(error: Error, depth: number): JsonValue {
   const { name, message, stack, cause } = error;
   const { code } = error as { code?: unknown };
-  return plainMembers(Object.entries({ name, message, code, stack, cause }), depth);
+  return jsonMembers(Object.entries({ name, message, code, stack, cause }), depth);
 }
 
 /** Control characters, and others that terminals or line readers interpret. */

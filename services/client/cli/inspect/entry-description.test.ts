@@ -1,4 +1,4 @@
-import { entryWords } from './entry-words.js';
+import { describeEntry } from './entry-description.js';
 
 const auth = (members: string): string => `"auth":{${members}}`;
 const PERMISSION = '"permission":{"key":"app/","end":"app0","access":"read"}';
@@ -41,5 +41,5 @@ test.each([
   ],
   ['"of-a-later-release":{}', 'an entry that this release cannot read'],
 ])('%s', (content, words) => {
-  expect(entryWords(content)).toBe(words);
+  expect(describeEntry(content)).toBe(words);
 });

@@ -17,11 +17,11 @@ interface Series {
   readonly values: readonly number[];
 }
 
-export function Figures() {
+export function Metrics() {
   const series = useMemo(() => seriesOf(recent()), [version.value, cursor.value]);
   const known = series.filter(({ name }) => !(isOverEtcd.value && NOT_IN_ETCD.has(name)));
   return (
-    <div class="figures">
+    <div class="metrics">
       {known.map((each) => (
         <Plot key={each.name} series={each} />
       ))}
@@ -106,7 +106,7 @@ function seriesOf(all: readonly Frame[]): readonly Series[] {
       unit: 'ms',
       why: 'disk sync time of the slowest node',
       values: over((frame) =>
-        Math.max(0, ...frame.status.members.map(({ figures }) => figures?.syncMs ?? 0)),
+        Math.max(0, ...frame.status.members.map(({ counters }) => counters?.syncMs ?? 0)),
       ),
     },
     ...(seesFlights
@@ -126,10 +126,10 @@ function seriesOf(all: readonly Frame[]): readonly Series[] {
 function commitTimes(all: readonly Frame[]): number[] {
   let last = 0;
   return all.slice(1).map((frame, at) => {
-    const before = new Map(all[at]?.status.members.map(({ node, figures }) => [node, figures]));
-    const steps = frame.status.members.flatMap(({ node, figures }) => {
-      const commits = (figures?.commits ?? 0) - (before.get(node)?.commits ?? 0);
-      const ms = (figures?.commitMs ?? 0) - (before.get(node)?.commitMs ?? 0);
+    const before = new Map(all[at]?.status.members.map(({ node, counters }) => [node, counters]));
+    const steps = frame.status.members.flatMap(({ node, counters }) => {
+      const commits = (counters?.commits ?? 0) - (before.get(node)?.commits ?? 0);
+      const ms = (counters?.commitMs ?? 0) - (before.get(node)?.commitMs ?? 0);
       return commits > 0 ? [{ commits, ms }] : [];
     });
     const commits = steps.reduce((sum, step) => sum + step.commits, 0);

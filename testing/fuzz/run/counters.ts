@@ -11,7 +11,7 @@ interface Row {
   slowestSeed: number;
 }
 
-export class Figures {
+export class Counters {
   readonly #rows = new Map<number, Row>();
 
   add({ target, accepted, refused, failures, tookMs, slowestMs, slowestSeed }: Done): void {

@@ -55,9 +55,9 @@ async function measurePairs(clients: readonly Relevo[]): Promise<void> {
     // In turn, so that whatever else the machine does falls on both.
     const order = pair % 2 === 0 ? [true, false] : [false, true];
     const rates = new Map<boolean, number>();
-    for (const withPages of order) {
-      const open = withPages ? Array.from({ length: pages }, openPage) : [];
-      rates.set(withPages, await rate(clients, seconds));
+    for (const withDashboards of order) {
+      const open = withDashboards ? Array.from({ length: pages }, openDashboard) : [];
+      rates.set(withDashboards, await rate(clients, seconds));
       for (const page of open) page.destroy();
     }
     const [alone, watched] = [rates.get(false) ?? 1, rates.get(true) ?? 1];
@@ -79,7 +79,7 @@ async function measurePairs(clients: readonly Relevo[]): Promise<void> {
 
 async function measureOnEnd(clients: readonly Relevo[]): Promise<void> {
   const before = await rateOfMinutes(clients, minutes / 2, 'without pages');
-  const open = Array.from({ length: pages }, openPage);
+  const open = Array.from({ length: pages }, openDashboard);
   const held = memoryMiB();
   const watched = await rateOfMinutes(clients, minutes, `with ${String(pages)}`);
   const heldAtEnd = memoryMiB();
@@ -124,7 +124,7 @@ async function rate(clients: readonly Relevo[], forSeconds: number): Promise<num
 }
 
 /** As a browser holds it, but for the drawing. */
-function openPage(): ClientRequest {
+function openDashboard(): ClientRequest {
   const port = cluster.proxies[0]?.httpPort ?? 0;
   const asked = request({ host: '127.0.0.1', port, path: '/api/events' }, (response) => {
     response.resume();

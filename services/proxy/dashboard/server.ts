@@ -26,14 +26,14 @@ import {
   type ActDependencies,
 } from './acts.js';
 import type { ClusterWatch } from './cluster-watch.js';
-import { EventStreams, PAGES_MAX } from './event-streams.js';
+import { EventStreams, VIEWERS_MAX } from './event-streams.js';
 import { Guard, type Denial } from './guard.js';
 import { shownHistory, shownKeys } from './keys.js';
-import type { PageLogin } from './page-login.js';
+import type { DashboardLogin } from './login.js';
 import { IdempotencyCache } from './idempotency-cache.js';
-import { builtPage } from './static-files.js';
+import { builtDashboard } from './static-files.js';
 
-const BASE_URL = 'http://page.invalid';
+const BASE_URL = 'http://dashboard.invalid';
 /** For the log. */
 const DASHBOARD = 'the dashboard';
 const BODY_BYTES_MAX = 128 * 1024;
@@ -53,12 +53,12 @@ const SECURITY: Readonly<Record<string, string>> = {
   'cross-origin-resource-policy': 'same-origin',
 };
 
-export interface PageParts {
+export interface DashboardDependencies {
   readonly config: ProxyConfig;
   readonly log: Log;
   readonly dependencies: ActDependencies;
   readonly watch: ClusterWatch;
-  readonly login: PageLogin;
+  readonly login: DashboardLogin;
   /** Whether `login` must check each request. */
   readonly needsUser: () => boolean;
 }
@@ -70,24 +70,24 @@ interface Visit {
   readonly keepOpen: KeepOpen;
 }
 
-export class PageServer {
-  readonly #parts: PageParts;
+export class DashboardServer {
+  readonly #dependencies: DashboardDependencies;
   readonly #guard: Guard;
   readonly #streams: EventStreams;
   /** Null: the page was not built. */
-  readonly #site = builtPage();
+  readonly #site = builtDashboard();
   readonly #once = new IdempotencyCache<ActAnswer>();
   #asks = 0;
 
-  constructor(parts: PageParts) {
-    this.#parts = parts;
-    this.#guard = new Guard(parts.config.page, parts.config.host);
-    this.#streams = new EventStreams(parts.watch, parts.needsUser);
+  constructor(dependencies: DashboardDependencies) {
+    this.#dependencies = dependencies;
+    this.#guard = new Guard(dependencies.config.dashboard, dependencies.config.host);
+    this.#streams = new EventStreams(dependencies.watch, dependencies.needsUser);
   }
 
   /** Returns false if the page is turned off. */
   answer(request: IncomingMessage, response: ServerResponse, keepOpen: KeepOpen): boolean {
-    if (!this.#parts.config.page.isShown) return false;
+    if (!this.#dependencies.config.dashboard.isShown) return false;
     for (const [name, value] of Object.entries(SECURITY)) response.setHeader(name, value);
     const { url: target = '/' } = request;
     if (!URL.canParse(target, BASE_URL)) {
@@ -98,18 +98,18 @@ export class PageServer {
     const visit = { request, response, url, keepOpen };
     const denial = this.#guard.mayAsk(request) ?? this.#denialFor(request, url);
     if (denial !== null) deny(response, denial);
-    else if (this.#parts.needsUser()) this.#answerUser(visit);
+    else if (this.#dependencies.needsUser()) this.#answerUser(visit);
     else this.#answerAny(visit);
     return true;
   }
 
   get #isOverEtcd(): boolean {
-    return this.#parts.config.backend !== null;
+    return this.#dependencies.config.backend !== null;
   }
 
   #answerUser(visit: Visit): void {
     const { request, response } = visit;
-    this.#parts.login
+    this.#dependencies.login
       .admits(request.socket.remoteAddress ?? '', request.headers.authorization)
       .then(
         (isAdmitted) => {
@@ -197,8 +197,8 @@ export class PageServer {
   }
 
   #about() {
-    const { config, dependencies } = this.#parts;
-    const control = config.page.control && !this.#isOverEtcd;
+    const { config, dependencies } = this.#dependencies;
+    const control = config.dashboard.control && !this.#isOverEtcd;
     return {
       cluster: config.clusterName,
       proxy: config.name,
@@ -210,11 +210,11 @@ export class PageServer {
   }
 
   #stream({ request: { headers }, response, url, keepOpen }: Visit): void {
-    if (this.#streams.size >= PAGES_MAX) {
+    if (this.#streams.size >= VIEWERS_MAX) {
       text(
         response,
         503,
-        `${PAGES_MAX} dashboards are already open, which is the limit; close one`,
+        `${VIEWERS_MAX} dashboards are already open, which is the limit; close one`,
       );
       return;
     }
@@ -256,7 +256,7 @@ export class PageServer {
   }
 
   async #perform(act: LiveAct) {
-    const { watch, dependencies, log } = this.#parts;
+    const { watch, dependencies, log } = this.#dependencies;
     const began = performance.now();
     const answer = await perform(act, dependencies);
     // The log must not contain keys or values.
@@ -274,7 +274,7 @@ export class PageServer {
   }
 
   async #keys(query: URLSearchParams) {
-    const { client } = this.#parts.dependencies;
+    const { client } = this.#dependencies.dependencies;
     const node = Number(query.get('node') ?? 0);
     const relevo = await client(node > 0 ? node : 'proxy');
     try {
@@ -287,7 +287,7 @@ export class PageServer {
   }
 
   async #files(node: number, path: string) {
-    const { dependencies } = this.#parts;
+    const { dependencies } = this.#dependencies;
     const { supervisor } = dependencies;
     const state = supervisor?.stateOf(node) ?? null;
     if (supervisor !== null && (state === 'down' || state === 'paused')) {
@@ -312,11 +312,11 @@ export class PageServer {
 
 /** What was done, without values. Nodes are written as `#id`. */
 function actText(act: LiveAct, ok: boolean, reason: string): string {
-  const what = actWords(act);
+  const what = describeAct(act);
   return ok ? `dashboard: ${what}` : `dashboard: ${what} failed: ${reason}`;
 }
 
-function actWords(act: LiveAct): string {
+function describeAct(act: LiveAct): string {
   switch (act.type) {
     case 'set':
     case 'get':

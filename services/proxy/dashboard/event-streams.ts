@@ -15,13 +15,13 @@ const EVERY_MS = 100;
 const PING_MS = 15_000;
 /** How long the watch continues after the last page has closed, so that a page that is reloaded finds the feed. */
 const LINGER_MS = 5_000;
-export const PAGES_MAX = 32;
+export const VIEWERS_MAX = 32;
 /** Then the page opens a new stream, and its user is checked again. */
 const ADMITTED_MS = 60_000;
 /** The last event of such a stream. Without it, the page would report that the proxy does not answer. */
 const RENEW = 'event: renew\ndata:\n\n';
 
-interface Page {
+interface Viewer {
   readonly response: ServerResponse;
   /** Until when a login was checked; -Infinity: there was none. */
   readonly admittedUntil: number;
@@ -35,7 +35,7 @@ export class EventStreams {
   readonly #needsUser: () => boolean;
   /** Identifies this process, because another process has other lines. */
   readonly #epoch = randomBytes(4).toString('hex');
-  readonly #pages = new Set<Page>();
+  readonly #viewers = new Set<Viewer>();
   readonly #throttle = new UpdateThrottle();
   readonly #history = new StatusHistory();
   #timer: NodeJS.Timeout | undefined;
@@ -49,24 +49,24 @@ export class EventStreams {
   }
 
   get size(): number {
-    return this.#pages.size;
+    return this.#viewers.size;
   }
 
   /** `lastId`: the id of the last event that the page got; empty: none. */
   add(response: ServerResponse, lastId: string): void {
     const admittedUntil = this.#needsUser() ? performance.now() + ADMITTED_MS : -Infinity;
-    const page: Page = { response, admittedUntil, told: this.#toldBy(lastId), isFull: false };
-    this.#pages.add(page);
+    const viewer: Viewer = { response, admittedUntil, told: this.#toldBy(lastId), isFull: false };
+    this.#viewers.add(viewer);
     this.#wake();
     response.on('drain', () => {
-      page.isFull = false;
+      viewer.isFull = false;
     });
     response.on('close', () => {
-      this.#pages.delete(page);
-      if (this.#pages.size === 0) this.#rest();
+      this.#viewers.delete(viewer);
+      if (this.#viewers.size === 0) this.#rest();
     });
     response.write('retry: 500\n\n');
-    this.#tell(new Map(), page);
+    this.#tell(new Map(), viewer);
   }
 
   /** Earlier statuses, recorded while a page was open: a JSON array. */
@@ -81,8 +81,8 @@ export class EventStreams {
   }
 
   close(): void {
-    for (const { response } of this.#pages) response.end();
-    this.#pages.clear();
+    for (const { response } of this.#viewers) response.end();
+    this.#viewers.clear();
     this.#sleep();
   }
 
@@ -92,10 +92,10 @@ export class EventStreams {
     this.#linger = undefined;
     this.#timer ??= setInterval(() => this.#tellAll(), EVERY_MS);
     this.#pings ??= setInterval(() => {
-      for (const { response, isFull } of this.#pages) if (!isFull) response.write(': ping\n\n');
+      for (const { response, isFull } of this.#viewers) if (!isFull) response.write(': ping\n\n');
     }, PING_MS);
     // If a client that polls does not return soon, the watch ends.
-    if (this.#pages.size === 0) this.#rest();
+    if (this.#viewers.size === 0) this.#rest();
   }
 
   #toldBy(lastId: string): number {
@@ -118,24 +118,24 @@ export class EventStreams {
   }
 
   #tellAll(): void {
-    if (this.#pages.size === 0 || this.#throttle.shouldSkip(this.#watch.newestIndex)) return;
+    if (this.#viewers.size === 0 || this.#throttle.shouldSkip(this.#watch.newestIndex)) return;
     this.#history.see(() => this.#watch.status(), performance.now());
     // Nearly all pages need the same text, because they have the same lines.
     const texts = new Map<number, string>();
     const needsUser = this.#needsUser();
-    for (const page of this.#pages) {
-      if (page.response.writableEnded) continue;
+    for (const viewer of this.#viewers) {
+      if (viewer.response.writableEnded) continue;
       // The page opens a new stream, and the browser asks for the user.
-      if (needsUser && performance.now() >= page.admittedUntil) page.response.end(RENEW);
-      else if (!page.isFull) this.#tell(texts, page);
+      if (needsUser && performance.now() >= viewer.admittedUntil) viewer.response.end(RENEW);
+      else if (!viewer.isFull) this.#tell(texts, viewer);
     }
   }
 
-  #tell(texts: Map<number, string>, page: Page): void {
-    const text = texts.get(page.told) ?? this.#text(page.told);
-    texts.set(page.told, text);
-    page.told = this.#watch.said;
-    page.isFull = !page.response.write(`id: ${this.#epoch}.${page.told}\ndata: ${text}\n\n`);
+  #tell(texts: Map<number, string>, viewer: Viewer): void {
+    const text = texts.get(viewer.told) ?? this.#text(viewer.told);
+    texts.set(viewer.told, text);
+    viewer.told = this.#watch.said;
+    viewer.isFull = !viewer.response.write(`id: ${this.#epoch}.${viewer.told}\ndata: ${text}\n\n`);
   }
 
   #text(told: number): string {

@@ -59,9 +59,9 @@ async function runAll(place: Place, words: readonly string[]): Promise<number> {
     const began = performance.now();
     const seconds = (): string => ((performance.now() - began) / 1_000).toFixed(1).padStart(5);
     try {
-      const figures = await check.run(place);
+      const measurements = await check.run(place);
       console.log(
-        `ok   ${seconds()} s  ${check.name}${figures === undefined ? '' : `: ${figures}`}`,
+        `ok   ${seconds()} s  ${check.name}${measurements === undefined ? '' : `: ${measurements}`}`,
       );
     } catch (error) {
       failed += 1;

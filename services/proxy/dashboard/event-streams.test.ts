@@ -32,7 +32,7 @@ const CLUSTER: ClusterView = {
 };
 
 /** Takes all that it is sent. */
-class OpenPage extends EventEmitter {
+class OpenViewer extends EventEmitter {
   events = 0;
 
   isOver = false;
@@ -82,16 +82,16 @@ afterEach(() => {
 });
 
 test('one page is told for as long as it is open, and nobody is asked once it is closed', () => {
-  const page = new OpenPage();
-  streams.add(page.response, '');
+  const viewer = new OpenViewer();
+  streams.add(viewer.response, '');
   jest.advanceTimersByTime(MINUTE_MS);
-  expect(page.events).toBeGreaterThan(500);
+  expect(viewer.events).toBeGreaterThan(500);
   expect(watch.isWatching).toBe(true);
 
-  page.emit('close');
-  const told = page.events;
+  viewer.emit('close');
+  const told = viewer.events;
   jest.advanceTimersByTime(MINUTE_MS);
-  expect(page.events).toBe(told);
+  expect(viewer.events).toBe(told);
   expect(watch.isWatching).toBe(false);
 });
 
@@ -103,7 +103,7 @@ test('who asks for the state alone, once, has the cluster watched for a few seco
 });
 
 test('what one page saw, the next one is told: ten minutes of it at most', () => {
-  streams.add(new OpenPage().response, '');
+  streams.add(new OpenViewer().response, '');
   const seen = (): readonly { readonly atMs: number }[] =>
     JSON.parse(streams.past.toString()) as readonly { readonly atMs: number }[];
   expect(seen()).toEqual([]);
@@ -118,21 +118,21 @@ test('what one page saw, the next one is told: ten minutes of it at most', () =>
 });
 
 test('a page that comes back soon finds the watch going on', () => {
-  const page = new OpenPage();
-  streams.add(page.response, '');
-  page.emit('close');
+  const viewer = new OpenViewer();
+  streams.add(viewer.response, '');
+  viewer.emit('close');
   jest.advanceTimersByTime(1_000);
-  const again = new OpenPage();
+  const again = new OpenViewer();
   streams.add(again.response, '');
   jest.advanceTimersByTime(MINUTE_MS);
   expect(again.events).toBeGreaterThan(500);
 });
 
 test('when authentication is enabled, pages without a user end', () => {
-  const before = new OpenPage();
+  const before = new OpenViewer();
   streams.add(before.response, '');
   needsUser = true;
-  const after = new OpenPage();
+  const after = new OpenViewer();
   streams.add(after.response, '');
   jest.advanceTimersByTime(1_000);
   expect([before.isOver, after.isOver]).toEqual([true, false]);

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { cutWords, type CutLink } from './cut-words.js';
+import { describeCuts, type CutLink } from './cut-descriptions.js';
 
 const NODES = [1, 2, 3, 4, 5];
 
@@ -31,14 +31,14 @@ test.each<[string, CutLink[], string[]]>([
     ['#1 is isolated from #2', '#1 cannot send to #3'],
   ],
 ])('%s', (_what, cuts, texts) => {
-  expect(cutWords(NODES, cuts)).toEqual(texts);
+  expect(describeCuts(NODES, cuts)).toEqual(texts);
 });
 
 test('whatever is cut, the words give back exactly the links', () => {
   const all = NODES.flatMap((from) => NODES.flatMap((to) => (from === to ? [] : [{ from, to }])));
   fc.assert(
     fc.property(fc.subarray(all), (cuts) => {
-      const said = cutWords(NODES, cuts).flatMap(linksOf);
+      const said = describeCuts(NODES, cuts).flatMap(linksOf);
       expect(said.map(keyOf).sort()).toEqual(cuts.map(keyOf).sort());
     }),
   );

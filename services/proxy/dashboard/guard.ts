@@ -6,7 +6,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import type { PageConfig } from '../../../runtime/config/index.js';
+import type { DashboardConfig } from '../../../runtime/config/index.js';
 import { isLoopback } from '../../../runtime/tls/index.js';
 
 export interface Denial {
@@ -16,11 +16,11 @@ export interface Denial {
 }
 
 export class Guard {
-  readonly #config: PageConfig;
+  readonly #config: DashboardConfig;
   /** The port can be reached only from this machine. */
   readonly #isPrivate: boolean;
 
-  constructor(config: PageConfig, host: string) {
+  constructor(config: DashboardConfig, host: string) {
     this.#config = config;
     this.#isPrivate = isLoopback(host);
   }
@@ -29,7 +29,7 @@ export class Guard {
   mayAsk(request: IncomingMessage): Denial | null {
     const named = hostOf(request.headers.host ?? '');
     if (!this.#isOurName(named)) {
-      const text = `the dashboard is not available under the name ${named.slice(0, 80) || '(none)'}; add the name to PAGE_HOSTS`;
+      const text = `the dashboard is not available under the name ${named.slice(0, 80) || '(none)'}; add the name to DASHBOARD_HOSTS`;
       return { status: 421, text };
     }
     return this.#fromElsewhere(request);
@@ -46,7 +46,7 @@ export class Guard {
     if (!this.#config.control) {
       return {
         status: 403,
-        text: 'this dashboard is read-only; to allow changes, start the proxy with CONTROL=true and PAGE_TOKEN',
+        text: 'this dashboard is read-only; to allow changes, start the proxy with CONTROL=true and DASHBOARD_TOKEN',
       };
     }
     const { 'sec-fetch-site': site, origin } = request.headers;
@@ -57,10 +57,11 @@ export class Guard {
   #tokenDenial({ headers }: IncomingMessage, given: string | null): Denial | null {
     const { token } = this.#config;
     if (token === null) {
-      const text = 'only this machine can see the dashboard; set PAGE_TOKEN to allow others';
+      const text = 'only this machine can see the dashboard; set DASHBOARD_TOKEN to allow others';
       return { status: 403, text };
     }
-    const named = headers['x-page-token'] ?? /^Bearer (.+)$/.exec(headers.authorization ?? '')?.[1];
+    const named =
+      headers['x-dashboard-token'] ?? /^Bearer (.+)$/.exec(headers.authorization ?? '')?.[1];
     const shown = given ?? String(named ?? '');
     if (isSame(shown, token)) return null;
     const text =

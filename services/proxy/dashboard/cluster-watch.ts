@@ -172,7 +172,7 @@ export class ClusterWatch {
       state: owned === null || owned === 'up' ? heard : owned,
       status: report?.status,
       seenMsAgo: report === null ? 0 : silentMs,
-      figures: report?.figures,
+      counters: report?.counters,
     };
   }
 

@@ -46,7 +46,7 @@ export function staticFiles(folder: string): ReadonlyMap<string, StaticFile> | n
 }
 
 /** The build puts the files into dist/site, and the artefact into site/. Null: the page was not built. */
-export function builtPage(): ReadonlyMap<string, StaticFile> | null {
+export function builtDashboard(): ReadonlyMap<string, StaticFile> | null {
   const at = (folder: string) => staticFiles(fileURLToPath(new URL(folder, import.meta.url)));
   return at('../../../site') ?? at('../../site');
 }

@@ -14,7 +14,7 @@ export function runTitle(
   return `${phrases.withWrongRule} \`${ruleOff}\`: ${verdict}`;
 }
 
-export function verdictWords({ verdict }: StatementRecord, phrases: Phrases): string {
+export function verdictText({ verdict }: StatementRecord, phrases: Phrases): string {
   switch (verdict) {
     case 'held':
       return '✓';

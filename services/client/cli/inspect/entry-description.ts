@@ -1,12 +1,12 @@
 /** Log entries in words for people. */
 import { CommandMalformed, commandWords, decodeCommand } from '../../../../core/kv/index.js';
 import { bodyOf } from '../../../../core/storage/index.js';
-import { shownWords } from '../escapes.js';
+import { printable } from '../escapes.js';
 
 const UNREADABLE = 'an entry that this release cannot read';
 
 /** One line that is safe for a terminal, such as `put x = 1`. `content`: as from `contentOf`. */
-export function entryWords(content: string): string {
+export function describeEntry(content: string): string {
   const body = bodyOf(content);
   if (body === null) return UNREADABLE;
   switch (body.kind) {
@@ -21,7 +21,7 @@ export function entryWords(content: string): string {
     }
     case 'command':
       try {
-        return shownWords(commandWords(decodeCommand(body.text))).replaceAll('\n', '\\n');
+        return printable(commandWords(decodeCommand(body.text))).replaceAll('\n', '\\n');
       } catch (error) {
         if (error instanceof CommandMalformed) return UNREADABLE;
         throw error;

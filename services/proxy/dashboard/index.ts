@@ -10,19 +10,19 @@ import type { UnaryAnswers } from '../unary-answers.js';
 import type { RouterView } from '../core/types.js';
 import type { ActDependencies } from './acts.js';
 import { ClusterWatch } from './cluster-watch.js';
-import { PageLogin } from './page-login.js';
-import { PageServer } from './page-server.js';
+import { DashboardLogin } from './login.js';
+import { DashboardServer } from './server.js';
 import { Supervisor } from './supervisor.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
-export type { PageServer };
+export type { DashboardServer };
 
 /** How long a call of the page may take. People do not wait as long as programs. */
 const CALL_MS_MAX = 20_000;
 
 const STATE_TEXTS = { up: 'runs', down: 'is down', paused: 'is frozen' } as const;
 
-export interface PageOptions {
+export interface DashboardOptions {
   readonly config: ProxyConfig;
   readonly log: Log;
   readonly nameOf: (node: number) => string;
@@ -39,9 +39,9 @@ export interface PageOptions {
   readonly viewers: Viewers | undefined;
 }
 
-export function pageServer(options: PageOptions): PageServer {
+export function dashboardServer(options: DashboardOptions): DashboardServer {
   const { config, log, nameOf, nodes, transport, held, identity, view, cluster, viewers } = options;
-  const { supervisorSocket } = config.page;
+  const { supervisorSocket } = config.dashboard;
   const supervisor =
     supervisorSocket === null
       ? null
@@ -50,7 +50,7 @@ export function pageServer(options: PageOptions): PageServer {
         );
   const addressOf = (node: number): string | undefined =>
     nodes().find(({ id }) => id === node)?.address;
-  const login = new PageLogin(options.calls, viewers);
+  const login = new DashboardLogin(options.calls, viewers);
   const token = (): string | undefined => login.token;
   const processes = { nodes, identity, token, supervisor, nameOf };
   const watch: ClusterWatch = new ClusterWatch({
@@ -67,7 +67,7 @@ export function pageServer(options: PageOptions): PageServer {
       const address = via === 'proxy' ? 'this proxy' : addressOf(via);
       if (address === undefined) throw new Error(`there is no node ${via}`);
       // Without `close`, which would also close the proxy's own identity.
-      const network = networkTransport('relevo page', '', identity);
+      const network = networkTransport('relevo dashboard', '', identity);
       const toNode = held.over({ dial: (endpoint, events) => network.dial(endpoint, events) });
       const over = via === 'proxy' ? transport : toNode;
       return Relevo.over(over, [address], { timeoutMs: CALL_MS_MAX, token: login.token });
@@ -92,5 +92,5 @@ export function pageServer(options: PageOptions): PageServer {
     if (states.length > 0) isAuthEnabled = states.some(({ authEnabled }) => authEnabled);
     return isAuthEnabled;
   };
-  return new PageServer({ config, log, dependencies, watch, login, needsUser });
+  return new DashboardServer({ config, log, dependencies, watch, login, needsUser });
 }

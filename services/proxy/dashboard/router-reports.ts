@@ -9,8 +9,8 @@ const LOOK_MS = 50;
 const EMPTY_REPORT = NodeReport.decode(new Uint8Array(0));
 const EMPTY_STATUS = NodeStatus.decode(new Uint8Array(0));
 
-type Words = Omit<FeedLine, 'atMs' | 'node'>;
-const NO_ANSWER: Words = { kind: 'process', text: 'does not answer the proxy' };
+type Description = Omit<FeedLine, 'atMs' | 'node'>;
+const NO_ANSWER: Description = { kind: 'process', text: 'does not answer the proxy' };
 
 export class RouterReports implements NodeReports {
   readonly id: number;
@@ -41,10 +41,10 @@ export class RouterReports implements NodeReports {
     this.silentMs = node.silentMs;
     this.isSilent = !node.connected || node.problem === 'silent';
     const current = this.isSilent ? null : statusOf(node.state);
-    const words = current === null ? NO_ANSWER : roleWords(current, nodes);
+    const description = current === null ? NO_ANSWER : describeRole(current, nodes);
     const atMs = performance.now();
-    const feed = words.text === this.#said ? [] : [{ ...words, atMs, node: this.id }];
-    this.#said = words.text;
+    const feed = description.text === this.#said ? [] : [{ ...description, atMs, node: this.id }];
+    this.#said = description.text;
     this.report = { ...EMPTY_REPORT, atMs, feed, status: current ?? this.report?.status };
     this.#told(this.report);
   }
@@ -71,7 +71,7 @@ function roleOf({ role }: NodeState): string {
   return role === NodeRole.NODE_ROLE_LEARNER ? 'learner' : 'follower';
 }
 
-function roleWords({ role, term, leader }: NodeStatus, nodes: readonly NodeView[]): Words {
+function describeRole({ role, term, leader }: NodeStatus, nodes: readonly NodeView[]): Description {
   const isKnown = nodes.some(({ state }) => state?.nodeId === leader);
   const follows = `follows ${isKnown ? `#${leader}` : 'a member that the proxy has not reached'}`;
   const what = role === 'leader' ? 'is leader' : leader === 0 ? 'knows no leader' : follows;

@@ -2,7 +2,7 @@
 import type { View } from '../state/store.js';
 import { language, type Language } from '../state/lessons.js';
 
-interface PageWords {
+interface UiTexts {
   readonly views: Readonly<Record<View, string>>;
   readonly previous: string;
   readonly again: string;
@@ -30,9 +30,9 @@ interface PageWords {
   readonly now: string;
 }
 
-const WORDS: Readonly<Record<Language, PageWords>> = {
+const TEXTS: Readonly<Record<Language, UiTexts>> = {
   en: {
-    views: { cluster: 'Cluster', data: 'Data', figures: 'Metrics', lessons: 'Lessons' },
+    views: { cluster: 'Cluster', data: 'Data', metrics: 'Metrics', lessons: 'Lessons' },
     previous: 'previous',
     again: 'again',
     next: 'next step',
@@ -59,7 +59,7 @@ const WORDS: Readonly<Record<Language, PageWords>> = {
     now: 'What happens',
   },
   es: {
-    views: { cluster: 'Clúster', data: 'Datos', figures: 'Métricas', lessons: 'Lecciones' },
+    views: { cluster: 'Clúster', data: 'Datos', metrics: 'Métricas', lessons: 'Lecciones' },
     previous: 'anterior',
     again: 'otra vez',
     next: 'paso siguiente',
@@ -86,7 +86,7 @@ const WORDS: Readonly<Record<Language, PageWords>> = {
     now: 'Qué ocurre',
   },
   fr: {
-    views: { cluster: 'Cluster', data: 'Données', figures: 'Métriques', lessons: 'Leçons' },
+    views: { cluster: 'Cluster', data: 'Données', metrics: 'Métriques', lessons: 'Leçons' },
     previous: 'précédente',
     again: 'encore',
     next: 'étape suivante',
@@ -115,4 +115,4 @@ const WORDS: Readonly<Record<Language, PageWords>> = {
 };
 
 /** Follows the chosen language when it is read while something is drawn. */
-export const pageWords = (): PageWords => WORDS[language.value];
+export const uiTexts = (): UiTexts => TEXTS[language.value];

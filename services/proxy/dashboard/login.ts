@@ -5,7 +5,7 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { RequestKind } from '../../../core/call/frames.js';
 import { Operation } from '../../../proto/generated/relevo/v1/kv.js';
-import { logIn, PLAIN_CALL, RelevoError, type Calls } from '../../client/index.js';
+import { logIn, DEFAULT_CALL, RelevoError, type Calls } from '../../client/index.js';
 import type { User, Viewers } from '../backend.js';
 
 /** How long etcd's answer holds. With Relevo's nodes: how long a viewer stays admitted while no node answers. */
@@ -24,7 +24,7 @@ interface Admitted {
   readonly at: number;
 }
 
-export class PageLogin {
+export class DashboardLogin {
   readonly #calls: Calls;
   readonly #viewers: Viewers | undefined;
   /** By a keyed digest of the address and the credentials, the oldest first. */
@@ -97,7 +97,7 @@ export class PageLogin {
       return isAdmitted ? { token: undefined, at: performance.now() } : null;
     }
     try {
-      const settings = { ...PLAIN_CALL, timeoutMs: LOGIN_MS_MAX, caller: { address } };
+      const settings = { ...DEFAULT_CALL, timeoutMs: LOGIN_MS_MAX, caller: { address } };
       const token = await logIn(this.#calls, user, settings);
       return await this.#asRoot(token, address, RequestKind.read, LOGIN_MS_MAX);
     } catch (error) {
@@ -113,7 +113,7 @@ export class PageLogin {
     kind: RequestKind,
     timeoutMs: number,
   ): Promise<Admitted> {
-    const settings = { ...PLAIN_CALL, timeoutMs, caller: { token, address } };
+    const settings = { ...DEFAULT_CALL, timeoutMs, caller: { token, address } };
     return this.#calls.call(kind, IS_ROOT, settings, () => ({ token, at: performance.now() }));
   }
 }

@@ -36,7 +36,7 @@ export function summaryLine(run: RunRecord): string {
   );
 }
 
-export function figuresPage(run: RunRecord): string {
+export function statisticsPage(run: RunRecord): string {
   return [
     `# Nemesis, seed ${run.seed}`,
     '',

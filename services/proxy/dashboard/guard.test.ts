@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
-import type { PageConfig } from '../../../runtime/config/index.js';
+import type { DashboardConfig } from '../../../runtime/config/index.js';
 import { Guard } from './guard.js';
 
-const CONFIG: PageConfig = {
+const CONFIG: DashboardConfig = {
   isShown: true,
   token: 'secret',
   hosts: ['relevo.example'],
@@ -14,9 +14,9 @@ const NO_QUERY = new URLSearchParams();
 const asked = (headers: Record<string, string>): IncomingMessage =>
   ({ headers: { host: 'localhost:8080', ...headers } }) as unknown as IncomingMessage;
 
-const here = (config: Partial<PageConfig> = {}) =>
+const here = (config: Partial<DashboardConfig> = {}) =>
   new Guard({ ...CONFIG, hosts: ['localhost', ...CONFIG.hosts], ...config }, '127.0.0.1');
-const forAll = (config: Partial<PageConfig> = {}) =>
+const forAll = (config: Partial<DashboardConfig> = {}) =>
   new Guard({ ...CONFIG, hosts: ['localhost', ...CONFIG.hosts], ...config }, '0.0.0.0');
 
 describe('R62 who may ask', () => {
@@ -69,7 +69,7 @@ describe('who may look', () => {
   test('nobody elsewhere, if there is no token', () => {
     const denial = forAll({ token: null }).mayLook(asked({}), NO_QUERY);
     expect(denial?.status).toBe(403);
-    expect(denial?.text).toContain('PAGE_TOKEN');
+    expect(denial?.text).toContain('DASHBOARD_TOKEN');
   });
 });
 

@@ -112,7 +112,7 @@ describe('a page that may act', () => {
         });
         await until('what was committed was timed, by the leader', async () => {
           const timed = (await state(cluster)).status.members.filter(
-            ({ figures }) => (figures?.commits ?? 0) > 0 && (figures?.commitMs ?? 0) > 0,
+            ({ counters }) => (counters?.commits ?? 0) > 0 && (counters?.commitMs ?? 0) > 0,
           );
           return timed.some(({ status }) => status?.role === 'leader');
         });

@@ -12,7 +12,10 @@ interface Saying {
 }
 
 /** `nodes`: all nodes. Each text describes at least one link, and each link is in exactly one text. */
-export function cutWords(nodes: readonly number[], cuts: readonly CutLink[]): readonly string[] {
+export function describeCuts(
+  nodes: readonly number[],
+  cuts: readonly CutLink[],
+): readonly string[] {
   const texts: string[] = [];
   let left = cuts;
   while (left.length > 0) {

@@ -5,5 +5,5 @@ export {
   type LeaseKeeping,
   type LeaseQuery,
 } from './lease-queries.js';
-export type { LeaderConfig } from './duties.js';
+export type { LeaderView, LeaderConfig } from './duties.js';
 export type { LogGrowth } from './snapshot-schedule.js';

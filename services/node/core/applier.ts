@@ -42,10 +42,8 @@ export class Applier {
   readonly #storage: Storage;
   readonly #rules: StateRules | undefined;
   readonly #sliceUnits: number;
-  /** The replicated state. A snapshot from another node replaces it. */
-  store: Store;
-  /** When the next lines of the snapshot are due, ms; infinity if none is being written. */
-  deadline = Infinity;
+  #store: Store;
+  #deadline = Infinity;
   #membership: Membership;
   #sinceMarker: { -readonly [Name in keyof SinceMarker]: number };
   /** When the next lines of any snapshot may be written, ms. */
@@ -63,17 +61,27 @@ export class Applier {
     this.#storage = storage;
     this.#rules = config.rules?.state;
     this.#sliceUnits = sliceUnitsOf(config);
-    this.store = store;
+    this.#store = store;
     this.#membership = membership;
     this.#sinceMarker = nothingSince(store.appliedIndex);
+  }
+
+  /** The replicated state. A snapshot from another node replaces it. */
+  get store(): Store {
+    return this.#store;
+  }
+
+  /** When the next lines of the snapshot are due, ms; infinity if none is being written. */
+  get deadline(): number {
+    return this.#deadline;
   }
 
   /** What decides when the next snapshot is due. `snapshotBytes`: the size of the newest one. */
   growth(snapshotBytes: number): LogGrowth {
     return {
-      appliedIndex: this.store.appliedIndex,
+      appliedIndex: this.#store.appliedIndex,
       ...this.#sinceMarker,
-      keys: this.store.keyCount,
+      keys: this.#store.keyCount,
       snapshotBytes,
       writing: this.#isWriting,
     };
@@ -86,22 +94,22 @@ export class Applier {
    */
   apply(entry: Entry, known: Command | null): Applied | null {
     const { body, index } = entry;
-    if (this.store.isUnderway) return this.store.continueApply();
+    if (this.#store.isUnderway) return this.#store.continueApply();
     switch (body.kind) {
       case 'command':
         this.#sinceMarker.commandsSinceMarker += 1;
         this.#sinceMarker.bytesSinceMarker += bytesOf(entry);
-        return this.store.begin(index, body.text, known, this.#sliceUnits);
+        return this.#store.begin(index, body.text, known, this.#sliceUnits);
       case 'membership':
         this.#membership = body.membership;
-        this.store.keepMembers(index, [...body.membership.voters, ...body.membership.learners]);
+        this.#store.keepMembers(index, [...body.membership.voters, ...body.membership.learners]);
         return null;
       case 'snapshot':
-        this.store.skip(index);
+        this.#store.skip(index);
         this.#mark({ index, term: entry.term, membership: this.#membership });
         return null;
       case 'empty':
-        this.store.skip(index);
+        this.#store.skip(index);
         return null;
     }
   }
@@ -109,11 +117,11 @@ export class Applier {
   /** Writes the next lines of the snapshot. Call it at the deadline. Returns null unless it gave the snapshot up. */
   writeSlice(now: number): SnapshotFailure | null {
     this.#beganAt ??= now;
-    const index = this.store.appliedIndex;
+    const index = this.#store.appliedIndex;
     if (index !== this.#written.index) this.#written = { index, at: now };
     const lines = now < this.#written.at + BUSY_MS ? SLICE_LINES / 2 : SLICE_LINES;
     this.#sliceAt = now + SLICE_EVERY_MS;
-    this.deadline = this.#sliceAt;
+    this.#deadline = this.#sliceAt;
     try {
       this.#storage.work(Math.min(lines, this.#sliceUnits));
       return null;
@@ -135,7 +143,7 @@ export class Applier {
   snapshotEnded(now: number): number {
     const tookMs = now - (this.#beganAt ?? now);
     this.#beganAt = null;
-    this.deadline = Infinity;
+    this.#deadline = Infinity;
     const next = this.#next;
     this.#next = null;
     if (next !== null) this.#begin(next.marker, next.cursor);
@@ -146,20 +154,20 @@ export class Applier {
   install(snapshot: SnapshotMeta, state: SnapshotRestorer): void {
     this.#next?.cursor.close();
     this.#next = null;
-    this.deadline = Infinity;
+    this.#deadline = Infinity;
     this.#beganAt = null;
-    this.store = Store.restored(state, snapshot.index, this.#rules);
+    this.#store = Store.restored(state, snapshot.index, this.#rules);
     this.#membership = snapshot.membership;
     this.#sinceMarker = nothingSince(snapshot.index);
   }
 
   get #isWriting(): boolean {
-    return this.deadline !== Infinity;
+    return this.#deadline !== Infinity;
   }
 
   #mark(marker: Marker): void {
     this.#sinceMarker = nothingSince(marker.index);
-    const cursor = this.store.beginSnapshot();
+    const cursor = this.#store.beginSnapshot();
     if (!this.#isWriting) {
       this.#begin(marker, cursor);
       return;
@@ -169,7 +177,7 @@ export class Applier {
   }
 
   #begin(marker: Marker, cursor: SnapshotCursor): void {
-    this.deadline = this.#sliceAt;
+    this.#deadline = this.#sliceAt;
     this.#markerIndex = marker.index;
     this.#storage.beginSnapshot(marker, cursor);
   }

@@ -20,41 +20,48 @@ export interface Burst {
   readonly requests: readonly Request[];
 }
 
-/** In the order of their turns. */
-export type Backlog = Map<ConnectionId, Burst>;
-
 /** What a small request costs is limited by the number of requests. */
 export function unitsToRead({ kind, payload }: Request): number {
   const units = Math.floor(payload.length / BYTES_OF_UNIT);
   return kind === RequestKind.watch ? units + NEW_WATCH_UNITS : units;
 }
 
-export function addBurst(backlog: Backlog, burst: Burst): void {
-  const earlier = backlog.get(burst.connection);
-  const requests =
-    earlier === undefined ? burst.requests : [...earlier.requests, ...burst.requests];
-  backlog.set(burst.connection, { ...burst, requests });
-}
+export class Backlog {
+  /** In the order of their turns. */
+  readonly #bursts = new Map<ConnectionId, Burst>();
 
-/** Passes requests to `handle` until `isFull` returns true, or the maximum for one event is reached. */
-export function drainBacklog(
-  backlog: Backlog,
-  isFull: () => boolean,
-  handle: (burst: Burst, request: Request) => void,
-): void {
-  for (let left = REQUESTS_MAX; left > 0 && !isFull();) {
-    const [burst] = backlog.values();
-    if (burst === undefined) return;
-    const { connection, requests } = burst;
-    const most = backlog.size === 1 ? left : Math.min(left, REQUESTS_PER_TURN);
-    const end = Math.min(requests.length, most);
-    let done = 0;
-    while (done < end && !isFull()) handle(burst, requests[done++] as Request);
-    left -= done;
-    // The rest of the connection waits for its next turn.
-    backlog.delete(connection);
-    if (done < requests.length) {
-      backlog.set(connection, { ...burst, requests: requests.slice(done) });
+  get isEmpty(): boolean {
+    return this.#bursts.size === 0;
+  }
+
+  add(burst: Burst): void {
+    const earlier = this.#bursts.get(burst.connection);
+    const requests =
+      earlier === undefined ? burst.requests : [...earlier.requests, ...burst.requests];
+    this.#bursts.set(burst.connection, { ...burst, requests });
+  }
+
+  connectionClosed(connection: ConnectionId): void {
+    this.#bursts.delete(connection);
+  }
+
+  /** Passes requests to `handle` until `isFull` returns true, or the maximum for one event is reached. */
+  drain(isFull: () => boolean, handle: (burst: Burst, request: Request) => void): void {
+    const bursts = this.#bursts;
+    for (let left = REQUESTS_MAX; left > 0 && !isFull();) {
+      const [burst] = bursts.values();
+      if (burst === undefined) return;
+      const { connection, requests } = burst;
+      const most = bursts.size === 1 ? left : Math.min(left, REQUESTS_PER_TURN);
+      const end = Math.min(requests.length, most);
+      let done = 0;
+      while (done < end && !isFull()) handle(burst, requests[done++] as Request);
+      left -= done;
+      // The rest of the connection waits for its next turn.
+      bursts.delete(connection);
+      if (done < requests.length) {
+        bursts.set(connection, { ...burst, requests: requests.slice(done) });
+      }
     }
   }
 }

@@ -5,40 +5,9 @@
  * traffic.
  */
 import type { NodeId, Raft } from '../../../core/raft/index.js';
+import type { ReplicaConfig } from './replica-config.js';
 
 type Loss = 'no-leader' | 'leader-silent' | 'behind' | 'no-quorum';
-
-export interface Contact {
-  /** Null if this node knows no leader. */
-  leader: NodeId | null;
-  term: number;
-  /** When the last message from the leader arrived, ms. */
-  heardAt: number;
-  /** The leader has confirmed a ReadIndex request, or this node is the leader. */
-  isConfirmed: boolean;
-  /** The node's own ReadIndex request is pending: it waits for the leader, or until this node has applied the index. */
-  isAsking: boolean;
-  /** The index that the leader returned; null if there is no reply yet. */
-  index: number | null;
-  /** Since when a reply has been missing, ms; null if none is missing. */
-  unansweredSince: number | null;
-  /** The earliest time of the next request, ms. */
-  askAt: number;
-  /** The problem that the last check found. */
-  loss: Loss | null;
-}
-
-export const NO_CONTACT: Readonly<Contact> = {
-  leader: null,
-  term: 0,
-  heardAt: 0,
-  isConfirmed: false,
-  isAsking: false,
-  index: null,
-  unansweredSince: null,
-  askAt: 0,
-  loss: 'no-leader',
-};
 
 /** The id of the node's own ReadIndex request. The ids of client reads begin at 1. */
 export const OWN_READ = 0;
@@ -52,73 +21,122 @@ const ASK_AGAIN_MS = 20;
 /** While clients read, the node also sends its own request, at this interval. */
 const JOIN_EVERY_MS = 50;
 
-/** The role, the leader or the term may have changed. `id`: this node. Returns whether the leader or the term has. */
-export function followLeader(
-  contact: Contact,
-  id: NodeId,
-  { leader, term }: Pick<Contact, 'leader' | 'term'>,
-  now: number,
-): boolean {
-  if (leader === contact.leader && term === contact.term) return false;
-  const { loss } = contact;
-  const isConfirmed = leader === id;
-  Object.assign(contact, NO_CONTACT, { leader, term, heardAt: now, isConfirmed, askAt: now, loss });
-  return true;
-}
+export class LeaderContact {
+  readonly #self: NodeId;
+  readonly #patienceMs: number;
+  #leader: NodeId | null = null;
+  #term = 0;
+  /** When the last message from the leader arrived, ms. */
+  #heardAt = 0;
+  /** The leader has confirmed a ReadIndex request, or this node is the leader. */
+  #isConfirmed = false;
+  /** The node's own ReadIndex request is pending: it waits for the leader, or until this node has applied the index. */
+  #isAsking = false;
+  /** The index that the leader returned; null if there is no reply yet. */
+  #index: number | null = null;
+  /** Since when a reply has been missing, ms; null if none is missing. */
+  #unansweredSince: number | null = null;
+  /** The earliest time of the next request, ms. */
+  #askAt = 0;
+  /** The problem that the last check found. */
+  #loss: Loss | null = 'no-leader';
 
-/** A message from the leader has arrived. Returns whether a problem may be over. */
-export function heardLeader(contact: Contact, now: number): boolean {
-  contact.heardAt = now;
-  return contact.loss !== null && contact.isConfirmed && contact.unansweredSince === null;
-}
+  constructor({ nodeId, heartbeatMs }: Pick<ReplicaConfig, 'nodeId' | 'heartbeatMs'>) {
+    this.#self = nodeId;
+    this.#patienceMs = Math.max(PATIENCE_MS_MIN, HEARTBEATS_MISSED * heartbeatMs);
+  }
 
-/** When a node without a confirmed leader sends its next ReadIndex request, ms. */
-export function askingAt({ leader, isAsking, isConfirmed, askAt }: Contact): number {
-  return leader === null || isAsking || isConfirmed ? Infinity : askAt;
-}
+  /** Null if this node knows no leader. */
+  get leader(): NodeId | null {
+    return this.#leader;
+  }
 
-/** Whether to send the node's own ReadIndex request now; marks it as sent. */
-export function beginAsking(contact: Contact, id: NodeId, now: number): boolean {
-  const { isAsking, leader, askAt } = contact;
-  if (isAsking || leader === null || leader === id || now < askAt) return false;
-  contact.isAsking = true;
-  contact.index = null;
-  contact.unansweredSince ??= now;
-  return true;
-}
+  /** The problem that the last check found; null if it found none. */
+  get problem(): { readonly code: Loss; readonly message: string } | null {
+    const code = this.#loss;
+    return code === null ? null : { code, message: lossMessage(code, this.#leader ?? 0) };
+  }
 
-/** The request failed; there will be no reply. */
-export function askAgain(contact: Contact, now: number): void {
-  contact.isAsking = false;
-  contact.isConfirmed = false;
-  contact.askAt = now + ASK_AGAIN_MS;
-}
+  /** The leader is confirmed, and no request of this node is pending. */
+  get isSettled(): boolean {
+    return this.#isConfirmed && !this.#isAsking;
+  }
 
-/** This node has applied entries up to `applied`. Returns whether a problem may be over. */
-export function endAsking(contact: Contact, applied: number, now: number): boolean {
-  if (!contact.isAsking || contact.index === null || applied < contact.index) return false;
-  contact.isAsking = false;
-  contact.index = null;
-  contact.unansweredSince = null;
-  contact.isConfirmed = true;
-  contact.askAt = now + JOIN_EVERY_MS;
-  return contact.loss !== null;
-}
+  /** When a node without a confirmed leader sends its next ReadIndex request, ms. */
+  get deadline(): number {
+    return this.#leader === null || this.#isAsking || this.#isConfirmed ? Infinity : this.#askAt;
+  }
 
-/** Which problem the contact has now. */
-export function lossOfContact(
-  contact: Contact,
-  raft: Raft,
-  { nodeId, heartbeatMs }: { readonly nodeId: NodeId; readonly heartbeatMs: number },
-  now: number,
-): Loss | null {
-  const latest = now - Math.max(PATIENCE_MS_MIN, HEARTBEATS_MISSED * heartbeatMs);
-  const { leader, heardAt, isConfirmed, index, unansweredSince } = contact;
-  if (leader === nodeId) return hearsQuorum(raft, nodeId, latest) ? null : 'no-quorum';
-  if (leader === null) return 'no-leader';
-  if (!isConfirmed || heardAt < latest) return 'leader-silent';
-  if (unansweredSince === null || unansweredSince >= latest) return null;
-  return index === null ? 'leader-silent' : 'behind';
+  /** Call it when the role, the leader or the term may have changed. Returns whether the leader or the term has. */
+  follow(leader: NodeId | null, term: number, now: number): boolean {
+    if (leader === this.#leader && term === this.#term) return false;
+    this.#leader = leader;
+    this.#term = term;
+    this.#heardAt = now;
+    this.#isConfirmed = leader === this.#self;
+    this.#forgetRequest(now);
+    return true;
+  }
+
+  /** A Raft message has arrived. Returns whether a problem may be over. */
+  heard(from: NodeId, now: number): boolean {
+    if (from !== this.#leader) return false;
+    this.#heardAt = now;
+    return this.#loss !== null && this.#isConfirmed && this.#unansweredSince === null;
+  }
+
+  /** Whether to send the node's own ReadIndex request now; marks it as sent. `clientsRead`: one for clients is sent too. */
+  beginRead(clientsRead: boolean, now: number): boolean {
+    const isFollower = this.#leader !== null && this.#leader !== this.#self;
+    const isNeeded = clientsRead || !this.#isConfirmed;
+    if (!isFollower || !isNeeded || this.#isAsking || now < this.#askAt) return false;
+    this.#isAsking = true;
+    this.#index = null;
+    this.#unansweredSince ??= now;
+    return true;
+  }
+
+  /** The leader has answered the node's own request with this index. */
+  readConfirmed(index: number): void {
+    this.#index = index;
+  }
+
+  /** The node's own request has failed; there will be no reply. */
+  readFailed(now: number): void {
+    this.#isAsking = false;
+    this.#isConfirmed = false;
+    this.#askAt = now + ASK_AGAIN_MS;
+  }
+
+  /** Ends the node's own request if its index is applied. Returns whether a problem may be over. */
+  endRead(appliedIndex: number, now: number): boolean {
+    if (!this.#isAsking || this.#index === null || appliedIndex < this.#index) return false;
+    this.#isConfirmed = true;
+    this.#forgetRequest(now + JOIN_EVERY_MS);
+    return this.#loss !== null;
+  }
+
+  /** Updates `problem`. */
+  check(raft: Raft, now: number): void {
+    this.#loss = this.#lossSince(raft, now - this.#patienceMs);
+  }
+
+  #forgetRequest(askAt: number): void {
+    this.#isAsking = false;
+    this.#index = null;
+    this.#unansweredSince = null;
+    this.#askAt = askAt;
+  }
+
+  /** `since`: a message from before this time is too old, ms. */
+  #lossSince(raft: Raft, since: number): Loss | null {
+    if (this.#leader === this.#self)
+      return hearsQuorum(raft, this.#self, since) ? null : 'no-quorum';
+    if (this.#leader === null) return 'no-leader';
+    if (!this.#isConfirmed || this.#heardAt < since) return 'leader-silent';
+    if (this.#unansweredSince === null || this.#unansweredSince >= since) return null;
+    return this.#index === null ? 'leader-silent' : 'behind';
+  }
 }
 
 /** Whether this leader and the voters that have sent a message since then are a majority. */
@@ -130,7 +148,7 @@ function hearsQuorum(raft: Raft, id: NodeId, since: number): boolean {
   return heard + (voters.includes(id) ? 1 : 0) > voters.length / 2;
 }
 
-export function lossMessage(loss: Loss, leader: number): string {
+function lossMessage(loss: Loss, leader: number): string {
   switch (loss) {
     case 'no-leader':
       return 'it knows no leader: an election is in progress, or too few nodes are reachable.';

@@ -29,41 +29,54 @@ const NO_WORK: WorkDone = Object.freeze({
   saved: 0,
 });
 
-export interface EventWork {
-  /** The work of the current event so far, or of the last one. */
-  readonly done: WorkDone;
-  /** Counts the work on the state, and on snapshots that are being received. */
-  readonly counter: WorkCounter;
-  /** The work that `countAs` has assigned to a kind. */
-  counted: number;
+export class EventWork {
+  readonly #done: WorkDone = { ...NO_WORK };
+  readonly #counter: WorkCounter;
+  /** The counter's total when `countAs` last assigned work to a kind. */
+  #counted: number;
   /** The entries of the current step of Raft, in units. */
-  step: number;
-}
+  #step = 0;
 
-export function eventWork(counter: WorkCounter): EventWork {
-  return { done: { ...NO_WORK }, counter, counted: counter.total, step: 0 };
-}
+  /** `counter`: counts the work on the state, and on snapshots that are being received. */
+  constructor(counter: WorkCounter) {
+    this.#counter = counter;
+    this.#counted = counter.total;
+  }
 
-export function beginEvent(work: EventWork): void {
-  Object.assign(work.done, NO_WORK);
-  work.counted = work.counter.total;
-}
+  /** The work of the current event so far, or of the last one. */
+  get done(): Readonly<WorkDone> {
+    return this.#done;
+  }
 
-/** Assigns the work counted since the last call to this kind. */
-export function countAs(work: EventWork, kind: keyof WorkDone): void {
-  const { total } = work.counter;
-  work.done[kind] += total - work.counted;
-  work.counted = total;
-}
+  beginEvent(): void {
+    Object.assign(this.#done, NO_WORK);
+    this.#counted = this.#counter.total;
+  }
 
-/** Counts work outside the state, such as bytes that were read, copied or sent. */
-export function countBytes({ counter }: EventWork, bytes: number): void {
-  counter.total += 1 + unitsOf(bytes);
-}
+  beginRaftStep(): void {
+    this.#step = 0;
+  }
 
-export function countReplicated(work: EventWork, entries: readonly Entry[]): void {
-  for (const entry of entries) work.step += 1 + unitsOf(bytesOf(entry));
-  work.done.replicated = Math.max(work.done.replicated, work.step);
+  /** Assigns the work counted since the last call to this kind. */
+  countAs(kind: keyof WorkDone): void {
+    const { total } = this.#counter;
+    this.#done[kind] += total - this.#counted;
+    this.#counted = total;
+  }
+
+  /** Counts work outside the state, such as bytes that were read, copied or sent. */
+  countBytes(bytes: number): void {
+    this.#counter.total += 1 + unitsOf(bytes);
+  }
+
+  countReplicated(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#step += 1 + unitsOf(bytesOf(entry));
+    this.#done.replicated = Math.max(this.#done.replicated, this.#step);
+  }
+
+  countReplies(units: number): void {
+    this.#done.answered += units;
+  }
 }
 
 export function totalOf(done: WorkDone): number {

@@ -1,23 +1,25 @@
 import { PROGRAM } from '../../../core/call/versions.js';
 import { encodeCommand, Store, type Command } from '../../../core/kv/index.js';
-import { logIndex, nodeId, term, type Entry, type Membership } from '../../../core/raft/index.js';
 import {
-  addRecords,
-  addressesOf,
-  cutRecords,
-  isReplaying,
-  memberCommands,
-  newMembers,
-  proposeAgain,
-  checkDirectory,
-  type Members,
-  type Directory,
-} from './members.js';
+  logIndex,
+  nodeId,
+  term,
+  type Entry,
+  type Membership,
+  type NodeId,
+} from '../../../core/raft/index.js';
+import { Members, type Directory } from './members.js';
 import { exclusionOf } from './node-health.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { storeFrom } from '../../../core/kv/testing/driver.js';
 
 const TWO = nodeId(2);
+
+/** As node 1 sees them, unless `config` says otherwise. Its data directory is called `own`. */
+function newMembers(config: Partial<ReplicaConfig> = {}): Members {
+  const all = { nodeId: nodeId(1), name: 'ada', nodes: new Map(), capacity: 0, ...config };
+  return new Members(all as ReplicaConfig, 'own');
+}
 
 const record = (index: number, node: number, storeId: string): Entry => ({
   index: logIndex(index),
@@ -43,44 +45,44 @@ const directory = (storeId: string, recordedAt = 0): Directory => ({
 
 describe('a wiped disk under a known id', () => {
   test('is refused as soon as the record of another directory stands in the log', () => {
-    const members = newMembers('own');
+    const members = newMembers();
     const store = new Store();
-    expect(checkDirectory(members, store, TWO, directory('new'))).toBeNull();
-    addRecords(members, [record(3, 2, 'old')], 0);
-    expect(checkDirectory(members, store, TWO, directory('new'))).toContain(
+    expect(members.checkDirectory(store, TWO, directory('new'))).toBeNull();
+    members.appended([record(3, 2, 'old')], 0);
+    expect(members.checkDirectory(store, TWO, directory('new'))).toContain(
       'joined with the data directory old',
     );
-    expect(checkDirectory(members, store, TWO, directory('old'))).toBeNull();
-    expect(checkDirectory(members, store, nodeId(3), directory('new'))).toBeNull();
+    expect(members.checkDirectory(store, TWO, directory('old'))).toBeNull();
+    expect(members.checkDirectory(store, nodeId(3), directory('new'))).toBeNull();
   });
 
   test('a peer with a newer record is accepted, and one with an older record is not', () => {
-    const members = newMembers('own');
+    const members = newMembers();
     const store = new Store();
-    addRecords(members, [record(7, 2, 'second')], 0);
-    expect(checkDirectory(members, store, TWO, directory('third', 9))).toBeNull();
-    expect(checkDirectory(members, store, TWO, directory('first', 5))).not.toBeNull();
+    members.appended([record(7, 2, 'second')], 0);
+    expect(members.checkDirectory(store, TWO, directory('third', 9))).toBeNull();
+    expect(members.checkDirectory(store, TWO, directory('first', 5))).not.toBeNull();
   });
 
   test('a directory of another cluster with the same id is refused, however new its record is', () => {
-    const members = newMembers('own');
-    addRecords(members, [record(7, 2, 'ours')], 0);
+    const members = newMembers();
+    members.appended([record(7, 2, 'ours')], 0);
     const foreign = { storeId: 'theirs', recordedAt: 900, recordedStores: ['other', 'theirs'] };
-    expect(checkDirectory(members, new Store(), TWO, foreign)).toContain('wiped or swapped');
+    expect(members.checkDirectory(new Store(), TWO, foreign)).toContain('wiped or swapped');
   });
 
   test('the first record counts; what is cut from the log does not', () => {
-    const members = newMembers('own');
+    const members = newMembers();
     const store = new Store();
-    addRecords(members, [record(3, 2, 'old'), record(4, 2, 'new')], 0);
-    cutRecords(members, logIndex(4));
-    expect(checkDirectory(members, store, TWO, directory('new'))).not.toBeNull();
-    cutRecords(members, logIndex(3));
-    expect(checkDirectory(members, store, TWO, directory('new'))).toBeNull();
+    members.appended([record(3, 2, 'old'), record(4, 2, 'new')], 0);
+    members.truncated(logIndex(4));
+    expect(members.checkDirectory(store, TWO, directory('new'))).not.toBeNull();
+    members.truncated(logIndex(3));
+    expect(members.checkDirectory(store, TWO, directory('new'))).toBeNull();
   });
 
   test('what is applied counts more than what the log holds', () => {
-    const members = newMembers('own');
+    const members = newMembers();
     const store = new Store();
     store.apply(
       1,
@@ -93,58 +95,47 @@ describe('a wiped disk under a known id', () => {
         capacity: 0,
       }),
     );
-    addRecords(members, [record(4, 2, 'new')], 1);
-    expect(checkDirectory(members, store, TWO, directory('new'))).not.toBeNull();
-    expect(checkDirectory(members, store, TWO, directory('old'))).toBeNull();
+    members.appended([record(4, 2, 'new')], 1);
+    expect(members.checkDirectory(store, TWO, directory('new'))).not.toBeNull();
+    expect(members.checkDirectory(store, TWO, directory('old'))).toBeNull();
   });
 
   test('a removed node may come back with an empty disk, unless the removal is cut from the log', () => {
-    const members = newMembers('own');
+    const members = newMembers();
     const store = new Store();
     const removal: Entry = {
       index: logIndex(4),
       term: term(1),
       body: { kind: 'membership', membership: { voters: [nodeId(1)], learners: [] } },
     };
-    addRecords(members, [record(3, 2, 'old'), removal], 0);
-    expect(checkDirectory(members, store, TWO, directory('new'))).toBeNull();
-    cutRecords(members, logIndex(4));
-    expect(checkDirectory(members, store, TWO, directory('new'))).not.toBeNull();
-    addRecords(members, [removal, record(5, 2, 'new')], 0);
-    expect(checkDirectory(members, store, TWO, directory('old'))).toContain('member replace 2');
+    members.appended([record(3, 2, 'old'), removal], 0);
+    expect(members.checkDirectory(store, TWO, directory('new'))).toBeNull();
+    members.truncated(logIndex(4));
+    expect(members.checkDirectory(store, TWO, directory('new'))).not.toBeNull();
+    members.appended([removal, record(5, 2, 'new')], 0);
+    expect(members.checkDirectory(store, TWO, directory('old'))).toContain('member replace 2');
   });
 
   test('what a removed node said is not recorded for the one that replaces it', () => {
-    const members = newMembers('own');
-    members.greeted.set(TWO, { storeId: 'old', name: 'bob', address: '', capacity: 0 });
-    members.formats.set(TWO, 1);
+    const members = newMembers();
+    members.connected(TWO, { storeId: 'old', name: 'bob', address: '', capacity: 0 }, 1);
     const steps = [[nodeId(1)], [nodeId(1), TWO]].map((voters, at): Entry => {
       const body = { kind: 'membership', membership: { voters, learners: [] } } as const;
       return { index: logIndex(3 + at), term: term(1), body };
     });
-    addRecords(members, steps, 0);
-    const config = { nodeId: nodeId(1), name: 'ada', nodes: new Map(), capacity: 0 };
-    proposeAgain(members);
+    members.appended(steps, 0);
+    members.proposeAgain();
     const membership = { voters: [nodeId(1), TWO], learners: [] };
-    const commands = memberCommands(
-      members,
-      config as unknown as ReplicaConfig,
-      membership,
-      new Store(),
-    );
+    const commands = members.takeCommands(membership, new Store());
     expect(commands).toMatchObject([{ kind: 'member', node: 1 }]);
   });
 
   test('a command that is none is no record', () => {
-    const members = newMembers('own');
+    const members = newMembers();
     const broken = record(2, 2, 'odd');
-    addRecords(
-      members,
-      [{ ...broken, body: { kind: 'command', text: '"member":{"node":-1}' } }],
-      0,
-    );
-    addRecords(members, [record(3, 2, 'old')], 0);
-    expect(checkDirectory(members, new Store(), TWO, directory('new'))).toContain('old');
+    members.appended([{ ...broken, body: { kind: 'command', text: '"member":{"node":-1}' } }], 0);
+    members.appended([record(3, 2, 'old')], 0);
+    expect(members.checkDirectory(new Store(), TWO, directory('new'))).toContain('old');
   });
 });
 
@@ -152,71 +143,66 @@ describe('whether the others let this node in', () => {
   const THREE = nodeId(3);
 
   test('those that refuse it matter once the others are no majority with it', () => {
-    const members = newMembers('own');
-    members.admissions.set(TWO, 'its disk was wiped');
-    expect(exclusionOf(members, 3)).toMatchObject({
+    const admissions = new Map<NodeId, string | null>();
+    admissions.set(TWO, 'its disk was wiped');
+    expect(exclusionOf(admissions, 3)).toMatchObject({
       code: 'refused',
       message: 'node 2 refuses it: its disk was wiped',
     });
-    members.admissions.set(THREE, null);
-    expect(exclusionOf(members, 3)).toBeNull();
-    members.admissions.set(THREE, 'its disk was wiped');
-    expect(exclusionOf(members, 3)).not.toBeNull();
-    members.admissions.set(TWO, null);
-    members.admissions.set(THREE, null);
-    expect(exclusionOf(members, 3)).toBeNull();
+    admissions.set(THREE, null);
+    expect(exclusionOf(admissions, 3)).toBeNull();
+    admissions.set(THREE, 'its disk was wiped');
+    expect(exclusionOf(admissions, 3)).not.toBeNull();
+    admissions.set(TWO, null);
+    admissions.set(THREE, null);
+    expect(exclusionOf(admissions, 3)).toBeNull();
   });
 
   test('a peer that was not reached is no refusal', () => {
-    expect(exclusionOf(newMembers('own'), 3)).toBeNull();
+    expect(exclusionOf(new Map(), 3)).toBeNull();
   });
 });
 
 describe('addresses', () => {
-  const config = {
-    nodeId: nodeId(1),
-    name: 'ada',
-    capacity: 0,
-    nodes: new Map([[TWO, 'nodes:2']]),
-  };
+  const config = { nodes: new Map([[TWO, 'nodes:2']]) };
   const all = { voters: [nodeId(1), TWO], learners: [] };
   const said = { storeId: 's', name: 'bob', address: 'said:2', capacity: 0 };
 
   test('what the node says comes first, then the record, then NODES', () => {
-    const members = newMembers('own');
+    const members = newMembers(config);
     const store = new Store();
-    const at = (): string[] => addressesOf(members, config as unknown as ReplicaConfig, store, TWO);
+    const at = (): string[] => members.addressesOf(store, TWO);
     expect(at()).toEqual(['nodes:2']);
     store.apply(1, encodeCommand({ kind: 'member', node: 2, ...said, address: 'known:2' }));
     expect(at()).toEqual(['known:2', 'nodes:2']);
-    members.greeted.set(TWO, said);
+    members.connected(TWO, said, 1);
     expect(at()).toEqual(['said:2', 'known:2', 'nodes:2']);
   });
 
   test('the leader records a member once, and again when it has moved', () => {
-    const members = newMembers('own');
+    const members = newMembers(config);
     const store = new Store();
     const commands = (): number => {
-      proposeAgain(members);
-      const proposed = memberCommands(members, config as unknown as ReplicaConfig, all, store);
+      members.proposeAgain();
+      const proposed = members.takeCommands(all, store);
       for (const each of proposed) store.apply(store.appliedIndex + 1, encodeCommand(each));
       return proposed.length;
     };
-    members.greeted.set(TWO, said);
-    members.greeted.set(nodeId(3), { ...said, name: 'no member' });
-    members.formats.set(TWO, 1);
+    members.connected(TWO, said, 1);
+    members.connected(nodeId(3), { ...said, name: 'no member' }, 1);
     expect([commands(), commands()]).toEqual([2, 0]);
-    members.greeted.set(TWO, { ...said, address: 'moved:2' });
+    members.connected(TWO, { ...said, address: 'moved:2' }, 1);
     expect([commands(), commands()]).toEqual([1, 0]);
     expect(store.memberOf(2)?.address).toBe('moved:2');
   });
 
   test('a new leader does not record the old directory of a node that was removed and added again', () => {
-    const members = newMembers('own');
+    const members = newMembers(config);
     const store = new Store();
-    members.greeted.set(TWO, said);
-    proposeAgain(members);
-    const proposed = memberCommands(members, config as unknown as ReplicaConfig, all, store);
+    members.connected(TWO, said, 1);
+    members.disconnected(TWO);
+    members.proposeAgain();
+    const proposed = members.takeCommands(all, store);
     expect(proposed).toMatchObject([{ kind: 'member', node: 1 }]);
   });
 });
@@ -224,12 +210,7 @@ describe('addresses', () => {
 describe('the format level', () => {
   const [ada, bob, cy] = [nodeId(1), nodeId(2), nodeId(3)];
   const program = { ...PROGRAM, formatMax: 3, formatWritten: 2 };
-  const config = {
-    nodeId: ada,
-    name: 'ada',
-    nodes: new Map(),
-    program,
-  } as unknown as ReplicaConfig;
+  const greeting = { storeId: 's', name: 'peer', address: '', capacity: 0 };
   const raise: Command[] = [{ kind: 'raise-format', level: 2 }];
 
   const membership = (voters: Membership['voters'], learners: Membership['learners'] = []) => ({
@@ -238,26 +219,26 @@ describe('the format level', () => {
   });
 
   const raised = (members: Members, among: Membership, store = new Store()): Command[] =>
-    memberCommands(members, config, among, store).filter(({ kind }) => kind === 'raise-format');
+    members.takeCommands(among, store).filter(({ kind }) => kind === 'raise-format');
 
   test('is raised when every voter and learner is connected and reads it; it is proposed once', () => {
-    const members = newMembers('own');
+    const members = newMembers({ program });
     const all = membership([ada, bob], [cy]);
-    members.formats.set(bob, 2);
+    members.connected(bob, greeting, 2);
     expect(raised(members, all)).toEqual([]);
-    members.formats.set(cy, 1);
+    members.connected(cy, greeting, 1);
     expect(raised(members, all)).toEqual([]);
-    members.formats.set(cy, 3);
+    members.connected(cy, greeting, 3);
     expect(raised(members, all)).toEqual(raise);
     expect(raised(members, all)).toEqual([]);
-    proposeAgain(members);
+    members.proposeAgain();
     expect(raised(members, all)).toEqual(raise);
   });
 
   test('is not raised while a member is away, which may come back as another release', () => {
-    const members = newMembers('own');
-    members.formats.set(bob, 2);
-    members.formats.delete(bob);
+    const members = newMembers({ program });
+    members.connected(bob, greeting, 2);
+    members.disconnected(bob);
     expect(raised(members, membership([ada, bob]))).toEqual([]);
   });
 
@@ -266,9 +247,9 @@ describe('the format level', () => {
     store.apply(1, '"format":{"level":2}');
     store.apply(2, '"format":{"level":1}');
     expect(store.formatLevel).toBe(2);
-    expect(raised(newMembers('own'), membership([ada]), store)).toEqual([]);
-    const members = newMembers('own');
-    members.formats.set(bob, 2);
+    expect(raised(newMembers({ program }), membership([ada]), store)).toEqual([]);
+    const members = newMembers({ program });
+    members.connected(bob, greeting, 2);
     expect(raised(members, membership([ada, bob]))).toEqual(raise);
   });
 
@@ -288,7 +269,7 @@ test.each([
   ['a learner with its record', 'own', false, false],
   ['one of the first voters, before its record', '', true, false],
 ])('whether old records may be outdated, for %s', (_who, recorded, takesPart, expected) => {
-  const members = newMembers('own');
-  addRecords(members, [record(3, 2, recorded)], 0);
-  expect(isReplaying(members, new Store(), TWO, takesPart)).toBe(expected);
+  const members = newMembers({ nodeId: TWO });
+  members.appended([record(3, 2, recorded)], 0);
+  expect(members.isReplaying(new Store(), takesPart)).toBe(expected);
 });

@@ -42,195 +42,183 @@ export interface Directory {
   readonly recordedStores: string[];
 }
 
-export interface Members {
-  /** The id of this node's data directory. */
-  readonly storeId: string;
-  /** The peers that have sent a greeting since this process started. */
-  readonly greeted: Map<NodeId, Member>;
-  /** In the order of the log. Those that are applied are in the replicated state as well. */
-  logged: Logged[];
-  /** Why each peer rejected this node's last connection; null if the peer accepted it. */
-  readonly admissions: Map<NodeId, string | null>;
-  /** The highest format level that each connected peer can read. */
-  readonly formats: Map<NodeId, number>;
-  /** Records may be missing or old. The leader checks this at its next round of duties. */
-  mayLackRecords: boolean;
-  /** The last proposed format level. It is proposed again only after a rejection, or by a new leader. */
-  formatProposed: number;
-}
-
 /** The text of each record in the log begins with this. */
 const RECORD = '"member":';
 
-export function newMembers(storeId: string): Members {
-  return {
-    storeId,
-    greeted: new Map(),
-    logged: [],
-    admissions: new Map(),
-    formats: new Map(),
-    mayLackRecords: false,
-    formatProposed: 0,
-  };
-}
+export class Members {
+  readonly #config: ReplicaConfig;
+  readonly #rules: NodeRules;
+  /** The id of this node's data directory. */
+  readonly #storeId: string;
+  /** The peers that have sent a greeting since this process started. */
+  readonly #greeted = new Map<NodeId, Member>();
+  /** The highest format level that each connected peer can read. */
+  readonly #formats = new Map<NodeId, number>();
+  /** In the order of the log. Those that are applied are in the replicated state as well. */
+  #logged: Logged[] = [];
+  /** Records may be missing or old. The leader checks this at its next round of duties. */
+  #mayLackRecords = false;
+  /** The last proposed format level. It is proposed again only after a rejection, or by a new leader. */
+  #formatProposed = 0;
 
-export function isAboutMembers({ body }: Entry): boolean {
-  if (body.kind !== 'command') return body.kind === 'membership';
-  return body.startsWith?.(RECORD) ?? body.text.startsWith(RECORD);
-}
-
-/** These entries were appended to the log. `applied`: the last applied index. */
-export function addRecords(members: Members, entries: readonly Entry[], applied: number): void {
-  members.logged = members.logged.filter(({ index }) => index > applied);
-  for (const entry of entries) {
-    if (!isAboutMembers(entry)) continue;
-    const { index, body } = entry;
-    if (body.kind === 'membership') {
-      const kept = allMembers(body.membership);
-      members.logged.push({ index, kept });
-      forgetOthers(members, kept);
-      continue;
-    }
-    const record = recordOf(entry);
-    if (record !== null && record.storeId !== '') {
-      members.logged.push({ index, node: nodeId(record.node), storeId: record.storeId });
-    }
+  /** `storeId`: the id of this node's data directory. */
+  constructor(config: ReplicaConfig, storeId: string) {
+    this.#config = config;
+    this.#rules = config.rules?.node ?? NODE_RULES;
+    this.#storeId = storeId;
   }
-}
 
-/**
- * A removed node may be added again with another data directory, before the connection to its last process breaks. What
- * that one said must not be recorded for the new one, which would be rejected from then on.
- */
-function forgetOthers({ greeted, formats }: Members, kept: readonly NodeId[]): void {
-  for (const node of greeted.keys()) {
-    if (kept.includes(node)) continue;
-    greeted.delete(node);
-    formats.delete(node);
+  /** The peers that have sent a greeting since this process started. */
+  get greeted(): ReadonlyMap<NodeId, Member> {
+    return this.#greeted;
   }
-}
 
-/** The log was truncated: the entries from `from` on are gone. */
-export function cutRecords(members: Members, from: LogIndex): void {
-  members.logged = members.logged.filter(({ index }) => index < from);
-}
+  /** A peer has sent a greeting. `formatMax`: the highest format level that it can read. */
+  connected(peer: NodeId, member: Member, formatMax: number): void {
+    this.#greeted.set(peer, member);
+    // 0 means that the field is missing, so the peer reads level 1.
+    this.#formats.set(peer, Math.max(1, formatMax));
+    this.#mayLackRecords = true;
+  }
 
-/** Call it when this node becomes leader, and after a rejected proposal. */
-export function proposeAgain(members: Members): void {
-  members.mayLackRecords = true;
-  members.formatProposed = 0;
-}
+  /** The peer may return with another release, so its format level no longer counts. */
+  disconnected(peer: NodeId): void {
+    this.#formats.delete(peer);
+  }
 
-/** What the leader has to propose: missing and outdated records, and a higher format level. */
-export function memberCommands(
-  members: Members,
-  config: ReplicaConfig,
-  membership: Membership,
-  store: Store,
-): Command[] {
-  const commands: Command[] = [];
-  if (members.mayLackRecords) {
-    members.mayLackRecords = false;
-    const { storeId } = members;
-    const address = config.nodes.get(config.nodeId) ?? '';
-    const own = { storeId, name: config.name, address, capacity: config.capacity };
-    const all = new Map(members.greeted).set(config.nodeId, own);
-    for (const node of allMembers(membership)) {
-      const said = all.get(node);
-      // A node that is not connected may return with another data directory, if it was removed and added again.
-      const isThere = node === config.nodeId || members.formats.has(node);
-      if (said !== undefined && isThere && isChanged(said, store.memberOf(node))) {
-        commands.push({ kind: 'member', node, ...said });
+  /** These entries were appended to the log. */
+  appended(entries: readonly Entry[], appliedIndex: number): void {
+    if (!entries.some(isAboutMembers)) return;
+    this.#logged = this.#logged.filter(({ index }) => index > appliedIndex);
+    for (const entry of entries.filter(isAboutMembers)) {
+      const { index, body } = entry;
+      if (body.kind === 'membership') {
+        const kept = allMembers(body.membership);
+        this.#logged.push({ index, kept });
+        this.#forgetAllBut(kept);
+        continue;
+      }
+      const record = recordOf(entry);
+      if (record !== null && record.storeId !== '') {
+        this.#logged.push({ index, node: nodeId(record.node), storeId: record.storeId });
       }
     }
   }
-  const level = readableLevel(members, config, membership);
-  if (level > Math.max(store.formatLevel, members.formatProposed)) {
-    members.formatProposed = level;
-    commands.push({ kind: 'raise-format', level });
+
+  /** The log was truncated: the entries from `from` on are gone. */
+  truncated(from: LogIndex): void {
+    this.#logged = this.#logged.filter(({ index }) => index < from);
   }
-  return commands;
-}
 
-function isChanged({ name, address, capacity }: Member, known: Member | undefined): boolean {
-  if (known === undefined || known.storeId === '') return true;
-  const isMoved = address !== '' && address !== known.address;
-  return isMoved || name !== known.name || (capacity !== 0 && capacity !== known.capacity);
-}
-
-/** The format level that the leader may write. */
-function readableLevel(
-  { formats }: Members,
-  { nodeId: self, program = PROGRAM, rules }: ReplicaConfig,
-  membership: Membership,
-): number {
-  const others = allMembers(membership).filter((member) => member !== self);
-  const read = others.map((member) => formats.get(member) ?? 0);
-  return (rules?.node ?? NODE_RULES).formatToWrite(program.formatWritten, read);
-}
-
-/** What this node says about its data directory in a greeting. Only committed records count. */
-export function ownDirectory(
-  { storeId }: Members,
-  store: Store,
-  self: NodeId,
-  membership: Membership,
-): Directory {
-  const recorded = (node: NodeId): string => store.memberOf(node)?.storeId ?? '';
-  const recordedAt = recorded(self) === storeId ? store.appliedIndex : 0;
-  return { storeId, recordedAt, recordedStores: allMembers(membership).map(recorded) };
-}
-
-/** Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer. */
-export function checkDirectory(
-  members: Members,
-  store: Store,
-  peer: NodeId,
-  { storeId, recordedAt, recordedStores }: Directory,
-  rules: NodeRules = NODE_RULES,
-): string | null {
-  const known = knownDirectory(members, store, peer);
-  if (known.storeId === '' || !rules.isStranger(known.storeId, storeId)) return null;
-  // The peer was replaced while this node was away. If it leads now, nobody else sends the new record.
-  // Two clusters may have the same id, so the peer must also know this node's directory.
-  if (recordedAt > known.recordedAt && recordedStores.includes(members.storeId)) return null;
-  return (
-    `node ${peer} joined with the data directory ${known.storeId}, but now has ${storeId}: its disk was wiped or ` +
-    `swapped. Put its old directory back. If that is lost, leave the node running, and run on a client: relevo member replace ${peer}`
-  );
-}
-
-/**
- * Whether this node's log ends before it joined with its present directory. Then it can't tell whose records are old: even
- * the leader may have been replaced since. `takesPart`: by its own log, it votes or leads.
- */
-export function isReplaying(
-  members: Members,
-  store: Store,
-  self: NodeId,
-  takesPart: boolean,
-): boolean {
-  const known = knownDirectory(members, store, self).storeId;
-  if (known !== '') return known !== members.storeId;
-  // The state still has its record while its removal is not committed.
-  return !takesPart && store.memberOf(self)?.storeId !== members.storeId;
-}
-
-/** The data directory that is recorded for the node; its id is empty if none is. */
-function knownDirectory(
-  { logged }: Members,
-  store: Store,
-  node: NodeId,
-): Omit<Directory, 'recordedStores'> {
-  let storeId = store.memberOf(node)?.storeId ?? '';
-  let recordedAt = store.appliedIndex;
-  for (const item of logged) {
-    if (item.index <= store.appliedIndex) continue;
-    if ('kept' in item) storeId = item.kept.includes(node) ? storeId : '';
-    else if (item.node === node && storeId === '')
-      [storeId, recordedAt] = [item.storeId, item.index];
+  /** Call it when this node becomes leader, and after a rejected proposal. */
+  proposeAgain(): void {
+    this.#mayLackRecords = true;
+    this.#formatProposed = 0;
   }
-  return { storeId, recordedAt };
+
+  /** What the leader has to propose: missing and outdated records, and a higher format level. Returns each only once. */
+  takeCommands(membership: Membership, store: Store): Command[] {
+    const commands = this.#mayLackRecords ? this.#missingRecords(membership, store) : [];
+    this.#mayLackRecords = false;
+    const level = this.#writableLevel(membership);
+    if (level > Math.max(store.formatLevel, this.#formatProposed)) {
+      this.#formatProposed = level;
+      commands.push({ kind: 'raise-format', level });
+    }
+    return commands;
+  }
+
+  /** What this node says about its data directory in a greeting. Only committed records count. */
+  ownDirectory(store: Store, membership: Membership): Directory {
+    const storeId = this.#storeId;
+    const recorded = (node: NodeId): string => store.memberOf(node)?.storeId ?? '';
+    const recordedAt = recorded(this.#config.nodeId) === storeId ? store.appliedIndex : 0;
+    return { storeId, recordedAt, recordedStores: allMembers(membership).map(recorded) };
+  }
+
+  /** Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer. */
+  checkDirectory(store: Store, peer: NodeId, directory: Directory): string | null {
+    const { storeId, recordedAt, recordedStores } = directory;
+    const known = this.#knownDirectory(store, peer);
+    if (known.storeId === '' || !this.#rules.isStranger(known.storeId, storeId)) return null;
+    // The peer was replaced while this node was away. If it leads now, nobody else sends the new record.
+    // Two clusters may have the same id, so the peer must also know this node's directory.
+    if (recordedAt > known.recordedAt && recordedStores.includes(this.#storeId)) return null;
+    return (
+      `node ${peer} joined with the data directory ${known.storeId}, but now has ${storeId}: its disk was wiped or ` +
+      `swapped. Put its old directory back. If that is lost, leave the node running, and run on a client: relevo member replace ${peer}`
+    );
+  }
+
+  /**
+   * Whether this node's log ends before it joined with its present directory. Then it can't tell whose records are old: even
+   * the leader may have been replaced since. `takesPart`: by its own log, it votes or leads.
+   */
+  isReplaying(store: Store, takesPart: boolean): boolean {
+    const self = this.#config.nodeId;
+    const known = this.#knownDirectory(store, self).storeId;
+    if (known !== '') return known !== this.#storeId;
+    // The state still has its record while its removal is not committed.
+    return !takesPart && store.memberOf(self)?.storeId !== this.#storeId;
+  }
+
+  /**
+   * The addresses where a node may answer, as in NODES. The first is the newest: what the node said itself, then what the
+   * cluster has recorded, then NODES.
+   */
+  addressesOf(store: Store, node: NodeId): string[] {
+    const all = [
+      this.#greeted.get(node)?.address,
+      store.memberOf(node)?.address,
+      this.#config.nodes.get(node),
+    ].filter((address) => address !== undefined && address !== '');
+    return [...new Set(all)] as string[];
+  }
+
+  /**
+   * A removed node may be added again with another data directory, before the connection to its last process breaks. The
+   * old greeting must not be recorded for the new process, which would be rejected from then on.
+   */
+  #forgetAllBut(kept: readonly NodeId[]): void {
+    for (const node of this.#greeted.keys()) {
+      if (kept.includes(node)) continue;
+      this.#greeted.delete(node);
+      this.#formats.delete(node);
+    }
+  }
+
+  #missingRecords(membership: Membership, store: Store): Command[] {
+    const { nodeId: self, name, nodes, capacity } = this.#config;
+    const own = { storeId: this.#storeId, name, address: nodes.get(self) ?? '', capacity };
+    return allMembers(membership).flatMap((node): Command[] => {
+      // A node that is not connected may return with another data directory, if it was removed and added again.
+      if (node !== self && !this.#formats.has(node)) return [];
+      const member = node === self ? own : this.#greeted.get(node);
+      if (member === undefined || !isChanged(member, store.memberOf(node))) return [];
+      return [{ kind: 'member', node, ...member }];
+    });
+  }
+
+  /** The format level that the leader may write. */
+  #writableLevel(membership: Membership): number {
+    const { nodeId: self, program = PROGRAM } = this.#config;
+    const others = allMembers(membership).filter((member) => member !== self);
+    const readable = others.map((member) => this.#formats.get(member) ?? 0);
+    return this.#rules.formatToWrite(program.formatWritten, readable);
+  }
+
+  /** The data directory that is recorded for the node; its id is empty if none is. */
+  #knownDirectory(store: Store, node: NodeId): Omit<Directory, 'recordedStores'> {
+    let storeId = store.memberOf(node)?.storeId ?? '';
+    let recordedAt = store.appliedIndex;
+    for (const item of this.#logged) {
+      if (item.index <= store.appliedIndex) continue;
+      if ('kept' in item) storeId = item.kept.includes(node) ? storeId : '';
+      else if (item.node === node && storeId === '')
+        [storeId, recordedAt] = [item.storeId, item.index];
+    }
+    return { storeId, recordedAt };
+  }
 }
 
 /** Why a leader turns away a node that is no member. A member that gets this answer has been removed. */
@@ -239,27 +227,20 @@ export function notMemberText(node: NodeId, address: string): string {
   return `node ${node} is not a member of this cluster; to add it, run: relevo member add ${node}${where}`;
 }
 
-/**
- * The addresses where a node may answer, as in NODES. The first is the newest: what the node said itself, then what the
- * cluster has recorded, then NODES.
- */
-export function addressesOf(
-  { greeted }: Members,
-  config: ReplicaConfig,
-  store: Store,
-  node: NodeId,
-): string[] {
-  const all = [
-    greeted.get(node)?.address,
-    store.memberOf(node)?.address,
-    config.nodes.get(node),
-  ].filter((address) => address !== undefined && address !== '');
-  return [...new Set(all)] as string[];
-}
-
 /** Voters and learners, ascending. */
 export function allMembers({ voters, learners }: Membership): NodeId[] {
   return [...voters, ...learners].sort((a, b) => a - b);
+}
+
+function isAboutMembers({ body }: Entry): boolean {
+  if (body.kind !== 'command') return body.kind === 'membership';
+  return body.startsWith?.(RECORD) ?? body.text.startsWith(RECORD);
+}
+
+function isChanged({ name, address, capacity }: Member, known: Member | undefined): boolean {
+  if (known === undefined || known.storeId === '') return true;
+  const isMoved = address !== '' && address !== known.address;
+  return isMoved || name !== known.name || (capacity !== 0 && capacity !== known.capacity);
 }
 
 function recordOf({ body }: Entry): (Command & { readonly kind: 'member' }) | null {

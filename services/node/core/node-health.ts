@@ -1,7 +1,7 @@
 /** The health of a node: which problem it has, if any. This is the only definition of it. */
-import type { Raft } from '../../../core/raft/index.js';
-import { lossMessage, lossOfContact, NO_CONTACT, type Contact } from './contact.js';
-import type { Members } from './members.js';
+import { formatProblem, PROGRAM } from '../../../core/call/versions.js';
+import type { NodeId, Raft } from '../../../core/raft/index.js';
+import { LeaderContact } from './contact.js';
 import type { ReplicaConfig } from './replica-config.js';
 
 /**
@@ -45,28 +45,6 @@ export interface Failure extends Problem {
   readonly code: 'disk-full' | 'failed' | 'unreadable-entry';
 }
 
-/** Plain data, except that infinite times are possible. */
-export interface NodeHealth {
-  /** Only a new start ends a failure, because recovery has to find out what is on the disk. */
-  failure: Failure | null;
-  /** Set while a majority agrees on another state than that of this node. */
-  divergence: Problem | null;
-  stopping: boolean;
-  /**
-   * While stopping: the attempt to hand over the leadership has ended, or no other node could take it. A leader that no
-   * other node can replace stops all the same.
-   */
-  handedOver: boolean;
-  /** The oldest pending disk request, and when it was first seen to be the oldest, ms; null if none is pending. */
-  oldestRequest: number | null;
-  oldestSince: number;
-  /** The disk hangs. Such a disk reports no error; its requests just never complete. */
-  isDiskStalled: boolean;
-  readonly contact: Contact;
-  /** When the health is checked next, ms. The node then publishes its state. */
-  checkAt: number;
-}
-
 const CHECK_EVERY_MS = 100;
 
 const STOPPING: Problem = { code: 'stopping', message: 'it is stopping.' };
@@ -77,68 +55,134 @@ const DISK_STALLED: Problem = {
     'its disk has not answered for longer than DISK_STALL; check the disk, or move the node to another one.',
 };
 
-/** The health of a node that starts. */
-export function healthy(): NodeHealth {
-  return {
-    failure: null,
-    divergence: null,
-    stopping: false,
-    handedOver: false,
-    checkAt: 0,
-    oldestRequest: null,
-    oldestSince: 0,
-    isDiskStalled: false,
-    contact: { ...NO_CONTACT },
-  };
+export class NodeHealth {
+  readonly contact: LeaderContact;
+  readonly #raft: Raft;
+  readonly #diskStallMs: number;
+  /** Why each peer rejected this node's last connection; null if the peer accepted it. */
+  readonly #admissions = new Map<NodeId, string | null>();
+  #failure: Failure | null = null;
+  #divergence: Problem | null = null;
+  #isStopping = false;
+  #hasHandedOver = false;
+  /** The oldest pending disk request, and when it was first seen to be the oldest, ms; null if none is pending. */
+  #oldestRequest: number | null = null;
+  #oldestSince = 0;
+  #isDiskStalled = false;
+  #checkAt = 0;
+
+  constructor(config: Pick<ReplicaConfig, 'nodeId' | 'heartbeatMs' | 'diskStallMs'>, raft: Raft) {
+    this.contact = new LeaderContact(config);
+    this.#raft = raft;
+    this.#diskStallMs = config.diskStallMs;
+  }
+
+  /** Only a new start ends a failure, because recovery has to find out what is on the disk. */
+  get failure(): Failure | null {
+    return this.#failure;
+  }
+
+  /** Set while a majority agrees on another state than that of this node. */
+  get divergence(): Problem | null {
+    return this.#divergence;
+  }
+
+  get isStopping(): boolean {
+    return this.#isStopping;
+  }
+
+  /** While stopping: the attempt to hand over the leadership has ended, with or without success. */
+  get hasHandedOver(): boolean {
+    return this.#hasHandedOver;
+  }
+
+  /** The disk hangs. Such a disk reports no error; its requests just never complete. */
+  get isDiskStalled(): boolean {
+    return this.#isDiskStalled;
+  }
+
+  /** When the health is checked next, ms. The node then publishes its state. */
+  get checkAt(): number {
+    return this.#checkAt;
+  }
+
+  /**
+   * The most serious problem, as of the last check; null if the node is healthy. Causes come first: a node that its peers
+   * refuse also has no leader, so `refused` precedes `no-leader`.
+   */
+  get problem(): Problem | null {
+    const failure = this.#failure;
+    if (failure?.code === 'disk-full') {
+      return { ...failure, message: `its disk is full, free some space: ${failure.message}` };
+    }
+    if (failure !== null) return failure;
+    if (this.#divergence !== null) return this.#divergence;
+    const excluded = exclusionOf(this.#admissions, this.#raft.membership.voters.length);
+    if (excluded !== null) return excluded;
+    if (this.#isStopping) return STOPPING;
+    if (this.#isDiskStalled) return DISK_STALLED;
+    return this.contact.problem ?? lossOfEntries(this.#raft);
+  }
+
+  /** Checks the disk and the contact to the leader. `oldestRequest`: the number of the oldest pending disk request. */
+  check(oldestRequest: number | null, now: number): void {
+    if (oldestRequest !== this.#oldestRequest) {
+      this.#oldestRequest = oldestRequest;
+      this.#oldestSince = now;
+    }
+    this.#isDiskStalled = oldestRequest !== null && now - this.#oldestSince > this.#diskStallMs;
+    this.contact.check(this.#raft, now);
+    this.#checkAt = now + CHECK_EVERY_MS;
+  }
+
+  /** Makes the next check due at the end of this event, so that proxies learn of a change at once. */
+  checkSoon(now: number): void {
+    this.#checkAt = now;
+  }
+
+  fail(failure: Failure, now: number): void {
+    this.#failure = failure;
+    this.checkSoon(now);
+  }
+
+  /** `message`: how the state differs from that of the majority; null if it does not. */
+  setDivergence(message: string | null): void {
+    this.#divergence = message === null ? null : { code: 'diverged', message };
+  }
+
+  /** `refusal`: why the peer rejected this node's connection; null if it accepted it. */
+  setAdmission(peer: NodeId, refusal: string | null): void {
+    this.#admissions.set(peer, refusal);
+  }
+
+  beginStop(now: number): void {
+    this.#isStopping = true;
+    this.checkSoon(now);
+  }
+
+  /** No transfer of the leadership is in progress any more. A leader that no other node can replace stops all the same. */
+  handOverEnded(): void {
+    if (this.#isStopping) this.#hasHandedOver = true;
+  }
 }
 
-/** Checks the disk and the contact to the leader. `oldestRequest`: the number of the oldest pending disk request. */
-export function checkHealth(
-  health: NodeHealth,
-  config: ReplicaConfig,
-  raft: Raft,
-  oldestRequest: number | null,
-  now: number,
-): void {
-  if (oldestRequest !== health.oldestRequest) {
-    health.oldestRequest = oldestRequest;
-    health.oldestSince = now;
-  }
-  health.isDiskStalled = oldestRequest !== null && now - health.oldestSince > config.diskStallMs;
-  health.contact.loss = lossOfContact(health.contact, raft, config, now);
-  health.checkAt = now + CHECK_EVERY_MS;
-}
-
-/**
- * The most serious problem, as of the last check; null if the node is healthy. Causes come first: a node that its peers
- * refuse also has no leader, so `refused` precedes `no-leader`.
- */
-export function problemOf(
-  health: NodeHealth,
-  config: ReplicaConfig,
-  members: Members,
-  raft: Raft,
-): Problem | null {
-  if (health.failure?.code === 'disk-full') {
-    const message = `its disk is full, free some space: ${health.failure.message}`;
-    return { ...health.failure, message };
-  }
-  if (health.failure !== null) return health.failure;
-  if (health.divergence !== null) return health.divergence;
-  const excluded = exclusionOf(members, raft.membership.voters.length);
-  if (excluded !== null) return excluded;
-  if (health.stopping) return STOPPING;
-  if (health.isDiskStalled) return DISK_STALLED;
-  const { loss, leader } = health.contact;
-  if (loss !== null) return { code: loss, message: lossMessage(loss, leader ?? 0) };
-  return lossOfEntries(raft);
+/** The failure of a node whose release cannot read this format level; null if it can. */
+export function formatFailure(
+  { name, program = PROGRAM }: ReplicaConfig,
+  level: number,
+): Failure | null {
+  if (level <= Math.max(1, program.formatMax)) return null;
+  return { code: 'failed', message: formatProblem({ who: name, versions: program }, level) ?? '' };
 }
 
 /**
  * Returns the problem `refused` if peers reject this node, and it has no majority with those that accept it. `voters`:
  * their number.
  */
-export function exclusionOf({ admissions }: Members, voters: number): Problem | null {
+export function exclusionOf(
+  admissions: ReadonlyMap<NodeId, string | null>,
+  voters: number,
+): Problem | null {
   const refusals = [...admissions].filter(([, refusal]) => refusal !== null);
   const [first] = refusals;
   const admitted = admissions.size - refusals.length;

@@ -3,7 +3,7 @@
  * handler, and does all I/O through ports. `handle` processes one event completely: it carries out what Raft asks for,
  * in that order, applies committed entries (in slices), and sends the replies in batches.
  */
-import { SnapshotRestorer, unitsOf, type Store } from '../../../core/kv/index.js';
+import { SnapshotRestorer, type Store } from '../../../core/kv/index.js';
 import { logIndex, type NodeId, type Raft, type RaftEvent } from '../../../core/raft/index.js';
 import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
 import type { NodeState } from '../../../core/call/frames.js';
@@ -11,44 +11,48 @@ import {
   Storage,
   type Blank,
   type ExpectedIdentity,
+  type Identity,
   type Refusal,
   type Steps,
+  type StorageEvent,
   type StorageRules,
 } from '../../../core/storage/index.js';
-import { addBurst, unitsToRead, drainBacklog, type Backlog } from './backlog.js';
-import { askingAt, beginAsking, endAsking, heardLeader, OWN_READ } from './contact.js';
-import { beginEvent, bytesOf, countAs, countBytes, totalOf, type WorkDone } from './event-work.js';
-import {
-  addressesOf,
-  isReplaying,
-  ownDirectory,
-  checkDirectory,
-  type Directory,
-} from './members.js';
-import { checkHealth } from './node-health.js';
-import { recoveredParts, type Parts, type RecoveredReplica } from './parts.js';
+import { isTimeToLead } from '../../follower/core/index.js';
+import { Applier } from './applier.js';
+import { ApplyLoop } from './apply-loop.js';
+import { Backlog, unitsToRead } from './backlog.js';
+import { OWN_READ } from './contact.js';
+import { DivergenceGuard } from './divergence-guard.js';
+import { EventWork, totalOf, type WorkDone } from './event-work.js';
+import { Leadership } from './leadership.js';
+import { Members, type Directory } from './members.js';
+import { NodeHealth, type Failure } from './node-health.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
-import { applyEntry, canRead, propose, stepRaft, stored, writeSnapshot } from './raft-driver.js';
+import { RaftDriver } from './raft-driver.js';
+import {
+  membershipOf,
+  recoveredRaft,
+  recoveredStorage,
+  recoveredStore,
+  type RecoveredReplica,
+} from './recovered-replica.js';
 import {
   clientUnitsOf,
+  ReplicaCounters,
   sliceUnitsOf,
   type ReplicaConfig,
-  type ReplicaCounters,
   type ReplicaLoad,
 } from './replica-config.js';
-import { NODE_RULES, type NodeRules } from './rules.js';
 import type { RequestContext } from './request-context.js';
-import { stateOf, statusOf } from './status.js';
-import { checkState, performDuties } from './role-duties.js';
-import type { StateCheck } from './state-check.js';
-
-/** The most entries that one event applies, however small they are: about 1 ms of work. */
-const APPLIED_AT_ONCE = 250;
+import { RequestHandler } from './request-handler.js';
+import { Snapshots } from './snapshots.js';
+import { StateCheck } from './state-check.js';
+import { stateOf, statusOf, type StatusView } from './status.js';
 
 export { named, describeReport, type ReportDescription } from './report-text.js';
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
 export { NODE_RULES, type NodeRules } from './rules.js';
-export { formatOfDirectory, type RecoveredReplica } from './parts.js';
+export { formatOfDirectory, type RecoveredReplica } from './recovered-replica.js';
 export type { PayloadCodec, PeerMessage, Ports, ReplicaEvent, Report } from './ports.js';
 
 /** After a storage failure a node handles only these events: it answers stale reads, rejects other requests, and stops. */
@@ -64,24 +68,63 @@ export class Replica {
   /** The consensus core. Read only. */
   readonly raft: Raft;
   readonly storage: Storage;
+  /** Since the start. */
+  readonly counters = new ReplicaCounters();
   readonly #config: ReplicaConfig;
-  readonly #rules: NodeRules;
   readonly #ports: Ports;
-  readonly #parts: Parts;
-  readonly #sliceUnits: number;
+  readonly #work: EventWork;
+  readonly #backlog = new Backlog();
+  readonly #requests: RequestHandler;
+  readonly #applier: Applier;
+  readonly #members: Members;
+  readonly #health: NodeHealth;
+  readonly #stateCheck: StateCheck;
+  readonly #leadership: Leadership;
+  readonly #driver: RaftDriver;
+  readonly #applyLoop: ApplyLoop;
+  readonly #snapshots: Snapshots;
+  readonly #divergenceGuard: DivergenceGuard;
+  /** The identity of a node that has yet to ask for its first leadership; null for all others. */
+  #askingToLead: Identity | null;
   #now = 0;
   #moreWork = false;
-  readonly #backlog: Backlog = new Map();
 
   constructor(config: ReplicaConfig, recovered: RecoveredReplica, ports: Ports) {
+    const { counters } = this;
+    const { identity, snapshotHash, entries, state } = recovered;
+    const { storage, incoming } = recoveredStorage(config, recovered, ports.disk);
+    const store = recoveredStore(config, recovered);
+    const raft = recoveredRaft(config, recovered);
+    const applier = new Applier(config, storage, store, membershipOf(recovered));
+    const work = new EventWork(state.work);
+    const requests = new RequestHandler(config, ports, counters);
+    const health = new NodeHealth(config, raft);
+    const stateCheck = new StateCheck(config.nodeId, snapshotHash);
+    const members = new Members(config, identity.storeId);
+    members.appended(entries, store.appliedIndex);
+    const base = { config, ports, counters, raft, storage, applier };
+    const leadership = new Leadership({ ...base, members, requests });
+    const driver = new RaftDriver({ ...base, work, requests, members, health, leadership });
+    const { reads } = requests;
+
+    this.firstVoters = identity.voters;
+    this.raft = raft;
+    this.storage = storage;
     this.#config = config;
-    this.#rules = config.rules?.node ?? NODE_RULES;
-    this.#sliceUnits = sliceUnitsOf(config);
     this.#ports = ports;
-    this.firstVoters = recovered.identity.voters;
-    this.#parts = recoveredParts(config, recovered, ports);
-    this.raft = this.#parts.raft;
-    this.storage = this.#parts.storage;
+    this.#work = work;
+    this.#requests = requests;
+    this.#applier = applier;
+    this.#members = members;
+    this.#health = health;
+    this.#stateCheck = stateCheck;
+    this.#leadership = leadership;
+    this.#driver = driver;
+    this.#applyLoop = new ApplyLoop({ ...base, requests });
+    this.#snapshots = new Snapshots({ ...base, driver, stateCheck }, incoming);
+    this.#divergenceGuard = new DivergenceGuard({ ports, raft, driver, stateCheck, health, reads });
+    this.#askingToLead = config.asksToLead && !identity.askedToLead ? identity : null;
+
     const last = this.raft.lastIndex;
     const applied = this.store.appliedIndex;
     ports.report({ type: 'recovered', last, applied, remarks: recovered.remarks });
@@ -99,38 +142,37 @@ export class Replica {
 
   /** Processes one event completely, and calls the ports meanwhile. `now`: a monotonic clock, ms. */
   handle(event: ReplicaEvent, now: number): void {
-    const { storage, work, counters, health } = this.#parts;
     this.#now = now;
-    beginEvent(work);
-    const events = storage.tick(now);
-    countAs(work, 'restored');
+    this.#work.beginEvent();
+    const events = this.storage.tick(now);
+    this.#work.countAs('restored');
     // All entries that this event appends are written to disk in one write.
-    storage.cork();
-    for (const done of events) stored(this.#parts, done, now);
-    if (health.failure === null || HEARD_AFTER_FAILURE.has(event.type)) this.#dispatch(event);
-    if (this.#backlog.size > 0) this.#workOffBacklog();
-    countAs(work, 'received');
-    if (health.failure === null) this.#settle();
+    this.storage.cork();
+    for (const done of events) this.#stored(done);
+    if (this.#health.failure === null || HEARD_AFTER_FAILURE.has(event.type)) this.#dispatch(event);
+    if (!this.#backlog.isEmpty) this.#workOffBacklog();
+    this.#work.countAs('received');
+    if (this.#health.failure === null) this.#settle();
     else this.#continueStaleRanges();
     this.#endEvent();
-    storage.uncork();
-    counters.workOfEventMax = Math.max(counters.workOfEventMax, totalOf(work.done));
+    this.storage.uncork();
+    this.counters.workOfEventMax = Math.max(this.counters.workOfEventMax, totalOf(this.#work.done));
   }
 
   /** When the next `tick` is due, ms. At or before now if work is pending. */
   deadline(): number {
-    const { raft, storage, duties, requests: handler, applier, health } = this.#parts;
-    if (this.#backlog.size > 0) return this.#now;
-    if (health.failure !== null) return Math.min(health.checkAt, handler.deadline);
+    if (!this.#backlog.isEmpty) return this.#now;
+    if (this.#health.failure !== null)
+      return Math.min(this.#health.checkAt, this.#requests.deadline);
     if (this.#moreWork) return this.#now;
     return Math.min(
-      raft.deadline(),
-      storage.deadline(),
-      duties?.lookAt ?? Infinity,
-      handler.deadline,
-      applier.deadline,
-      askingAt(health.contact),
-      health.checkAt,
+      this.raft.deadline(),
+      this.storage.deadline(),
+      this.#leadership.deadline,
+      this.#requests.deadline,
+      this.#applier.deadline,
+      this.#health.contact.deadline,
+      this.#health.checkAt,
     );
   }
 
@@ -139,80 +181,72 @@ export class Replica {
    * leadership has ended.
    */
   stopped(): boolean {
-    const { raft, requests: handler, health } = this.#parts;
-    if (!health.stopping || health.failure !== null) return health.stopping;
-    const isWriting = raft.durableIndex < raft.lastIndex;
-    if (this.#backlog.size > 0 || handler.waiting > 0 || isWriting) return false;
-    return raft.role !== 'leader' || health.handedOver;
+    if (!this.#health.isStopping || this.#health.failure !== null) return this.#health.isStopping;
+    const isWriting = this.raft.durableIndex < this.raft.lastIndex;
+    if (!this.#backlog.isEmpty || this.#requests.waiting > 0 || isWriting) return false;
+    return this.raft.role !== 'leader' || this.#health.hasHandedOver;
   }
 
   state(): NodeState {
-    return stateOf(this.#config, this.#parts);
+    return stateOf(this.#statusView());
   }
 
   /** The complete status, for display. `cells`: the maximum number of log entries in it; the newest are shown. */
   status(now: number, cells: number): NodeStatus {
-    return statusOf(this.#config, this.#parts, now, cells);
-  }
-
-  /** Counters since the start. */
-  get counters(): ReplicaCounters {
-    return this.#parts.counters;
+    return statusOf(this.#statusView(), now, cells);
   }
 
   /** The work that the last event did. */
-  get work(): WorkDone {
-    return this.#parts.work.done;
+  get work(): Readonly<WorkDone> {
+    return this.#work.done;
   }
 
   /** The resources of this node that clients use now. */
   get load(): ReplicaLoad {
-    const { shares, openRanges, watches } = this.#parts.requests.reads;
+    const { shares, openRanges, watches } = this.#requests.reads;
     const [waitingReads, sessions] = [shares.reads, this.store.sessionCount];
     return { sessions, waitingReads, openRanges, watches: watches.size };
   }
 
   /** The replicated state. Read only. */
   get store(): Store {
-    return this.#parts.applier.store;
+    return this.#applier.store;
   }
 
   /** The result of comparing the state with that of other nodes. */
   get stateCheck(): Readonly<Pick<StateCheck, 'difference' | 'agreedIndex'>> {
-    return this.#parts.stateCheck;
+    return this.#stateCheck;
   }
 
   /** Why this node can no longer write; null if it can. */
   get failure(): string | null {
-    return this.#parts.health.failure?.message ?? null;
+    return this.#health.failure?.message ?? null;
   }
 
   /**
    * Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer.
    */
   checkDirectory(peer: NodeId, directory: Directory): string | null {
-    const { members, applier } = this.#parts;
-    const refusal = checkDirectory(members, applier.store, peer, directory, this.#rules);
+    const refusal = this.#members.checkDirectory(this.store, peer, directory);
     if (refusal === null) return null;
     const { role, membership } = this.raft;
     const takesPart = role === 'leader' || membership.voters.includes(this.#config.nodeId);
-    return isReplaying(members, applier.store, this.#config.nodeId, takesPart) ? null : refusal;
+    return this.#members.isReplaying(this.store, takesPart) ? null : refusal;
   }
 
   /** What this node says about its data directory in a greeting. */
   get directory(): Directory {
-    return ownDirectory(this.#parts.members, this.store, this.#config.nodeId, this.raft.membership);
+    return this.#members.ownDirectory(this.store, this.raft.membership);
   }
 
   /** The addresses where a node may answer, as in NODES; the newest is the first. */
   addressesOf(node: NodeId): string[] {
-    return addressesOf(this.#parts.members, this.#config, this.store, node);
+    return this.#members.addressesOf(this.store, node);
   }
 
   /** Whether this node is the leader, and a majority confirmed it a moment ago. */
   get leadsSurely(): boolean {
-    const { contact } = this.#parts.health;
-    return this.raft.role === 'leader' && contact.loss === null;
+    return this.raft.role === 'leader' && this.#health.contact.problem === null;
   }
 
   /** Whether this node has applied an entry of its term. A leader then has everything that was committed before it. */
@@ -221,15 +255,14 @@ export class Replica {
   }
 
   #dispatch(event: ReplicaEvent): void {
-    const { storage, requests: handler } = this.#parts;
     switch (event.type) {
       case 'tick':
         this.#tick();
         return;
       case 'disk':
         for (const completion of event.completions) {
-          const events = storage.complete(completion, this.#now);
-          for (const done of events) stored(this.#parts, done, this.#now);
+          const events = this.storage.complete(completion, this.#now);
+          for (const done of events) this.#stored(done);
         }
         return;
       case 'peer':
@@ -237,37 +270,43 @@ export class Replica {
         return;
       case 'requests': {
         const { connection, isProxy = false, address, requests } = event;
-        addBurst(this.#backlog, { connection, isProxy, address, requests });
+        this.#backlog.add({ connection, isProxy, address, requests });
         return;
       }
       case 'connection-closed':
-        this.#backlog.delete(event.connection);
-        handler.connectionClosed(event.connection);
+        this.#backlog.connectionClosed(event.connection);
+        this.#requests.connectionClosed(event.connection);
         return;
       case 'password':
-        handler.passwords.finished(event.result, this.#requestContext(), this.#now);
+        this.#requests.passwords.finished(event.result, this.#requestContext(), this.#now);
         return;
       case 'login-used':
-        handler.logins.used(event.token, this.#requestContext(), this.#now);
+        this.#requests.logins.used(event.token, this.#requestContext(), this.#now);
         return;
       case 'peer-greeted':
         this.#greeted(event);
         return;
       case 'peer-admission':
-        this.#parts.members.admissions.set(event.peer, event.refusal);
+        this.#health.setAdmission(event.peer, event.refusal);
         return;
       case 'peer-broken':
-        handler.peerBroken(event.peer);
-        this.#parts.stateCheck.reconnected(event.peer);
-        // It may return with another release.
-        this.#parts.members.formats.delete(event.peer);
+        this.#requests.peerBroken(event.peer);
+        this.#stateCheck.reconnected(event.peer);
+        this.#members.disconnected(event.peer);
         return;
       case 'peer-lost':
         this.#step({ type: 'connection-lost', peer: event.peer });
         return;
       case 'record-address': {
         const { node, name, address } = event;
-        handler.proposeCommand({ kind: 'member', node, storeId: '', name, capacity: 0, address });
+        this.#requests.proposeCommand({
+          kind: 'member',
+          node,
+          storeId: '',
+          name,
+          capacity: 0,
+          address,
+        });
         return;
       }
       case 'transfer':
@@ -281,190 +320,215 @@ export class Replica {
   }
 
   #workOffBacklog(): void {
-    const { requests: handler, work } = this.#parts;
     const context = this.#requestContext();
     const { store } = context;
     const unitsEnd = store.workDone + clientUnitsOf(this.#config);
     let read = 0;
-    const isFull = (): boolean => store.workDone + handler.replies.units + read >= unitsEnd;
-    drainBacklog(this.#backlog, isFull, (burst, request) => {
+    const isFull = (): boolean => store.workDone + this.#requests.replies.units + read >= unitsEnd;
+    this.#backlog.drain(isFull, (burst, request) => {
       read += unitsToRead(request);
-      countBytes(work, request.payload.length);
-      handler.clientRequest(burst, request, context, this.#now);
+      this.#work.countBytes(request.payload.length);
+      this.#requests.clientRequest(burst, request, context, this.#now);
     });
   }
 
   #step(event: RaftEvent): void {
-    stepRaft(this.#parts, event, this.#now);
+    this.#driver.step(event, this.#now);
   }
 
   #requestContext(): RequestContext {
-    const { raft, applier, duties, health } = this.#parts;
-    const { store } = applier;
+    const { store } = this;
     return {
-      role: raft.role,
-      leader: raft.leader,
+      role: this.raft.role,
+      leader: this.raft.leader,
       store,
-      duties,
+      duties: this.#leadership.duties,
       caughtUp: this.caughtUp,
-      unapplied: raft.lastIndex - store.appliedIndex,
-      stopping: health.stopping,
-      failure: health.failure,
-      divergence: health.divergence,
+      unapplied: this.raft.lastIndex - store.appliedIndex,
+      stopping: this.#health.isStopping,
+      failure: this.#health.failure,
+      divergence: this.#health.divergence,
+    };
+  }
+
+  #statusView(): StatusView {
+    return {
+      config: this.#config,
+      raft: this.raft,
+      store: this.store,
+      health: this.#health,
+      members: this.#members,
+      difference: this.#stateCheck.difference,
     };
   }
 
   #greeted(event: ReplicaEvent & { type: 'peer-greeted' }): void {
     const { peer, storeId, name, address, capacity, hasHistory, formatMax } = event;
-    const { members, raft } = this.#parts;
-    members.greeted.set(peer, { storeId, name, address, capacity });
-    members.mayLackRecords = true;
-    this.#parts.stateCheck.reconnected(peer);
-    // 0 means that the field is missing, so the peer reads level 1.
-    members.formats.set(peer, Math.max(1, formatMax));
-    if (hasHistory && !raft.hasHistory) this.#step({ type: 'peer-has-history' });
+    this.#members.connected(peer, { storeId, name, address, capacity }, formatMax);
+    this.#stateCheck.reconnected(peer);
+    if (hasHistory && !this.raft.hasHistory) this.#step({ type: 'peer-has-history' });
   }
 
   #peerMessage(from: NodeId, message: PeerMessage): void {
-    const { requests: handler, raft, health, work } = this.#parts;
     switch (message.type) {
       case 'raft':
-        if (from === health.contact.leader && heardLeader(health.contact, this.#now)) {
-          health.checkAt = this.#now;
-        }
+        if (this.#health.contact.heard(from, this.#now)) this.#health.checkSoon(this.#now);
         this.#step({ type: 'message', from, message: message.message });
         return;
       case 'forward-request': {
-        countBytes(work, message.request.payload.length);
+        this.#work.countBytes(message.request.payload.length);
         const request = { ...message.request, id: message.id };
-        handler.request(0 - from, request, this.#requestContext(), this.#now);
+        this.#requests.request(0 - from, request, this.#requestContext(), this.#now);
         return;
       }
       case 'forward-reply':
-        handler.forwardReply(from, message.id, message.reply);
+        this.#requests.forwardReply(from, message.id, message.reply);
         return;
       case 'state-hashes':
-        this.#parts.stateCheck.heard(from, message.hashes);
+        this.#stateCheck.heard(from, message.hashes);
         return;
       case 'leadership-request':
-        if (raft.role === 'leader') this.#step({ type: 'transfer', to: from });
+        if (this.raft.role === 'leader') this.#step({ type: 'transfer', to: from });
     }
   }
 
   #stop(): void {
-    const { health, raft, requests } = this.#parts;
-    if (health.stopping) return;
-    health.stopping = true;
-    health.checkAt = this.#now;
-    requests.reads.endWatches(
+    if (this.#health.isStopping) return;
+    this.#health.beginStop(this.#now);
+    this.#requests.reads.endWatches(
       `${this.#config.name} is stopping; another node continues the request.`,
     );
     // A node hands over when its storage fails, and not again.
-    if (health.failure !== null || raft.role !== 'leader') return;
-    if (raft.membership.voters.length > 1) this.#step({ type: 'transfer', to: null });
-    else health.handedOver = true;
+    if (this.#health.failure !== null || this.raft.role !== 'leader') return;
+    if (this.raft.membership.voters.length > 1) this.#step({ type: 'transfer', to: null });
+    else this.#health.handOverEnded();
   }
 
   #tick(): void {
-    const { raft, requests: handler } = this.#parts;
-    if (this.#now >= raft.deadline()) this.#step({ type: 'tick' });
-    handler.tick(this.#now);
-    const { passwords, logins } = handler;
+    if (this.#now >= this.raft.deadline()) this.#step({ type: 'tick' });
+    this.#requests.tick(this.#now);
+    const { passwords, logins } = this.#requests;
     if (this.#now >= passwords.deadline) passwords.tick(this.store.auth, this.#now);
     if (this.#now >= logins.deadline) logins.tick(this.#requestContext(), this.#now);
-    performDuties(this.#parts, this.#config, this.#now);
+    if (this.#now >= this.#leadership.deadline) {
+      this.#leadership.performDuties(this.#now);
+      if (this.#health.isDiskStalled) this.#step({ type: 'disk-stalled' });
+    }
+    if (this.#askingToLead !== null) this.#prepareToLead(this.#askingToLead);
+  }
+
+  /** The node saves that it has asked for the leadership before it asks, so that it asks only once in its life. */
+  #prepareToLead(identity: Identity): void {
+    const { appliedIndex } = this.store;
+    if (!isTimeToLead(this.raft, this.#config.nodeId, appliedIndex, this.#members.greeted)) return;
+    this.#askingToLead = null;
+    this.storage.saveIdentity({ ...identity, askedToLead: true });
+  }
+
+  #askToLead(): void {
+    const { role, leader } = this.raft;
+    if (role === 'leader') return;
+    if (leader === null) this.#step({ type: 'campaign' });
+    else this.#ports.network.send(leader, { type: 'leadership-request' });
+  }
+
+  /** Handles the completion or the failure of a storage operation. */
+  #stored(event: StorageEvent): void {
+    switch (event.type) {
+      case 'log-durable':
+        this.#step(event);
+        this.#snapshots.logDurable(this.#now);
+        return;
+      case 'vote-durable':
+      case 'snapshot-stored':
+        this.#step(event);
+        return;
+      case 'snapshot-saved':
+        this.#snapshots.saved(event.snapshot, this.#now);
+        return;
+      case 'snapshot-installed': {
+        const failure = this.#snapshots.install(event.snapshot, this.#now);
+        if (failure !== null) this.#fail(failure);
+        return;
+      }
+      case 'snapshot-rejected':
+        this.#snapshots.rejected(event.index, event.reason, this.#now);
+        return;
+      case 'snapshot-read':
+        this.#driver.sendChunk(event, this.#now);
+        return;
+      case 'identity-saved':
+        this.#askToLead();
+        return;
+      case 'failed':
+        this.#fail({
+          code: event.code === 'full' ? 'disk-full' : 'failed',
+          message: event.message,
+        });
+    }
+  }
+
+  /** From now on the node neither writes nor applies. */
+  #fail(failure: Failure): void {
+    this.#driver.resign(this.#now);
+    this.#health.fail(failure, this.#now);
+    this.#leadership.abandon();
+    this.#requests.failed(failure.message);
+    this.#ports.report({ type: failure.code, message: failure.message });
   }
 
   /** Completes the work that the event caused: proposes, applies, and answers reads. */
   #settle(): void {
-    const { raft, requests: handler, work, applier, health } = this.#parts;
-    if (handler.proposals.bodies.length > 0) propose(this.#parts, this.#now);
-    this.#applyCommitted();
-    if (handler.hasPostponed) handler.resume(this.#requestContext(), this.#now);
-    const { store } = applier;
-    const isCompacting = store.hasWork && store.work(this.#sliceUnits);
-    countAs(work, 'applied');
-    const { shares } = handler.reads;
-    const { isConfirmed, isAsking } = health.contact;
-    if (shares.reads > 0 || !isConfirmed || isAsking) this.#askForReads();
-    const isReading = handler.reads.isActive && this.#answerReads();
-    if (this.#now >= applier.deadline) this.#writeSnapshot();
-    const isApplying = raft.commitIndex > store.appliedIndex;
-    const isProposing = handler.proposals.bodies.length > 0;
+    if (this.#requests.proposals.bodies.length > 0) this.#driver.propose(this.#now);
+    const failure = this.#applyLoop.run(this.#leadership.duties);
+    if (failure !== null) this.#fail(failure);
+    if (this.#requests.hasPostponed) this.#requests.resume(this.#requestContext(), this.#now);
+    const { store } = this;
+    const isCompacting = store.hasWork && store.work(sliceUnitsOf(this.#config));
+    this.#work.countAs('applied');
+    if (this.#requests.reads.shares.reads > 0 || !this.#health.contact.isSettled)
+      this.#askForReads();
+    const isReading = this.#requests.reads.isActive && this.#answerReads();
+    if (this.#now >= this.#applier.deadline) {
+      this.#snapshots.writeSlice(this.#now);
+      this.#work.countAs('saved');
+    }
+    const isApplying = this.raft.commitIndex > store.appliedIndex;
+    const isProposing = this.#requests.proposals.bodies.length > 0;
     this.#moreWork = isCompacting || isReading || isApplying || isProposing;
   }
 
   /** After a storage failure, long ranges are still sent in parts, and end if they stall. */
   #continueStaleRanges(): void {
-    const { requests: handler } = this.#parts;
-    handler.tick(this.#now);
-    if (handler.reads.isActive) this.#answerReads();
+    this.#requests.tick(this.#now);
+    if (this.#requests.reads.isActive) this.#answerReads();
   }
 
   /** Returns whether more reads may be ready. */
   #answerReads(): boolean {
-    const { requests: handler, work } = this.#parts;
-    const hasMore = handler.reads.answer(this.#requestContext(), this.#now);
-    countAs(work, 'answered');
+    const hasMore = this.#requests.reads.answer(this.#requestContext(), this.#now);
+    this.#work.countAs('answered');
     return hasMore;
-  }
-
-  #writeSnapshot(): void {
-    writeSnapshot(this.#parts, this.#now);
-    countAs(this.#parts.work, 'saved');
   }
 
   /** Sends the replies, and the state of this node if it is time. */
   #endEvent(): void {
-    const { health, storage, raft, requests: handler, work } = this.#parts;
-    if (this.#now >= health.checkAt && health.failure === null) checkState(this.#parts, this.#now);
-    work.done.answered += handler.replies.units;
-    handler.endEvent(this.#now);
-    if (this.#now < health.checkAt) return;
-    checkHealth(health, this.#config, raft, storage.oldestRequest, this.#now);
-    this.#ports.network.publish(this.state());
-  }
-
-  /** Applies committed entries, up to the limits for one event. */
-  #applyCommitted(): void {
-    const { raft, storage, applier, requests: handler, counters, duties } = this.#parts;
-    const { store } = applier;
-    const applied = store.appliedIndex;
-    const known = this.#rules.applies(raft.commitIndex, raft.lastIndex);
-    const upTo = Math.min(known, applied + APPLIED_AT_ONCE);
-    if (upTo <= applied) return;
-    let unitsLeft = this.#sliceUnits;
-    for (const entry of raft.entriesBetween(logIndex(applied), logIndex(upTo))) {
-      const before = store.workDone;
-      const proposed = handler.proposals.inLog.get(entry.index);
-      const result = applyEntry(this.#parts, entry, proposed?.command ?? null, this.#now);
-      if (this.#parts.health.failure !== null) break;
-      if (store.appliedIndex === entry.index) {
-        if (proposed !== undefined)
-          handler.applied(entry.index, proposed, result, duties, store.isRepeat);
-        // Only a follower that is behind still needs it, and it gets the line.
-        if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
-      }
-      // A newer format level may follow, in which this release would misread entries.
-      if (!canRead(this.#parts, store.formatLevel, this.#now)) break;
-      unitsLeft -= store.workDone - before + unitsOf(bytesOf(entry));
-      if (unitsLeft <= 0 || store.isUnderway) break;
+    if (this.#now >= this.#health.checkAt && this.#health.failure === null) {
+      this.#divergenceGuard.check(this.#now);
     }
-    counters.applied += store.appliedIndex - applied;
+    this.#work.countReplies(this.#requests.replies.units);
+    this.#requests.endEvent(this.#now);
+    if (this.#now < this.#health.checkAt) return;
+    this.#health.check(this.storage.oldestRequest, this.#now);
+    this.#ports.network.publish(this.state());
   }
 
   /** Sends one ReadIndex request for all reads that arrived, and one for this node's own check of its leader. */
   #askForReads(): void {
-    const { requests: handler, health, applier } = this.#parts;
-    const { contact } = health;
-    const question = handler.reads.shares.reads > 0 ? handler.reads.question() : null;
+    const { contact } = this.#health;
+    const question = this.#requests.reads.shares.reads > 0 ? this.#requests.reads.question() : null;
     if (question !== null) this.#step({ type: 'read', id: question });
-    const mayAsk = question !== null || !contact.isConfirmed;
-    if (mayAsk && beginAsking(contact, this.#config.nodeId, this.#now)) {
-      this.#step({ type: 'read', id: OWN_READ });
-    }
-    if (contact.isAsking && endAsking(contact, applier.store.appliedIndex, this.#now)) {
-      health.checkAt = this.#now;
-    }
+    if (contact.beginRead(question !== null, this.#now)) this.#step({ type: 'read', id: OWN_READ });
+    if (contact.endRead(this.store.appliedIndex, this.#now)) this.#health.checkSoon(this.#now);
   }
 }

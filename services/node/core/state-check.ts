@@ -28,15 +28,23 @@ export class StateCheck {
   readonly #informed = new Set<NodeId>();
   /** The membership of the last comparison; null if there are new hashes. */
   #comparedIn: Membership | null = null;
-  /** As of the last comparison; null: none is known. */
-  difference: Difference | null = null;
-  /** The newest snapshot at which a majority of the voters had the hash of this node; 0: none is known. */
-  agreedIndex = 0;
+  #difference: Difference | null = null;
+  #agreedIndex = 0;
 
   /** `snapshot`: the one that the node starts from. */
   constructor(self: NodeId, snapshot: SnapshotHash | null) {
     this.#self = self;
     if (snapshot !== null) this.saved(snapshot);
+  }
+
+  /** As of the last comparison; null: none is known. */
+  get difference(): Difference | null {
+    return this.#difference;
+  }
+
+  /** The newest snapshot at which a majority of the voters had the hash of this node; 0: none is known. */
+  get agreedIndex(): number {
+    return this.#agreedIndex;
   }
 
   get #own(): readonly SnapshotHash[] {
@@ -52,7 +60,7 @@ export class StateCheck {
   /** The snapshot of another node has replaced the state, so the earlier hashes say nothing about it. */
   installed(snapshot: SnapshotHash): void {
     this.#hashes.delete(this.#self);
-    this.difference = null;
+    this.#difference = null;
     this.saved(snapshot);
   }
 
@@ -88,7 +96,7 @@ export class StateCheck {
     for (const node of this.#hashes.keys()) {
       if (node !== this.#self && !members.includes(node)) this.#hashes.delete(node);
     }
-    this.difference = this.#newestDifference(membership);
+    this.#difference = this.#newestDifference(membership);
   }
 
   /** The newest snapshot with a majority decides. After it, any other hash is a difference. */
@@ -99,7 +107,7 @@ export class StateCheck {
     for (const { index, hash } of this.#own) {
       const groups = this.#nodesByHash(index);
       if (isMajority(groups.get(hash) ?? [])) {
-        this.agreedIndex = index;
+        this.#agreedIndex = index;
         return undecided;
       }
       groups.delete(hash);
@@ -109,7 +117,7 @@ export class StateCheck {
       if (others.length > 0) undecided ??= { index, isOutvoted: false, others };
     }
     // A wrong state does not become right because the other nodes are away.
-    return this.difference?.isOutvoted === true ? this.difference : undecided;
+    return this.#difference?.isOutvoted === true ? this.#difference : undecided;
   }
 
   #nodesByHash(index: number): Map<number, NodeId[]> {

@@ -2,6 +2,7 @@
 import { NodeRole, type NodeState } from '../../../core/call/frames.js';
 import { withoutVerifiers } from '../../../core/call/hidden-verifiers.js';
 import { PROGRAM } from '../../../core/call/versions.js';
+import type { Store } from '../../../core/kv/index.js';
 import { logIndex, type Entry, type Raft, type Role } from '../../../core/raft/index.js';
 import type {
   ElectionStatus,
@@ -9,11 +10,10 @@ import type {
   NodeStatus,
   TimerStatus,
 } from '../../../proto/generated/relevo/v1/status.js';
-import { addressesOf, allMembers } from './members.js';
-import { problemOf } from './node-health.js';
-import type { Parts } from './parts.js';
+import { allMembers, type Members } from './members.js';
+import type { NodeHealth } from './node-health.js';
 import type { ReplicaConfig } from './replica-config.js';
-import { differenceText } from './state-check.js';
+import { differenceText, type Difference } from './state-check.js';
 
 /** How many characters of a command are parsed, and how many are shown. */
 const TEXT_READ = 200;
@@ -26,15 +26,23 @@ const ROLES: Readonly<Record<Role, NodeRole>> = {
   leader: NodeRole.leader,
 };
 
+/** What the state and the status are made from. Nothing here changes it. */
+export interface StatusView {
+  readonly config: ReplicaConfig;
+  readonly raft: Raft;
+  readonly store: Store;
+  readonly health: Pick<NodeHealth, 'problem' | 'failure'>;
+  readonly members: Pick<Members, 'addressesOf'>;
+  readonly difference: Difference | null;
+}
+
 /** The state that a node publishes to proxies. */
-export function stateOf(config: ReplicaConfig, parts: Parts): NodeState {
-  const { raft, health, members } = parts;
-  const { store } = parts.applier;
+export function stateOf(view: StatusView): NodeState {
+  const { config, raft, store, health, difference } = view;
   const { nodeId, name, incarnation, address, dataDirectory, processId } = config;
   const { release, protocolMin, protocolMax, formatMax } = config.program ?? PROGRAM;
   const { voters, learners } = raft.membership;
-  const problem = problemOf(health, config, members, raft);
-  const { difference } = parts.stateCheck;
+  const { problem } = health;
   return {
     nodeId,
     name,
@@ -48,7 +56,7 @@ export function stateOf(config: ReplicaConfig, parts: Parts): NodeState {
     dataDirectory,
     processId,
     voters: voters.length,
-    members: memberList(config, parts),
+    members: memberList(view),
     release,
     protocolMin,
     protocolMax,
@@ -66,25 +74,19 @@ export function stateOf(config: ReplicaConfig, parts: Parts): NodeState {
   };
 }
 
-function memberList(config: ReplicaConfig, { raft, members, applier }: Parts): string {
+function memberList({ raft, members, store }: StatusView): string {
   return allMembers(raft.membership)
     .flatMap((node) => {
-      const [address] = addressesOf(members, config, applier.store, node);
+      const [address] = members.addressesOf(store, node);
       return address === undefined ? [] : [`${node}=${address}`];
     })
     .join(',');
 }
 
 /** `now`: the clock of the replica, ms. `cells`: the maximum number of log entries; the newest are shown. */
-export function statusOf(
-  config: ReplicaConfig,
-  parts: Parts,
-  now: number,
-  cells: number,
-): NodeStatus {
-  const { raft, applier, health } = parts;
+export function statusOf(view: StatusView, now: number, cells: number): NodeStatus {
+  const { config, raft, store, health } = view;
   const { voters, learners } = raft.membership;
-  const { store } = applier;
   return {
     node: config.nodeId,
     name: config.name,
@@ -99,7 +101,7 @@ export function statusOf(
     lastTerm: raft.lastTerm,
     durableIndex: raft.durableIndex,
     commitIndex: raft.commitIndex,
-    appliedIndex: applier.store.appliedIndex,
+    appliedIndex: store.appliedIndex,
     snapshot: snapshotStatus(raft),
     timers: timerStatuses(config, raft, now),
     log: logCells(raft, cells),

@@ -100,8 +100,8 @@ export const MEMORY: readonly SourceBug[] = [
   {
     name: 'late-entries-kept',
     what: 'Entries that become durable after their snapshot stay in memory.',
-    file: 'services/node/core/raft-driver.ts',
-    edits: [{ text: 'parts.raft.durableIndex < keepAfter', replacement: 'false' }],
+    file: 'services/node/core/snapshots.ts',
+    edits: [{ text: 'raft.durableIndex < keepAfter', replacement: 'false' }],
     test: {
       file: 'services/node/core/raft-driver.test.ts',
       name: 'entries that become durable after their snapshot leave the memory then',

@@ -1,0 +1,101 @@
+/** What a replica finds in its data directory, and how Raft, the storage and the replicated state start from it. */
+import {
+  formatRaisedBy,
+  productionRules,
+  RAISE_FORMAT,
+  Store,
+  SnapshotRestorer,
+} from '../../../core/kv/index.js';
+import { Raft, type Membership } from '../../../core/raft/index.js';
+import { Storage, type Recovered } from '../../../core/storage/index.js';
+import type { Ports } from './ports.js';
+import { sliceUnitsOf, type ReplicaConfig } from './replica-config.js';
+
+/**
+ * How long the leader may delay a new commit index for idle followers. A client that writes again after each answer
+ * does so sooner, and then its next entry carries the index. Reads use ReadIndex, so they never wait for this.
+ */
+const COMMIT_DELAY_MS = 2;
+
+/** The contents of the data directory, with the state of its snapshot. */
+export interface RecoveredReplica extends Recovered {
+  readonly state: SnapshotRestorer;
+}
+
+export function recoveredRaft(config: ReplicaConfig, recovered: Recovered): Raft {
+  return new Raft(coreConfig(config), startOf(config, recovered));
+}
+
+/** `incoming` gets the lines of a snapshot from another node while they arrive, one slice of work in each event. */
+export function recoveredStorage(
+  config: ReplicaConfig,
+  recovered: RecoveredReplica,
+  disk: Ports['disk'],
+): { storage: Storage; incoming: SnapshotRestorer } {
+  const { state = productionRules, storage: rules } = config.rules ?? {};
+  const reader = new SnapshotRestorer(recovered.state.work, state.sliceOf(sliceUnitsOf(config)));
+  const options = rules === undefined ? { reader } : { reader, rules };
+  return { storage: new Storage(disk, recovered, options), incoming: reader };
+}
+
+/** The state at the snapshot, or an empty one. The entries after it are applied when they are known to be committed. */
+export function recoveredStore(
+  { rules }: ReplicaConfig,
+  { snapshot, state }: RecoveredReplica,
+): Store {
+  return snapshot === null
+    ? new Store(rules?.state, undefined, 0, state.work)
+    : Store.restored(state, snapshot.index, rules?.state);
+}
+
+/** The highest format level in a data directory: the level of its snapshot, or a higher one from its log. */
+export function formatOfDirectory({ state, entries }: RecoveredReplica): number {
+  let level = state.formatLevel;
+  for (const { body } of entries) {
+    if (body.kind !== 'command' || body.startsWith?.(RAISE_FORMAT) === false) continue;
+    level = Math.max(level, formatRaisedBy(body.text));
+  }
+  return level;
+}
+
+/** The membership in the snapshot, or the initial one. Later changes come from the log. */
+export function membershipOf({ snapshot, identity }: Recovered): Membership {
+  return snapshot?.membership ?? { voters: identity.voters, learners: [] };
+}
+
+function coreConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>[0] {
+  return {
+    id: config.nodeId,
+    electionTimeoutMsMin: config.electionTimeoutMsMin,
+    electionTimeoutMsMax: config.electionTimeoutMsMax,
+    heartbeatMs: config.heartbeatMs,
+    seed: config.seed,
+    // Scenarios use a fixed election timeout, and must run as written. Without hints, a lost connection starts no
+    // election.
+    hints: config.electionTimeoutMsMin !== config.electionTimeoutMsMax,
+    commitDelayMs: COMMIT_DELAY_MS,
+    ...(config.hintPauses === undefined ? {} : { hintPauses: config.hintPauses }),
+    ...(config.batchBytesMax === undefined ? {} : { maxBatchBytes: config.batchBytesMax }),
+    ...(config.rules?.raft === undefined ? {} : { rules: config.rules.raft }),
+  };
+}
+
+function startOf(
+  config: ReplicaConfig,
+  recovered: Recovered,
+): ConstructorParameters<typeof Raft>[1] {
+  const { vote, base, entries, commitIndex, snapshot } = recovered;
+  const isEmpty = entries.length === 0 && snapshot === null;
+  // An empty node with a term above 0 may have taken part in the first election, without a winner, so it may campaign.
+  // Only a node that was muted stays muted.
+  const isBlank = vote.muted === true || (vote.term === 0 && !config.clusterIsNew);
+  return {
+    vote,
+    base,
+    entries,
+    commitIndex,
+    snapshot,
+    membership: membershipOf(recovered),
+    mayCampaign: !isEmpty || !isBlank,
+  };
+}

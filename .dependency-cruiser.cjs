@@ -5,14 +5,18 @@ const { isPure, isNotPure } = require('./scripts/pure-files.cjs');
 
 const TEST = '\\.test\\.ts$|^testing/|/testing/';
 const MAIN = '(^|/)main\\.ts$';
-/** Messages of the protocol: plain shapes, which pure code uses as types. */
+/** Messages of the protocol. Pure code uses only `messages.ts`, and the types of the others. */
 const MESSAGES = 'proto/generated';
+
+const API = ['core/api', 'core/protobuf', MESSAGES];
 
 /** What the files below each folder may import, besides the folder itself. The most specific folder counts. */
 const ALLOWED = [
   ['core/raft', [], 'Consensus stands alone: to read or test it you need nothing else.'],
-  ['core/kv', [], 'The replicated state stands alone: commands drive it, whoever orders them.'],
-  ['core/call', [], 'Requests and replies know nothing of what they carry.'],
+  ['core/protobuf', [], 'The codec knows no message.'],
+  ['core/api', ['core/protobuf', MESSAGES], 'The tables of the API are shared by every program.'],
+  ['core/kv', API, 'The replicated state stands alone: commands drive it, whoever orders them.'],
+  ['core/call', ['core/api'], 'Requests and replies know nothing of what they carry.'],
   [
     'core/storage',
     ['core/raft', 'core/call'],
@@ -27,10 +31,14 @@ const ALLOWED = [
   ],
   [
     'services/proxy/core',
-    ['core/call', 'core/kv'],
+    ['core/call', 'core/kv', ...API],
     'The router sees nodes from outside, through requests and replies.',
   ],
-  ['services/client/core', ['core/call'], 'The client session knows requests and replies alone.'],
+  [
+    'services/client/core',
+    ['core/call', 'core/api'],
+    'The client session knows requests and replies alone.',
+  ],
   [
     'services/node',
     ['core', 'services/leader/core', 'services/follower/core', 'runtime', MESSAGES],
@@ -48,10 +56,10 @@ const ALLOWED = [
   ],
   [
     'services/client',
-    ['core/call', 'runtime/rpc', 'runtime/tls', MESSAGES],
+    ['core/call', 'runtime/rpc', 'runtime/tls', ...API],
     'The library is embedded in other programs: it brings the protocol and nothing else.',
   ],
-  ['runtime', ['core/call', MESSAGES], 'What every process shares knows none of the services.'],
+  ['runtime', ['core/call', ...API], 'What every process shares knows none of the services.'],
   [
     'simulator',
     ['core', 'services/[^/]+/core', MESSAGES],

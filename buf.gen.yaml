@@ -19,3 +19,6 @@ plugins:
   - local: [node, scripts/shapes-plugin.js]
     out: proto/generated
     strategy: all
+  - local: [node, scripts/messages-plugin.js]
+    out: proto/generated
+    strategy: all

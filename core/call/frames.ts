@@ -1,9 +1,11 @@
 /**
  * The frames of a session as plain data. A caller opens a call with a `Request`. It gets any number of messages (`Reply`
  * with `more`), as many as it allows, and then exactly one result. A put is a call without messages. The frames have the
- * same shape as the types that are generated from relevo/v1/session.proto, so no conversion is necessary. They need no
- * imports, so the pure state machines of proxy and client can use them.
+ * same shape as the types that are generated from relevo/v1/session.proto, so no conversion is necessary.
  */
+import type { ErrorCode } from '../api/errors.js';
+
+export type { ErrorCode };
 
 export const RequestKind = {
   write: 1,
@@ -14,7 +16,7 @@ export const RequestKind = {
   closeSession: 6,
   grant: 7,
   cancel: 8,
-  lease: 9,
+  leaderRead: 9,
   watch: 10,
   login: 11,
 } as const;
@@ -57,6 +59,8 @@ export function isSameCaller(one: Caller = ANONYMOUS, other: Caller = ANONYMOUS)
 export interface Request {
   id: number;
   kind: RequestKind;
+  /** The number of the method whose request `payload` is (core/api/methods.ts); 0: there is no payload. */
+  method: number;
   session: number;
   sequence: number;
   lowestAwaited: number;
@@ -93,6 +97,8 @@ export interface Reply {
   leader: number;
   number: number;
   position: Uint8Array;
+  /** The write was applied, but data that it has read is missing in `payload`. */
+  readGone?: boolean | undefined;
 }
 
 /** The status of a node (session.proto, NodeState). */
@@ -179,65 +185,16 @@ export function emptyReply(id: number, outcome: Outcome): Reply {
     leader: 0,
     number: 0,
     position: NO_BYTES,
+    readGone: undefined,
   };
 }
-
-/**
- * The values of `Reply.code`, which do not change between releases. With the outcome `notDone`, nothing happened, and
- * the request can be sent again. `refused`: the request cannot succeed as it is. `unknown`: it may have been executed.
- */
-export type ReplyCode =
-  | 'no-leader'
-  | 'not-leader'
-  | 'overloaded'
-  | 'timeout'
-  | 'cancelled'
-  | 'stopping'
-  | 'disk-full'
-  | 'leader-changed'
-  | 'connection-lost'
-  | 'nodes-failed'
-  | 'too-large'
-  | 'malformed'
-  | 'internal'
-  | 'unknown-kind'
-  | 'wrong-cluster'
-  | 'session-expired'
-  | 'session-full'
-  | 'no-space'
-  | 'too-many-sessions'
-  | 'already-answered'
-  | 'revision-compacted'
-  | 'revision-in-future'
-  | 'duplicate-key'
-  | 'lease-not-found'
-  | 'lease-exists'
-  | 'too-many-leases'
-  | 'key-not-found'
-  | 'no-follower'
-  | 'not-authenticated'
-  | 'login-expired'
-  | 'permission-denied'
-  | 'login-failed'
-  | 'auth-disabled'
-  | 'no-root-user'
-  | 'no-root-role'
-  | 'invalid-auth-change'
-  | 'user-is-empty'
-  | 'role-is-empty'
-  | 'user-exists'
-  | 'user-not-found'
-  | 'role-exists'
-  | 'role-not-found'
-  | 'role-not-granted'
-  | 'permission-not-granted'
-  | 'invalid';
 
 /** A request with the given kind and default values. The caller sets the other members. */
 export function emptyRequest(id: number, kind: RequestKind): Request {
   return {
     id,
     kind,
+    method: 0,
     session: 0,
     sequence: 0,
     lowestAwaited: 0,
@@ -252,7 +209,7 @@ export function emptyRequest(id: number, kind: RequestKind): Request {
 }
 
 /** The reply to a request that did not succeed. `outcome`: any `Outcome` but `ok`. */
-export function failure(id: number, outcome: number, code: ReplyCode, message: string): Reply {
+export function failure(id: number, outcome: number, code: ErrorCode, message: string): Reply {
   const reply = emptyReply(id, outcome);
   reply.code = code;
   reply.message = message;

@@ -65,12 +65,12 @@ class State {
   }
 }
 
-const put = (key: string, returnPrevious = false): Operation => ({
+const put = (key: string, prevKv = false): Operation => ({
   kind: 'put',
   key,
   value: '1',
   lease: 0,
-  returnPrevious,
+  prevKv,
 });
 const range = (key: string, end: string | null = null): Operation => ({
   kind: 'range',
@@ -85,7 +85,7 @@ const remove = (key: string, end: string | null = null): Operation => ({
   kind: 'delete',
   key,
   end,
-  returnPrevious: false,
+  prevKv: false,
 });
 const txn = (success: Operation[], failure: Operation[] = []): Operation => {
   return { kind: 'txn', compares: [], success, failure };

@@ -322,7 +322,7 @@ function problemIn(rights: Rights, user: string, operation: Operation): Refused 
   }
   const { key } = operation;
   const range = operation.kind === 'put' ? { key, end: null } : operation;
-  const reads = operation.kind === 'range' || operation.returnPrevious;
+  const reads = operation.kind === 'range' || operation.prevKv;
   if (operation.kind !== 'range' && !covers(rights.write, range)) {
     return refusal.mayNotWrite(user, range);
   }

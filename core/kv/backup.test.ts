@@ -60,7 +60,7 @@ test('users and roles come back, without their logins', () => {
 test('of a whole state, history, sessions and members stay behind', () => {
   const store = new Store();
   const putOf = (value: string) =>
-    ({ kind: 'put', key: 'a', value, lease: 0, returnPrevious: false }) as const;
+    ({ kind: 'put', key: 'a', value, lease: 0, prevKv: false }) as const;
   store.apply(1, encodeCommand({ kind: 'open-session' }));
   const write = { kind: 'write', session: 1, lowestAwaited: 1 } as const;
   store.apply(2, encodeCommand({ ...write, sequence: 1, operation: putOf('1') }));

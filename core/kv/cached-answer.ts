@@ -2,7 +2,8 @@
  * Builds the answer to a write that was executed before. Only the revision, the branches and the counts are stored. The
  * data that the write read is taken from the history.
  */
-import { AnswerReader, perform, rangeResult, stepsOf } from './execution.js';
+import { AnswerReader, rangeResult } from './answer-reader.js';
+import { perform, stepsOf } from './execution.js';
 import type { Branches, OperationExecutor, Simple } from './execution.js';
 import { inRange, type Keyspace } from './keyspace.js';
 import type {
@@ -161,7 +162,7 @@ class AnswerRebuilder implements OperationExecutor {
 
   *put(put: Put): Steps<PutResult> {
     if (this.#keyspace.counter.left <= 0) yield;
-    const isThere = put.returnPrevious && !this.#isLost(this.#before);
+    const isThere = put.prevKv && !this.#isLost(this.#before);
     const previous = isThere ? this.#keyspace.getAsOf(put.key, this.#before) : undefined;
     this.#changed = true;
     this.#written.push({ key: put.key, end: null });
@@ -178,7 +179,7 @@ class AnswerRebuilder implements OperationExecutor {
 
   *delete(deletion: Delete): Steps<DeleteResult> {
     const deleted = this.#counts.next().value as number;
-    const isThere = deletion.returnPrevious && deleted > 0 && !this.#isLost(this.#before);
+    const isThere = deletion.prevKv && deleted > 0 && !this.#isLost(this.#before);
     const previous = isThere ? yield* this.#reader.previous(deletion, this.#seen) : [];
     if (deleted > 0) this.#changed = true;
     this.#written.push(deletion);

@@ -77,7 +77,7 @@ function plainPut(text: string, stringOf: typeof textOf): Command | null {
     key: stringOf(found[1]),
     value: stringOf(found[2]),
     lease,
-    returnPrevious: found[4] !== undefined,
+    prevKv: found[4] !== undefined,
   };
   const command: Write =
     found[8] === undefined
@@ -220,7 +220,7 @@ function putOf(body: Members): Put {
     key: bytesOf(body, 'key'),
     value: flagMember(body, 'keep-value') ? null : bytesOf(body, 'value'),
     lease: flagMember(body, 'keep-lease') ? KEEP_LEASE : optionalCount(body, 'lease', 0),
-    returnPrevious: flagMember(body, 'previous'),
+    prevKv: flagMember(body, 'previous'),
   };
 }
 
@@ -229,7 +229,7 @@ function keysOf(body: Members): KeyRange {
 }
 
 function deleteOf(body: Members): Delete {
-  return { kind: 'delete', ...keysOf(body), returnPrevious: flagMember(body, 'previous') };
+  return { kind: 'delete', ...keysOf(body), prevKv: flagMember(body, 'previous') };
 }
 
 function rangeOf(body: Members): Range {

@@ -117,7 +117,7 @@ function operationText(operation: Operation): string {
     case 'range':
       return rangeText(operation);
     case 'delete': {
-      const previous = operation.returnPrevious ? ',"previous":true' : '';
+      const previous = operation.prevKv ? ',"previous":true' : '';
       return `"delete":{${keysText(operation)}${previous}}`;
     }
     case 'txn':
@@ -130,7 +130,7 @@ function putText(put: Put): string {
   let text = `"put":{${bytesMember('key', put.key)},${value}`;
   if (put.lease === KEEP_LEASE) text += ',"keep-lease":true';
   else if (put.lease !== 0) text += `,"lease":${put.lease}`;
-  if (put.returnPrevious) text += ',"previous":true';
+  if (put.prevKv) text += ',"previous":true';
   return `${text}}`;
 }
 

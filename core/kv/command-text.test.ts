@@ -14,7 +14,7 @@ function write(operation: Operation, session = 0, sequence = 0, lowestAwaited = 
 const GOLDEN: readonly (readonly [Command, string])[] = [
   [write(put('a', '1'), 7, 12, 9), '"put":{"key":"a","value":"1"},"session":7,"seq":12,"low":9'],
   [
-    write(put('caf\xc3\xa9', '\xff\x00', { lease: 3, returnPrevious: true })),
+    write(put('caf\xc3\xa9', '\xff\x00', { lease: 3, prevKv: true })),
     '"put":{"key":"café","value64":"/wA=","lease":3,"previous":true}',
   ],
   [write(put('q"\\\n', '')), '"put":{"key":"q\\"\\\\\\n","value":""}'],
@@ -63,7 +63,7 @@ const GOLDEN: readonly (readonly [Command, string])[] = [
       session: 0,
       sequence: 0,
       lowestAwaited: 0,
-      operation: { kind: 'put', key: 'a', value: null, lease: 5, returnPrevious: false },
+      operation: { kind: 'put', key: 'a', value: null, lease: 5, prevKv: false },
     },
     '"put":{"key":"a","keep-value":true,"lease":5}',
   ],

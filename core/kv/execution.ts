@@ -2,10 +2,10 @@
  * Executes operations. All changes of an operation get the same revision. First it checks whether the operation must be
  * refused, then it makes the changes. Work on many keys pauses between slices.
  */
-import { bytesOfPair, type Keyspace, type RangeQuery } from './keyspace.js';
+import { AnswerReader } from './answer-reader.js';
+import type { Keyspace } from './keyspace.js';
 import type { LeaseTable } from './lease-table.js';
 import { compactedAway, inFuture, noKeyToKeep, noLease } from './refusal.js';
-import { KEEP_LEASE } from './types.js';
 import type {
   ByteString,
   Compare,
@@ -22,9 +22,6 @@ import type {
   Refused,
 } from './types.js';
 import type { Steps } from './work.js';
-
-/** Limit for all data that one operation reads, in bytes, because no message is larger. Data above it is left out. */
-const READ_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Performs puts, ranges and deletes: on the state (`Execution`), or from a stored answer (`cached-answer.ts`). */
 export interface OperationExecutor {
@@ -109,22 +106,22 @@ export interface Contents {
 
 /** Returns why the put's lease can't be used, or why there is nothing to keep; or null. */
 export function putProblem(
-  { key, value, lease }: Put,
+  { key, lease, ignoreValue, ignoreLease }: Put,
   { keyspace, leases }: Contents,
 ): Refused | null {
-  if (lease > 0 && leases.get(lease) === undefined) return noLease(lease);
-  const keeps = value === null || lease === KEEP_LEASE;
+  if (lease !== 0 && leases.get(lease) === undefined) return noLease(lease);
+  const keeps = ignoreValue ?? ignoreLease;
   return keeps && keyspace.get(key) === undefined ? noKeyToKeep(key) : null;
 }
 
 /** Sets the key as part of `revision`, and attaches it to the lease. Returns the previous pair. */
 export function putKey(
-  { key, value, lease }: Put,
+  { key, value, lease, ignoreValue, ignoreLease }: Put,
   { keyspace, leases }: Contents,
   revision: number,
 ): Pair | undefined {
-  const named = lease === KEEP_LEASE ? (keyspace.get(key)?.lease ?? 0) : lease;
-  const kept = value ?? keyspace.get(key)?.value ?? '';
+  const named = ignoreLease ? (keyspace.get(key)?.lease ?? 0) : lease;
+  const kept = ignoreValue ? (keyspace.get(key)?.value ?? '') : value;
   const previous = keyspace.put(key, kept, named, revision);
   const before = previous?.lease ?? 0;
   if (before !== named) leases.move(keyspace.get(key)?.key ?? key, before, named);
@@ -189,46 +186,6 @@ function matches<T extends number | string>(is: T, asked: T, result: Compare['re
   }
 }
 
-/** Reads the data for one answer, up to its maximum size. */
-export class AnswerReader {
-  readonly #keyspace: Keyspace;
-  #bytesLeft: number;
-
-  constructor(keyspace: Keyspace, bytesMax = READ_BYTES_MAX) {
-    this.#keyspace = keyspace;
-    this.#bytesLeft = bytesMax;
-  }
-
-  /** True if the data was larger than the limit, and part of it was left out. */
-  get isOver(): boolean {
-    return this.#bytesLeft < 0;
-  }
-
-  *range(range: Range, at: RangeQuery['at'], revision: number): Steps<RangeResult> {
-    const { limit, countOnly, keysOnly } = range;
-    if (countOnly && at === 0) return rangeResult(range, [], this.#keyspace.count(range), revision);
-    const bytesMax = countOnly ? 0 : Math.max(0, this.#bytesLeft);
-    const found = yield* this.#keyspace.pairs(range, { at, limit, bytesMax, keysOnly });
-    if (!countOnly) this.#bytesLeft -= found.bytes;
-    return rangeResult(range, found.pairs, found.count, revision);
-  }
-
-  /** The previous pairs that a deletion of this range returns. */
-  *previous(range: KeyRange, at: RangeQuery['at']): Steps<readonly Pair[]> {
-    const bytesMax = Math.max(0, this.#bytesLeft);
-    const wanted = { at, limit: 0, bytesMax, keysOnly: false };
-    const { pairs, bytes } = yield* this.#keyspace.pairs(range, wanted);
-    this.#bytesLeft -= bytes;
-    return pairs;
-  }
-
-  one(pair: Pair | undefined): Pair | null {
-    if (pair === undefined) return null;
-    this.#bytesLeft -= bytesOfPair(pair);
-    return this.isOver ? null : pair;
-  }
-}
-
 /** Executes one operation on the state. Call `end` after it. */
 export class Execution implements OperationExecutor {
   readonly #contents: Contents;
@@ -241,7 +198,7 @@ export class Execution implements OperationExecutor {
   readonly counts: number[] = [];
 
   /** If `at` is 0, reads see the newest state, with the changes of this operation. Otherwise they see revision `at`. */
-  constructor(contents: Contents, at = 0, bytesMax = READ_BYTES_MAX) {
+  constructor(contents: Contents, at = 0, bytesMax?: number) {
     const { keyspace } = contents;
     this.#contents = contents;
     this.#keyspace = keyspace;
@@ -264,7 +221,7 @@ export class Execution implements OperationExecutor {
     if (this.#keyspace.counter.left <= 0) yield;
     this.#changes++;
     const replaced = putKey(put, this.#contents, this.revision);
-    const previous = put.returnPrevious ? this.#reader.one(replaced) : null;
+    const previous = put.prevKv ? this.#reader.one(replaced) : null;
     return { kind: 'put', revision: this.revision, previous };
   }
 
@@ -277,7 +234,7 @@ export class Execution implements OperationExecutor {
   }
 
   *delete(deletion: Delete): Steps<DeleteResult> {
-    const previous = deletion.returnPrevious ? yield* this.#reader.previous(deletion, 0) : [];
+    const previous = deletion.prevKv ? yield* this.#reader.previous(deletion, 0) : [];
     yield* this.#detach(deletion);
     const deleted = yield* this.#keyspace.remove(deletion, this.#base + 1);
     this.#changes += deleted;
@@ -314,16 +271,4 @@ export class Execution implements OperationExecutor {
   end(): void {
     if (this.#changes > 0) this.#keyspace.changed(this.revision);
   }
-}
-
-/** `pairs` must not have more elements than the limit. */
-export function rangeResult(
-  range: Range,
-  pairs: readonly Pair[],
-  count: number,
-  revision: number,
-): RangeResult {
-  if (range.countOnly) return { kind: 'range', revision, pairs: [], more: false, count };
-  const shown = range.keysOnly ? pairs.map((pair) => ({ ...pair, value: '' })) : pairs;
-  return { kind: 'range', revision, pairs: shown, more: count > pairs.length, count };
 }

@@ -1,4 +1,5 @@
 /** Reads the members of parsed JSON. For any invalid content, the functions throw `Malformed`, and nothing else. */
+import { int64Of, type Int64 } from '../protobuf/index.js';
 import { fromBase64 } from './base64.js';
 import { fromText, isAscii } from './byte-string.js';
 import type { ByteString } from './types.js';
@@ -40,6 +41,21 @@ export function listMember(members: Members, name: string): readonly unknown[] {
 export function asCount(value: unknown, name: string): number {
   if (typeof value === 'number' && value >= 0 && Number.isSafeInteger(value)) return value;
   throw new Malformed(`has "${name}" that is no integer from 0 to 2^53 - 1`);
+}
+
+/** A reader of JSON would round a number above 2^53 - 1, so that is written as a text. */
+export function int64Text(value: Int64): string {
+  return typeof value === 'number' ? `${value}` : `"${value}"`;
+}
+
+/** The opposite of `int64Text`. */
+export function asInt64(value: unknown, name: string): Int64 {
+  if (Number.isSafeInteger(value) && !Object.is(value, -0)) return value as number;
+  if (typeof value === 'string' && /^-?[1-9]\d{15,18}$/.test(value)) {
+    const long = int64Of(BigInt(value));
+    if (typeof long === 'bigint' && long === BigInt.asIntN(64, long)) return long;
+  }
+  throw new Malformed(`has "${name}" that is no integer of 64 bits`);
 }
 
 export function countMember(members: Members, name: string): number {

@@ -44,7 +44,7 @@ describe('the plain form', () => {
           session,
           sequence,
           lowestAwaited,
-          operation: { kind: 'put', key, value, lease, returnPrevious: flag },
+          operation: { kind: 'put', key, value, lease, prevKv: flag },
         }),
       );
     fc.assert(

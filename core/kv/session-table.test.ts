@@ -7,9 +7,9 @@ describe('sessions', () => {
   test('rule 39 a write that comes again is answered as before, and not done again', () => {
     const driver = new Driver();
     const session = driver.open();
-    const first = driver.write(session, 1, put('a', '1', { returnPrevious: true }));
+    const first = driver.write(session, 1, put('a', '1', { prevKv: true }));
     driver.do(put('a', 'other'));
-    expect(driver.write(session, 1, put('a', '1', { returnPrevious: true }))).toEqual(first);
+    expect(driver.write(session, 1, put('a', '1', { prevKv: true }))).toEqual(first);
     expect(driver.pairs()).toEqual(['a=other']);
     expect(driver.store.revision).toBe(3);
   });
@@ -30,7 +30,7 @@ describe('sessions', () => {
       [{ key: 'a', end: null, target: 'version', result: 'equal', number: 1 }],
       [
         range('a', '\0'),
-        put('a', 'new', { returnPrevious: true }),
+        put('a', 'new', { prevKv: true }),
         range('a', '\0', { limit: 2 }),
         remove('b', 'd', true),
         txn([], [range('a', '\0', { countOnly: true }), put('d', 'd')]),
@@ -50,13 +50,13 @@ describe('sessions', () => {
     const driver = new Driver();
     const session = driver.open();
     driver.do(put('a', '0'));
-    driver.write(session, 1, put('a', '1', { returnPrevious: true }));
+    driver.write(session, 1, put('a', '1', { prevKv: true }));
     driver.write(session, 2, put('a', '2'));
     driver.write(session, 3, remove('a', '\0'));
     driver.write(session, 4, remove('a', '\0', true));
     driver.write(session, 5, txn([], [range('a')]));
     driver.compact(5);
-    const again = driver.write(session, 1, put('a', '1', { returnPrevious: true }));
+    const again = driver.write(session, 1, put('a', '1', { prevKv: true }));
     expect(again).toEqual({ kind: 'put', revision: 3, previous: null, readGone: true });
     expect(driver.write(session, 2, put('a', '2'))).toMatchObject({ kind: 'put', revision: 4 });
     expect(driver.write(session, 3, remove('a', '\0'))).toMatchObject({ deleted: 1, revision: 5 });

@@ -286,7 +286,7 @@ function session(id: number): string {
 describe('a restoration', () => {
   const command = (value: string): Command => {
     const key = value.slice(0, 2);
-    const operation = { kind: 'put', key, value, lease: 0, returnPrevious: false } as const;
+    const operation = { kind: 'put', key, value, lease: 0, prevKv: false } as const;
     return { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation };
   };
 

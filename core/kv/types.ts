@@ -1,3 +1,5 @@
+import type { RefusalCode } from '../api/errors.js';
+import type { Int64 } from '../protobuf/index.js';
 import type { Member } from './members.js';
 
 /**
@@ -15,6 +17,9 @@ export interface KeyRange {
   readonly end: ByteString | null;
 }
 
+/** Any 64 bits, with a sign, as in etcd; 0: no lease. */
+export type LeaseId = Int64;
+
 export interface Pair {
   readonly key: ByteString;
   readonly value: ByteString;
@@ -22,20 +27,19 @@ export interface Pair {
   readonly modRevision: number;
   readonly version: number;
   /** 0 if the pair has no lease. */
-  readonly lease: number;
+  readonly lease: LeaseId;
 }
-
-/** As the lease of a put: the key keeps the lease that it has. The put is refused if there is no such key. */
-export const KEEP_LEASE = -1;
 
 export type Put = {
   readonly kind: 'put';
   readonly key: ByteString;
-  /** Null: the key keeps the value that it has. The put is refused if there is no such key. */
-  readonly value: ByteString | null;
-  /** 0: none, so a key that has a lease is detached from it. Or KEEP_LEASE. */
-  readonly lease: number;
-  readonly returnPrevious: boolean;
+  readonly value: ByteString;
+  /** 0: none, so a key that has a lease is detached from it. */
+  readonly lease: LeaseId;
+  readonly prevKv: boolean;
+  /** The key keeps the value, or the lease, that it has. The put is refused if there is no such key. */
+  readonly ignoreValue?: true;
+  readonly ignoreLease?: true;
 };
 export type Range = KeyRange & {
   readonly kind: 'range';
@@ -45,6 +49,15 @@ export type Range = KeyRange & {
   readonly revision: number;
   readonly keysOnly: boolean;
   readonly countOnly: boolean;
+  /** Absent: etcd's NONE. */
+  readonly sortOrder?: 'ascend' | 'descend';
+  /** Absent: by key. */
+  readonly sortTarget?: 'version' | 'create' | 'mod' | 'value';
+  /** Pairs outside these bounds are left out, but `count` has them. A bound is never 0. */
+  readonly minModRevision?: number;
+  readonly maxModRevision?: number;
+  readonly minCreateRevision?: number;
+  readonly maxCreateRevision?: number;
   /** Set if another node has sent the first part of the answer: what it sent. */
   readonly progress?: RangeProgress;
 };
@@ -62,11 +75,11 @@ export interface RangeProgress {
   /** The number of keys in the whole range; null if it is not known before the end. */
   readonly count: number | null;
 }
-export type Delete = KeyRange & { readonly kind: 'delete'; readonly returnPrevious: boolean };
+export type Delete = KeyRange & { readonly kind: 'delete'; readonly prevKv: boolean };
 export type Compare = KeyRange & {
   readonly result: 'equal' | 'greater' | 'less' | 'not-equal';
 } & (
-    | { readonly target: 'version' | 'create' | 'mod' | 'lease'; readonly number: number }
+    | { readonly target: 'version' | 'create' | 'mod' | 'lease'; readonly number: Int64 }
     | { readonly target: 'value'; readonly value: ByteString }
   );
 export type Txn = {
@@ -80,13 +93,13 @@ export type Operation = Put | Range | Delete | Txn;
 /** Grants a lease of `ttl` seconds. If `lease` is 0, the store chooses the id. */
 export interface Grant {
   readonly kind: 'grant';
-  readonly lease: number;
+  readonly lease: LeaseId;
   readonly ttl: number;
 }
 /** Ends a lease, and deletes its keys in one revision. */
 export interface Revoke {
   readonly kind: 'revoke';
-  readonly lease: number;
+  readonly lease: LeaseId;
 }
 /** Removes the history before `revision`, which stays readable. */
 export interface Compact {
@@ -159,7 +172,7 @@ export interface AuthView {
 }
 
 export interface LeaseView {
-  readonly lease: number;
+  readonly lease: LeaseId;
   /** The time to live, in seconds. */
   readonly ttl: number;
   /**
@@ -204,54 +217,14 @@ export type OperationResult = PutResult | RangeResult | DeleteResult | TxnResult
 export type GrantResult = {
   readonly kind: 'grant';
   readonly revision: number;
-  readonly lease: number;
+  readonly lease: LeaseId;
   readonly ttl: number;
 };
 export type RevokeResult = { readonly kind: 'revoke'; readonly revision: number };
 export type CompactResult = { readonly kind: 'compact'; readonly revision: number };
 export type AuthResult = { readonly kind: 'auth'; readonly revision: number };
 
-/** A session remembers refusals, so the reader of snapshots must know all of their codes. */
-export const REFUSAL_CODES = [
-  'revision-compacted',
-  'revision-in-future',
-  'duplicate-key',
-  'lease-not-found',
-  'lease-exists',
-  'too-many-leases',
-  /** Only for a put that keeps the lease or the value. */
-  'key-not-found',
-  'session-expired',
-  'session-full',
-  'no-space',
-  'already-answered',
-  'invalid',
-  'too-large',
-  // The following have to do with users and roles.
-  /** The request has no login. */
-  'not-authenticated',
-  /** The login has ended, so the user has to log in again. */
-  'login-expired',
-  'permission-denied',
-  /** The user or the password is wrong. */
-  'login-failed',
-  'auth-disabled',
-  'no-root-user',
-  'no-root-role',
-  /** While authentication is enabled, root can't be taken away. */
-  'invalid-auth-change',
-  'user-is-empty',
-  'role-is-empty',
-  'user-exists',
-  'user-not-found',
-  'role-exists',
-  'role-not-found',
-  'role-not-granted',
-  'permission-not-granted',
-] as const;
-
-/** Reasons why the state machine refuses an operation. They are the same on every node, and final. */
-export type RefusalCode = (typeof REFUSAL_CODES)[number];
+export type { RefusalCode };
 
 export interface Refused {
   readonly kind: 'refused';
@@ -279,7 +252,7 @@ export type Command =
   /** Ignored if the session was active after the entry `lastActivity`. */
   | { readonly kind: 'expire-session'; readonly session: number; readonly lastActivity: number }
   /** Ignored unless the lease still is the one that was granted by the entry `granted`. */
-  | { readonly kind: 'expire-lease'; readonly lease: number; readonly granted: number }
+  | { readonly kind: 'expire-lease'; readonly lease: LeaseId; readonly granted: number }
   | LogIn
   /** `login`: the index of the entry that began it. */
   | { readonly kind: 'expire-login'; readonly login: number }

@@ -122,7 +122,7 @@ function executePut(
   const previous = putKey(put, state, revision);
   keyspace.changed(revision);
   if (session !== null) sessions.remember(session, sequence, { sum, answer: revision });
-  return { kind: 'put', revision, previous: put.returnPrevious ? (previous ?? null) : null };
+  return { kind: 'put', revision, previous: put.prevKv ? (previous ?? null) : null };
 }
 
 /** Executes any write. Before its last step, nothing is visible: there are only versions of the next revision. */

@@ -9,12 +9,7 @@ export const REQUEST_TYPES: Readonly<Record<string, string>> = {
   '/v3electionpb.Election/Proclaim': 'v3electionpb.ProclaimRequest',
   '/v3electionpb.Election/Resign': 'v3electionpb.ResignRequest',
   '/relevo.v1.Session/Connect': 'relevo.v1.SessionRequests',
-  '/relevo.v1.Kv/Put': 'relevo.v1.PutRequest',
-  '/relevo.v1.Kv/Delete': 'relevo.v1.DeleteRequest',
-  '/relevo.v1.Kv/Txn': 'relevo.v1.TxnRequest',
-  '/relevo.v1.Kv/LeaseGrant': 'relevo.v1.LeaseGrantRequest',
-  '/relevo.v1.Kv/LeaseRevoke': 'relevo.v1.LeaseRevokeRequest',
-  '/relevo.v1.Kv/LeaseList': 'relevo.v1.LeaseListRequest',
+  '/relevo.v1.Extensions/ListLeases': 'relevo.v1.ListLeasesRequest',
   '/relevo.v1.Observer/Inflict': 'relevo.v1.InflictRequest',
   '/relevo.v1.Peer/Connect': 'relevo.v1.PeerMessages',
 };
@@ -59,45 +54,8 @@ export const NESTED_FIELDS: Readonly<Record<string, Readonly<Record<number, stri
   'relevo.v1.Request': {
     '10': 'relevo.v1.Caller',
   },
-  'relevo.v1.PutRequest': {
-    '5': 'relevo.v1.RequestId',
-  },
-  'relevo.v1.DeleteRequest': {
-    '4': 'relevo.v1.RequestId',
-  },
-  'relevo.v1.TxnRequest': {
-    '1': 'relevo.v1.Compare',
-    '2': 'relevo.v1.Operation',
-    '3': 'relevo.v1.Operation',
-    '4': 'relevo.v1.RequestId',
-  },
-  'relevo.v1.Operation': {
-    '1': 'relevo.v1.PutRequest',
-    '2': 'relevo.v1.RangeRequest',
-    '3': 'relevo.v1.DeleteRequest',
-    '4': 'relevo.v1.TxnRequest',
-    '6': 'relevo.v1.LeaseGrantRequest',
-    '7': 'relevo.v1.LeaseRevokeRequest',
-    '8': 'relevo.v1.LeaseKeepAliveRequest',
-    '9': 'relevo.v1.LeaseTimeToLiveRequest',
-    '10': 'relevo.v1.LeaseListRequest',
-    '11': 'relevo.v1.CompactRequest',
-    '12': 'relevo.v1.WatchRequest',
-    '13': 'relevo.v1.AuthChangeRequest',
-    '14': 'relevo.v1.AuthViewRequest',
-    '18': 'relevo.v1.LoginRequest',
-  },
-  'relevo.v1.LeaseGrantRequest': {
-    '3': 'relevo.v1.RequestId',
-  },
-  'relevo.v1.LeaseRevokeRequest': {
-    '2': 'relevo.v1.RequestId',
-  },
-  'relevo.v1.LeaseListRequest': {
-    '1': 'relevo.v1.LeaseInfo',
-  },
-  'relevo.v1.AuthChangeRequest': {
-    '7': 'relevo.v1.Permission',
+  'relevo.v1.ListLeasesRequest': {
+    '1': 'relevo.v1.LeaseDescription',
   },
   'relevo.v1.InflictRequest': {
     '1': 'relevo.v1.ExpireTimer',

@@ -20,7 +20,7 @@ const CODES = [
   'connection-lost',
   'too-large',
   'malformed',
-  'unknown-kind',
+  'unimplemented',
   'wrong-cluster',
   'no-follower',
   'session-expired',

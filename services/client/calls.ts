@@ -10,6 +10,7 @@ import {
   type Request,
   type Welcome,
 } from '../../core/call/frames.js';
+import { METHODS } from '../../core/api/methods.js';
 import { IdMap } from '../../core/call/id-map.js';
 import { RelevoError } from './error.js';
 import { requestIdText, type Done } from './results.js';
@@ -17,6 +18,7 @@ import { ClientSession } from './core/session.js';
 import {
   ONCE,
   SESSION_DEFAULTS,
+  type EncodedRequest,
   type NewCall,
   type RequestId,
   type SessionEvent,
@@ -171,24 +173,22 @@ export class Calls {
 
   /** Rejects with a RelevoError, or with the error that `read` throws. */
   call<Result>(
-    kind: number,
-    payload: Uint8Array,
+    request: EncodedRequest,
     settings: CallSettings,
     read: (done: Done) => Result,
   ): Promise<Result> {
     const { login } = this;
     if (login === null || settings.caller !== undefined) {
-      return this.#call(kind, payload, settings, read);
+      return this.#call(request, settings, read);
     }
     return login.with((token, earlier) => {
       const own = { caller: { token }, requestId: earlier ?? settings.requestId };
-      return this.#call(kind, payload, Object.assign({}, settings, own), read);
+      return this.#call(request, Object.assign({}, settings, own), read);
     }, LOGINS_OF_CALL_MAX);
   }
 
   #call<Result>(
-    kind: number,
-    payload: Uint8Array,
+    request: EncodedRequest,
     settings: CallSettings,
     read: (done: Done) => Result,
   ): Promise<Result> {
@@ -198,8 +198,9 @@ export class Calls {
     const streams = onMessage !== undefined;
     const call = {
       callId,
-      kind,
-      payload,
+      kind: request.kind,
+      method: request.method,
+      payload: request.payload,
       caller,
       position,
       timeoutMs,
@@ -230,7 +231,7 @@ export class Calls {
   };
 
   /**
-   * Begins a watch. `payload`: an encoded Operation. It ends with its signal, or when its next change is compacted.
+   * Begins a watch. `payload`: an encoded WatchRequest with a `createRequest`. It ends with its signal, or when its next change is compacted.
    * `caller` absent: the user of this client. If that login ends, the watch continues with a new one.
    */
   watch(
@@ -255,7 +256,11 @@ export class Calls {
         caller: by,
         position,
       };
-      return this.#call(RequestKind.watch, payload, settings, (done) => done);
+      return this.#call(
+        { kind: RequestKind.watch, method: METHODS.Watch.number, payload },
+        settings,
+        (done) => done,
+      );
     };
     return {
       ended:

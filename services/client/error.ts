@@ -1,5 +1,5 @@
 /** The only error with which the library's calls reject. */
-import type { ReplyCode } from '../../core/call/frames.js';
+import type { ErrorCode } from '../../core/call/frames.js';
 
 /**
  * `not-done`: nothing happened; call again. `refused`: the call can't be carried out as it is. `unknown`: it may have
@@ -8,7 +8,7 @@ import type { ReplyCode } from '../../core/call/frames.js';
 export type FailureOutcome = 'not-done' | 'refused' | 'unknown';
 
 /** The codes of the server, and those of the library itself. */
-export type RelevoErrorCode = ReplyCode | 'closed' | 'plaintext';
+export type RelevoErrorCode = ErrorCode | 'closed' | 'plaintext';
 
 export class RelevoError extends Error {
   override readonly name = 'RelevoError';

@@ -21,3 +21,4 @@ export {
 } from './operations.js';
 export { networkTransport, type Link, type LinkEvents, type Transport } from './transport.js';
 export type * from './types.js';
+export type { EncodedRequest } from './core/session-types.js';

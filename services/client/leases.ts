@@ -54,9 +54,14 @@ export class LeaseCalls implements Leases {
 
   async keepAliveOnce(lease: number, options: CallOptions = {}): Promise<number> {
     const value = { lease: countOf(lease, 'a lease') };
-    return this.#call(RequestKind.lease, { $case: 'leaseKeepAlive', value }, options, (done) => {
-      return decoded(done.payload, 'leaseKeepAlive').ttl;
-    });
+    return this.#call(
+      RequestKind.leaderRead,
+      { $case: 'leaseKeepAlive', value },
+      options,
+      (done) => {
+        return decoded(done.payload, 'leaseKeepAlive').ttl;
+      },
+    );
   }
 
   keepAlive(lease: number): KeptAlive {
@@ -97,7 +102,7 @@ export class LeaseCalls implements Leases {
     const value = { lease: countOf(lease, 'a lease'), keys: options.keys === true };
     const query: WireKind = { $case: 'leaseTimeToLive', value };
     try {
-      return await this.#call(RequestKind.lease, query, options, (done) => {
+      return await this.#call(RequestKind.leaderRead, query, options, (done) => {
         const status = decoded(done.payload, 'leaseTimeToLive');
         return { ...status, keys: status.keys.map((key) => new Uint8Array(key)) };
       });
@@ -112,7 +117,7 @@ export class LeaseCalls implements Leases {
     for (let more = true; more;) {
       const after = leases.at(-1);
       const query: WireKind = { $case: 'leaseList', value: after === undefined ? {} : { after } };
-      const part = await this.#call(RequestKind.lease, query, options, (done) =>
+      const part = await this.#call(RequestKind.leaderRead, query, options, (done) =>
         decoded(done.payload, 'leaseList'),
       );
       leases.push(...part.leases);

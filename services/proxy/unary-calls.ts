@@ -46,7 +46,7 @@ export interface UnaryRequest {
 
 /** A request about leases that is not written to the log. */
 export function query(operation: WireOperation): UnaryRequest {
-  return { kind: RequestKind.lease, operation, requestId: null };
+  return { kind: RequestKind.leaderRead, operation, requestId: null };
 }
 
 export function write(

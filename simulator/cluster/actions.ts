@@ -26,7 +26,7 @@ export function operationOf(action: Action): Operation {
       return {
         kind: 'delete',
         ...rangeKeys(action.subject, action.pair === true),
-        returnPrevious: false,
+        prevKv: false,
       };
     case 'get':
       return rangeOf(action.subject, action.pair);
@@ -127,5 +127,5 @@ function isAlike(first: Pair, second: Pair): boolean {
 }
 
 function put(key: string, value: string): Operation {
-  return { kind: 'put', key, value, lease: 0, returnPrevious: false };
+  return { kind: 'put', key, value, lease: 0, prevKv: false };
 }

@@ -122,7 +122,7 @@ export abstract class ClientProcess extends Process {
   protected askAboutLease(operation: AboutLease): void {
     const isQuery = operation.kind === 'keep-alive';
     const call = { callId: this.nextCallId++, payload: this.codec.encodeAboutLease(operation) };
-    const kind = isQuery ? RequestKind.lease : RequestKind.write;
+    const kind = isQuery ? RequestKind.leaderRead : RequestKind.write;
     const rest = { kind, timeoutMs: 0, minRevision: 0, requestId: null };
     this.session?.handle({ type: 'calls', calls: [{ ...call, ...rest }] }, this.clock);
   }

@@ -69,7 +69,7 @@ export class LeaseHolder extends ClientProcess {
     const { lease } = held;
     if (!held.isAttached) {
       const key = `leased-${this.name}-${String(lease)}`;
-      return { kind: 'put', key, value: 'x', lease, returnPrevious: false };
+      return { kind: 'put', key, value: 'x', lease, prevKv: false };
     }
     if (held.keepAlivesLeft > 0 && this.calling) return { kind: 'keep-alive', lease };
     return random.chance(0.3) ? { kind: 'revoke', lease } : null;

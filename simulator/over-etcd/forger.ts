@@ -22,7 +22,7 @@ export class Forger {
     const record = this.#random.pick(records);
     const way = this.#random.pick(['repeats', 'replays', 'guesses', 'deletes', 'rebuilds']);
     if (way === 'deletes' || way === 'rebuilds') {
-      this.#etcd.apply({ kind: 'delete', key: record.key, end: null, returnPrevious: false });
+      this.#etcd.apply({ kind: 'delete', key: record.key, end: null, prevKv: false });
     }
     if (way === 'repeats') this.#put(record, record.value);
     if (way === 'replays') this.#put(record, this.#random.pick(this.#seen));
@@ -41,6 +41,6 @@ export class Forger {
   }
 
   #put({ key, lease }: Pair, value: string): void {
-    this.#etcd.apply({ kind: 'put', key, value, lease, returnPrevious: false });
+    this.#etcd.apply({ kind: 'put', key, value, lease, prevKv: false });
   }
 }

@@ -73,7 +73,7 @@ function encodeRequest(write: EtcdWrite): { method: string; message: Uint8Array 
 function requestOf(operation: Operation): Request {
   switch (operation.kind) {
     case 'put': {
-      const { key, value, lease, returnPrevious: prevKv } = operation;
+      const { key, value, lease, prevKv: prevKv } = operation;
       const put = { key: toBytes(key), value: toBytes(value ?? ''), lease, prevKv };
       return { $case: 'requestPut', value: { ...put, ignoreValue: false, ignoreLease: false } };
     }
@@ -82,7 +82,7 @@ function requestOf(operation: Operation): Request {
       return { $case: 'requestRange', value };
     }
     case 'delete': {
-      const value = { ...bytesOf(operation), prevKv: operation.returnPrevious };
+      const value = { ...bytesOf(operation), prevKv: operation.prevKv };
       return { $case: 'requestDeleteRange', value };
     }
     case 'txn': {
@@ -144,15 +144,15 @@ function decodeRequest(method: string, message: Uint8Array): EtcdRequest {
 function operationOf(request: Request | undefined): Operation {
   switch (request?.$case) {
     case 'requestPut': {
-      const { key, value, lease, prevKv: returnPrevious } = request.value;
-      return { kind: 'put', key: fromBytes(key), value: fromBytes(value), lease, returnPrevious };
+      const { key, value, lease, prevKv: prevKv } = request.value;
+      return { kind: 'put', key: fromBytes(key), value: fromBytes(value), lease, prevKv };
     }
     case 'requestRange': {
       const { limit, revision, keysOnly, countOnly } = request.value;
       return { kind: 'range', ...keysOf(request.value), limit, revision, keysOnly, countOnly };
     }
     case 'requestDeleteRange':
-      return { kind: 'delete', ...keysOf(request.value), returnPrevious: request.value.prevKv };
+      return { kind: 'delete', ...keysOf(request.value), prevKv: request.value.prevKv };
     case 'requestTxn': {
       const { compare, success, failure } = request.value;
       return {

@@ -84,11 +84,11 @@ function txn(value: string, [one = '', other = '']: readonly string[], random: R
 }
 
 function put(key: string, value: string, random: Random): Put {
-  return { kind: 'put', key, value, lease: 0, returnPrevious: random.chance(0.5) };
+  return { kind: 'put', key, value, lease: 0, prevKv: random.chance(0.5) };
 }
 
 function deletion(key: string, random: Random, end: string | null = null): Delete {
-  return { kind: 'delete', key, end, returnPrevious: random.chance(0.5) };
+  return { kind: 'delete', key, end, prevKv: random.chance(0.5) };
 }
 
 function range(key: string): Range {

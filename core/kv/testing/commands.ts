@@ -130,10 +130,10 @@ export function someOperation(choices: Choices, around: CommandContext, depth: n
         key: someKey(choices),
         value: choices.below(12) === 11 ? null : choices.one(...VALUES),
         lease: choices.below(5) === 4 ? choices.one(someLease(choices, around), KEEP_LEASE) : 0,
-        returnPrevious: choices.flag(),
+        prevKv: choices.flag(),
       };
     case 3:
-      return { kind: 'delete', ...someKeys(choices), returnPrevious: choices.flag() };
+      return { kind: 'delete', ...someKeys(choices), prevKv: choices.flag() };
     case 4:
     case 5:
       return someRange(choices, around);

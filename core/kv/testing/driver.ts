@@ -18,11 +18,11 @@ import type {
 } from '../types.js';
 
 export function put(key: string, value: string, more: Partial<Put> = {}): Put {
-  return { kind: 'put', key, value, lease: 0, returnPrevious: false, ...more };
+  return { kind: 'put', key, value, lease: 0, prevKv: false, ...more };
 }
 
-export function remove(key: string, end: string | null = null, returnPrevious = false): Delete {
-  return { kind: 'delete', key, end, returnPrevious };
+export function remove(key: string, end: string | null = null, prevKv = false): Delete {
+  return { kind: 'delete', key, end, prevKv };
 }
 
 export function range(key: string, end: string | null = null, more: Partial<Range> = {}): Range {

@@ -279,7 +279,7 @@ class Attempt {
     }
   }
 
-  #put({ key, value: given, lease: named, returnPrevious }: Put): OperationResult {
+  #put({ key, value: given, lease: named, prevKv }: Put): OperationResult {
     this.revision = this.#base + 1;
     const old = this.pairs.find((pair) => pair.key === key);
     const lease = named === KEEP_LEASE ? (old?.lease ?? 0) : named;
@@ -288,8 +288,8 @@ class Attempt {
     const version = (old?.version ?? 0) + 1;
     const pair = { key, value, createRevision, modRevision: this.revision, version, lease };
     this.pairs = [...this.pairs.filter((each) => each !== old), pair].sort(byKey);
-    if (returnPrevious) this.reads.push(0);
-    const previous = returnPrevious ? (old ?? null) : null;
+    if (prevKv) this.reads.push(0);
+    const previous = prevKv ? (old ?? null) : null;
     return { kind: 'put', revision: this.revision, previous };
   }
 
@@ -297,8 +297,8 @@ class Attempt {
     const gone = this.pairs.filter((pair) => covers(deletion, pair.key));
     this.pairs = this.pairs.filter((pair) => !gone.includes(pair));
     if (gone.length > 0) this.revision = this.#base + 1;
-    if (gone.length > 0 && deletion.returnPrevious) this.reads.push(0);
-    const previous = deletion.returnPrevious ? gone : [];
+    if (gone.length > 0 && deletion.prevKv) this.reads.push(0);
+    const previous = deletion.prevKv ? gone : [];
     return { kind: 'delete', revision: this.revision, deleted: gone.length, previous };
   }
 

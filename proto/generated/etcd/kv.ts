@@ -19,7 +19,7 @@ export interface KeyValue {
   version: number;
   value: Uint8Array;
   /** 0: none. */
-  lease: number;
+  lease: string;
 }
 
 export interface Event {
@@ -43,7 +43,7 @@ function createBaseKeyValue(): KeyValue {
     modRevision: 0,
     version: 0,
     value: new Uint8Array(0),
-    lease: 0,
+    lease: '0',
   };
 }
 
@@ -64,7 +64,7 @@ export const KeyValue: MessageFns<KeyValue> = {
     if (message.value.length !== 0) {
       writer.uint32(42).bytes(message.value);
     }
-    if (message.lease !== 0) {
+    if (message.lease !== '0') {
       writer.uint32(48).int64(message.lease);
     }
     return writer;
@@ -128,7 +128,7 @@ export const KeyValue: MessageFns<KeyValue> = {
               break;
             }
 
-            message.lease = longToNumber(reader.int64());
+            message.lease = reader.int64().toString();
             continue;
           }
         }

@@ -38,9 +38,9 @@ export enum AlarmType {
 
 export interface ResponseHeader {
   /** A number that follows from the name of the cluster. */
-  clusterId: number;
+  clusterId: string;
   /** The node that answered. */
-  memberId: number;
+  memberId: string;
   revision: number;
   raftTerm: number;
 }
@@ -95,7 +95,7 @@ export interface RangeStreamResponse {
 export interface PutRequest {
   key: Uint8Array;
   value: Uint8Array;
-  lease: number;
+  lease: string;
   prevKv: boolean;
   ignoreValue: boolean;
   ignoreLease: boolean;
@@ -145,7 +145,7 @@ export interface Compare {
     | { $case: 'createRevision'; value: number }
     | { $case: 'modRevision'; value: number }
     | { $case: 'value'; value: Uint8Array }
-    | { $case: 'lease'; value: number }
+    | { $case: 'lease'; value: string }
     | undefined;
   rangeEnd: Uint8Array;
 }
@@ -233,7 +233,7 @@ export interface WatchCreateRequest {
   filters: WatchCreateRequest_FilterType[];
   prevKv: boolean;
   /** 0: the server chooses it. */
-  watchId: number;
+  watchId: string;
   /** Allows that the events of one revision come in several responses. */
   fragment: boolean;
 }
@@ -245,14 +245,14 @@ export enum WatchCreateRequest_FilterType {
 }
 
 export interface WatchCancelRequest {
-  watchId: number;
+  watchId: string;
 }
 
 export interface WatchProgressRequest {}
 
 export interface WatchResponse {
   header?: ResponseHeader | undefined;
-  watchId: number;
+  watchId: string;
   created: boolean;
   canceled: boolean;
   /** The oldest revision that can be watched, if an older one was requested. */
@@ -264,19 +264,19 @@ export interface WatchResponse {
 
 export interface LeaseGrantRequest {
   TTL: number;
-  /** 0: the server chooses it. At most 2^53 - 1. */
-  ID: number;
+  /** 0: the server chooses it. */
+  ID: string;
 }
 
 export interface LeaseGrantResponse {
   header?: ResponseHeader | undefined;
-  ID: number;
+  ID: string;
   TTL: number;
   error: string;
 }
 
 export interface LeaseRevokeRequest {
-  ID: number;
+  ID: string;
 }
 
 export interface LeaseRevokeResponse {
@@ -284,24 +284,24 @@ export interface LeaseRevokeResponse {
 }
 
 export interface LeaseKeepAliveRequest {
-  ID: number;
+  ID: string;
 }
 
 export interface LeaseKeepAliveResponse {
   header?: ResponseHeader | undefined;
-  ID: number;
+  ID: string;
   /** 0: the lease has ended. */
   TTL: number;
 }
 
 export interface LeaseTimeToLiveRequest {
-  ID: number;
+  ID: string;
   keys: boolean;
 }
 
 export interface LeaseTimeToLiveResponse {
   header?: ResponseHeader | undefined;
-  ID: number;
+  ID: string;
   /** -1: the lease has ended. */
   TTL: number;
   grantedTTL: number;
@@ -311,7 +311,7 @@ export interface LeaseTimeToLiveResponse {
 export interface LeaseLeasesRequest {}
 
 export interface LeaseStatus {
-  ID: number;
+  ID: string;
 }
 
 export interface LeaseLeasesResponse {
@@ -320,7 +320,7 @@ export interface LeaseLeasesResponse {
 }
 
 export interface Member {
-  ID: number;
+  ID: string;
   name: string;
   peerURLs: string[];
   /** The proxies: clients connect to them, not to the nodes. */
@@ -340,7 +340,7 @@ export interface MemberAddResponse {
 }
 
 export interface MemberRemoveRequest {
-  ID: number;
+  ID: string;
 }
 
 export interface MemberRemoveResponse {
@@ -349,7 +349,7 @@ export interface MemberRemoveResponse {
 }
 
 export interface MemberUpdateRequest {
-  ID: number;
+  ID: string;
   peerURLs: string[];
 }
 
@@ -368,7 +368,7 @@ export interface MemberListResponse {
 }
 
 export interface MemberPromoteRequest {
-  ID: number;
+  ID: string;
 }
 
 export interface MemberPromoteResponse {
@@ -383,7 +383,7 @@ export interface DefragmentResponse {
 }
 
 export interface MoveLeaderRequest {
-  targetID: number;
+  targetID: string;
 }
 
 export interface MoveLeaderResponse {
@@ -392,7 +392,7 @@ export interface MoveLeaderResponse {
 
 export interface AlarmRequest {
   action: AlarmRequest_AlarmAction;
-  memberID: number;
+  memberID: string;
   alarm: AlarmType;
 }
 
@@ -404,7 +404,7 @@ export enum AlarmRequest_AlarmAction {
 }
 
 export interface AlarmMember {
-  memberID: number;
+  memberID: string;
   alarm: AlarmType;
 }
 
@@ -438,7 +438,7 @@ export interface StatusResponse {
   version: string;
   /** The memory that the data takes, with its history. Never 0. */
   dbSize: number;
-  leader: number;
+  leader: string;
   raftIndex: number;
   raftTerm: number;
   raftAppliedIndex: number;
@@ -600,15 +600,15 @@ export interface AuthRoleRevokePermissionResponse {
 }
 
 function createBaseResponseHeader(): ResponseHeader {
-  return { clusterId: 0, memberId: 0, revision: 0, raftTerm: 0 };
+  return { clusterId: '0', memberId: '0', revision: 0, raftTerm: 0 };
 }
 
 export const ResponseHeader: MessageFns<ResponseHeader> = {
   encode(message: ResponseHeader, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.clusterId !== 0) {
+    if (message.clusterId !== '0') {
       writer.uint32(8).uint64(message.clusterId);
     }
-    if (message.memberId !== 0) {
+    if (message.memberId !== '0') {
       writer.uint32(16).uint64(message.memberId);
     }
     if (message.revision !== 0) {
@@ -638,7 +638,7 @@ export const ResponseHeader: MessageFns<ResponseHeader> = {
               break;
             }
 
-            message.clusterId = longToNumber(reader.uint64());
+            message.clusterId = reader.uint64().toString();
             continue;
           }
           case 2: {
@@ -646,7 +646,7 @@ export const ResponseHeader: MessageFns<ResponseHeader> = {
               break;
             }
 
-            message.memberId = longToNumber(reader.uint64());
+            message.memberId = reader.uint64().toString();
             continue;
           }
           case 3: {
@@ -999,7 +999,7 @@ function createBasePutRequest(): PutRequest {
   return {
     key: new Uint8Array(0),
     value: new Uint8Array(0),
-    lease: 0,
+    lease: '0',
     prevKv: false,
     ignoreValue: false,
     ignoreLease: false,
@@ -1014,7 +1014,7 @@ export const PutRequest: MessageFns<PutRequest> = {
     if (message.value.length !== 0) {
       writer.uint32(18).bytes(message.value);
     }
-    if (message.lease !== 0) {
+    if (message.lease !== '0') {
       writer.uint32(24).int64(message.lease);
     }
     if (message.prevKv !== false) {
@@ -1063,7 +1063,7 @@ export const PutRequest: MessageFns<PutRequest> = {
               break;
             }
 
-            message.lease = longToNumber(reader.int64());
+            message.lease = reader.int64().toString();
             continue;
           }
           case 4: {
@@ -1600,7 +1600,7 @@ export const Compare: MessageFns<Compare> = {
               break;
             }
 
-            message.targetUnion = { $case: 'lease', value: longToNumber(reader.int64()) };
+            message.targetUnion = { $case: 'lease', value: reader.int64().toString() };
             continue;
           }
           case 64: {
@@ -2281,7 +2281,7 @@ function createBaseWatchCreateRequest(): WatchCreateRequest {
     progressNotify: false,
     filters: [],
     prevKv: false,
-    watchId: 0,
+    watchId: '0',
     fragment: false,
   };
 }
@@ -2310,7 +2310,7 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
     if (message.prevKv !== false) {
       writer.uint32(48).bool(message.prevKv);
     }
-    if (message.watchId !== 0) {
+    if (message.watchId !== '0') {
       writer.uint32(56).int64(message.watchId);
     }
     if (message.fragment !== false) {
@@ -2395,7 +2395,7 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
               break;
             }
 
-            message.watchId = longToNumber(reader.int64());
+            message.watchId = reader.int64().toString();
             continue;
           }
           case 8: {
@@ -2420,12 +2420,12 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
 };
 
 function createBaseWatchCancelRequest(): WatchCancelRequest {
-  return { watchId: 0 };
+  return { watchId: '0' };
 }
 
 export const WatchCancelRequest: MessageFns<WatchCancelRequest> = {
   encode(message: WatchCancelRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.watchId !== 0) {
+    if (message.watchId !== '0') {
       writer.uint32(8).int64(message.watchId);
     }
     return writer;
@@ -2449,7 +2449,7 @@ export const WatchCancelRequest: MessageFns<WatchCancelRequest> = {
               break;
             }
 
-            message.watchId = longToNumber(reader.int64());
+            message.watchId = reader.int64().toString();
             continue;
           }
         }
@@ -2503,7 +2503,7 @@ export const WatchProgressRequest: MessageFns<WatchProgressRequest> = {
 function createBaseWatchResponse(): WatchResponse {
   return {
     header: undefined,
-    watchId: 0,
+    watchId: '0',
     created: false,
     canceled: false,
     compactRevision: 0,
@@ -2518,7 +2518,7 @@ export const WatchResponse: MessageFns<WatchResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.watchId !== 0) {
+    if (message.watchId !== '0') {
       writer.uint32(16).int64(message.watchId);
     }
     if (message.created !== false) {
@@ -2568,7 +2568,7 @@ export const WatchResponse: MessageFns<WatchResponse> = {
               break;
             }
 
-            message.watchId = longToNumber(reader.int64());
+            message.watchId = reader.int64().toString();
             continue;
           }
           case 3: {
@@ -2633,7 +2633,7 @@ export const WatchResponse: MessageFns<WatchResponse> = {
 };
 
 function createBaseLeaseGrantRequest(): LeaseGrantRequest {
-  return { TTL: 0, ID: 0 };
+  return { TTL: 0, ID: '0' };
 }
 
 export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
@@ -2641,7 +2641,7 @@ export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
     if (message.TTL !== 0) {
       writer.uint32(8).int64(message.TTL);
     }
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(16).int64(message.ID);
     }
     return writer;
@@ -2673,7 +2673,7 @@ export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
               break;
             }
 
-            message.ID = longToNumber(reader.int64());
+            message.ID = reader.int64().toString();
             continue;
           }
         }
@@ -2690,7 +2690,7 @@ export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
 };
 
 function createBaseLeaseGrantResponse(): LeaseGrantResponse {
-  return { header: undefined, ID: 0, TTL: 0, error: '' };
+  return { header: undefined, ID: '0', TTL: 0, error: '' };
 }
 
 export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
@@ -2698,7 +2698,7 @@ export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(16).int64(message.ID);
     }
     if (message.TTL !== 0) {
@@ -2736,7 +2736,7 @@ export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
               break;
             }
 
-            message.ID = longToNumber(reader.int64());
+            message.ID = reader.int64().toString();
             continue;
           }
           case 3: {
@@ -2769,12 +2769,12 @@ export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
 };
 
 function createBaseLeaseRevokeRequest(): LeaseRevokeRequest {
-  return { ID: 0 };
+  return { ID: '0' };
 }
 
 export const LeaseRevokeRequest: MessageFns<LeaseRevokeRequest> = {
   encode(message: LeaseRevokeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(8).int64(message.ID);
     }
     return writer;
@@ -2798,7 +2798,7 @@ export const LeaseRevokeRequest: MessageFns<LeaseRevokeRequest> = {
               break;
             }
 
-            message.ID = longToNumber(reader.int64());
+            message.ID = reader.int64().toString();
             continue;
           }
         }
@@ -2861,12 +2861,12 @@ export const LeaseRevokeResponse: MessageFns<LeaseRevokeResponse> = {
 };
 
 function createBaseLeaseKeepAliveRequest(): LeaseKeepAliveRequest {
-  return { ID: 0 };
+  return { ID: '0' };
 }
 
 export const LeaseKeepAliveRequest: MessageFns<LeaseKeepAliveRequest> = {
   encode(message: LeaseKeepAliveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(8).int64(message.ID);
     }
     return writer;
@@ -2890,7 +2890,7 @@ export const LeaseKeepAliveRequest: MessageFns<LeaseKeepAliveRequest> = {
               break;
             }
 
-            message.ID = longToNumber(reader.int64());
+            message.ID = reader.int64().toString();
             continue;
           }
         }
@@ -2907,7 +2907,7 @@ export const LeaseKeepAliveRequest: MessageFns<LeaseKeepAliveRequest> = {
 };
 
 function createBaseLeaseKeepAliveResponse(): LeaseKeepAliveResponse {
-  return { header: undefined, ID: 0, TTL: 0 };
+  return { header: undefined, ID: '0', TTL: 0 };
 }
 
 export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
@@ -2915,7 +2915,7 @@ export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(16).int64(message.ID);
     }
     if (message.TTL !== 0) {
@@ -2950,7 +2950,7 @@ export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
               break;
             }
 
-            message.ID = longToNumber(reader.int64());
+            message.ID = reader.int64().toString();
             continue;
           }
           case 3: {
@@ -2975,12 +2975,12 @@ export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
 };
 
 function createBaseLeaseTimeToLiveRequest(): LeaseTimeToLiveRequest {
-  return { ID: 0, keys: false };
+  return { ID: '0', keys: false };
 }
 
 export const LeaseTimeToLiveRequest: MessageFns<LeaseTimeToLiveRequest> = {
   encode(message: LeaseTimeToLiveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(8).int64(message.ID);
     }
     if (message.keys !== false) {
@@ -3007,7 +3007,7 @@ export const LeaseTimeToLiveRequest: MessageFns<LeaseTimeToLiveRequest> = {
               break;
             }
 
-            message.ID = longToNumber(reader.int64());
+            message.ID = reader.int64().toString();
             continue;
           }
           case 2: {
@@ -3032,7 +3032,7 @@ export const LeaseTimeToLiveRequest: MessageFns<LeaseTimeToLiveRequest> = {
 };
 
 function createBaseLeaseTimeToLiveResponse(): LeaseTimeToLiveResponse {
-  return { header: undefined, ID: 0, TTL: 0, grantedTTL: 0, keys: [] };
+  return { header: undefined, ID: '0', TTL: 0, grantedTTL: 0, keys: [] };
 }
 
 export const LeaseTimeToLiveResponse: MessageFns<LeaseTimeToLiveResponse> = {
@@ -3043,7 +3043,7 @@ export const LeaseTimeToLiveResponse: MessageFns<LeaseTimeToLiveResponse> = {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(16).int64(message.ID);
     }
     if (message.TTL !== 0) {
@@ -3084,7 +3084,7 @@ export const LeaseTimeToLiveResponse: MessageFns<LeaseTimeToLiveResponse> = {
               break;
             }
 
-            message.ID = longToNumber(reader.int64());
+            message.ID = reader.int64().toString();
             continue;
           }
           case 3: {
@@ -3160,12 +3160,12 @@ export const LeaseLeasesRequest: MessageFns<LeaseLeasesRequest> = {
 };
 
 function createBaseLeaseStatus(): LeaseStatus {
-  return { ID: 0 };
+  return { ID: '0' };
 }
 
 export const LeaseStatus: MessageFns<LeaseStatus> = {
   encode(message: LeaseStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(8).int64(message.ID);
     }
     return writer;
@@ -3189,7 +3189,7 @@ export const LeaseStatus: MessageFns<LeaseStatus> = {
               break;
             }
 
-            message.ID = longToNumber(reader.int64());
+            message.ID = reader.int64().toString();
             continue;
           }
         }
@@ -3263,12 +3263,12 @@ export const LeaseLeasesResponse: MessageFns<LeaseLeasesResponse> = {
 };
 
 function createBaseMember(): Member {
-  return { ID: 0, name: '', peerURLs: [], clientURLs: [], isLearner: false };
+  return { ID: '0', name: '', peerURLs: [], clientURLs: [], isLearner: false };
 }
 
 export const Member: MessageFns<Member> = {
   encode(message: Member, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(8).uint64(message.ID);
     }
     if (message.name !== '') {
@@ -3304,7 +3304,7 @@ export const Member: MessageFns<Member> = {
               break;
             }
 
-            message.ID = longToNumber(reader.uint64());
+            message.ID = reader.uint64().toString();
             continue;
           }
           case 2: {
@@ -3478,12 +3478,12 @@ export const MemberAddResponse: MessageFns<MemberAddResponse> = {
 };
 
 function createBaseMemberRemoveRequest(): MemberRemoveRequest {
-  return { ID: 0 };
+  return { ID: '0' };
 }
 
 export const MemberRemoveRequest: MessageFns<MemberRemoveRequest> = {
   encode(message: MemberRemoveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(8).uint64(message.ID);
     }
     return writer;
@@ -3507,7 +3507,7 @@ export const MemberRemoveRequest: MessageFns<MemberRemoveRequest> = {
               break;
             }
 
-            message.ID = longToNumber(reader.uint64());
+            message.ID = reader.uint64().toString();
             continue;
           }
         }
@@ -3581,12 +3581,12 @@ export const MemberRemoveResponse: MessageFns<MemberRemoveResponse> = {
 };
 
 function createBaseMemberUpdateRequest(): MemberUpdateRequest {
-  return { ID: 0, peerURLs: [] };
+  return { ID: '0', peerURLs: [] };
 }
 
 export const MemberUpdateRequest: MessageFns<MemberUpdateRequest> = {
   encode(message: MemberUpdateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(8).uint64(message.ID);
     }
     for (const v of message.peerURLs) {
@@ -3613,7 +3613,7 @@ export const MemberUpdateRequest: MessageFns<MemberUpdateRequest> = {
               break;
             }
 
-            message.ID = longToNumber(reader.uint64());
+            message.ID = reader.uint64().toString();
             continue;
           }
           case 2: {
@@ -3798,12 +3798,12 @@ export const MemberListResponse: MessageFns<MemberListResponse> = {
 };
 
 function createBaseMemberPromoteRequest(): MemberPromoteRequest {
-  return { ID: 0 };
+  return { ID: '0' };
 }
 
 export const MemberPromoteRequest: MessageFns<MemberPromoteRequest> = {
   encode(message: MemberPromoteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ID !== 0) {
+    if (message.ID !== '0') {
       writer.uint32(8).uint64(message.ID);
     }
     return writer;
@@ -3827,7 +3827,7 @@ export const MemberPromoteRequest: MessageFns<MemberPromoteRequest> = {
               break;
             }
 
-            message.ID = longToNumber(reader.uint64());
+            message.ID = reader.uint64().toString();
             continue;
           }
         }
@@ -3982,12 +3982,12 @@ export const DefragmentResponse: MessageFns<DefragmentResponse> = {
 };
 
 function createBaseMoveLeaderRequest(): MoveLeaderRequest {
-  return { targetID: 0 };
+  return { targetID: '0' };
 }
 
 export const MoveLeaderRequest: MessageFns<MoveLeaderRequest> = {
   encode(message: MoveLeaderRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.targetID !== 0) {
+    if (message.targetID !== '0') {
       writer.uint32(8).uint64(message.targetID);
     }
     return writer;
@@ -4011,7 +4011,7 @@ export const MoveLeaderRequest: MessageFns<MoveLeaderRequest> = {
               break;
             }
 
-            message.targetID = longToNumber(reader.uint64());
+            message.targetID = reader.uint64().toString();
             continue;
           }
         }
@@ -4074,7 +4074,7 @@ export const MoveLeaderResponse: MessageFns<MoveLeaderResponse> = {
 };
 
 function createBaseAlarmRequest(): AlarmRequest {
-  return { action: 0, memberID: 0, alarm: 0 };
+  return { action: 0, memberID: '0', alarm: 0 };
 }
 
 export const AlarmRequest: MessageFns<AlarmRequest> = {
@@ -4082,7 +4082,7 @@ export const AlarmRequest: MessageFns<AlarmRequest> = {
     if (message.action !== 0) {
       writer.uint32(8).int32(message.action);
     }
-    if (message.memberID !== 0) {
+    if (message.memberID !== '0') {
       writer.uint32(16).uint64(message.memberID);
     }
     if (message.alarm !== 0) {
@@ -4117,7 +4117,7 @@ export const AlarmRequest: MessageFns<AlarmRequest> = {
               break;
             }
 
-            message.memberID = longToNumber(reader.uint64());
+            message.memberID = reader.uint64().toString();
             continue;
           }
           case 3: {
@@ -4142,12 +4142,12 @@ export const AlarmRequest: MessageFns<AlarmRequest> = {
 };
 
 function createBaseAlarmMember(): AlarmMember {
-  return { memberID: 0, alarm: 0 };
+  return { memberID: '0', alarm: 0 };
 }
 
 export const AlarmMember: MessageFns<AlarmMember> = {
   encode(message: AlarmMember, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memberID !== 0) {
+    if (message.memberID !== '0') {
       writer.uint32(8).uint64(message.memberID);
     }
     if (message.alarm !== 0) {
@@ -4174,7 +4174,7 @@ export const AlarmMember: MessageFns<AlarmMember> = {
               break;
             }
 
-            message.memberID = longToNumber(reader.uint64());
+            message.memberID = reader.uint64().toString();
             continue;
           }
           case 2: {
@@ -4409,7 +4409,7 @@ function createBaseStatusResponse(): StatusResponse {
     header: undefined,
     version: '',
     dbSize: 0,
-    leader: 0,
+    leader: '0',
     raftIndex: 0,
     raftTerm: 0,
     raftAppliedIndex: 0,
@@ -4433,7 +4433,7 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     if (message.dbSize !== 0) {
       writer.uint32(24).int64(message.dbSize);
     }
-    if (message.leader !== 0) {
+    if (message.leader !== '0') {
       writer.uint32(32).uint64(message.leader);
     }
     if (message.raftIndex !== 0) {
@@ -4508,7 +4508,7 @@ export const StatusResponse: MessageFns<StatusResponse> = {
               break;
             }
 
-            message.leader = longToNumber(reader.uint64());
+            message.leader = reader.uint64().toString();
             continue;
           }
           case 5: {

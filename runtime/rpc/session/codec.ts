@@ -147,6 +147,7 @@ export function requestBytes(request: Request, isSame = false): number {
   return (
     numberBytes(request.id) +
     numberBytes(request.kind) +
+    numberBytes(request.method) +
     numberBytes(request.session) +
     numberBytes(request.sequence) +
     numberBytes(request.lowestAwaited) +
@@ -173,7 +174,8 @@ function writeRequest(bytes: Buffer, start: number, request: Request, isSame = f
   if (isSame) at = writeNumber(bytes, at, 0x58, 1);
   else if (request.caller !== undefined) at = writeCaller(bytes, at, request.caller);
   at = writeData(bytes, at, 0x62, request.position ?? NO_BYTES);
-  return writeNumber(bytes, at, 0x68, request.inProxySession === true ? 1 : 0);
+  if (request.inProxySession === true) at = writeNumber(bytes, at, 0x68, 1);
+  return writeNumber(bytes, at, 0x70, request.method);
 }
 
 function readRequest(reader: WireReader, end: number, before?: Request): Request {
@@ -193,6 +195,7 @@ function readRequest(reader: WireReader, end: number, before?: Request): Request
     else if (tag === 0x58) request.caller = reader.varint() === 0 ? request.caller : before?.caller;
     else if (tag === 0x62) request.position = reader.data();
     else if (tag === 0x68) request.inProxySession = reader.varint() !== 0;
+    else if (tag === 0x70) request.method = reader.narrow(UINT32_MAX);
     else reader.skip(tag);
   }
   reader.leave(end);
@@ -241,6 +244,7 @@ function replyBytes(reply: Reply, isSame = false): number {
     numberBytes(reply.servedBy) +
     (reply.linearizable ? 2 : 0) +
     (reply.more ? 2 : 0) +
+    (reply.readGone === true ? 2 : 0) +
     numberBytes(reply.leader) +
     numberBytes(reply.number) +
     (isSame ? 2 : fieldBytes(reply.payload.length) + fieldBytes(reply.position.length))
@@ -259,7 +263,8 @@ function writeReply(bytes: Buffer, start: number, reply: Reply, isSame = false):
   at = writeNumber(bytes, at, 0x48, reply.more ? 1 : 0);
   at = writeNumber(bytes, at, 0x50, reply.leader);
   at = writeNumber(bytes, at, 0x58, reply.number);
-  return isSame ? writeNumber(bytes, at, 0x68, 1) : writeData(bytes, at, 0x62, reply.position);
+  at = isSame ? writeNumber(bytes, at, 0x68, 1) : writeData(bytes, at, 0x62, reply.position);
+  return reply.readGone === true ? writeNumber(bytes, at, 0x70, 1) : at;
 }
 
 function readReply(reader: WireReader, end: number, before?: Reply): Reply {
@@ -279,6 +284,7 @@ function readReply(reader: WireReader, end: number, before?: Reply): Reply {
     else if (tag === 0x58) reply.number = reader.narrow(UINT32_MAX);
     else if (tag === 0x62) reply.position = reader.data();
     else if (tag === 0x68) readSameData(reader, reply, before);
+    else if (tag === 0x70) reply.readGone = reader.varint() !== 0;
     else reader.skip(tag);
   }
   reader.leave(end);

@@ -3,11 +3,9 @@
  * that each message is written once, into a buffer that fits. Source: the Protocol Buffers encoding guide.
  * session/codec.test.ts compares it with the generated codecs.
  */
+import { MalformedMessage, useCopies } from '../../../core/protobuf/index.js';
 
-/** The received bytes are not a valid message. The error text never contains the data itself. */
-export class MalformedMessage extends Error {
-  override readonly name = 'MalformedMessage';
-}
+export { MalformedMessage };
 
 /** Node's functions behind `toString` and `write` of a Buffer. They take any Uint8Array, which saves creating a Buffer. */
 interface TextFunctions {
@@ -18,6 +16,12 @@ interface TextFunctions {
 }
 const { utf8Slice, latin1Slice, utf8Write, latin1Write } =
   Buffer.prototype as unknown as TextFunctions;
+
+// Every process with a session stream loads this file.
+useCopies({
+  read: (bytes, start, end) => latin1Slice.call(bytes, start, end),
+  write: (bytes, start, text) => void latin1Write.call(bytes, text, start, text.length),
+});
 
 /** The largest values of the 32-bit types. */
 export const UINT32_MAX = 2 ** 32 - 1;

@@ -17,6 +17,7 @@ export class PendingCall implements OutgoingCall {
   /** 0 for the session's own requests. */
   readonly callId: number;
   readonly kind: number;
+  readonly method: number;
   readonly payload: Uint8Array;
   readonly caller: Caller | undefined;
   readonly bytes: number;
@@ -66,6 +67,7 @@ export class PendingCall implements OutgoingCall {
     const { callId, kind, payload, caller, minRevision, requestId, streams = false } = wanted;
     this.callId = callId;
     this.kind = kind;
+    this.method = wanted.method;
     this.payload = payload;
     this.caller = caller;
     this.position = wanted.position;
@@ -95,7 +97,15 @@ export function housekeeping(
   order: number,
 ): PendingCall {
   const kind = HOUSEKEEPING[purpose];
-  const event = { callId: 0, kind, payload: NO_BYTES, caller, minRevision: 0, requestId: null };
+  const event = {
+    callId: 0,
+    kind,
+    method: 0,
+    payload: NO_BYTES,
+    caller,
+    minRevision: 0,
+    requestId: null,
+  };
   const call = new PendingCall(purpose, order, event, deadline);
   call.session = session;
   return call;
@@ -112,6 +122,7 @@ export function frameFor(call: PendingCall, lowestAwaited: number, now: number):
   return {
     id: 0,
     kind: call.kind,
+    method: call.method,
     session: call.session,
     sequence: call.sequence,
     lowestAwaited,

@@ -45,12 +45,19 @@ export interface RequestId {
 /** For a write that is sent once, without a session. */
 export const ONCE: RequestId = Object.freeze({ session: 0, sequence: 0 });
 
-export interface NewCall {
+/** What a call sends. */
+export interface EncodedRequest {
+  /** A `RequestKind`. */
+  readonly kind: number;
+  /** The number of the method (core/api/methods.ts). */
+  readonly method: number;
+  /** The encoded request of that method. */
+  readonly payload: Uint8Array;
+}
+
+export interface NewCall extends EncodedRequest {
   /** A unique id from the caller. `settle` uses it. */
   readonly callId: number;
-  /** `RequestKind.write`, `read` or `staleRead`. */
-  readonly kind: number;
-  readonly payload: Uint8Array;
   readonly caller?: Caller | undefined;
   /** The call continues after the message that had this position. */
   readonly position?: Uint8Array | undefined;
@@ -115,15 +122,17 @@ export interface SessionPorts {
 export type Settlement =
   | {
       readonly outcome: 'ok';
-      /** An encoded OperationResult. For a long range it has the last pairs. */
+      /** The encoded response. For a long range it has the last pairs. */
       readonly payload: Uint8Array;
       /**
-       * For a long range: the messages before the result as encoded OperationResults, in order, and all of one revision.
+       * For a long range: the messages before the result, in order, and all of one revision.
        * They are empty if they were passed to `message`.
        */
       readonly messages: readonly Uint8Array[];
       readonly servedBy: number;
       readonly linearizable: boolean;
+      /** The write was applied, but data that it has read is missing in `payload`. */
+      readonly readGone: boolean;
       /** Null for a read. */
       readonly requestId: RequestId | null;
     }

@@ -307,7 +307,16 @@ export class ClientSession {
     }
     const { payload, servedBy, linearizable } = reply;
     const requestId = requestIdOf(call);
-    this.#settle(call, { outcome: 'ok', payload, messages, servedBy, linearizable, requestId });
+    const readGone = reply.readGone === true;
+    this.#settle(call, {
+      outcome: 'ok',
+      payload,
+      messages,
+      servedBy,
+      linearizable,
+      readGone,
+      requestId,
+    });
     this.#writes.release(call, true);
   }
 

@@ -8,7 +8,7 @@ const KEEP: LeaseQuery = { kind: 'keep-alive', lease: 7 };
 function leaseWithKeys(): { store: Store; leases: LeaseKeeping['leases'] } {
   const store = new Store();
   const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
-  const put = { kind: 'put', value: 'x', lease: 7, returnPrevious: false } as const;
+  const put = { kind: 'put', value: 'x', lease: 7, prevKv: false } as const;
   const operations = [
     { kind: 'grant', lease: 7, ttl: 10 } as const,
     { ...put, key: 'b' },

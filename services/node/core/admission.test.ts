@@ -11,7 +11,7 @@ function put(keyBytes: number, valueBytes: number): Kind {
   const value = new Uint8Array(valueBytes).fill(98);
   return {
     $case: 'put',
-    value: { key, value, lease: 0, returnPrevious: false, ignoreLease: false, ignoreValue: false },
+    value: { key, value, lease: 0, prevKv: false, ignoreLease: false, ignoreValue: false },
   };
 }
 

@@ -2,12 +2,12 @@ import { auditRecord } from './audit.js';
 
 type Payload = Parameters<typeof auditRecord>[0];
 
-const put: Payload = { kind: 'put', key: 'a', value: 'secret', lease: 0, returnPrevious: false };
+const put: Payload = { kind: 'put', key: 'a', value: 'secret', lease: 0, prevKv: false };
 const remove = (key: string, end: string | null): Payload & { kind: 'delete' } => ({
   kind: 'delete',
   key,
   end,
-  returnPrevious: false,
+  prevKv: false,
 });
 const DENIED = { kind: 'refused', code: 'permission-denied', message: '' } as const;
 

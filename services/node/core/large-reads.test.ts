@@ -16,7 +16,7 @@ const keyOf = (n: number): string => `k${String(n).padStart(3, '0')}`;
 
 function filled(keys: number, valueBytes: number): Store {
   const store = new Store();
-  const put = { kind: 'put', value: 'v'.repeat(valueBytes), lease: 0, returnPrevious: false };
+  const put = { kind: 'put', value: 'v'.repeat(valueBytes), lease: 0, prevKv: false };
   const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
   for (let n = 1; n <= keys; n++) {
     const operation = { ...put, kind: 'put', key: keyOf(n) } as const;

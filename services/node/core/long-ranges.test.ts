@@ -21,7 +21,7 @@ const ALL: Range = {
 };
 
 const putOf = (key: string): string => {
-  const operation = { kind: 'put', key, value: 'v', lease: 0, returnPrevious: false } as const;
+  const operation = { kind: 'put', key, value: 'v', lease: 0, prevKv: false } as const;
   return encodeCommand({ kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation });
 };
 const PUT = putOf('k000001');

@@ -259,7 +259,7 @@ test('each waiting login gets one answer when its time is over, or the leadershi
 test('a deletion is audited if its leader does not learn the outcome', () => {
   const node = new Node();
   const token = node.logIn('root');
-  const value = { key: Buffer.from('a'), rangeEnd: Buffer.of(), returnPrevious: false };
+  const value = { key: Buffer.from('a'), rangeEnd: Buffer.of(), prevKv: false };
   node.ask(RequestKind.write, encoded({ $case: 'delete', value }), token);
   acceptProposals(node.handler.proposals, 99);
   node.handler.leadershipLost();

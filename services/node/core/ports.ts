@@ -14,7 +14,7 @@ import type {
 } from '../../../core/kv/index.js';
 import type { LeaseAnswer, LeaseQuery } from '../../leader/core/index.js';
 import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
-import type { Purpose } from '../../../core/call/purposes.js';
+import type { Purpose } from '../../../core/api/purposes.js';
 import type { MoreRequests } from '../../../core/call/request-log.js';
 import type { NodeState, Reply, Request } from '../../../core/call/frames.js';
 import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';

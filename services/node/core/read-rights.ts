@@ -7,7 +7,7 @@ import {
   type Refused,
   type Store,
 } from '../../../core/kv/index.js';
-import { PURPOSES } from '../../../core/call/purposes.js';
+import { PURPOSES } from '../../../core/api/purposes.js';
 import type { WaitingRead } from './reads.js';
 
 /** How many keys of a lease are checked when it is kept alive. */

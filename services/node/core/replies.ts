@@ -13,7 +13,7 @@ import {
   NO_BYTES,
   Outcome,
   type Reply,
-  type ReplyCode,
+  type ErrorCode,
   failure,
 } from '../../../core/call/frames.js';
 import type { ConnectionId, PayloadCodec, PayloadResult, Ports } from './ports.js';
@@ -136,7 +136,7 @@ export class Replies {
     this.#ok(to);
   }
 
-  refused(to: Requester, { code, message }: { code: ReplyCode; message: string }): void {
+  refused(to: Requester, { code, message }: { code: ErrorCode; message: string }): void {
     this.#error(to, Outcome.refused, code, message);
   }
 
@@ -144,11 +144,11 @@ export class Replies {
    * The request was not executed and will not be, so it is safe to send it again. `leader`: the id of the current
    * leader, if the client should go there; otherwise 0.
    */
-  notDone(to: Requester, code: ReplyCode, message: string, leader = 0): void {
+  notDone(to: Requester, code: ErrorCode, message: string, leader = 0): void {
     this.#error(to, Outcome.notDone, code, message).leader = leader;
   }
 
-  unknown(to: Requester, code: ReplyCode, message: string): void {
+  unknown(to: Requester, code: ErrorCode, message: string): void {
     this.#error(to, Outcome.unknown, code, message);
   }
 
@@ -179,7 +179,7 @@ export class Replies {
     return reply;
   }
 
-  #error({ connection, id }: Requester, outcome: number, code: ReplyCode, message: string): Reply {
+  #error({ connection, id }: Requester, outcome: number, code: ErrorCode, message: string): Reply {
     const reply = failure(id, outcome, code, message);
     reply.servedBy = this.#nodeId;
     this.#add(connection, reply);

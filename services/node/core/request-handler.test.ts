@@ -294,7 +294,7 @@ describe('leases', () => {
     store.apply(1, encodeCommand({ ...write, operation }));
     const bench = leader(store);
     const payload = payloadOf({ $case: 'leaseKeepAlive', value: { lease: 7 } });
-    bench.ask(RequestKind.lease, 1, { payload });
+    bench.ask(RequestKind.leaderRead, 1, { payload });
     const question = bench.desk.reads.question() ?? 0;
     bench.settle(0);
     expect(bench.replies).toEqual([]);
@@ -306,7 +306,7 @@ describe('leases', () => {
   test('a node that leads no more sends its callers on', () => {
     const bench = leader(new Store());
     const payload = payloadOf({ $case: 'leaseList', value: {} });
-    bench.ask(RequestKind.lease, 1, { payload });
+    bench.ask(RequestKind.leaderRead, 1, { payload });
     const question = bench.desk.reads.question() ?? 0;
     bench.desk.reads.confirmed(question, 0);
     bench.desk.reads.answer({ store: new Store(), duties: null, caughtUp: true }, 1);
@@ -326,14 +326,14 @@ describe('leases', () => {
     const payload = payloadOf({ $case: 'leaseKeepAlive', value: { lease: 7 } });
     bench.ask(RequestKind.write, 1, { payload });
     bench.ask(RequestKind.read, 2, { payload });
-    bench.ask(RequestKind.lease, 3, { payload: READ });
+    bench.ask(RequestKind.leaderRead, 3, { payload: READ });
     bench.settle(0);
     expect(bench.refused).toEqual([1, 2, 3].map((id) => [id, 'invalid']));
   });
 });
 
 describe('a new leader that does not know yet who is logged in', () => {
-  const put = { key: Buffer.from('k'), value: Buffer.from('v'), lease: 0, returnPrevious: false };
+  const put = { key: Buffer.from('k'), value: Buffer.from('v'), lease: 0, prevKv: false };
   const value = { ...put, ignoreLease: false, ignoreValue: false };
   const caller = { token: 'token' };
   const payload = Operation.encode({ kind: { $case: 'put', value } }).finish();
@@ -379,7 +379,7 @@ test('what the leader applies is what its entry says, whatever numbers a client 
         key: Buffer.from('k'),
         value: Buffer.from('v'),
         lease: 0,
-        returnPrevious: false,
+        prevKv: false,
         ignoreLease: false,
         ignoreValue: false,
       },

@@ -341,7 +341,7 @@ export class RequestHandler {
       case RequestKind.keepAlive:
         this.#aboutSession(origin, request, context, now);
         return;
-      case RequestKind.lease:
+      case RequestKind.leaderRead:
         this.reads.leases(origin.connection, request, now);
         return;
       case RequestKind.login:
@@ -350,7 +350,7 @@ export class RequestHandler {
         return;
       default:
         this.replies.refused(origin, {
-          code: 'unknown-kind',
+          code: 'unimplemented',
           message:
             `request kind ${request.kind} is not known here (1 to 11 are); ` +
             'is the client newer than this node?',

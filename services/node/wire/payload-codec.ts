@@ -35,7 +35,7 @@ import {
   type WatchRequest,
 } from '../../../proto/generated/relevo/v1/kv.js';
 import { NO_BYTES } from '../../../core/call/frames.js';
-import { isPurpose } from '../../../core/call/purposes.js';
+import { isPurpose } from '../../../core/api/purposes.js';
 import {
   MalformedPayload,
   type AuthQuery,

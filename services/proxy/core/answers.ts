@@ -2,7 +2,7 @@
 import {
   Outcome,
   type Reply,
-  type ReplyCode,
+  type ErrorCode,
   type Request,
   failure,
 } from '../../../core/call/frames.js';
@@ -17,7 +17,7 @@ import type { RouterConfig } from './types.js';
  */
 export function shouldRedispatch(reply: Reply, hasOthers: boolean): boolean {
   if (reply.outcome !== Outcome.notDone && reply.outcome !== Outcome.unknown) return false;
-  switch (reply.code as ReplyCode) {
+  switch (reply.code as ErrorCode) {
     case 'not-leader':
     case 'no-leader':
     case 'leader-changed':
@@ -130,7 +130,7 @@ export function tooLarge({ id, payload, position }: Request, config: RouterConfi
 
 export function unknownKind(id: number, kind: number): Reply {
   const text = `request kind ${kind} is unknown here; use a client of this version`;
-  return failure(id, Outcome.refused, 'unknown-kind', text);
+  return failure(id, Outcome.refused, 'unimplemented', text);
 }
 
 function remedy(outcome: number): string {

@@ -155,7 +155,7 @@ describe('bounds', () => {
     );
     expect(codes(bench.takeAnswers(50))).toEqual([
       { id: 1, outcome: Outcome.refused, code: 'too-large' },
-      { id: 2, outcome: Outcome.refused, code: 'unknown-kind' },
+      { id: 2, outcome: Outcome.refused, code: 'unimplemented' },
     ]);
     expect(sequences(bench.takeSent(1))).toEqual([3]);
   });

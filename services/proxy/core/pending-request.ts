@@ -104,6 +104,7 @@ export function frameFor(pending: PendingRequest, now: number): Request {
   return {
     id: 0,
     kind: request.kind,
+    method: request.method,
     session: request.session,
     sequence: request.sequence,
     lowestAwaited: request.lowestAwaited,
@@ -139,5 +140,6 @@ export function readdressed(reply: Reply, id: number): Reply {
     leader: reply.leader,
     number: reply.number,
     position: reply.position,
+    readGone: reply.readGone,
   };
 }

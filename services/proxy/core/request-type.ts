@@ -20,7 +20,7 @@ export function typeOf(kind: number): RequestType | null {
     case RequestKind.openSession:
     case RequestKind.keepAlive:
     case RequestKind.closeSession:
-    case RequestKind.lease:
+    case RequestKind.leaderRead:
     case RequestKind.login:
       return 'write';
     default:
@@ -34,7 +34,7 @@ export function isSafeToRetry(kind: number): boolean {
     case RequestKind.read:
     case RequestKind.staleRead:
     case RequestKind.keepAlive:
-    case RequestKind.lease:
+    case RequestKind.leaderRead:
     case RequestKind.login:
     case RequestKind.watch:
       return true;

@@ -1,5 +1,5 @@
 /** The rights for the methods that the proxy answers by itself. */
-import type { Purpose } from '../../../core/call/purposes.js';
+import type { Purpose } from '../../../core/api/purposes.js';
 import { read, type Ask } from '../unary-calls.js';
 import type { ClusterFacts } from './cluster-facts.js';
 

@@ -79,7 +79,7 @@ export function replyFor(id: number, error: unknown, isOnce: boolean): Reply {
 
 /** The answer to a request of Relevo's own clients. */
 export function onlyEtcd({ id }: Request): Reply {
-  return failure(id, Outcome.refused, 'unknown-kind', ONLY_ETCD);
+  return failure(id, Outcome.refused, 'unimplemented', ONLY_ETCD);
 }
 
 /** The gRPC status in the code of a reply; undefined: the error is not from etcd. */

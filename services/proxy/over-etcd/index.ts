@@ -11,7 +11,7 @@ export { onlyEtcd } from './failures.js';
 /** For callers of Relevo's own API. Each session would be a lease and a record in etcd, made with the rights of the proxy. */
 export const NO_SESSIONS = {
   open: (): Promise<number> =>
-    Promise.reject(new RelevoError('unknown-kind', 'refused', ONLY_ETCD)),
+    Promise.reject(new RelevoError('unimplemented', 'refused', ONLY_ETCD)),
 };
 
 export class OverEtcd extends EtcdMembers implements Backend {

@@ -9,7 +9,7 @@ import type { UnaryRequest } from '../unary-calls.js';
 import { cutRecords, unambiguous } from './records.js';
 
 /** To the leader, and again if it gives no answer. */
-const REPEATED = { kind: RequestKind.lease, requestId: null };
+const REPEATED = { kind: RequestKind.leaderRead, requestId: null };
 /** To the leader, again if it gives no answer, and carried out once (write-sessions.ts). */
 const WRITE = { kind: RequestKind.write, requestId: null };
 /** To the leader. If it gives no answer, the client does not know whether it was carried out. */

@@ -41,7 +41,7 @@ function filled(messages: number): Store {
       key: keyOf(at),
       value: '',
       lease: 0,
-      returnPrevious: false,
+      prevKv: false,
     } as const;
     store.apply(at + 1, encodeCommand({ ...write, operation: put }));
   }

@@ -86,7 +86,7 @@ const unknownKinds: Attack = {
   against: CREDIT_FACES,
   async play(target) {
     const found = await ask(target, UNKNOWN_KINDS, UNKNOWN_KIND, 'requests of an unknown kind');
-    return found.told.includes('unknown-kind') ? found : { ...found, flaw: `told ${found.told}` };
+    return found.told.includes('unimplemented') ? found : { ...found, flaw: `told ${found.told}` };
   },
 };
 

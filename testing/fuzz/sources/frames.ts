@@ -6,7 +6,7 @@ import {
   RequestKind,
   type NodeState,
   type Reply,
-  type ReplyCode,
+  type ErrorCode,
   type Request,
   type Welcome,
 } from '../../../core/call/frames.js';
@@ -14,7 +14,7 @@ import type { Random } from '../../../simulator/cluster/random.js';
 import { noise } from '../mutations/bytes.js';
 import { someOperationBytes, someResultBytes } from './operations.js';
 
-const CODES: readonly ReplyCode[] = [
+const CODES: readonly ErrorCode[] = [
   ...(['no-leader', 'not-leader', 'overloaded', 'timeout', 'stopping', 'leader-changed'] as const),
   ...(['too-large', 'malformed', 'session-expired', 'session-full', 'revision-compacted'] as const),
 ];

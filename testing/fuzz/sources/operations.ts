@@ -32,7 +32,7 @@ export function around(random: Random): CommandContext {
 
 export function someOperationOf(random: Random): Operation {
   if (random.chance(0.15)) {
-    const put = { key: fromText('k€y'), value: fromText(SECRET), lease: 0, returnPrevious: false };
+    const put = { key: fromText('k€y'), value: fromText(SECRET), lease: 0, prevKv: false };
     return { kind: 'put', ...put };
   }
   return someOperation(choicesOf(random), around(random), 3);

@@ -33,9 +33,9 @@ export enum PeerKind {
 
 export enum RequestKind {
   REQUEST_KIND_UNSPECIFIED = 0,
-  /** REQUEST_KIND_WRITE - A write. `payload` is an Operation. It goes through the log. */
+  /** REQUEST_KIND_WRITE - A write. It goes through the log. */
   REQUEST_KIND_WRITE = 1,
-  /** REQUEST_KIND_READ - A linearizable read. `payload` is an Operation that only reads. */
+  /** REQUEST_KIND_READ - A linearizable read. */
   REQUEST_KIND_READ = 2,
   /** REQUEST_KIND_STALE_READ - A read that accepts old data. */
   REQUEST_KIND_STALE_READ = 3,
@@ -56,17 +56,19 @@ export enum RequestKind {
   /** REQUEST_KIND_CANCEL - Ends request `id` early. If its result is not sent yet, that is `cancelled`. There is no other reply. */
   REQUEST_KIND_CANCEL = 8,
   /**
-   * REQUEST_KIND_LEASE - Keeps a lease alive, or reads leases. `payload` is an Operation. The leader answers it, after a majority has
+   * REQUEST_KIND_LEADER_READ - A request that only the leader can answer, such as one that keeps a lease alive. The leader answers it, after a majority has
    * confirmed that it leads. It does not go through the log, and can be repeated without harm.
    */
-  REQUEST_KIND_LEASE = 9,
+  REQUEST_KIND_LEADER_READ = 9,
   /**
-   * REQUEST_KIND_WATCH - A watch. `payload` is an Operation. Its messages (OperationResult) have the changes of some keys. It has no time
-   * limit, and ends when the caller cancels it or its next change is compacted.
+   * REQUEST_KIND_WATCH - A watch. `payload` is a WatchRequest with a `create_request`. Each message is a WatchResponse without a watch id: all
+   * events up to the revision in its header were sent, unless `fragment` says that more of this revision follow. The first
+   * message has no events. The watch has no time limit. It ends when the caller cancels it, or with a result that has a
+   * `compact_revision`.
    */
   REQUEST_KIND_WATCH = 10,
   /**
-   * REQUEST_KIND_LOGIN - Logs a user in. `payload` is an Operation. The leader checks the password, which may take seconds if many wait. It needs
+   * REQUEST_KIND_LOGIN - Logs a user in. The leader checks the password, which may take seconds if many wait. It needs
    * no session, and can be repeated without harm. A token in the request is ignored.
    */
   REQUEST_KIND_LOGIN = 11,
@@ -75,7 +77,7 @@ export enum RequestKind {
 
 export enum Outcome {
   OUTCOME_UNSPECIFIED = 0,
-  /** OUTCOME_OK - Success. `payload` is an OperationResult, if the request has a result. */
+  /** OUTCOME_OK - Success. `payload` is the response of the method, if the request has one. Its header has only the revision. */
   OUTCOME_OK = 1,
   /** OUTCOME_NOT_DONE - The request was not carried out, and will not be. The caller can repeat it. */
   OUTCOME_NOT_DONE = 2,
@@ -143,7 +145,7 @@ export interface Request {
   timeoutMs: number;
   /** For reads: the answer must include this revision. */
   minRevision: number;
-  /** An encoded Operation. Proxies do not decode it. */
+  /** The encoded request of `method`, as a gRPC client of that method sends it. */
   payload: Uint8Array;
   /**
    * How many messages may come before the result, until GRANT allows more. 0: any number; a caller that reads them
@@ -161,6 +163,8 @@ export interface Request {
    * only from a proxy.
    */
   inProxySession?: boolean | undefined;
+  /** The number of a method of proto/etcd or extensions.proto (core/api/methods.ts); 0: there is no payload. */
+  method: number;
 }
 
 /**
@@ -235,6 +239,11 @@ export interface Reply {
    * many watches. Only to callers that have set `Greeting.takes_same_data`.
    */
   sameData?: boolean | undefined;
+  /**
+   * The write was applied, but data that it has read is missing in `payload`: it is too large for a message, or it was
+   * compacted before the write was repeated.
+   */
+  readGone?: boolean | undefined;
 }
 
 /** The state of a node, as it reports it. */
@@ -284,7 +293,7 @@ export interface NodeState {
    */
   dataBytes: number;
   dataLimitBytes: number;
-  /** Requests need a user (kv.proto, AuthChangeRequest). */
+  /** Requests need a user. */
   authEnabled: boolean;
   /**
    * Present while the state of this node differs from that of another one, and no majority agrees with this node.
@@ -501,6 +510,7 @@ function createBaseRequest(): Request {
     sameCaller: undefined,
     position: undefined,
     inProxySession: undefined,
+    method: 0,
   };
 }
 
@@ -544,6 +554,9 @@ export const Request: MessageFns<Request> = {
     }
     if (message.inProxySession !== undefined) {
       writer.uint32(104).bool(message.inProxySession);
+    }
+    if (message.method !== 0) {
+      writer.uint32(112).uint32(message.method);
     }
     return writer;
   },
@@ -663,6 +676,14 @@ export const Request: MessageFns<Request> = {
             }
 
             message.inProxySession = reader.bool();
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.method = reader.uint32();
             continue;
           }
         }
@@ -961,6 +982,7 @@ function createBaseReply(): Reply {
     number: 0,
     position: new Uint8Array(0),
     sameData: undefined,
+    readGone: undefined,
   };
 }
 
@@ -1004,6 +1026,9 @@ export const Reply: MessageFns<Reply> = {
     }
     if (message.sameData !== undefined) {
       writer.uint32(104).bool(message.sameData);
+    }
+    if (message.readGone !== undefined) {
+      writer.uint32(112).bool(message.readGone);
     }
     return writer;
   },
@@ -1123,6 +1148,14 @@ export const Reply: MessageFns<Reply> = {
             }
 
             message.sameData = reader.bool();
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.readGone = reader.bool();
             continue;
           }
         }

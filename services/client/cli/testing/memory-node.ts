@@ -115,7 +115,7 @@ export class MemoryNode implements Transport {
         this.#answers.set(requestId, answer);
         return this.mute ? null : answer;
       }
-      case RequestKind.lease:
+      case RequestKind.leaderRead:
         return this.deaf ? null : this.#aboutLeases(reply, Operation.decode(request.payload));
       case RequestKind.read:
       case RequestKind.staleRead: {

@@ -106,7 +106,7 @@ async function openStore(invocation: Invocation, prefix: string): Promise<ProbeS
     await client.range({ prefix }, { ...invocation.callOptions(), consistency: 'stale' });
     return libraryStore(client, invocation.cli.command);
   } catch (error) {
-    if (!(error instanceof RelevoError) || error.code !== 'unknown-kind') throw error;
+    if (!(error instanceof RelevoError) || error.code !== 'unimplemented') throw error;
   }
   // Loaded late, because etcd's messages would slow down the start of every command.
   const { EtcdStore } = await import('../probe/etcd-store.js');

@@ -1,6 +1,6 @@
 /**
  * What a proxy answers by itself, and what the caller needs for it while authentication is enabled: any login, or the role
- * root. The proxy asks a node whether the caller has that (kv.proto, AuthViewRequest.purpose). The rights are those of etcd 3.7.
+ * root. The proxy asks a node whether the caller has that (extensions.proto, CheckRights). The rights are those of etcd 3.7.
  */
 export const PURPOSES = {
   status: 'login',

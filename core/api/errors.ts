@@ -1,0 +1,129 @@
+/** The table of errors. The codes do not change between releases. */
+
+/** The status codes of gRPC that errors have. */
+export const Status = {
+  cancelled: 1,
+  unknown: 2,
+  invalidArgument: 3,
+  deadlineExceeded: 4,
+  notFound: 5,
+  permissionDenied: 7,
+  resourceExhausted: 8,
+  failedPrecondition: 9,
+  aborted: 10,
+  outOfRange: 11,
+  unimplemented: 12,
+  internal: 13,
+  unavailable: 14,
+  unauthenticated: 16,
+} as const;
+export type Status = (typeof Status)[keyof typeof Status];
+
+export interface ErrorRule {
+  /**
+   * `refused`: the request can't succeed as it is. `not-done`: nothing happened, and it can be sent again; but a write
+   * that was on its way has the outcome `unknown` with the same code.
+   */
+  readonly outcome: 'refused' | 'not-done';
+  readonly status: Status;
+  /** etcd's clients compare the text, so they get exactly this one. Null: etcd has no such error, and they get ours. */
+  readonly etcdText: string | null;
+}
+
+const rule =
+  <Outcome extends ErrorRule['outcome']>(outcome: Outcome) =>
+  (status: keyof typeof Status, text?: string) => ({
+    outcome,
+    status: Status[status],
+    etcdText: text === undefined ? null : `etcdserver: ${text}`,
+  });
+const refused = rule('refused');
+const notDone = rule('not-done');
+
+export const ERRORS = {
+  // The way to the node.
+  'no-leader': notDone('unavailable', 'request timed out'),
+  'not-leader': notDone('unavailable', 'request timed out'),
+  'no-follower': notDone('unavailable', 'request timed out'),
+  'leader-changed': notDone('unavailable', 'request timed out'),
+  'connection-lost': notDone('unavailable', 'request timed out'),
+  timeout: notDone('unavailable', 'request timed out'),
+  stopping: notDone('unavailable', 'server stopped'),
+  /** The client was closed. */
+  closed: notDone('unavailable', 'server stopped'),
+  cancelled: notDone('cancelled'),
+  /** The request was in flight at two nodes as they died. */
+  'nodes-failed': notDone('aborted'),
+  internal: notDone('internal'),
+  'wrong-cluster': refused('failedPrecondition'),
+
+  // Limits.
+  overloaded: notDone('resourceExhausted', 'too many requests'),
+  'too-many-sessions': notDone('resourceExhausted', 'too many requests'),
+  'disk-full': notDone('resourceExhausted', 'mvcc: database space exceeded'),
+  'no-space': refused('resourceExhausted', 'mvcc: database space exceeded'),
+  'too-many-leases': refused('resourceExhausted', 'too many requests'),
+  'too-large': refused('invalidArgument', 'request is too large'),
+  'too-many-operations': refused('invalidArgument', 'too many operations in txn request'),
+  /** The limit concerns the response to a read. */
+  'response-too-large': refused('resourceExhausted'),
+
+  // The form of the request.
+  malformed: refused('invalidArgument'),
+  invalid: refused('invalidArgument'),
+  /** This server does not have the method, or the kind of request. */
+  unimplemented: refused('unimplemented'),
+  'empty-key': refused('invalidArgument', 'key is not provided'),
+  'value-provided': refused('invalidArgument', 'value is provided'),
+  'lease-provided': refused('invalidArgument', 'lease is provided'),
+  'invalid-sort-option': refused('invalidArgument', 'invalid sort option'),
+  'duplicate-key': refused('invalidArgument', 'duplicate key given in txn request'),
+
+  // Sessions.
+  'session-expired': refused('failedPrecondition'),
+  'session-full': refused('resourceExhausted', 'too many requests'),
+  'already-answered': refused('failedPrecondition'),
+
+  // Keys and leases.
+  'key-not-found': refused('invalidArgument', 'key not found'),
+  'revision-compacted': refused('outOfRange', 'mvcc: required revision has been compacted'),
+  'revision-in-future': refused('outOfRange', 'mvcc: required revision is a future revision'),
+  'lease-not-found': refused('notFound', 'requested lease not found'),
+  'lease-exists': refused('failedPrecondition', 'lease already exists'),
+  'lease-ttl-too-large': refused('outOfRange', 'too large lease TTL'),
+
+  // Users and roles.
+  /** The request has no login. */
+  'not-authenticated': refused('invalidArgument', 'user name is empty'),
+  'login-expired': refused('unauthenticated', 'invalid auth token'),
+  'login-failed': refused('invalidArgument', 'authentication failed, invalid user ID or password'),
+  'permission-denied': refused('permissionDenied', 'permission denied'),
+  'auth-disabled': refused('failedPrecondition', 'authentication is not enabled'),
+  'no-root-user': refused('failedPrecondition', 'root user does not exist'),
+  'no-root-role': refused('failedPrecondition', 'root user does not have root role'),
+  'invalid-auth-change': refused('invalidArgument', 'invalid auth management'),
+  'user-is-empty': refused('invalidArgument', 'user name is empty'),
+  'role-is-empty': refused('invalidArgument', 'role name is empty'),
+  'user-exists': refused('failedPrecondition', 'user name already exists'),
+  'user-not-found': refused('failedPrecondition', 'user name not found'),
+  'role-exists': refused('failedPrecondition', 'role name already exists'),
+  'role-not-found': refused('failedPrecondition', 'role name not found'),
+  'role-not-granted': refused('failedPrecondition', 'role is not granted to the user'),
+  'permission-not-given': refused('invalidArgument', 'permission not given'),
+  'permission-not-granted': refused('failedPrecondition', 'permission is not granted to the role'),
+} as const satisfies Record<string, ErrorRule>;
+
+export type ErrorCode = keyof typeof ERRORS;
+
+/** The codes with the outcome `refused`. The replicated state has only these. */
+export type RefusalCode = {
+  [Code in ErrorCode]: (typeof ERRORS)[Code]['outcome'] extends 'refused' ? Code : never;
+}[ErrorCode];
+
+/** Undefined if this release does not know the code. */
+export function errorRule(code: string): ErrorRule | undefined {
+  return Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : undefined;
+}
+
+export const isRefusalCode = (code: string): code is RefusalCode =>
+  errorRule(code)?.outcome === 'refused';

@@ -1,0 +1,181 @@
+/** The table of methods: one row for each method in proto/etcd and in extensions.proto. */
+import { RPCS, type RangeRequest } from '../../proto/generated/messages.js';
+import type { Encodable, Rpc, StringsOf, ViewsOf } from '../protobuf/index.js';
+
+export type MethodName = keyof typeof RPCS;
+
+/** Decoded messages of a method. Bytes fields are byte strings. */
+export type RequestOf<Name extends MethodName> = StringsOf<(typeof RPCS)[Name]['request']>;
+export type ResponseOf<Name extends MethodName> = StringsOf<(typeof RPCS)[Name]['response']>;
+/** The same messages as `encode` takes them. */
+export type NewRequest<Name extends MethodName> = Encodable<
+  ViewsOf<(typeof RPCS)[Name]['request']>
+>;
+export type NewResponse<Name extends MethodName> = Encodable<
+  ViewsOf<(typeof RPCS)[Name]['response']>
+>;
+
+/**
+ * Where a request goes. The names are those of `RequestKind` (core/call/frames.ts).
+ * - `write`: to the leader, through the log. It is sent again under its number, and applied once.
+ * - `read`: to a follower, linearizably. `staleRead`: to any node. Both are sent again freely, as are the following.
+ * - `leaderRead`: to the leader, but not through the log.
+ * - `login`: to the leader, which checks the password.
+ * - `watch`: a stream from a follower, which continues at another one.
+ */
+export type Route = 'write' | 'read' | 'staleRead' | 'leaderRead' | 'login' | 'watch';
+
+interface Row<Request> {
+  /** `Request.method` in the envelope. A number is never used for another method. */
+  readonly number: number;
+  /** With Relevo's nodes. `proxy`: the proxy answers, with the help of other methods or of the nodes' status. */
+  readonly route: Route | 'proxy' | ((request: Request) => Route);
+  /**
+   * In front of etcd, if it differs. `sentOnce`: to the leader, but never again, because etcd would apply it twice. The methods of
+   * `relevo.v1` do not exist there.
+   */
+  readonly overEtcd?: Route | 'sentOnce';
+  /** Its paths in etcd's JSON gateway, below /v3/. */
+  readonly http?: readonly string[];
+}
+
+const ROWS = {
+  Range: { number: 1, route: routeOfRange, http: ['kv/range'] },
+  RangeStream: { number: 2, route: 'proxy' },
+  Put: { number: 3, route: 'write', http: ['kv/put'] },
+  DeleteRange: { number: 4, route: 'write', http: ['kv/deleterange'] },
+  Txn: { number: 5, route: routeOfTxn, http: ['kv/txn'] },
+  Compact: { number: 6, route: 'write', http: ['kv/compaction'] },
+  Watch: { number: 7, route: 'watch', http: ['watch'] },
+
+  LeaseGrant: { number: 10, route: 'write', http: ['lease/grant'] },
+  LeaseRevoke: { number: 11, route: 'write', http: ['lease/revoke', 'kv/lease/revoke'] },
+  LeaseKeepAlive: { number: 12, route: 'leaderRead', http: ['lease/keepalive'] },
+  LeaseTimeToLive: {
+    number: 13,
+    route: 'leaderRead',
+    http: ['lease/timetolive', 'kv/lease/timetolive'],
+  },
+  LeaseLeases: {
+    number: 14,
+    route: 'proxy',
+    overEtcd: 'leaderRead',
+    http: ['lease/leases', 'kv/lease/leases'],
+  },
+
+  Authenticate: { number: 20, route: 'login', overEtcd: 'leaderRead', http: ['auth/authenticate'] },
+  AuthEnable: authChange(21, 'auth/enable'),
+  AuthDisable: authChange(22, 'auth/disable'),
+  AuthStatus: authRead(23, 'auth/status'),
+  UserAdd: authChange(24, 'auth/user/add'),
+  UserGet: authRead(25, 'auth/user/get'),
+  UserList: authRead(26, 'auth/user/list'),
+  UserDelete: authChange(27, 'auth/user/delete'),
+  UserChangePassword: authChange(28, 'auth/user/changepw'),
+  UserGrantRole: authChange(29, 'auth/user/grant'),
+  UserRevokeRole: authChange(30, 'auth/user/revoke'),
+  RoleAdd: authChange(31, 'auth/role/add'),
+  RoleGet: authRead(32, 'auth/role/get'),
+  RoleList: authRead(33, 'auth/role/list'),
+  RoleDelete: authChange(34, 'auth/role/delete'),
+  RoleGrantPermission: authChange(35, 'auth/role/grant'),
+  RoleRevokePermission: authChange(36, 'auth/role/revoke'),
+
+  MemberAdd: clusterChange(40, 'cluster/member/add'),
+  MemberRemove: clusterChange(41, 'cluster/member/remove'),
+  MemberUpdate: clusterChange(42, 'cluster/member/update'),
+  MemberList: clusterRead(43, 'cluster/member/list'),
+  MemberPromote: clusterChange(44, 'cluster/member/promote'),
+  Alarm: clusterChange(45, 'maintenance/alarm'),
+  Status: clusterRead(46, 'maintenance/status'),
+  Hash: clusterRead(47, 'maintenance/hash'),
+  HashKV: clusterRead(48, 'maintenance/hashkv'),
+  MoveLeader: clusterChange(49, 'maintenance/transfer-leadership'),
+  Downgrade: clusterChange(50, 'maintenance/downgrade'),
+  Defragment: { number: 51, route: 'proxy', http: ['maintenance/defragment'] },
+  Snapshot: { number: 52, route: 'proxy' },
+
+  Lock: { number: 60, route: 'proxy', http: ['lock/lock'] },
+  Unlock: { number: 61, route: 'proxy', http: ['lock/unlock'] },
+  Campaign: { number: 62, route: 'proxy', http: ['election/campaign'] },
+  Proclaim: { number: 63, route: 'proxy', http: ['election/proclaim'] },
+  Leader: { number: 64, route: 'proxy', http: ['election/leader'] },
+  Observe: { number: 65, route: 'proxy', http: ['election/observe'] },
+  Resign: { number: 66, route: 'proxy', http: ['election/resign'] },
+
+  OpenSession: { number: 70, route: 'proxy' },
+  ListLeases: { number: 71, route: 'leaderRead' },
+  DescribeAuth: { number: 72, route: 'read' },
+  CheckRights: { number: 73, route: 'read' },
+} as const satisfies { readonly [Name in MethodName]: Row<RequestOf<Name>> };
+
+function authChange(number: number, path: string) {
+  return { number, route: 'write', overEtcd: 'sentOnce', http: [path] } as const;
+}
+
+function authRead(number: number, path: string) {
+  return { number, route: 'read', overEtcd: 'leaderRead', http: [path] } as const;
+}
+
+function clusterChange(number: number, path: string) {
+  return { number, route: 'proxy', overEtcd: 'sentOnce', http: [path] } as const;
+}
+
+function clusterRead(number: number, path: string) {
+  return { number, route: 'proxy', overEtcd: 'leaderRead', http: [path] } as const;
+}
+
+function routeOfRange({ serializable }: Partial<Pick<RangeRequest, 'serializable'>>): Route {
+  return serializable === true ? 'staleRead' : 'read';
+}
+
+/** What the route of a transaction depends on. */
+interface Branches {
+  readonly success?: readonly Step[] | undefined;
+  readonly failure?: readonly Step[] | undefined;
+}
+
+interface Step {
+  readonly requestRange?: { readonly serializable?: boolean | undefined } | undefined;
+  readonly requestTxn?: Branches | undefined;
+}
+
+/** A transaction with nothing but ranges is a read. It may be stale if it has ranges, and all of them allow that. */
+function routeOfTxn(txn: Branches): Route {
+  let route: Route | null = null;
+  const pending = [txn];
+  for (const { success = [], failure = [] } of pending) {
+    for (const { requestRange, requestTxn } of [...success, ...failure]) {
+      if (requestTxn !== undefined) pending.push(requestTxn);
+      else if (requestRange === undefined) return 'write';
+      else if (route !== 'read')
+        route = routeOfRange({ serializable: requestRange.serializable === true });
+    }
+  }
+  return route ?? 'read';
+}
+
+/** The methods that a proxy answers in front of Relevo's nodes, and those that the nodes answer. */
+export type ProxyMethodName = {
+  [Name in MethodName]: (typeof ROWS)[Name]['route'] extends 'proxy' ? Name : never;
+}[MethodName];
+export type NodeMethodName = Exclude<MethodName, ProxyMethodName>;
+
+/** A method of any name. `METHODS` has the exact types. */
+export interface Method extends Rpc, Row<never> {
+  readonly name: MethodName;
+}
+
+export const METHODS = Object.fromEntries(
+  Object.entries(ROWS).map(([name, row]) => [name, { name, ...RPCS[name as MethodName], ...row }]),
+) as {
+  readonly [Name in MethodName]: { readonly name: Name } & (typeof RPCS)[Name] &
+    (typeof ROWS)[Name];
+};
+
+export const ALL_METHODS: readonly Method[] = Object.values(METHODS);
+
+const BY_NUMBER = new Map(ALL_METHODS.map((method) => [method.number, method]));
+
+/** Undefined if this release has no method with this number. */
+export const methodWithNumber = (number: number): Method | undefined => BY_NUMBER.get(number);

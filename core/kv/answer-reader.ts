@@ -1,0 +1,58 @@
+import { bytesOfPair, type Keyspace, type RangeQuery } from './keyspace.js';
+import type { KeyRange, Pair, Range, RangeResult } from './types.js';
+import type { Steps } from './work.js';
+
+/** Limit for all data that one operation reads, in bytes, because no message is larger. Data above it is left out. */
+const READ_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Reads the data for one answer, up to its maximum size. */
+export class AnswerReader {
+  readonly #keyspace: Keyspace;
+  #bytesLeft: number;
+
+  constructor(keyspace: Keyspace, bytesMax = READ_BYTES_MAX) {
+    this.#keyspace = keyspace;
+    this.#bytesLeft = bytesMax;
+  }
+
+  /** True if the data was larger than the limit, and part of it was left out. */
+  get isOver(): boolean {
+    return this.#bytesLeft < 0;
+  }
+
+  *range(range: Range, at: RangeQuery['at'], revision: number): Steps<RangeResult> {
+    const { limit, countOnly, keysOnly } = range;
+    if (countOnly && at === 0) return rangeResult(range, [], this.#keyspace.count(range), revision);
+    const bytesMax = countOnly ? 0 : Math.max(0, this.#bytesLeft);
+    const found = yield* this.#keyspace.pairs(range, { at, limit, bytesMax, keysOnly });
+    if (!countOnly) this.#bytesLeft -= found.bytes;
+    return rangeResult(range, found.pairs, found.count, revision);
+  }
+
+  /** The previous pairs that a deletion of this range returns. */
+  *previous(range: KeyRange, at: RangeQuery['at']): Steps<readonly Pair[]> {
+    const bytesMax = Math.max(0, this.#bytesLeft);
+    const wanted = { at, limit: 0, bytesMax, keysOnly: false };
+    const { pairs, bytes } = yield* this.#keyspace.pairs(range, wanted);
+    this.#bytesLeft -= bytes;
+    return pairs;
+  }
+
+  one(pair: Pair | undefined): Pair | null {
+    if (pair === undefined) return null;
+    this.#bytesLeft -= bytesOfPair(pair);
+    return this.isOver ? null : pair;
+  }
+}
+
+/** `pairs` must not have more elements than the limit. */
+export function rangeResult(
+  range: Range,
+  pairs: readonly Pair[],
+  count: number,
+  revision: number,
+): RangeResult {
+  if (range.countOnly) return { kind: 'range', revision, pairs: [], more: false, count };
+  const shown = range.keysOnly ? pairs.map((pair) => ({ ...pair, value: '' })) : pairs;
+  return { kind: 'range', revision, pairs: shown, more: count > pairs.length, count };
+}

@@ -1,0 +1,217 @@
+/**
+ * Decodes messages of Protocol Buffers. Source: the encoding guide of Protocol Buffers. Where decoders differ, this one
+ * reads what etcd's reads: the last value of a field counts, repeated parts of a nested message are merged, and the last
+ * field of a oneof replaces the others.
+ */
+import { copies } from './byte-string.js';
+import { int64Of, type Field, type Int64, type MessageType } from './schema.js';
+
+/** The bytes are not a valid message. The error text never contains the data itself. */
+export class MalformedMessage extends Error {
+  override readonly name = 'MalformedMessage';
+}
+
+/** etcd allows 128 transactions within each other, and each takes two levels. */
+export const DEPTH_MAX = 400;
+
+/**
+ * Bytes fields become byte strings, which are copies. Throws only `MalformedMessage`. `partsMax` limits the nested messages
+ * and the elements of lists together: two bytes can become an object of several hundred.
+ */
+export function decode<Strings>(
+  type: MessageType<Strings>,
+  bytes: Uint8Array,
+  partsMax = Infinity,
+): Strings {
+  const message = type.create('');
+  new Reader(bytes, false, partsMax).readInto(message as Properties, type, bytes.length, 0);
+  return message as Strings;
+}
+
+/** The same, but bytes fields become views of `bytes`. */
+export function decodeViews<Views>(
+  type: MessageType<unknown, Views>,
+  bytes: Uint8Array,
+  partsMax = Infinity,
+): Views {
+  const message = type.create(NO_BYTES);
+  new Reader(bytes, true, partsMax).readInto(message as Properties, type, bytes.length, 0);
+  return message as Views;
+}
+
+/** One field of an encoded message, as views of it. */
+export interface EncodedField {
+  readonly number: number;
+  /** With its tag. Fields in a row are a message. */
+  readonly whole: Uint8Array;
+  /** Without tag and length. For a nested message, this is that message. */
+  readonly content: Uint8Array;
+}
+
+/** Splits a message into its fields, and decodes none. Throws only `MalformedMessage`. */
+export function fieldsOf(bytes: Uint8Array): EncodedField[] {
+  const reader = new Reader(bytes, true, Infinity);
+  const fields: EncodedField[] = [];
+  while (reader.at < bytes.length) {
+    const start = reader.at;
+    const tag = reader.tag();
+    const content = reader.skip(tag & 7, bytes.length);
+    fields.push({
+      number: tag >>> 3,
+      whole: bytes.subarray(start, reader.at),
+      content: bytes.subarray(content, reader.at),
+    });
+  }
+  return fields;
+}
+
+type Properties = Record<string, unknown>;
+
+const NO_BYTES = new Uint8Array(0);
+const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
+
+/** Wire types. */
+const VARINT = 0;
+const FIXED_64 = 1;
+const DELIMITED = 2;
+const FIXED_32 = 5;
+
+class Reader {
+  at = 0;
+  readonly #bytes: Uint8Array;
+  readonly #makesViews: boolean;
+  #partsLeft: number;
+
+  constructor(bytes: Uint8Array, makesViews: boolean, partsMax: number) {
+    this.#bytes = bytes;
+    this.#makesViews = makesViews;
+    this.#partsLeft = partsMax;
+  }
+
+  readInto(message: Properties, type: MessageType, end: number, depth: number): void {
+    if (depth > DEPTH_MAX) throw new MalformedMessage(`it has more than ${DEPTH_MAX} levels`);
+    while (this.at < end) {
+      const tag = this.tag();
+      const field = type.byNumber[tag >>> 3];
+      if (field === undefined) {
+        this.skip(tag & 7, end);
+        continue;
+      }
+      if (field.oneof !== '') clearOneof(message, type, field.oneof);
+      if (field.isRepeated) {
+        this.#append(message[field.name] as unknown[], field, tag & 7, end, depth);
+      } else {
+        const earlier = field.type === null ? undefined : message[field.name];
+        message[field.name] = this.#value(field, tag & 7, end, depth, earlier);
+      }
+    }
+    if (this.at > end) throw new MalformedMessage('it ends within a number');
+  }
+
+  tag(): number {
+    const tag = this.#varint();
+    if (typeof tag === 'number' && tag >= 8 && tag < 2 ** 32) return tag;
+    throw new MalformedMessage('a field in it has an invalid number');
+  }
+
+  /** Moves to the end of a field. Returns where its content began. */
+  skip(wireType: number, end: number): number {
+    const start = this.at;
+    if (wireType === DELIMITED) {
+      const fieldEnd = this.#fieldEnd(end);
+      const content = this.at;
+      this.at = fieldEnd;
+      return content;
+    }
+    if (wireType === VARINT) this.#varint();
+    else if (wireType === FIXED_64) this.at += 8;
+    else if (wireType === FIXED_32) this.at += 4;
+    else throw new MalformedMessage(`a field in it has wire type ${wireType}`);
+    if (this.at > end) throw new MalformedMessage('it ends within a field');
+    return start;
+  }
+
+  /** A list of numbers may be packed into one field. */
+  #append(list: unknown[], field: Field, wireType: number, end: number, depth: number): void {
+    if (wireType === DELIMITED && isNumber(field)) {
+      const listEnd = this.#fieldEnd(end);
+      while (this.at < listEnd) this.#append(list, field, VARINT, listEnd, depth);
+      if (this.at > listEnd) throw new MalformedMessage('a list in it ends within a number');
+      return;
+    }
+    if (field.type === null) this.#countPart();
+    list.push(this.#value(field, wireType, end, depth, undefined));
+  }
+
+  #value(field: Field, wireType: number, end: number, depth: number, earlier: unknown): unknown {
+    const { kind } = field;
+    const isDelimited = kind === 'bytes' || kind === 'message' || kind === 'string';
+    if (wireType !== (isDelimited ? DELIMITED : VARINT)) {
+      throw new MalformedMessage(`its field ${field.protoName} has wire type ${wireType}`);
+    }
+    if (!isDelimited) return numberOf(kind, this.#varint());
+    const fieldEnd = this.#fieldEnd(end);
+    if (field.type !== null) {
+      this.#countPart();
+      const type = field.type();
+      const message = earlier ?? type.create(this.#makesViews ? NO_BYTES : '');
+      this.readInto(message as Properties, type, fieldEnd, depth + 1);
+      return message;
+    }
+    const start = this.at;
+    this.at = fieldEnd;
+    if (kind === 'bytes' && !this.#makesViews) return copies.read(this.#bytes, start, fieldEnd);
+    const view = this.#bytes.subarray(start, fieldEnd);
+    return kind === 'bytes' ? view : UTF8.decode(view);
+  }
+
+  #countPart(): void {
+    if (--this.#partsLeft < 0) throw new MalformedMessage('it has too many parts; split it');
+  }
+
+  /** Reads the length of a field. */
+  #fieldEnd(end: number): number {
+    const length = this.#varint();
+    if (typeof length === 'number' && this.at + length <= end) return this.at + length;
+    throw new MalformedMessage(`a field that begins at byte ${this.at} is longer than its message`);
+  }
+
+  /** Without a sign. Up to seven bytes it is a number. */
+  #varint(): number | bigint {
+    const bytes = this.#bytes;
+    let value = 0;
+    for (let scale = 1; scale < 2 ** 49; scale *= 0x80) {
+      const byte = bytes[this.at++];
+      if (byte === undefined) throw new MalformedMessage('it ends within a number');
+      value += (byte & 0x7f) * scale;
+      if (byte < 0x80) return value;
+    }
+    let long = BigInt(value);
+    for (let shift = 49n; shift < 70n; shift += 7n) {
+      const byte = bytes[this.at++];
+      if (byte === undefined) throw new MalformedMessage('it ends within a number');
+      long |= BigInt(byte & 0x7f) << shift;
+      if (byte < 0x80) return int64Of(BigInt.asUintN(64, long));
+    }
+    throw new MalformedMessage('a number in it does not end after ten bytes');
+  }
+}
+
+function clearOneof(message: Properties, type: MessageType, oneof: string): void {
+  for (const field of type.fields) if (field.oneof === oneof) message[field.name] = undefined;
+}
+
+const isNumber = ({ kind }: Field): boolean =>
+  kind !== 'bytes' && kind !== 'string' && kind !== 'message';
+
+function numberOf(kind: Field['kind'], value: Int64): Int64 | boolean {
+  if (kind === 'bool') return value !== 0;
+  if (kind === 'enum' || kind === 'uint32') {
+    const low = typeof value === 'number' ? value : Number(BigInt.asUintN(32, value));
+    return kind === 'enum' ? low | 0 : low >>> 0;
+  }
+  if (typeof value === 'number' || kind === 'unsignedId') return value;
+  const whole = int64Of(kind === 'uint64' ? value : BigInt.asIntN(64, value));
+  if (kind === 'id' || typeof whole === 'number') return whole;
+  return whole < 0 ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
+}

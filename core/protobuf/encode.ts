@@ -1,0 +1,123 @@
+/**
+ * Encodes messages of Protocol Buffers. It writes from the last byte to the first, so the length of a nested message is
+ * known when its turn comes, and nothing is measured or copied twice.
+ */
+import { copies } from './byte-string.js';
+import type { Encodable, Field, Int64, MessageType } from './schema.js';
+
+/**
+ * Fields are in the order of their numbers, and default values are left out. Small results share a buffer with others, so
+ * copy one that you keep for long. Throws a RangeError for a number that is not an integer of 64 bits.
+ */
+export function encode<Views>(
+  type: MessageType<unknown, Views>,
+  message: NoInfer<Encodable<Views>>,
+): Uint8Array {
+  writer.begin();
+  writer.message(type, message);
+  return writer.finish();
+}
+
+const SHARED_BYTES = 8 * 1024;
+/** A tag and a number, or a tag and a length. */
+const HEAD_BYTES_MAX = 15;
+const UTF8 = new TextEncoder();
+
+class Writer {
+  #bytes = new Uint8Array(0);
+  /** The message so far is from `#start` to `#end`. The bytes before it are free. */
+  #start = 0;
+  #end = 0;
+
+  /** Drops what an error has left. */
+  begin(): void {
+    this.#start = this.#end;
+  }
+
+  finish(): Uint8Array {
+    const message = this.#bytes.subarray(this.#start, this.#end);
+    this.#end = this.#start;
+    // Small messages would keep a large buffer in memory.
+    if (this.#bytes.length > SHARED_BYTES) {
+      this.#bytes = new Uint8Array(0);
+      this.#start = this.#end = 0;
+    }
+    return message;
+  }
+
+  message({ fields }: MessageType, message: object): void {
+    for (let at = fields.length - 1; at >= 0; at--) {
+      const field = fields[at] as Field;
+      const value = (message as Readonly<Record<string, unknown>>)[field.name];
+      if (value === undefined) continue;
+      if (field.isRepeated) {
+        const list = value as readonly unknown[];
+        for (let place = list.length - 1; place >= 0; place--) this.#field(field, list[place]);
+      } else if (field.oneof !== '' || field.type !== null) this.#field(field, value);
+      else if (value && (value as { length?: number }).length !== 0) this.#field(field, value);
+    }
+  }
+
+  #field(field: Field, value: unknown): void {
+    if (typeof value !== 'object' && typeof value !== 'string') {
+      if (this.#start < HEAD_BYTES_MAX) this.#grow(HEAD_BYTES_MAX);
+      this.#varint(typeof value === 'boolean' ? Number(value) : (value as Int64));
+      this.#varint(field.number * 8);
+      return;
+    }
+    const before = this.#end - this.#start;
+    if (typeof value === 'string' || ArrayBuffer.isView(value)) {
+      const data = value as string | Uint8Array;
+      this.#data(field.kind === 'string' ? UTF8.encode(data as string) : data);
+    } else if (field.type !== null && value !== null) this.message(field.type(), value);
+    else throw new TypeError(`${field.protoName} is not of the type ${field.kind}`);
+    if (this.#start < HEAD_BYTES_MAX) this.#grow(HEAD_BYTES_MAX);
+    this.#varint(this.#end - this.#start - before);
+    this.#varint(field.number * 8 + 2);
+  }
+
+  #data(data: string | Uint8Array): void {
+    if (this.#start < data.length) this.#grow(data.length);
+    this.#start -= data.length;
+    if (typeof data === 'string') copies.write(this.#bytes, this.#start, data);
+    else this.#bytes.set(data, this.#start);
+  }
+
+  #varint(value: Int64): void {
+    if (typeof value !== 'number' || value < 0 || !Number.isSafeInteger(value)) {
+      this.#longVarint(BigInt(value));
+      return;
+    }
+    let size = 1;
+    for (let limit = 0x80; value >= limit; limit *= 0x80) size++;
+    let at = (this.#start -= size);
+    let rest = value;
+    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) this.#bytes[at++] = (rest & 0x7f) | 0x80;
+    this.#bytes[at] = rest;
+  }
+
+  #longVarint(value: bigint): void {
+    if (value < -(2n ** 63n) || value >= 2n ** 64n) {
+      throw new RangeError(`${value} can't be sent: it has more than 64 bits`);
+    }
+    const bytes: number[] = [];
+    let rest = BigInt.asUintN(64, value);
+    for (; rest >= 0x80n; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80);
+    bytes.push(Number(rest));
+    this.#start -= bytes.length;
+    this.#bytes.set(bytes, this.#start);
+  }
+
+  /** Moves the message to the end of a new buffer, with room for `needed` bytes before it. */
+  #grow(needed: number): void {
+    const length = this.#end - this.#start;
+    // The heads of the fields around a large value usually fit too, so it is not moved again.
+    const bytes = new Uint8Array(Math.max(SHARED_BYTES, 3 * length + needed + 1024));
+    bytes.set(this.#bytes.subarray(this.#start, this.#end), bytes.length - length);
+    this.#bytes = bytes;
+    this.#end = bytes.length;
+    this.#start = bytes.length - length;
+  }
+}
+
+const writer = new Writer();

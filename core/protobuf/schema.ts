@@ -1,0 +1,99 @@
+/**
+ * Describes messages of Protocol Buffers. `npm run generate` writes such a description for each message of the API
+ * (proto/generated/messages.ts).
+ */
+
+/** An id of 64 bits: a number if that is exact, otherwise a bigint. So `===` and the keys of a Map work. */
+export type Int64 = number | bigint;
+
+/**
+ * `id` and `unsignedId` are fields with `[jstype = JS_STRING]`, and keep all 64 bits. The other numbers of 64 bits only
+ * count, compare or limit. They are clamped to ±(2^53 - 1).
+ */
+export type ScalarKind =
+  'bytes' | 'string' | 'bool' | 'enum' | 'uint32' | 'int64' | 'uint64' | 'id' | 'unsignedId';
+
+export interface Field {
+  readonly number: number;
+  /** The property of a decoded message, such as `prevKv`. */
+  readonly name: string;
+  /** As in the .proto file, such as `prev_kv`. */
+  readonly protoName: string;
+  readonly kind: ScalarKind | 'message';
+  readonly isRepeated: boolean;
+  /** The name of its oneof; empty: it is in none. Of the fields of a oneof, at most one is defined. */
+  readonly oneof: string;
+  /** For the kind `message`. A function, because a message may contain itself. */
+  readonly type: (() => MessageType) | null;
+  /** For the kind `enum`: the numbers by name. */
+  readonly values: Readonly<Record<string, number>> | null;
+}
+
+/** `Strings`: the message with its bytes fields as byte strings. `Views`: the same with Uint8Arrays. */
+export interface MessageType<Strings = unknown, Views = unknown> {
+  /** Such as `etcdserverpb.PutRequest`. */
+  readonly name: string;
+  /** Ascending by number. */
+  readonly fields: readonly Field[];
+  readonly byNumber: readonly (Field | undefined)[];
+  /** Returns a message with default values. `noBytes`: the default of a bytes field. */
+  readonly create: (noBytes: string | Uint8Array) => object;
+  /** Never present. It only carries the types. */
+  readonly forms?: { readonly strings: Strings; readonly views: Views };
+}
+
+export type StringsOf<Type extends MessageType> = NonNullable<Type['forms']>['strings'];
+export type ViewsOf<Type extends MessageType> = NonNullable<Type['forms']>['views'];
+
+/**
+ * What `encode` takes. Every field may be missing. Bytes may be a byte string. A message within the message may be
+ * encoded already.
+ */
+export type Encodable<Views> = {
+  readonly [Name in keyof Views]?: EncodableValue<NonNullable<Views[Name]>> | undefined;
+};
+
+type EncodableValue<Value> = Value extends Uint8Array
+  ? Uint8Array | string
+  : Value extends readonly (infer Element)[]
+    ? readonly EncodableValue<Element>[]
+    : Value extends object
+      ? Encodable<Value> | Uint8Array
+      : Value;
+
+/** A method of a gRPC service. */
+export interface Rpc<
+  Request extends MessageType = MessageType,
+  Response extends MessageType = MessageType,
+> {
+  /** Such as `/etcdserverpb.KV/Put`. */
+  readonly path: string;
+  readonly request: Request;
+  readonly response: Response;
+  readonly requestStream: boolean;
+  readonly responseStream: boolean;
+}
+
+type FieldOptions = Partial<Pick<Field, 'isRepeated' | 'oneof' | 'type' | 'values'>>;
+
+/** For the generated code. */
+export function messageType<Strings, Views>(
+  name: string,
+  create: MessageType['create'],
+  rows: readonly (readonly [number, string, Field['kind'], FieldOptions?])[],
+): MessageType<Strings, Views> {
+  const fields = rows.map(([number, protoName, kind, options = {}]): Field => {
+    const { isRepeated = false, oneof = '', type = null, values = null } = options;
+    const property = protoName.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+    return { number, name: property, protoName, kind, isRepeated, oneof, type, values };
+  });
+  const byNumber: Field[] = [];
+  for (const field of fields) byNumber[field.number] = field;
+  return { name, fields, byNumber, create };
+}
+
+/** The form of `Int64` for this value. */
+export function int64Of(value: bigint): Int64 {
+  const number = Number(value);
+  return Number.isSafeInteger(number) ? number : value;
+}

@@ -115,7 +115,7 @@ describe('the epoch of a restored cluster', () => {
     const granted = apply(store, { ...write, operation: { kind: 'grant', lease: 0, ttl: 9 } });
     new Driver(store).do(put('a', 'v'));
     if (opened.kind !== 'session-opened' || granted.kind !== 'grant') throw new Error('refused');
-    return [opened.session, granted.lease, store.revision];
+    return [opened.session, Number(granted.lease), store.revision];
   }
 
   test('makes all ids and revisions higher than those of earlier lives, also of the same backup', () => {

@@ -13,12 +13,12 @@ import {
   type StateHead,
   type StateLine,
 } from './state-lines.js';
-import type { ByteString } from './types.js';
+import type { ByteString, LeaseId } from './types.js';
 
 /** What a backup has besides the keys. */
 export interface BackupTables {
   /** Seconds to live by id. */
-  readonly leases: ReadonlyMap<number, number>;
+  readonly leases: ReadonlyMap<LeaseId, number>;
   /** Users and roles. Their logins are left out. */
   readonly auth: Auth;
 }
@@ -52,7 +52,7 @@ const GRANTED = 1;
 /** The lines after those of the keys. */
 export function tableLines({ leases, auth }: BackupTables): string[] {
   const lines = [...leases]
-    .sort(([a], [b]) => a - b)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([lease, ttl]) => leaseLine({ lease, ttl, granted: GRANTED, session: 0 }));
   return [...lines, ...authLines(auth.withoutLogins())];
 }
@@ -78,10 +78,10 @@ export class BackupCheck {
   #fault: string | null = null;
   #head: StateHead | null = null;
   #keys = 0;
-  readonly #leases = new Map<number, number>();
+  readonly #leases = new Map<LeaseId, number>();
   readonly #auth = new AuthReader();
   /** How many keys each lease has. */
-  readonly #keysOf = new Map<number, number>();
+  readonly #keysOf = new Map<LeaseId, number>();
   #lastKey: ByteString = '';
   #isPastKeys = false;
 

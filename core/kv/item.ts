@@ -1,6 +1,6 @@
 /** One key with its versions. Each older version is a `Pair`. A deletion is a `Pair` with version 0. */
 import { firstPlace } from './search.js';
-import type { ByteString, Pair } from './types.js';
+import type { ByteString, LeaseId, Pair } from './types.js';
 
 /** A deletion. Only its key and its revision have a meaning. */
 function tombstone(key: ByteString, revision: number): Pair {
@@ -30,7 +30,7 @@ export class Item {
   #createRevision: number;
   #modRevision: number;
   #version: number;
-  #lease: number;
+  #lease: LeaseId;
   /**
    * The revision at which the key was deleted after its newest pair; 0 if it exists. A number is enough and costs little
    * time: one deletion may remove a million keys.
@@ -65,7 +65,7 @@ export class Item {
   }
 
   /** Sets the value at `revision`. Returns the pair before, or undefined if the key did not exist. */
-  put(value: ByteString, lease: number, revision: number): Pair | undefined {
+  put(value: ByteString, lease: LeaseId, revision: number): Pair | undefined {
     const before = this.#makeOld();
     if (before === undefined) this.#createRevision = revision;
     this.#version = (before?.version ?? 0) + 1;

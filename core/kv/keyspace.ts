@@ -8,7 +8,7 @@ import { Item } from './item.js';
 import { ItemWalk } from './item-walk.js';
 import { KeyIndex } from './key-index.js';
 import { changesAfter } from './restored-changes.js';
-import type { ByteString, ChangesRead, KeyRange, Pair, HistoryPosition } from './types.js';
+import type { ByteString, ChangesRead, KeyRange, LeaseId, Pair, HistoryPosition } from './types.js';
 import { KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from './work.js';
 import { ShardedMap } from './sharded-map.js';
 
@@ -122,7 +122,7 @@ export class Keyspace {
   }
 
   /** Sets a key as part of `revision`, which becomes visible when `changed` is called. Returns the previous pair. */
-  put(key: ByteString, value: ByteString, lease: number, revision: number): Pair | undefined {
+  put(key: ByteString, value: ByteString, lease: LeaseId, revision: number): Pair | undefined {
     this.counter.total += 1 + unitsOf(value.length);
     const item = this.#find(key);
     const previous = item?.put(value, lease, revision);
@@ -324,7 +324,7 @@ function versionIn(item: Item, at: RangeQuery['at']): Pair | undefined {
   return item.asOf(typeof at === 'number' ? at : at(item.key));
 }
 
-function newItem(key: ByteString, value: ByteString, lease: number, revision: number): Item {
+function newItem(key: ByteString, value: ByteString, lease: LeaseId, revision: number): Item {
   return new Item({
     key,
     value,

@@ -5,7 +5,7 @@
 import { KeyIndex } from './key-index.js';
 import { endOf } from './keyspace.js';
 import { firstPlace } from './search.js';
-import type { ByteString, KeyRange, LeaseView } from './types.js';
+import type { ByteString, KeyRange, LeaseId, LeaseView } from './types.js';
 
 export const LEASES_MAX = 200_000;
 /** Maximum number of leases that one holder has granted, so that no client can use them all. */
@@ -39,22 +39,22 @@ const keyOf = ({ session, user }: Holder): string | number => user ?? session;
 const NO_KEYS: ReadonlySet<ByteString> = new Set();
 
 export class LeaseTable {
-  readonly #leases = new Map<number, Lease>();
+  readonly #leases = new Map<LeaseId, Lease>();
   /** By `granted`, then by id, with some ended leases. Views read this array, so it is only appended to or replaced. */
   #ordered: Lease[] = [];
   #ended = 0;
   /** The number of leases that each holder has granted. */
   readonly #ofHolder = new Map<string | number, number>();
   /** The attached keys of each lease. */
-  readonly #keys = new Map<number, Set<ByteString>>();
+  readonly #keys = new Map<LeaseId, Set<ByteString>>();
   /** The lease of each attached key. So the deletion of a range only visits keys with a lease. */
-  readonly #attached = new KeyIndex<number>();
+  readonly #attached = new KeyIndex<LeaseId>();
 
   get size(): number {
     return this.#leases.size;
   }
 
-  get(lease: number): Lease | undefined {
+  get(lease: LeaseId): Lease | undefined {
     return this.#leases.get(lease);
   }
 
@@ -63,7 +63,7 @@ export class LeaseTable {
     return this.#ofHolder.get(keyOf(holder)) ?? 0;
   }
 
-  keysOf(lease: number): ReadonlySet<ByteString> {
+  keysOf(lease: LeaseId): ReadonlySet<ByteString> {
     return this.#keys.get(lease) ?? NO_KEYS;
   }
 
@@ -88,7 +88,7 @@ export class LeaseTable {
   }
 
   /** Removes a lease. Its keys must be detached. */
-  end(id: number): void {
+  end(id: LeaseId): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     this.#leases.delete(id);
@@ -101,7 +101,7 @@ export class LeaseTable {
   }
 
   /** A put has changed the lease of the key; 0: none. */
-  move(key: ByteString, from: number, to: number): void {
+  move(key: ByteString, from: LeaseId, to: LeaseId): void {
     if (from === to) return;
     if (from !== 0) this.#detach(key, from);
     if (to === 0) this.#attached.delete(key);
@@ -115,14 +115,14 @@ export class LeaseTable {
   /** Detaches up to `max` keys of the range, because they are being deleted. Returns how many. */
   detachSome(range: KeyRange, max: number): number {
     if (this.#attached.size === 0) return 0;
-    const found: [key: ByteString, lease: number][] = [];
+    const found: [key: ByteString, lease: LeaseId][] = [];
     const walk = this.#attached.walk(range.key, endOf(range));
     for (
       let { key, value } = walk;
       key !== undefined && found.length < max;
       { key, value } = walk
     ) {
-      found.push([key, value as number]);
+      found.push([key, value as LeaseId]);
       walk.advance();
     }
     for (const [key, lease] of found) {
@@ -137,7 +137,7 @@ export class LeaseTable {
     return this.#leases.size * MEMORY_OF_LEASE + this.#attached.size * MEMORY_OF_ATTACHMENT;
   }
 
-  #detach(key: ByteString, lease: number): void {
+  #detach(key: ByteString, lease: LeaseId): void {
     const keys = this.#keys.get(lease);
     keys?.delete(key);
     if (keys?.size === 0) this.#keys.delete(lease);
@@ -157,7 +157,7 @@ export class LeaseTable {
   }
 
   /** The leases that have attached keys. In a restored state, some of them may not exist. */
-  withKeys(): Iterable<number> {
+  withKeys(): Iterable<LeaseId> {
     return this.#keys.keys();
   }
 

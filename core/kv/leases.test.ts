@@ -5,13 +5,13 @@ import { LEASES_MAX, LEASES_OF_HOLDER_MAX } from './lease-table.js';
 import { keyLine } from './state-lines.js';
 import { productionRules } from './rules.js';
 import { Driver, EVERYTHING, put, range, remove, storeFrom, txn } from './testing/driver.js';
-import { KEEP_LEASE, type WriteOperation } from './types.js';
+import type { LeaseId, WriteOperation } from './types.js';
 
 function write(driver: Driver, operation: WriteOperation, session = 0, sequence = 0) {
   return driver.apply({ kind: 'write', session, sequence, lowestAwaited: 0, operation });
 }
 
-function grant(driver: Driver, lease = 0, ttl = 30): number {
+function grant(driver: Driver, lease: LeaseId = 0, ttl = 30): LeaseId {
   const granted = write(driver, { kind: 'grant', lease, ttl });
   if (granted.kind !== 'grant') throw new Error(`it is ${JSON.stringify(granted)}`);
   return granted.lease;
@@ -50,15 +50,15 @@ describe('leases', () => {
   test('a put names the lease of the key each time; without one, it detaches the key', () => {
     const driver = new Driver();
     const [one, other] = [grant(driver), grant(driver)];
-    const keysOf = (lease: number) => driver.store.keysOf(lease).keys;
+    const keysOf = (lease: LeaseId) => driver.store.keysOf(lease).keys;
     driver.do(put('a', '1', { lease: one }));
-    driver.do(put('a', '2', { lease: KEEP_LEASE }));
+    driver.do(put('a', '2', { ignoreLease: true }));
     expect([keysOf(one), keysOf(other)]).toEqual([['a'], []]);
     driver.do(put('a', '3', { lease: other }));
     expect([keysOf(one), keysOf(other)]).toEqual([[], ['a']]);
     driver.do(put('a', '4'));
     expect([keysOf(one), keysOf(other)]).toEqual([[], []]);
-    expect(driver.do(put('b', '1', { lease: KEEP_LEASE }))).toMatchObject({
+    expect(driver.do(put('b', '1', { ignoreLease: true }))).toMatchObject({
       code: 'key-not-found',
     });
     expect(driver.do(put('b', '1', { lease: 99 }))).toMatchObject({ code: 'lease-not-found' });
@@ -201,6 +201,26 @@ describe('leases in files', () => {
     expect(store.keysOf(2)).toEqual({ keys: ['a'], count: 1 });
   });
 
+  test('ids of 64 bits stay exact in a snapshot and in a backup, which orders them', () => {
+    const ids = [2n ** 63n - 1n, -1, 2n ** 63n - 2n, 2 ** 53 - 1, -(2n ** 63n)];
+    const driver = new Driver();
+    for (const lease of ids) driver.do(put(`k${lease}`, '', { lease: grant(driver, lease) }));
+    const lines = driver.lines();
+    expect(lines).toContain('{"lease":"9223372036854775807","ttl":30,"granted":1}');
+    expect(lines).toContain('{"lease":-1,"ttl":30,"granted":3}');
+    const check = new BackupCheck();
+    for (const line of lines) check.add(line);
+    const head = check.restored();
+    const kept = lines.map((line) => restoredLine(line, head)).filter((line) => line !== null);
+    const fromBackup = storeFrom([head.line, ...kept, ...tableLines(head)], 1);
+    for (const store of [storeFrom(lines, driver.store.appliedIndex), fromBackup]) {
+      for (const lease of ids) expect(store.keysOf(lease).keys).toEqual([`k${lease}`]);
+    }
+    const ordered = [ids[4], ids[1], ids[3], ids[2], ids[0]];
+    expect(fromBackup.leases().map(({ lease }) => lease)).toEqual(ordered);
+    expect(fromBackup.leases({ granted: 1, lease: 2n ** 63n - 2n })).toHaveLength(1);
+  });
+
   test('a snapshot that was begun before the end of a lease contains it', () => {
     const driver = someLeases();
     const lines = driver.lines();
@@ -215,6 +235,9 @@ describe('leases in files', () => {
   test.each([
     ['{"lease":7,"ttl":60,"granted":3}', /out of order/],
     ['{"lease":7,"ttl":60,"granted":4}', /second line of a lease/],
+    ['{"lease":9007199254740993,"ttl":1,"granted":4}', /no integer of 64 bits/],
+    ['{"lease":"9223372036854775808","ttl":1,"granted":4}', /no integer of 64 bits/],
+    ['{"lease":"8","ttl":1,"granted":4}', /no integer of 64 bits/],
     ['{"lease":8,"ttl":0,"granted":4}', /"ttl" 0/],
     ['{"lease":8,"ttl":1,"granted":4}', /tells of 2 leases, not 3/],
   ])('a line that does not fit is refused: %s', (line, why) => {

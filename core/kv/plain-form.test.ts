@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { int64Of } from '../protobuf/index.js';
 import { CommandMalformed, decodeAnyCommand, decodeCommand } from './command-decoding.js';
 import { encodeCommand } from './command-encoding.js';
 import { Malformed } from './json-members.js';
@@ -21,6 +22,7 @@ const bytes = fc.oneof(
   fc.string({ unit: fc.constantFrom('k', '7'), minLength: 13, maxLength: 40 }),
 );
 const count = fc.oneof(fc.nat(3), fc.nat(), fc.constant(Number.MAX_SAFE_INTEGER));
+const lease = fc.oneof(count, fc.integer(), fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n).map(int64Of));
 
 /** A text as it is, or with one place changed: cut, doubled, or another character put there. */
 function spoilt(text: fc.Arbitrary<string>): fc.Arbitrary<string> {
@@ -36,7 +38,7 @@ function spoilt(text: fc.Arbitrary<string>): fc.Arbitrary<string> {
 describe('the plain form', () => {
   test('a command is read as by the reader of every form, and refused for the same reason', () => {
     const command = fc
-      .record({ key: bytes, value: bytes, lease: count, flag: fc.boolean(), session: count })
+      .record({ key: bytes, value: bytes, lease, flag: fc.boolean(), session: count })
       .chain((put) => fc.record({ put: fc.constant(put), sequence: count, low: count }))
       .map(({ put: { key, value, lease, flag, session }, sequence, low: lowestAwaited }) =>
         encodeCommand({
@@ -62,7 +64,7 @@ describe('the plain form', () => {
       createRevision: count,
       modRevision: count,
       version: count,
-      lease: count,
+      lease,
     });
     fc.assert(
       fc.property(spoilt(fc.oneof(pair.map(keyLine), pair.map(oldLine))), (text) => {

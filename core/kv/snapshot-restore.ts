@@ -10,7 +10,7 @@ import type { Members } from './members.js';
 import { KeyIndex } from './key-index.js';
 import { SessionTable } from './session-table.js';
 import { parseStateLine, type StateHead } from './state-lines.js';
-import type { ByteString, Pair } from './types.js';
+import type { ByteString, LeaseView, Pair } from './types.js';
 import { unitsOf, WorkCounter, type Steps } from './work.js';
 
 /** The lines are not a valid state. The message contains the number of the line, counted from 1, and the problem. */
@@ -46,7 +46,7 @@ class RestoreProgress {
   lastKey: ByteString = '';
   lastOld: Pair | null = null;
   lastSession = 0;
-  lastLease = { granted: 0, lease: 0 };
+  lastLease: Pick<LeaseView, 'granted' | 'lease'> = { granted: 0, lease: 0 };
   lastMember = 0;
   /** The size of the current keys and values. */
   bytes = 0;

@@ -9,10 +9,12 @@ import { bytesMember, memberTexts } from './command-encoding.js';
 import { isTombstone } from './item.js';
 import {
   asCount,
+  asInt64,
   asMembers,
   bytesOf,
   countMember,
   flagMember,
+  int64Text,
   listMember,
   Malformed,
   optionalCount,
@@ -80,7 +82,7 @@ export function oldLine(version: Pair): string {
 function pairText(pair: Pair): string {
   const { createRevision, modRevision, version, lease } = pair;
   const bytes = `${bytesMember('key', pair.key)},${bytesMember('value', pair.value)}`;
-  const leaseText = lease === 0 ? '' : `,"lease":${lease}`;
+  const leaseText = lease === 0 ? '' : `,"lease":${int64Text(lease)}`;
   return `${bytes},"create":${createRevision},"mod":${modRevision},"version":${version}${leaseText}`;
 }
 
@@ -108,7 +110,7 @@ function answerText([sequence, { sum, answer }]: readonly [number, StoredAnswer]
 export function leaseLine({ lease, ttl, granted, session, user }: LeaseState): string {
   const of = user === undefined ? '' : `,"user":${JSON.stringify(user)}`;
   const by = session === 0 ? '' : `,"session":${session}`;
-  return `{"lease":${lease},"ttl":${ttl},"granted":${granted}${by}${of}}`;
+  return `{"lease":${int64Text(lease)},"ttl":${ttl},"granted":${granted}${by}${of}}`;
 }
 
 export function memberLine(node: number, member: Member): string {
@@ -148,7 +150,7 @@ const PAIR = new RegExp(
     `(?:,"lease":${COUNT})?}$`,
 );
 
-/** A fast path for a pair with a plain key and value. Returns null for any other line. */
+/** A fast path for a pair with an ASCII key and value, and a lease id from 0 to 2^53 - 1. Returns null for any other line. */
 function fastPair(text: string): Pair | null {
   const found = PAIR.exec(text);
   if (found === null) return null;
@@ -191,7 +193,7 @@ function pairOf(members: JsonMembers): Pair {
     createRevision: countMember(members, 'create'),
     modRevision: countMember(members, 'mod'),
     version: countMember(members, 'version'),
-    lease: optionalCount(members, 'lease', 0),
+    lease: members['lease'] === undefined ? 0 : asInt64(members['lease'], 'lease'),
   };
   if (pair.version === 0) throw new Malformed('has "version" 0; versions begin at 1');
   return pair;
@@ -220,7 +222,7 @@ function sessionOf(members: JsonMembers): SessionState {
 
 function leaseOf(members: JsonMembers): LeaseState {
   const lease = {
-    lease: countMember(members, 'lease'),
+    lease: asInt64(members['lease'], 'lease'),
     ttl: countMember(members, 'ttl'),
     granted: countMember(members, 'granted'),
     session: optionalCount(members, 'session', 0),

@@ -23,6 +23,7 @@ import type {
   ByteString,
   ChangesRead,
   Command,
+  LeaseId,
   LeaseView,
   Operation,
   OperationResult,
@@ -416,7 +417,7 @@ export class Store {
     return this.#state.leases.size;
   }
 
-  leaseOf(lease: number): LeaseView | undefined {
+  leaseOf(lease: LeaseId): LeaseView | undefined {
     const found = this.#state.leases.get(lease);
     return found && leaseViewOf(found);
   }
@@ -429,7 +430,7 @@ export class Store {
   }
 
   /** Up to `max` keys that are attached to the lease, and how many there are. Not while an entry is in progress. */
-  keysOf(lease: number, max = Infinity): { keys: ByteString[]; count: number } {
+  keysOf(lease: LeaseId, max = Infinity): { keys: ByteString[]; count: number } {
     const attached = this.#state.leases.keysOf(lease);
     const keys: ByteString[] = [];
     for (const key of attached) {

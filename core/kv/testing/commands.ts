@@ -3,13 +3,14 @@
  * There are only a few keys and small numbers, so that the commands affect each other.
  */
 import { compaction } from '../command-encoding.js';
-import { KEEP_LEASE } from '../types.js';
 import type {
   ByteString,
   Command,
   Compare,
   KeyRange,
+  LeaseId,
   Operation,
+  Put,
   Range,
   Txn,
   WriteOperation,
@@ -47,18 +48,23 @@ export interface CommandContext {
   readonly compacted: number;
   readonly appliedIndex: number;
   readonly sessions: readonly number[];
-  readonly leases: readonly { readonly lease: number; readonly granted: number }[];
+  readonly leases: readonly { readonly lease: LeaseId; readonly granted: number }[];
   /** Larger than all sequence numbers that were used. */
   readonly sequence: number;
 }
 
 const KEYS = ['a', 'a\0', 'ab', 'b', 'b\xff', 'c', '\xc3\xa9', '\xff'] as const;
 const VALUES = ['1', '', '2', '"quoted"\n', '\xe2\x82\xac', '\xff\0\x80', 'x'.repeat(70)] as const;
+/** Ids that clients choose. The last two are equal if they are rounded to numbers. */
+const LEASES = [7, -7, 2 ** 53 - 1, -(2n ** 63n), 2n ** 63n - 2n, 2n ** 63n - 1n] as const;
 
 export function someCommand(choices: Choices, around: CommandContext): Command {
   const kind = choices.below(27);
   if (kind === 26) {
-    const { lease, granted } = choices.one({ lease: 7, granted: 3 }, ...around.leases);
+    const { lease, granted } = choices.one(
+      { lease: choices.one<LeaseId>(...LEASES), granted: 3 },
+      ...around.leases,
+    );
     return { kind: 'expire-lease', lease, granted: granted + (choices.below(4) === 3 ? 1 : 0) };
   }
   if (kind === 20) {
@@ -104,12 +110,14 @@ function writeOf(operation: WriteOperation, choices: Choices, around: CommandCon
 function someLeaseOperation(choices: Choices, around: CommandContext): WriteOperation {
   if (choices.below(3) === 0) return { kind: 'revoke', lease: someLease(choices, around) };
   // An id that the store would choose for one of the next entries may be taken already.
-  const lease = choices.one(0, 0, 7, someLease(choices, around), around.appliedIndex + 3);
+  const lease = choices.flag()
+    ? choices.one<LeaseId>(...LEASES)
+    : choices.one(0, 0, someLease(choices, around), around.appliedIndex + 3);
   return { kind: 'grant', lease, ttl: 1 + choices.below(3) };
 }
 
-function someLease(choices: Choices, { leases }: CommandContext): number {
-  return choices.one(7, ...leases.map(({ lease }) => lease));
+function someLease(choices: Choices, { leases }: CommandContext): LeaseId {
+  return choices.one<LeaseId>(choices.one<LeaseId>(...LEASES), ...leases.map(({ lease }) => lease));
 }
 
 function someSession(choices: Choices, around: CommandContext): number {
@@ -125,13 +133,7 @@ export function someOperation(choices: Choices, around: CommandContext, depth: n
     case 0:
     case 1:
     case 2:
-      return {
-        kind: 'put',
-        key: someKey(choices),
-        value: choices.below(12) === 11 ? null : choices.one(...VALUES),
-        lease: choices.below(5) === 4 ? choices.one(someLease(choices, around), KEEP_LEASE) : 0,
-        prevKv: choices.flag(),
-      };
+      return somePut(choices, around);
     case 3:
       return { kind: 'delete', ...someKeys(choices), prevKv: choices.flag() };
     case 4:
@@ -140,6 +142,19 @@ export function someOperation(choices: Choices, around: CommandContext, depth: n
     default:
       return someTxn(choices, around, depth - 1);
   }
+}
+
+function somePut(choices: Choices, around: CommandContext): Put {
+  let put: Put = {
+    kind: 'put',
+    key: someKey(choices),
+    value: choices.one(...VALUES),
+    lease: choices.below(5) === 4 ? someLease(choices, around) : 0,
+    prevKv: choices.flag(),
+  };
+  if (choices.below(12) === 11) put = { ...put, value: '', ignoreValue: true };
+  if (choices.below(10) === 9) put = { ...put, lease: 0, ignoreLease: true };
+  return put;
 }
 
 function someRange(choices: Choices, around: CommandContext): Range {
@@ -167,6 +182,9 @@ function someCompare(choices: Choices, around: CommandContext): Compare {
   const result = choices.one('equal', 'greater', 'less', 'not-equal');
   const target = choices.one('version', 'create', 'mod', 'lease', 'value');
   if (target === 'value') return { ...keys, result, target, value: choices.one(...VALUES) };
+  if (target === 'lease') {
+    return { ...keys, result, target, number: choices.one(0, someLease(choices, around)) };
+  }
   const number = target === 'version' ? choices.below(3) : someRevision(choices, around);
   return { ...keys, result, target, number };
 }

@@ -2,7 +2,6 @@
  * The simplest implementation of the replicated state: a full copy of all pairs for each revision, and the complete
  * answer to every write. Tests compare the real store with it.
  */
-import { KEEP_LEASE } from '../types.js';
 import type {
   Applied,
   Command,
@@ -11,6 +10,7 @@ import type {
   Delete,
   Grant,
   KeyRange,
+  LeaseId,
   Operation,
   OperationResult,
   Pair,
@@ -65,7 +65,7 @@ export class ModelStore {
   readonly sessions = new Map<number, ModelSession>();
   readonly members = new Map<number, string>();
   /** The time to live of each lease, and the entry that granted it. */
-  readonly leases = new Map<number, { readonly ttl: number; readonly granted: number }>();
+  readonly leases = new Map<LeaseId, { readonly ttl: number; readonly granted: number }>();
 
   get revision(): number {
     return this.states.length - 1;
@@ -151,7 +151,7 @@ export class ModelStore {
     return isGone ? { kind: 'gone', revision: known.revision } : known.outcome;
   }
 
-  #end(lease: number): void {
+  #end(lease: LeaseId): void {
     const now = this.#now();
     const rest = now.filter((pair) => pair.lease !== lease);
     if (rest.length < now.length) this.states.push(rest);
@@ -223,9 +223,9 @@ export class ModelStore {
 
   #checkState(operation: Operation, now: readonly Pair[]): void {
     if (operation.kind === 'put') {
-      const keeps = operation.lease === KEEP_LEASE || operation.value === null;
+      const keeps = operation.ignoreLease === true || operation.ignoreValue === true;
       const exists = now.some(({ key }) => key === operation.key);
-      if (operation.lease > 0 && !this.leases.has(operation.lease)) {
+      if (operation.lease !== 0 && !this.leases.has(operation.lease)) {
         throw new Refusal('lease-not-found');
       }
       if (keeps && !exists) throw new Refusal('key-not-found');
@@ -279,11 +279,12 @@ class Attempt {
     }
   }
 
-  #put({ key, value: given, lease: named, prevKv }: Put): OperationResult {
+  #put(put: Put): OperationResult {
+    const { key, prevKv } = put;
     this.revision = this.#base + 1;
     const old = this.pairs.find((pair) => pair.key === key);
-    const lease = named === KEEP_LEASE ? (old?.lease ?? 0) : named;
-    const value = given ?? old?.value ?? '';
+    const lease = put.ignoreLease ? (old?.lease ?? 0) : put.lease;
+    const value = put.ignoreValue ? (old?.value ?? '') : put.value;
     const createRevision = old?.createRevision ?? this.revision;
     const version = (old?.version ?? 0) + 1;
     const pair = { key, value, createRevision, modRevision: this.revision, version, lease };
@@ -341,7 +342,11 @@ function holds(compare: Compare, pairs: readonly Pair[]): boolean {
   return numbers.every((number) => relation(number, compare.number, compare.result));
 }
 
-function relation<T extends number | string>(is: T, asked: T, result: Compare['result']): boolean {
+function relation<T extends number | bigint | string>(
+  is: T,
+  asked: T,
+  result: Compare['result'],
+): boolean {
   const order = is === asked ? 'equal' : is < asked ? 'less' : 'greater';
   return result === 'not-equal' ? order !== 'equal' : order === result;
 }

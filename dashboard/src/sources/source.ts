@@ -47,7 +47,8 @@ export interface ShownHistory {
   readonly versions: readonly ShownPair[];
   /** Null: the key has no lease, or the source does not know the time. Times are in seconds. */
   readonly lease: {
-    readonly lease: number;
+    /** In decimal. */
+    readonly lease: string;
     readonly ttl: number;
     readonly grantedTtl: number;
   } | null;

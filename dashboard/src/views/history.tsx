@@ -25,7 +25,7 @@ function Story({ of: key, history }: { of: string; history: ShownHistory }) {
       {lease !== null && (
         <p class="lease">
           <progress max={lease.grantedTtl} value={lease.ttl} aria-label="time left" />
-          {`deleted in ${String(lease.ttl)} s, unless lease ${String(lease.lease)} is kept alive`}
+          {`deleted in ${String(lease.ttl)} s, unless lease ${lease.lease} is kept alive`}
         </p>
       )}
       <ol aria-label={`history of ${key}, newest first`}>

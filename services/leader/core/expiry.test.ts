@@ -114,7 +114,7 @@ describe('leases', () => {
     return Object.assign(table, {
       leases: (after: LeaseView | undefined) =>
         table.leases_.filter(({ granted }) => granted > (after?.granted ?? 0)),
-      leaseOf: (id: number) => table.leases_.find(({ lease }) => lease === id),
+      leaseOf: (id: LeaseView['lease']) => table.leases_.find(({ lease }) => lease === id),
     });
   }
 

@@ -3,12 +3,22 @@
  * monotonic clock, so a new leader grants each a full term. Renewing is cheap, and the cost of a check does not depend
  * on their number.
  */
-import type { Command, LeaseView, Login, LoginTable, SessionView } from '../../../core/kv/index.js';
+import type {
+  Command,
+  LeaseId,
+  LeaseView,
+  Login,
+  LoginTable,
+  SessionView,
+} from '../../../core/kv/index.js';
 import { Heap, type HeapEntry } from '../../../core/call/heap.js';
+
+/** The id of a session, a lease or a login. Only that of a lease can be a bigint. */
+type Id = number | bigint;
 
 /** What expires, and where it is in the replicated state. */
 export interface Kind<State, Item> {
-  idOf(item: Item): number;
+  idOf(item: Item): Id;
   termMs(item: Item): number;
   /** At most `max` items that were created after `last`, in the order of their creation; null: from the first on. */
   following(state: State, last: Item | null, max: number): readonly Item[];
@@ -38,7 +48,7 @@ export const sessionsFor = (timeoutMs: number): Kind<SessionTable, SessionView> 
 /** The part of the replicated state that contains the leases. */
 export interface LeaseTable {
   leases(after: LeaseView | undefined, max: number): readonly LeaseView[];
-  leaseOf(lease: number): LeaseView | undefined;
+  leaseOf(lease: LeaseId): LeaseView | undefined;
 }
 
 /** `termMs`: how long a lease lives that this leader has just found. */
@@ -82,7 +92,7 @@ const AGAIN_MS_MAX = 5_000;
 
 export class Expiry<State, Item> {
   readonly #kind: Kind<State, Item>;
-  readonly #terms = new Map<number, HeapEntry<Term<Item>>>();
+  readonly #terms = new Map<Id, HeapEntry<Term<Item>>>();
   /**
    * Ordered by the time of the next check. Renewing leaves that time as it is; the check then moves the item to its new
    * end.
@@ -98,23 +108,23 @@ export class Expiry<State, Item> {
   }
 
   /** The item was used: it gets another term of this length. */
-  renew(id: number, termMs: number, now: number): void {
+  renew(id: Id, termMs: number, now: number): void {
     const entry = this.#terms.get(id);
     if (entry !== undefined) entry.item.endsAt = now + termMs;
   }
 
   /** Whether the end of the item was proposed, so that it may end at any moment. */
-  isEnding(id: number): boolean {
+  isEnding(id: Id): boolean {
     return this.#terms.get(id)?.item.isEnding === true;
   }
 
   /** How long the item lives if it is not used, ms; null: this leader has not found it yet. */
-  leftMs(id: number, now: number): number | null {
+  leftMs(id: Id, now: number): number | null {
     const entry = this.#terms.get(id);
     return entry === undefined ? null : Math.max(0, entry.item.endsAt - now);
   }
 
-  ended(id: number): void {
+  ended(id: Id): void {
     const entry = this.#terms.get(id);
     if (entry === undefined) return;
     this.#checks.remove(entry);

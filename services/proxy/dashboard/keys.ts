@@ -68,7 +68,8 @@ export interface ShownHistory {
   readonly versions: readonly ShownPair[];
   /** Null: the key has no lease. Times are in seconds. */
   readonly lease: {
-    readonly lease: number;
+    /** In decimal, because a number in JSON cannot hold 64 bits. */
+    readonly lease: string;
     readonly ttl: number;
     readonly grantedTtl: number;
   } | null;
@@ -84,7 +85,7 @@ export async function shownHistory(
   const versions = history.changes.map((change) => shownChange(change, key)).reverse();
   const id = (await relevo.get(key))?.lease ?? 0;
   const status = id === 0 ? null : await relevo.lease.timeToLive(id);
-  const lease = status && { lease: id, ttl: status.ttl, grantedTtl: status.grantedTtl };
+  const lease = status && { lease: String(id), ttl: status.ttl, grantedTtl: status.grantedTtl };
   return { revision: history.revision, from: history.from, versions, lease };
 }
 

@@ -36,7 +36,7 @@ const ALLOWED = [
   ],
   [
     'services/client/core',
-    ['core/call', 'core/api'],
+    ['core/call', ...API],
     'The client session knows requests and replies alone.',
   ],
   [

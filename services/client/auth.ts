@@ -1,110 +1,127 @@
 /** Users, roles and permissions. */
-import { RequestKind } from '../../core/call/frames.js';
 import {
-  Operation,
-  type AuthChangeRequest,
-  type AuthViewResult,
-} from '../../proto/generated/relevo/v1/kv.js';
-import { DEFAULT_CALL, type Calls } from './calls.js';
-import { wireRange } from './operations.js';
-import { decoded } from './results.js';
-import type { Access, Auth, AuthOptions, AuthStatus, KeySelector } from './types.js';
+  PermissionType,
+  type Permission as WirePermission,
+} from '../../proto/generated/messages.js';
+import { callMethod } from './call-method.js';
+import type { Calls } from './calls.js';
+import { keysOf } from './requests.js';
+import type {
+  Access,
+  AuthOptions,
+  AuthStatus,
+  CallOptions,
+  KeySelector,
+  Permission,
+  WriteOptions,
+} from './types.js';
 
-const NOTHING = { user: '', role: '' };
 /** The user and the role that may do everything. */
 const ROOT = 'root';
 
-export class AuthCalls implements Auth {
+const PERMISSION_TYPES = new Map<Access, number>([
+  ['read', PermissionType.READ],
+  ['write', PermissionType.WRITE],
+  ['read-write', PermissionType.READWRITE],
+]);
+
+/**
+ * Users, and roles that permit to read or write some keys. Nothing is checked until `enable`. The user root has the role
+ * root, which permits everything, also to change users and roles.
+ */
+export class Auth {
   readonly #calls: Calls;
 
+  /** @internal */
   constructor(calls: Calls) {
     this.#calls = calls;
   }
 
-  async status({ secrets = false, consistency }: AuthOptions = {}): Promise<AuthStatus> {
-    const kind = consistency === 'stale' ? RequestKind.staleRead : RequestKind.read;
-    const { enabled, revision, all, users, roles } = await this.#view(secrets, kind);
-    return {
-      enabled,
-      revision,
-      all,
-      users,
-      roles: roles.map(({ name, permissions }) => ({
-        name,
-        permissions: permissions.map(({ key, rangeEnd, read, write }) => ({
-          key,
-          end: rangeEnd.length === 0 ? null : rangeEnd,
-          access: read && write ? 'read-write' : read ? 'read' : 'write',
-        })),
-      })),
-    };
+  /** All users and roles that this client may see, at one moment. */
+  async status(options: AuthOptions = {}): Promise<AuthStatus> {
+    const request = { secrets: options.secrets };
+    const { response } = await callMethod(this.#calls, 'DescribeAuth', request, options);
+    const { enabled, authRevision, all, users } = response;
+    const roles = response.roles.map(({ name, permissions }) => ({
+      name,
+      permissions: permissions.map(permissionOf),
+    }));
+    return { enabled, revision: authRevision, all, users, roles };
   }
 
-  async enable(rootPassword?: string): Promise<void> {
-    const { users } = await this.#view();
+  /** `rootPassword`: for the user root, if there is none yet. It takes up to three writes, and can simply be repeated. */
+  async enable(rootPassword?: string, options: CallOptions = {}): Promise<void> {
+    const { users } = await this.status(options);
     const root = users.find(({ name }) => name === ROOT);
-    if (root === undefined && rootPassword !== undefined) await this.addUser(ROOT, rootPassword);
-    if (root?.roles.includes(ROOT) !== true) await this.grantRole(ROOT, ROOT);
-    await this.#change('enable', {});
+    if (root === undefined && rootPassword !== undefined) {
+      await this.addUser(ROOT, rootPassword, options);
+    }
+    if (root?.roles.includes(ROOT) !== true) await this.grantRole(ROOT, ROOT, options);
+    await callMethod(this.#calls, 'AuthEnable', {}, options);
   }
 
-  disable(): Promise<void> {
-    return this.#change('disable', {});
+  async disable(options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'AuthDisable', {}, options);
   }
 
-  addUser(user: string, password: string | null): Promise<void> {
-    return this.#change('add-user', { user, secret: secretOf(password) });
+  /** `password`: at most 72 bytes; null: the user can't log in with one. */
+  async addUser(user: string, password: string | null, options: WriteOptions = {}): Promise<void> {
+    const secret = password === null ? { options: { noPassword: true } } : { password };
+    await callMethod(this.#calls, 'UserAdd', { name: user, ...secret }, options);
   }
 
-  removeUser(user: string): Promise<void> {
-    return this.#change('remove-user', { user });
+  async removeUser(user: string, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'UserDelete', { name: user }, options);
   }
 
-  setPassword(user: string, password: string | null): Promise<void> {
-    return this.#change('set-password', { user, secret: secretOf(password) });
+  /** Ends all logins of the user. */
+  async setPassword(
+    user: string,
+    password: string | null,
+    options: WriteOptions = {},
+  ): Promise<void> {
+    const request = { name: user, password: password ?? '' };
+    await callMethod(this.#calls, 'UserChangePassword', request, options);
   }
 
-  grantRole(user: string, role: string): Promise<void> {
-    return this.#change('grant-role', { user, role });
+  async grantRole(user: string, role: string, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'UserGrantRole', { user, role }, options);
   }
 
-  revokeRole(user: string, role: string): Promise<void> {
-    return this.#change('revoke-role', { user, role });
+  async revokeRole(user: string, role: string, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'UserRevokeRole', { name: user, role }, options);
   }
 
-  addRole(role: string): Promise<void> {
-    return this.#change('add-role', { role });
+  async addRole(role: string, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'RoleAdd', { name: role }, options);
   }
 
-  removeRole(role: string): Promise<void> {
-    return this.#change('remove-role', { role });
+  async removeRole(role: string, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'RoleDelete', { role }, options);
   }
 
-  async permit(role: string, access: Access, keys: KeySelector): Promise<void> {
-    const permission = { ...wireRange(keys), read: access !== 'write', write: access !== 'read' };
-    return this.#change('grant-permission', { role, permission });
+  async permit(
+    role: string,
+    access: Access,
+    keys: KeySelector,
+    options: WriteOptions = {},
+  ): Promise<void> {
+    const permType = PERMISSION_TYPES.get(access);
+    if (permType === undefined) {
+      throw new TypeError(`the access has to be read, write or read-write, not ${access}`);
+    }
+    const request = { name: role, perm: { ...keysOf(keys), permType } };
+    await callMethod(this.#calls, 'RoleGrantPermission', request, options);
   }
 
-  async forbid(role: string, keys: KeySelector): Promise<void> {
-    const permission = { ...wireRange(keys), read: true, write: true };
-    return this.#change('revoke-permission', { role, permission });
-  }
-
-  #view(secrets = false, kind: number = RequestKind.read): Promise<AuthViewResult> {
-    const value = { secrets, purpose: '' };
-    const payload = Operation.encode({ kind: { $case: 'authView', value } }).finish();
-    return this.#calls.call(kind, payload, DEFAULT_CALL, (done) =>
-      decoded(done.payload, 'authView'),
-    );
-  }
-
-  #change(change: string, details: Partial<AuthChangeRequest>): Promise<void> {
-    const value = { ...NOTHING, change, ...details };
-    const payload = Operation.encode({ kind: { $case: 'authChange', value } }).finish();
-    return this.#calls.call(RequestKind.write, payload, DEFAULT_CALL, () => undefined);
+  /** Takes back what was permitted for exactly these keys. */
+  async forbid(role: string, keys: KeySelector, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'RoleRevokePermission', { role, ...keysOf(keys) }, options);
   }
 }
 
-function secretOf(password: string | null): AuthChangeRequest['secret'] {
-  return password === null ? undefined : { $case: 'password', value: password };
+function permissionOf({ permType, key, rangeEnd }: WirePermission<Uint8Array>): Permission {
+  const [access = 'read'] = [...PERMISSION_TYPES].find(([, type]) => type === permType) ?? [];
+  const end = rangeEnd.length === 0 ? null : new Uint8Array(rangeEnd);
+  return { key: new Uint8Array(key), end, access };
 }

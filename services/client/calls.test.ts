@@ -15,6 +15,12 @@ const WELCOME = {
   release: '',
 };
 
+const readOf = (byte: number) => ({
+  kind: RequestKind.read,
+  method: 1,
+  payload: Uint8Array.of(byte),
+});
+
 /** Asks, and gets two messages and the result at once. */
 async function ask(onMessage: MessageReader, read: () => string): Promise<string> {
   let far: LinkEvents | undefined;
@@ -25,7 +31,7 @@ async function ask(onMessage: MessageReader, read: () => string): Promise<string
   };
   const calls = new Calls(['anywhere'], { dial }, 5_000);
   const settings = { ...DEFAULT_CALL, onMessage };
-  const answer = calls.call(RequestKind.read, new Uint8Array(1), settings, read);
+  const answer = calls.call(readOf(0), settings, read);
   await nextTurn();
   far?.connected(WELCOME);
   const reply = emptyReply(sent[0]?.id ?? 0, Outcome.ok);
@@ -71,9 +77,7 @@ test('the calls of one turn leave together, in order, and before a later event',
   const calls = new Calls(['anywhere'], { dial }, 5_000);
   await calls.connect(5_000, undefined);
   const read = (number: number) =>
-    calls
-      .call(RequestKind.read, Uint8Array.of(number), DEFAULT_CALL, () => 'answered')
-      .catch(() => 'ended');
+    calls.call(readOf(number), DEFAULT_CALL, () => 'answered').catch(() => 'ended');
   const answers = [read(1), read(2)];
   await nextTurn();
   answers.push(read(3));

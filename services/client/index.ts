@@ -1,5 +1,9 @@
 /** Relevo's client library: `const relevo = await Relevo.connect('127.0.0.1:2379')`. */
-export { Relevo } from './relevo.js';
+export { Relevo, type RelevoClient } from './relevo.js';
+export type { Auth } from './auth.js';
+export type { Leases } from './leases.js';
+export { callMethod } from './call-method.js';
+export { encodeRequest } from './core/encoded-request.js';
 export {
   Calls,
   DEFAULT_CALL,
@@ -11,14 +15,7 @@ export { ONCE } from './core/session-types.js';
 export { RelevoError } from './error.js';
 export { logIn } from './login.js';
 export { parseRequestId, type Done } from './results.js';
-export {
-  encodeDelete,
-  encodeGet,
-  encodePut,
-  encodeRange,
-  encodeTxn,
-  endOfPrefix,
-} from './operations.js';
+export { endOfPrefix } from './requests.js';
 export { networkTransport, type Link, type LinkEvents, type Transport } from './transport.js';
 export type * from './types.js';
 export type { EncodedRequest } from './core/session-types.js';

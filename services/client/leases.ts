@@ -1,23 +1,21 @@
 /** Leases: keys with a time to live. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RequestKind } from '../../core/call/frames.js';
-import { Operation, type LeaseInfo } from '../../proto/generated/relevo/v1/kv.js';
-import { type Calls, type CallSettings, TIMER_MS_MAX } from './calls.js';
+import type { LeaseDescription } from '../../proto/generated/messages.js';
+import { callMethod } from './call-method.js';
+import { type Calls, TIMER_MS_MAX } from './calls.js';
 import { RelevoError } from './error.js';
-import { decoded, writtenAt, type Done } from './results.js';
+import { leaseIdOf } from './requests.js';
 import type {
   CallOptions,
   GrantOptions,
   KeptAlive,
   Lease,
   LeaseGranted,
-  Leases,
+  LeaseId,
   LeaseStatus,
   WriteOptions,
   Written,
 } from './types.js';
-
-type WireKind = NonNullable<Operation['kind']>;
 
 /** A lease is kept alive three times in its time to live, so that two attempts may fail. */
 const ATTEMPTS_PER_TERM = 3;
@@ -25,54 +23,49 @@ const RETRY_MS = 200;
 /** How long the first keep-alive may take. Until then, the time to live is not known. */
 const FIRST_MS = 30_000;
 
-export class LeaseCalls implements Leases {
+/** Keys that are attached to a lease are deleted when it ends: after its time to live without a keep-alive, or earlier. */
+export class Leases {
   readonly #calls: Calls;
-  readonly #settingsOf: (options: WriteOptions) => CallSettings;
 
-  constructor(calls: Calls, settingsOf: (options: WriteOptions) => CallSettings) {
+  /** @internal */
+  constructor(calls: Calls) {
     this.#calls = calls;
-    this.#settingsOf = settingsOf;
   }
 
+  /** `ttl`: seconds. */
   async grant(ttl: number, options: GrantOptions = {}): Promise<LeaseGranted> {
-    const value = {
-      ttl: countOf(ttl, 'a time to live'),
-      lease: countOf(options.lease ?? 0, 'a lease'),
-    };
-    return this.#call(RequestKind.write, { $case: 'leaseGrant', value }, options, (done) => {
-      const { revision, ...granted } = decoded(done.payload, 'leaseGrant');
-      return { ...writtenAt(done, revision), ...granted };
-    });
+    if (!Number.isSafeInteger(ttl) || ttl < 0) {
+      throw new TypeError(`a time to live has to be a whole number from 0 on, not ${ttl}`);
+    }
+    const request = { TTL: ttl, ID: leaseIdOf(options.lease ?? 0) };
+    const { response, written } = await callMethod(this.#calls, 'LeaseGrant', request, options);
+    return { ...written, lease: response.ID, ttl: response.TTL };
   }
 
-  async revoke(lease: number, options: WriteOptions = {}): Promise<Written> {
-    const value = { lease: countOf(lease, 'a lease') };
-    return this.#call(RequestKind.write, { $case: 'leaseRevoke', value }, options, (done) =>
-      writtenAt(done, decoded(done.payload, 'leaseRevoke').revision),
-    );
+  /** Deletes its keys, all in one revision. */
+  async revoke(lease: LeaseId, options: WriteOptions = {}): Promise<Written> {
+    const request = { ID: leaseIdOf(lease) };
+    return (await callMethod(this.#calls, 'LeaseRevoke', request, options)).written;
   }
 
-  async keepAliveOnce(lease: number, options: CallOptions = {}): Promise<number> {
-    const value = { lease: countOf(lease, 'a lease') };
-    return this.#call(
-      RequestKind.leaderRead,
-      { $case: 'leaseKeepAlive', value },
-      options,
-      (done) => {
-        return decoded(done.payload, 'leaseKeepAlive').ttl;
-      },
-    );
+  /** Gives the lease its full time again, and returns it. Rejects with the code `lease-not-found` if it has ended. */
+  async keepAliveOnce(lease: LeaseId, options: CallOptions = {}): Promise<number> {
+    const request = { ID: leaseIdOf(lease) };
+    const { response } = await callMethod(this.#calls, 'LeaseKeepAlive', request, options);
+    if (response.TTL > 0) return response.TTL;
+    const text = `lease ${lease} has expired or was revoked; grant a new one`;
+    throw new RelevoError('lease-not-found', 'refused', text);
   }
 
-  keepAlive(lease: number): KeptAlive {
-    countOf(lease, 'a lease');
+  /** Keeps the lease alive until `stop` is called or it is lost. */
+  keepAlive(lease: LeaseId): KeptAlive {
     const stopping = new AbortController();
-    const ended = this.#keep(lease, stopping.signal);
+    const ended = this.#keep(leaseIdOf(lease), stopping.signal);
     return { ended, stop: () => stopping.abort() };
   }
 
   /** Returns why the lease was lost; null if the caller stopped. */
-  async #keep(lease: number, signal: AbortSignal): Promise<RelevoError | null> {
+  async #keep(lease: LeaseId, signal: AbortSignal): Promise<RelevoError | null> {
     const isStopped = (): boolean => signal.aborted;
     let aliveUntil = performance.now() + FIRST_MS;
     while (!isStopped()) {
@@ -95,52 +88,29 @@ export class LeaseCalls implements Leases {
     return null;
   }
 
+  /** Null: the lease has ended. */
   async timeToLive(
-    lease: number,
+    lease: LeaseId,
     options: CallOptions & { readonly keys?: boolean } = {},
   ): Promise<LeaseStatus | null> {
-    const value = { lease: countOf(lease, 'a lease'), keys: options.keys === true };
-    const query: WireKind = { $case: 'leaseTimeToLive', value };
-    try {
-      return await this.#call(RequestKind.leaderRead, query, options, (done) => {
-        const status = decoded(done.payload, 'leaseTimeToLive');
-        return { ...status, keys: status.keys.map((key) => new Uint8Array(key)) };
-      });
-    } catch (error) {
-      if (error instanceof RelevoError && error.code === 'lease-not-found') return null;
-      throw error;
-    }
+    const request = { ID: leaseIdOf(lease), keys: options.keys };
+    const { response } = await callMethod(this.#calls, 'LeaseTimeToLive', request, options);
+    if (response.TTL < 0) return null;
+    const keys = response.keys.map((key) => new Uint8Array(key));
+    return { lease: response.ID, ttl: response.TTL, grantedTtl: response.grantedTTL, keys };
   }
 
+  /** In the order in which they were granted. */
   async list(options: CallOptions = {}): Promise<readonly Lease[]> {
-    const leases: LeaseInfo[] = [];
+    const leases: LeaseDescription[] = [];
     for (let more = true; more;) {
-      const after = leases.at(-1);
-      const query: WireKind = { $case: 'leaseList', value: after === undefined ? {} : { after } };
-      const part = await this.#call(RequestKind.leaderRead, query, options, (done) =>
-        decoded(done.payload, 'leaseList'),
-      );
-      leases.push(...part.leases);
-      more = part.more;
+      const request = { after: leases.at(-1) };
+      const { response } = await callMethod(this.#calls, 'ListLeases', request, options);
+      leases.push(...response.leases);
+      more = response.more;
     }
     return leases.map(({ lease, ttl }) => ({ lease, ttl }));
   }
-
-  async #call<Result>(
-    kind: number,
-    operation: WireKind,
-    options: WriteOptions,
-    read: (done: Done) => Result,
-  ): Promise<Result> {
-    const payload = Operation.encode({ kind: operation }).finish();
-    return this.#calls.call(kind, payload, this.#settingsOf(options), read);
-  }
-}
-
-/** Throws a TypeError if it is no integer from 0 on. */
-function countOf(value: number, what: string): number {
-  if (Number.isSafeInteger(value) && value >= 0) return value;
-  throw new TypeError(`${what} has to be a whole number from 0 on, not ${value}`);
 }
 
 /** Ends early when the signal is aborted. A timer can't wait as long as any lease, and an earlier keep-alive does no harm. */

@@ -1,12 +1,14 @@
 import {
   emptyReply,
   failure,
+  NO_BYTES,
   Outcome,
   RequestKind,
   type Reply,
   type Request,
 } from '../../core/call/frames.js';
-import { OperationResult } from '../../proto/generated/relevo/v1/kv.js';
+import { encode } from '../../core/protobuf/index.js';
+import { AuthenticateResponse, PutResponse } from '../../proto/generated/messages.js';
 import { Relevo, type Transport } from './index.js';
 
 const WELCOME = {
@@ -20,10 +22,12 @@ const WELCOME = {
   release: '',
 };
 
-const ok = ({ id }: Request, kind: OperationResult['kind']): Reply => ({
+const header = { revision: 2 };
+
+const ok = ({ id }: Request, payload: Uint8Array = NO_BYTES): Reply => ({
   ...emptyReply(id, Outcome.ok),
   session: 7,
-  payload: OperationResult.encode({ kind }).finish(),
+  payload,
 });
 
 /** Connects to a proxy at which the first login has ended when a write arrives. It accepts `loginsMax` logins. */
@@ -33,13 +37,13 @@ async function connect(outcome: Outcome, loginsMax: number) {
   const answer = (request: Request): Reply => {
     if (request.kind === RequestKind.login) {
       if (++logins > loginsMax) return failure(request.id, Outcome.refused, 'login-failed', '');
-      return ok(request, { $case: 'login', value: { token: `token ${logins}` } });
+      return ok(request, encode(AuthenticateResponse, { header, token: `token ${logins}` }));
     }
-    if (request.kind !== RequestKind.write) return ok(request, undefined);
+    if (request.kind !== RequestKind.write) return ok(request);
     writes.push(request);
     if (request.caller?.token === 'token 1')
       return failure(request.id, outcome, 'login-expired', '');
-    return ok(request, { $case: 'put', value: { revision: 2, readGone: false } });
+    return ok(request, encode(PutResponse, { header }));
   };
   const transport: Transport = {
     dial: (_, events) => {

@@ -1,10 +1,10 @@
 /** Logs a user in, and again if the login has ended. */
-import { ANONYMOUS, RequestKind } from '../../core/call/frames.js';
-import { Operation } from '../../proto/generated/relevo/v1/kv.js';
+import { ANONYMOUS } from '../../core/call/frames.js';
+import { callMethod } from './call-method.js';
 import { DEFAULT_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
 import type { RequestId } from './core/session-types.js';
 import { RelevoError } from './error.js';
-import { decoded, parseRequestId } from './results.js';
+import { parseRequestId } from './results.js';
 import type { User } from './types.js';
 
 /** Explicitly no login, so that `Calls` adds none. */
@@ -18,13 +18,11 @@ const LOGGED_OUT: ReadonlySet<string> = new Set(['not-authenticated', 'login-exp
  */
 export async function logIn(
   calls: Calls,
-  { name: user, password }: User,
+  user: User,
   settings: CallSettings,
 ): Promise<string | undefined> {
-  const login = Operation.encode({ kind: { $case: 'login', value: { user, password } } }).finish();
   try {
-    const done = await calls.call(RequestKind.login, login, settings, (result) => result);
-    return decoded(done.payload, 'login').token;
+    return (await callMethod(calls, 'Authenticate', user, {}, settings)).response.token;
   } catch (error) {
     if (error instanceof RelevoError && error.code === 'auth-disabled') return undefined;
     throw error;

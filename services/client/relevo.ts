@@ -1,40 +1,36 @@
-/** The library's API: typed calls on top of `Calls`. */
-import { RequestKind } from '../../core/call/frames.js';
-import { Calls, DEFAULT_CALL, type CallSettings, type MessageReader } from './calls.js';
+/** The library's API. Each method builds a request of etcd's API, calls `callMethod`, and shapes the response. */
+import { RangeResponse } from '../../proto/generated/messages.js';
+import { Auth } from './auth.js';
+import { callMethod } from './call-method.js';
+import { Calls, type MessageReader } from './calls.js';
+import { SESSION_DEFAULTS } from './core/session-types.js';
 import { parseEndpoints } from './endpoints.js';
-import {
-  encodeDelete,
-  encodeGet,
-  encodePut,
-  encodeRange,
-  encodeTxn,
-  isReadOnly,
-} from './operations.js';
-import {
-  deleteResult,
-  getPair,
-  getResult,
-  parseRequestId,
-  putResult,
-  rangePart,
-  rangeResult,
-  txnResult,
-  type Done,
-} from './results.js';
 import { RelevoError } from './error.js';
-import { AuthCalls } from './auth.js';
 import { readHistory } from './history.js';
-import { LeaseCalls } from './leases.js';
+import { Leases } from './leases.js';
 import { Login } from './login.js';
+import {
+  bytesOf,
+  deleteRequest,
+  putRequest,
+  rangeRequest,
+  selectorOf,
+  txnRequest,
+} from './requests.js';
+import {
+  allPairs,
+  branchOf,
+  decodeResponse,
+  deletionOf,
+  firstPair,
+  pairOf,
+  rangePart,
+} from './results.js';
 import { identityFor } from './security.js';
-import { ONCE, SESSION_DEFAULTS } from './core/session-types.js';
 import { networkTransport, type Transport } from './transport.js';
-import { Watch } from './watch.js';
 import type {
-  Auth,
   Changes,
   ConnectOptions,
-  Consistency,
   Data,
   DeleteOptions,
   DeleteResult,
@@ -42,7 +38,6 @@ import type {
   HistoryOptions,
   KeyHistory,
   KeySelector,
-  Leases,
   Pair,
   Peer,
   PutOptions,
@@ -50,26 +45,33 @@ import type {
   RangeOptions,
   RangeResult,
   ReadOptions,
-  RelevoClient,
   Txn,
   TxnOptions,
   TxnResult,
   WatchOptions,
   WriteOptions,
 } from './types.js';
+import { Watch } from './watch.js';
 
 const CLOSE_MS = 5_000;
-const ONE_KEY = Object.freeze({});
 
-export class Relevo implements RelevoClient {
+/** The public members of `Relevo`, for a function that takes any client. */
+export type RelevoClient = Pick<Relevo, keyof Relevo>;
+
+/**
+ * A client of one cluster. Calls that are in flight at the same time have no guaranteed order: await a call before you start
+ * the next one. All methods reject only with a `RelevoError`. The exception is a programming mistake, such as a key of a wrong
+ * type, which is a `TypeError`.
+ */
+export class Relevo {
   readonly lease: Leases;
   readonly auth: Auth;
   readonly #calls: Calls;
 
   private constructor(calls: Calls) {
     this.#calls = calls;
-    this.lease = new LeaseCalls(calls, writeSettings);
-    this.auth = new AuthCalls(calls);
+    this.lease = new Leases(calls);
+    this.auth = new Auth(calls);
   }
 
   /**
@@ -118,67 +120,81 @@ export class Relevo implements RelevoClient {
     return new Relevo(calls);
   }
 
+  /** The other side of the connection. Null while there is none. */
   get peer(): Peer | null {
     return this.#calls.peer;
   }
 
+  /** The present login, for other programs that call this cluster for the same user; undefined: there is none. */
   get token(): string | undefined {
     return this.#calls.login?.token;
   }
 
-  put(key: Data, value: Data, options: PutOptions = {}): Promise<PutResult> {
-    const { ttl, lease, returnPrevious, keepLease } = options;
-    if (ttl !== undefined) return this.#putFor(ttl, key, value, options);
-    return this.#call(
-      RequestKind.write,
-      () => encodePut(key, value, lease, returnPrevious, keepLease),
-      () => writeSettings(options),
-      putResult,
-    );
+  /** Writes one key. */
+  async put(key: Data, value: Data, options: PutOptions = {}): Promise<PutResult> {
+    if (options.ttl !== undefined) return this.#putFor(options.ttl, key, value, options);
+    const request = putRequest(key, value, options);
+    const { response, written } = await callMethod(this.#calls, 'Put', request, options);
+    const { prevKv } = response;
+    return prevKv === undefined ? written : { ...written, previous: pairOf(prevKv) };
   }
 
-  get(key: Data, options: ReadOptions = {}): Promise<Pair | null> {
-    return this.#get(key, options, getPair);
+  /** Reads one key. Null: it does not exist. */
+  async get(key: Data, options: ReadOptions = {}): Promise<Pair | null> {
+    const request = { key: bytesOf(key, 'a key'), revision: options.revision };
+    return firstPair((await callMethod(this.#calls, 'Range', request, options)).response);
   }
 
-  getWithMeta(key: Data, options: ReadOptions = {}): Promise<GetResult> {
-    return this.#get(key, options, getResult);
+  /** The same, with the revision of the store and the node that answered. */
+  async getWithMeta(key: Data, options: ReadOptions = {}): Promise<GetResult> {
+    const request = { key: bytesOf(key, 'a key'), revision: options.revision };
+    const { response, written } = await callMethod(this.#calls, 'Range', request, options);
+    const { revision, servedBy, linearizable } = written;
+    return { revision, servedBy, linearizable, pair: firstPair(response) };
   }
 
-  range(selector: KeySelector, options: RangeOptions = {}): Promise<RangeResult> {
+  /** Reads keys in the order of their bytes, all at one revision. */
+  async range(selector: KeySelector, options: RangeOptions = {}): Promise<RangeResult> {
     const { onPart } = options;
-    return this.#call(
-      readKind(options.consistency),
-      () => encodeRange(selector, options, options.revision),
-      () => rangeSettings(options),
-      onPart === undefined ? rangeResult : (done) => lastPart(done, onPart),
+    const onMessage: MessageReader = (message, isFirst) =>
+      onPart?.(rangePart(decodeResponse(RangeResponse, message), isFirst));
+    const { response, written, messages } = await callMethod(
+      this.#calls,
+      'Range',
+      rangeRequest(selector, options),
+      options,
+      onPart && { onMessage },
     );
+    await onPart?.(rangePart(response, messages.length === 0));
+    const pairs = onPart === undefined ? allPairs(messages, response) : [];
+    const { revision, servedBy, linearizable } = written;
+    return { revision, servedBy, linearizable, pairs, more: response.more, count: response.count };
   }
 
-  delete(selector: Data | KeySelector, options: DeleteOptions = {}): Promise<DeleteResult> {
-    const keys = isData(selector) ? { key: selector } : selector;
-    return this.#call(
-      RequestKind.write,
-      () => encodeDelete(keys, options.returnPrevious),
-      () => writeSettings(options),
-      deleteResult,
-    );
+  /** Deletes one key, or all selected keys in one revision. */
+  async delete(selector: Data | KeySelector, options: DeleteOptions = {}): Promise<DeleteResult> {
+    const request = deleteRequest(selectorOf(selector), options);
+    const { response, written } = await callMethod(this.#calls, 'DeleteRange', request, options);
+    return { ...written, ...deletionOf(response) };
   }
 
-  txn(txn: Txn, options: TxnOptions = {}): Promise<TxnResult> {
-    const readOnly = isReadOnly(txn);
-    return this.#call(
-      readOnly ? readKind(options.consistency) : RequestKind.write,
-      () => encodeTxn(txn),
-      () => (readOnly ? readSettings(options) : writeSettings(options)),
-      txnResult,
-    );
+  /** Compares and carries out operations in one step. A transaction that can change nothing is a read. */
+  async txn(txn: Txn, options: TxnOptions = {}): Promise<TxnResult> {
+    const { response, written } = await callMethod(this.#calls, 'Txn', txnRequest(txn), options);
+    return { ...written, ...branchOf(response) };
   }
 
+  /**
+   * The changes of some keys, as they happen: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. It goes on
+   * over lost nodes and connections: each change comes once, and in order. It ends with `break`, with its signal, or when
+   * the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more slowly than old revisions
+   * are removed (HISTORY_REVISIONS).
+   */
   watch(selector: Data | KeySelector, options: WatchOptions = {}): AsyncIterableIterator<Changes> {
-    return new Watch(this.#calls, isData(selector) ? { key: selector } : selector, options);
+    return new Watch(this.#calls, selectorOf(selector), options);
   }
 
+  /** All changes of one key that are not compacted yet. */
   history(key: Data, options: HistoryOptions = {}): Promise<KeyHistory> {
     const { timeoutMs, signal } = options;
     const settings = {
@@ -188,6 +204,7 @@ export class Relevo implements RelevoClient {
     return readHistory(this.#calls, key, () => this.getWithMeta(key, settings), options);
   }
 
+  /** Waits for calls in flight (at most `timeoutMs`, default 5,000), ends the session, and closes the connection. */
   close(timeoutMs: number = CLOSE_MS): Promise<void> {
     return this.#calls.close(timeoutMs);
   }
@@ -209,75 +226,4 @@ export class Relevo implements RelevoClient {
       throw error;
     }
   }
-
-  #get<Result>(key: Data, options: ReadOptions, read: (done: Done) => Result): Promise<Result> {
-    const { revision = 0 } = options;
-    return this.#call(
-      readKind(options.consistency),
-      () => (revision === 0 ? encodeGet(key) : encodeRange({ key }, ONE_KEY, revision)),
-      () => readSettings(options),
-      read,
-    );
-  }
-
-  /**
-   * Creates one promise per call; an `async` function would create three. Exceptions become rejections all the same.
-   */
-  #call<Result>(
-    kind: number,
-    encode: () => Uint8Array,
-    settings: () => CallSettings,
-    read: (done: Done) => Result | Promise<Result>,
-  ): Promise<Result> {
-    try {
-      // If `read` returns a promise, the caller's promise waits for it.
-      return this.#calls.call(kind, encode(), settings(), read as (done: Done) => Result);
-    } catch (error) {
-      return Promise.reject(error instanceof Error ? error : new Error(String(error)));
-    }
-  }
-}
-
-function writeSettings({ timeoutMs, signal, requestId, once }: WriteOptions): CallSettings {
-  if ((timeoutMs ?? signal ?? requestId ?? once) === undefined) return DEFAULT_CALL;
-  const id = requestId === undefined ? null : parseRequestId(requestId);
-  return {
-    timeoutMs: timeoutMs ?? 0,
-    minRevision: 0,
-    requestId: once === true ? ONCE : id,
-    signal,
-  };
-}
-
-function readSettings({
-  timeoutMs,
-  signal,
-  minRevision,
-}: Pick<ReadOptions, 'timeoutMs' | 'signal' | 'minRevision'>): CallSettings {
-  if ((timeoutMs ?? signal ?? minRevision) === undefined) return DEFAULT_CALL;
-  return { timeoutMs: timeoutMs ?? 0, minRevision: minRevision ?? 0, requestId: null, signal };
-}
-
-function rangeSettings(options: RangeOptions): CallSettings {
-  const { onPart } = options;
-  if (onPart === undefined) return readSettings(options);
-  const onMessage: MessageReader = (payload, isFirst) => onPart(rangePart(payload, isFirst));
-  return { ...readSettings(options), onMessage };
-}
-
-/** The last pairs also go to `take`. */
-async function lastPart(
-  done: Done,
-  take: NonNullable<RangeOptions['onPart']>,
-): Promise<RangeResult> {
-  await take(rangePart(done.payload, done.messages.length === 0));
-  return { ...rangeResult({ ...done, messages: [] }), pairs: [] };
-}
-
-function readKind(consistency: Consistency | undefined): number {
-  return consistency === 'stale' ? RequestKind.staleRead : RequestKind.read;
-}
-
-function isData(selector: Data | KeySelector): selector is Data {
-  return typeof selector === 'string' || selector instanceof Uint8Array;
 }

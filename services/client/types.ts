@@ -9,6 +9,12 @@ import type { RelevoError } from './error.js';
 export type Data = string | Uint8Array;
 
 /**
+ * The id of a lease: any 64 bits with a sign, as in etcd. The library returns a number if that is exact, and otherwise a bigint.
+ * So `===` compares the ids that it returns.
+ */
+export type LeaseId = number | bigint;
+
+/**
  * This client's certificate: a folder made by `relevo certs`, or the single files. Changed files are loaded while it
  * runs.
  */
@@ -76,7 +82,7 @@ export interface WriteOptions extends CallOptions {
 
 export interface PutOptions extends WriteOptions {
   /** Attaches the key to this lease: it is deleted when the lease ends. Without a lease, the key is detached. */
-  readonly lease?: number;
+  readonly lease?: LeaseId;
   /** Deletes the key after this many seconds, unless it is written again: grants a lease for this key alone. */
   readonly ttl?: number;
   /** The key keeps the lease that it has. The call is refused if the key does not exist. */
@@ -189,7 +195,7 @@ export interface Pair {
   /** The number of changes since the key was created; 1 for a new key. */
   readonly version: number;
   /** 0: none. */
-  readonly lease: number;
+  readonly lease: LeaseId;
 }
 
 /** How a call was answered. */
@@ -217,33 +223,31 @@ export interface PutResult extends Written {
   /** Only with `returnPrevious`, and only if the key existed. */
   readonly previous?: Pair;
   /** Only with `ttl`: the lease that was granted for the key. */
-  readonly lease?: number;
+  readonly lease?: LeaseId;
 }
 
 /** Times to live are in seconds. */
 export interface Lease {
-  readonly lease: number;
+  readonly lease: LeaseId;
   readonly ttl: number;
 }
 
 export interface GrantOptions extends WriteOptions {
-  /** The id of the new lease, above 0. Default: the cluster chooses it. */
-  readonly lease?: number;
+  /** The id of the new lease, not 0. Default: the cluster chooses it. */
+  readonly lease?: LeaseId;
 }
 
 /** `ttl` may be longer than requested, because a lease must outlive an election. */
 export interface LeaseGranted extends Written, Lease {}
 
 export interface LeaseStatus {
-  readonly lease: number;
+  readonly lease: LeaseId;
   /** The seconds that are left. */
   readonly ttl: number;
   /** The seconds that it was granted for. */
   readonly grantedTtl: number;
   /** Only with `keys`; at most 10,000. */
   readonly keys: readonly Uint8Array[];
-  /** The number of attached keys. */
-  readonly keyCount: number;
 }
 
 /** A lease that this client keeps alive. */
@@ -255,25 +259,6 @@ export interface KeptAlive {
    * an answer. It never rejects.
    */
   readonly ended: Promise<RelevoError | null>;
-}
-
-/** Keys that are attached to a lease are deleted when it ends: after its time to live without a keep-alive, or earlier. */
-export interface Leases {
-  /** `ttl`: seconds. */
-  grant(ttl: number, options?: GrantOptions): Promise<LeaseGranted>;
-  /** Deletes its keys, all in one revision. */
-  revoke(lease: number, options?: WriteOptions): Promise<Written>;
-  /** Gives the lease its full time again, and returns it. Rejects with the code `lease-not-found` if it has ended. */
-  keepAliveOnce(lease: number, options?: CallOptions): Promise<number>;
-  /** Keeps the lease alive until `stop` is called or it is lost. */
-  keepAlive(lease: number): KeptAlive;
-  /** Null: the lease has ended. */
-  timeToLive(
-    lease: number,
-    options?: CallOptions & { readonly keys?: boolean },
-  ): Promise<LeaseStatus | null>;
-  /** In the order in which they were granted. */
-  list(options?: CallOptions): Promise<readonly Lease[]>;
 }
 
 export interface GetResult extends Served {
@@ -299,7 +284,8 @@ export interface DeleteResult extends Written {
 export type Compare = KeySelector & {
   readonly result: 'equal' | 'not-equal' | 'greater' | 'less';
 } & (
-    | { readonly target: 'version' | 'create' | 'mod' | 'lease'; readonly number: number }
+    | { readonly target: 'version' | 'create' | 'mod'; readonly number: number }
+    | { readonly target: 'lease'; readonly number: LeaseId }
     | { readonly target: 'value'; readonly value: Data }
   );
 
@@ -309,7 +295,7 @@ export type TxnOperation =
       readonly key: Data;
       readonly value: Data;
       readonly returnPrevious?: boolean;
-      readonly lease?: number;
+      readonly lease?: LeaseId;
       readonly keepLease?: boolean;
     }
   | (KeySelector & RangeView & { readonly kind: 'range'; readonly revision?: number })
@@ -359,11 +345,6 @@ export interface Peer {
   readonly clusterId: string;
 }
 
-/**
- * Calls that are in flight at the same time have no guaranteed order: await a call before you start the next one. All
- * methods reject only with a `RelevoError`. The exception is a programming mistake, such as a key of a wrong type,
- * which is a `TypeError`.
- */
 export type Access = 'read' | 'write' | 'read-write';
 
 /** A range of keys as in a `KeySelector`. `end` null: only `key`. */
@@ -373,7 +354,7 @@ export interface Permission {
   readonly access: Access;
 }
 
-export interface AuthOptions {
+export interface AuthOptions extends CallOptions {
   readonly consistency?: Consistency;
   /** Return what a backup stores of the passwords. Needs the role root. */
   readonly secrets?: boolean;
@@ -393,53 +374,4 @@ export interface AuthStatus {
     readonly verifier: string;
   }[];
   readonly roles: readonly { readonly name: string; readonly permissions: readonly Permission[] }[];
-}
-
-/**
- * Users, and roles that permit to read or write some keys. Nothing is checked until `enable`. The user root has the role
- * root, which permits everything, also to change users and roles.
- */
-export interface Auth {
-  status(options?: AuthOptions): Promise<AuthStatus>;
-  /** `rootPassword`: for the user root, if there is none yet. */
-  enable(rootPassword?: string): Promise<void>;
-  disable(): Promise<void>;
-  /** `password`: at most 72 bytes; null: the user can't log in with one. */
-  addUser(user: string, password: string | null): Promise<void>;
-  removeUser(user: string): Promise<void>;
-  /** Ends all logins of the user. */
-  setPassword(user: string, password: string | null): Promise<void>;
-  grantRole(user: string, role: string): Promise<void>;
-  revokeRole(user: string, role: string): Promise<void>;
-  addRole(role: string): Promise<void>;
-  removeRole(role: string): Promise<void>;
-  permit(role: string, access: Access, keys: KeySelector): Promise<void>;
-  /** Takes back what was permitted for exactly these keys. */
-  forbid(role: string, keys: KeySelector): Promise<void>;
-}
-
-export interface RelevoClient {
-  /** Null while there is no connection. */
-  readonly peer: Peer | null;
-  /** The present login, for other programs that call this cluster for the same user; undefined: there is none. */
-  readonly token: string | undefined;
-  readonly lease: Leases;
-  readonly auth: Auth;
-  put(key: Data, value: Data, options?: PutOptions): Promise<PutResult>;
-  get(key: Data, options?: ReadOptions): Promise<Pair | null>;
-  getWithMeta(key: Data, options?: ReadOptions): Promise<GetResult>;
-  range(selector: KeySelector, options?: RangeOptions): Promise<RangeResult>;
-  delete(selector: Data | KeySelector, options?: DeleteOptions): Promise<DeleteResult>;
-  txn(txn: Txn, options?: TxnOptions): Promise<TxnResult>;
-  /**
-   * The changes of some keys, as they happen: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. It goes on
-   * over lost nodes and connections: each change comes once, and in order. It ends with `break`, with its signal, or when
-   * the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more slowly than old revisions
-   * are removed (HISTORY_REVISIONS).
-   */
-  watch(selector: Data | KeySelector, options?: WatchOptions): AsyncIterableIterator<Changes>;
-  /** All changes of one key that are not compacted yet. */
-  history(key: Data, options?: HistoryOptions): Promise<KeyHistory>;
-  /** Waits for calls in flight (at most `timeoutMs`, default 5,000), ends the session, and closes the connection. */
-  close(timeoutMs?: number): Promise<void>;
 }

@@ -1,9 +1,16 @@
 /** Watches: the changes of some keys, as they happen. */
-import { Operation, type Change as WireChange } from '../../proto/generated/relevo/v1/kv.js';
+import { encode } from '../../core/protobuf/index.js';
+import {
+  EventType,
+  FilterType,
+  WatchRequest,
+  WatchResponse,
+  type Event,
+} from '../../proto/generated/messages.js';
 import type { Calls, OpenWatch } from './calls.js';
 import { RelevoError } from './error.js';
-import { wireRange } from './operations.js';
-import { decoded, pairOf } from './results.js';
+import { keysOf } from './requests.js';
+import { decodeResponse, pairOf, revisionOf, unreadable } from './results.js';
 import type { Change, Changes, KeySelector, WatchOptions } from './types.js';
 
 interface Arrived {
@@ -35,13 +42,12 @@ export class Watch implements AsyncIterableIterator<Changes> {
         this.#wake();
       });
     this.#open = calls.watch(encodeWatch(selector, options), stopped, onMessage);
-    this.#open.ended.then(
-      ({ payload }) => {
-        this.oldest = decoded(payload, 'watch').oldest;
+    this.#open.ended
+      .then(({ payload }) => {
+        this.oldest = decodeResponse(WatchResponse, payload).compactRevision;
         this.#ended(compacted(this.oldest));
-      },
-      (error: unknown) => this.#ended(stopped.aborted ? null : (error as Error)),
-    );
+      })
+      .catch((error: unknown) => this.#ended(stopped.aborted ? null : (error as Error)));
   }
 
   async next(): Promise<IteratorResult<Changes, undefined>> {
@@ -83,26 +89,24 @@ function encodeWatch(selector: KeySelector, options: WatchOptions): Uint8Array {
   if (!Number.isSafeInteger(from) || from < 0) {
     throw new TypeError(`a watch begins with a revision, a whole number from 0 on, not ${from}`);
   }
-  const value = {
-    ...wireRange(selector),
-    from,
-    previous,
-    withoutPuts: only === 'deletes',
-    withoutDeletes: only === 'puts',
-  };
-  return Operation.encode({ kind: { $case: 'watch', value } }).finish();
+  const filters =
+    only === undefined ? [] : [only === 'puts' ? FilterType.NODELETE : FilterType.NOPUT];
+  return encode(WatchRequest, {
+    createRequest: { ...keysOf(selector), startRevision: from, prevKv: previous, filters },
+  });
 }
 
 function changesIn(payload: Uint8Array): Changes {
-  const { revision, partial, changes } = decoded(payload, 'watch');
-  return { revision, isPartial: partial, changes: changes.map(changeOf) };
+  const response = decodeResponse(WatchResponse, payload);
+  const changes = response.events.map(changeOf);
+  return { revision: revisionOf(response), isPartial: response.fragment, changes };
 }
 
-function changeOf({ pair, previous }: WireChange): Change {
-  if (pair === undefined) throw new RelevoError('malformed', 'not-done', 'a change has no key');
-  const before = previous === undefined ? null : pairOf(previous);
-  if (pair.version > 0) return { kind: 'put', pair: pairOf(pair), previous: before };
-  return { kind: 'delete', key: pair.key, revision: pair.modRevision, previous: before };
+function changeOf({ type, kv, prevKv }: Event<Uint8Array>): Change {
+  if (kv === undefined) throw unreadable('a change has no key');
+  const previous = prevKv === undefined ? null : pairOf(prevKv);
+  if (type === EventType.PUT) return { kind: 'put', pair: pairOf(kv), previous };
+  return { kind: 'delete', key: new Uint8Array(kv.key), revision: kv.modRevision, previous };
 }
 
 function compacted(oldest: number): RelevoError {

@@ -49,7 +49,7 @@ export class Printer {
 
   /** Writes one whole answer: indented with `json`, on one line with `ndjson`. */
   json(value: unknown): void {
-    this.line(this.form === 'json' ? JSON.stringify(value, null, 2) : JSON.stringify(value));
+    this.line(JSON.stringify(value, withLongIds, this.form === 'json' ? 2 : 0));
   }
 
   /** Aligned columns on a terminal, otherwise tab-separated rows without a header. */
@@ -68,6 +68,11 @@ export class Printer {
   aligned(head: readonly string[], rows: readonly (readonly string[])[]): void {
     for (const line of tableLines(head, rows)) this.line(line);
   }
+}
+
+/** A lease id from 2^53 on is written as a string, because many readers of JSON would round the number. */
+function withLongIds(_name: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? String(value) : value;
 }
 
 export function tableLines(

@@ -1,7 +1,8 @@
 /** The options that every verb has. Their order of priority: flags, environment, .env, defaults. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
+import { int64Of } from '../../../core/protobuf/index.js';
 import { loadClientConfig, type ClientConfig } from '../../../runtime/config/index.js';
-import { parseRequestId } from '../index.js';
+import { parseRequestId, type LeaseId } from '../index.js';
 import type { CliEnvironment } from './environment.js';
 
 export const FORMS = ['table', 'json', 'ndjson', 'raw'] as const;
@@ -91,6 +92,13 @@ export function wholeNumber(text: string): number {
     throw new InvalidArgumentError('Expected a whole number, 0 or more.');
   }
   return value;
+}
+
+/** A decimal number of 64 bits with a sign. 0 stands for no lease, so it is no id. */
+export function leaseId(text: string): LeaseId {
+  const id = /^-?\d{1,19}$/.test(text) ? BigInt(text) : 0n;
+  if (id !== 0n && id === BigInt.asIntN(64, id)) return int64Of(id);
+  throw new InvalidArgumentError('Expected a lease id: a whole number of 64 bits, and not 0.');
 }
 
 /** Returns milliseconds. */

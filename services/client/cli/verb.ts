@@ -1,6 +1,7 @@
 /** The type of a command: what commander must know about it, and what it does. */
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
+import type { LeaseId } from '../index.js';
 import type { Invocation } from './invocation.js';
 import { UsageError, type ExitCode } from './exit-code.js';
 
@@ -51,6 +52,11 @@ export function list(args: Arguments, position: number): readonly string[] {
 export function numberOption(options: Options, name: string): number | undefined {
   const value = options[name];
   return typeof value === 'number' ? value : undefined;
+}
+
+export function leaseOption(options: Options, name: string): LeaseId | undefined {
+  const value = options[name];
+  return typeof value === 'bigint' ? value : numberOption(options, name);
 }
 
 export function refuseExisting(file: string, { force }: Options): void {

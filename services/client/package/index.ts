@@ -1,4 +1,6 @@
 /** What the npm package `relevo` exports. `npm run package` builds it. */
-export { Relevo } from '../relevo.js';
+export { Relevo, type RelevoClient } from '../relevo.js';
+export type { Auth } from '../auth.js';
+export type { Leases } from '../leases.js';
 export { RelevoError, type FailureOutcome, type RelevoErrorCode } from '../error.js';
 export type * from '../types.js';

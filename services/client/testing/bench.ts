@@ -86,7 +86,7 @@ export class Bench {
     const kind = RequestKind.write;
     this.handle({
       type: 'calls',
-      calls: [{ callId, kind, payload, timeoutMs, minRevision: 0, requestId }],
+      calls: [{ callId, kind, method: 0, payload, timeoutMs, minRevision: 0, requestId }],
     });
   }
 
@@ -94,7 +94,18 @@ export class Bench {
     const payload = new Uint8Array([callId % 256]);
     this.handle({
       type: 'calls',
-      calls: [{ callId, kind, payload, timeoutMs: 0, minRevision: 3, requestId: null, streams }],
+      calls: [
+        {
+          callId,
+          kind,
+          method: 0,
+          payload,
+          timeoutMs: 0,
+          minRevision: 3,
+          requestId: null,
+          streams,
+        },
+      ],
     });
   }
 

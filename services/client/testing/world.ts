@@ -198,7 +198,7 @@ class World {
     const callId = this.calls;
     this.handle({
       type: 'calls',
-      calls: [{ callId, kind, payload, timeoutMs: 0, minRevision: 0, requestId: null }],
+      calls: [{ callId, kind, method: 0, payload, timeoutMs: 0, minRevision: 0, requestId: null }],
     });
   }
 

@@ -1,23 +1,19 @@
 /** The requests of a probe in etcd's API, for a proxy in front of an etcd cluster. No write is sent twice. */
 import { Client, status } from '@grpc/grpc-js';
-// The types of rpc.proto cannot hold the ids in etcd's responses, which may be above 2^53.
-import {
-  Keys,
-  KeyValue,
-  LeasedPut,
-  Login,
-  RangeResponse,
-} from '../../../../proto/generated/etcd/passing.js';
-import { AuthenticateRequest } from '../../../../proto/generated/etcd/rpc.js';
+import { METHODS, type NewRequest, type ResponseOf } from '../../../../core/api/methods.js';
+import { decode, encode, type Rpc } from '../../../../core/protobuf/index.js';
 import { metadataOf } from '../../../../runtime/rpc/login.js';
 import { dialSecurity } from '../../../../runtime/rpc/transport/security.js';
 import { openClient } from '../../../../runtime/rpc/transport/target.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { KeyState } from '../../core/probe/events.js';
 import { RelevoError, type User } from '../../index.js';
+import { keysOf } from '../../requests.js';
 import { identityOf } from '../../security.js';
 import type { Settings } from '../settings.js';
 import type { Limit, ProbeStore } from './store.js';
+
+type Used = 'Put' | 'Range' | 'DeleteRange' | 'Authenticate';
 
 /** After this time without a connection, the next endpoint is tried. */
 const CONNECT_MS = 500;
@@ -48,22 +44,18 @@ export class EtcdStore implements ProbeStore {
   }
 
   async put(key: string, value: string, limit: Limit): Promise<void> {
-    const put = LeasedPut.encode({ key: Buffer.from(key), value: Buffer.from(value), lease: '0' });
-    await this.#asUser('KV/Put', put.finish(), limit);
+    await this.#asUser('Put', { key: Buffer.from(key), value: Buffer.from(value) }, limit);
   }
 
   async read(prefix: string, limit: Limit): Promise<ReadonlyMap<string, KeyState>> {
-    const { kvs } = RangeResponse.decode(await this.#asUser('KV/Range', rangeOf(prefix), limit));
+    const { kvs } = await this.#asUser('Range', keysOf({ prefix }), limit);
     return new Map(
-      kvs.map((encoded) => {
-        const { key, value, version } = KeyValue.decode(encoded);
-        return [textOf(key), { version, value: textOf(value) }];
-      }),
+      kvs.map(({ key, value, version }) => [textOf(key), { version, value: textOf(value) }]),
     );
   }
 
   async remove(prefix: string, limit: Limit): Promise<void> {
-    await this.#asUser('KV/DeleteRange', rangeOf(prefix), limit);
+    await this.#asUser('DeleteRange', keysOf({ prefix }), limit);
   }
 
   close(): void {
@@ -72,22 +64,25 @@ export class EtcdStore implements ProbeStore {
   }
 
   /** Logs in when etcd asks for it: at the first request, and when the token has expired. */
-  async #asUser(method: string, request: Uint8Array, limit: Limit): Promise<Uint8Array> {
+  async #asUser<Name extends Used>(
+    method: Name,
+    request: NewRequest<Name>,
+    limit: Limit,
+  ): Promise<ResponseOf<Name>> {
     const user = this.#user;
     try {
-      return await this.#send(method, request, limit);
+      return await this.#call(method, request, limit);
     } catch (error) {
       if (user === null || !needsLogin(error)) throw error;
     }
     await this.#logIn(user, limit);
-    return this.#send(method, request, limit);
+    return this.#call(method, request, limit);
   }
 
   async #logIn(user: User, limit: Limit): Promise<void> {
     this.#token = undefined;
     try {
-      const request = AuthenticateRequest.encode(user).finish();
-      this.#token = Login.decode(await this.#send('Auth/Authenticate', request, limit)).token;
+      this.#token = (await this.#call('Authenticate', user, limit)).token;
     } catch (error) {
       if (!(error instanceof RelevoError) || error.outcome !== 'unknown') throw error;
       // The request that needed the login was certainly not carried out.
@@ -95,14 +90,24 @@ export class EtcdStore implements ProbeStore {
     }
   }
 
-  async #send(method: string, request: Uint8Array, limit: Limit): Promise<Uint8Array> {
+  async #call<Name extends Used>(
+    name: Name,
+    request: NewRequest<Name>,
+    limit: Limit,
+  ): Promise<ResponseOf<Name>> {
+    const method: Rpc = METHODS[name];
+    const response = await this.#send(method.path, encode(method.request, request), limit);
+    return decode(method.response, response) as ResponseOf<Name>;
+  }
+
+  async #send(path: string, request: Uint8Array, limit: Limit): Promise<Uint8Array> {
     const { signal } = limit;
     const deadline = Date.now() + limit.timeoutMs;
     const endpoint = await this.#connected(deadline, signal);
     return new Promise((resolve, reject) => {
       const cancel = (): void => call.cancel();
       const call = endpoint.makeUnaryRequest(
-        `/etcdserverpb.${method}`,
+        path,
         (bytes: Uint8Array) => Buffer.from(bytes),
         (bytes) => bytes,
         request,
@@ -146,10 +151,4 @@ function needsLogin(error: unknown): boolean {
   return error instanceof RelevoError && error.outcome === 'refused' && texts.test(error.message);
 }
 
-/** The prefix of a probe ends with `/`, and `0` is the next character. */
-function rangeOf(prefix: string): Uint8Array {
-  const rangeEnd = Buffer.from(`${prefix.slice(0, -1)}0`);
-  return Keys.encode({ key: Buffer.from(prefix), rangeEnd }).finish();
-}
-
-const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
+const textOf = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();

@@ -1,10 +1,10 @@
-import { RelevoError } from '../../index.js';
+import { RelevoError, type LeaseId } from '../../index.js';
 import { shown } from '../bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../printer.js';
-import { seconds, wholeNumber } from '../settings.js';
-import { numberOption, type Options } from '../verb.js';
+import { leaseId, seconds } from '../settings.js';
+import { leaseOption, type Options } from '../verb.js';
 import { verbOf, type Actions } from './actions.js';
 import { reportWritten } from './written.js';
 
@@ -29,7 +29,7 @@ export const lease = verbOf(
         .option(
           '--id <id>',
           'the id of the new lease (grant); default: the cluster chooses it',
-          wholeNumber,
+          leaseId,
         )
         .option('--once', 'keep the lease alive once, and not until you press Ctrl+C (keep-alive)')
         .option('--keys', 'show the keys of the lease (timetolive)'),
@@ -44,7 +44,7 @@ For a single key, this is enough: set KEY VALUE --ttl 30s`,
 
 async function grant(invocation: Invocation, word: string, options: Options): Promise<ExitCode> {
   const ttl = timeOf(word);
-  const id = numberOption(options, 'id');
+  const id = leaseOption(options, 'id');
   const client = await invocation.client();
   const granted = await client.lease.grant(ttl, {
     ...invocation.writeOptions(),
@@ -109,14 +109,14 @@ async function timetolive(
   });
   if (found === null) return missing(invocation, id);
   const { print } = invocation;
-  const { ttl, grantedTtl, keyCount, keys } = found;
+  const { ttl, grantedTtl, keys } = found;
   if (print.isJson) {
     const shownKeys =
       options['keys'] === true ? { keys: keys.map((key) => bytesJson('key', key)) } : {};
-    print.json({ found: true, lease: id, ttl, grantedTtl, keyCount, ...shownKeys });
+    print.json({ found: true, lease: id, ttl, grantedTtl, ...shownKeys });
     return ExitCode.ok;
   }
-  print.line(`lease ${id}: ${ttl} of ${grantedTtl} s left, ${keyCount} keys`);
+  print.line(`lease ${id}: ${ttl} of ${grantedTtl} s left`);
   for (const key of keys) print.line(shown(key));
   return ExitCode.ok;
 }
@@ -136,7 +136,7 @@ async function listAll(invocation: Invocation): Promise<ExitCode> {
 /** A lease that has ended is an answer, and no mistake. */
 async function orMissing(
   invocation: Invocation,
-  id: number,
+  id: LeaseId,
   work: () => Promise<void>,
 ): Promise<ExitCode> {
   try {
@@ -149,7 +149,7 @@ async function orMissing(
   }
 }
 
-function missing({ print }: Invocation, id: number): ExitCode {
+function missing({ print }: Invocation, id: LeaseId): ExitCode {
   if (print.isJson) print.json({ found: false, lease: id });
   else print.note(`no such lease: ${id}; it has expired or was revoked`);
   return ExitCode.negative;
@@ -163,8 +163,10 @@ function timeOf(word: string): number {
   }
 }
 
-function idOf(word: string): number {
-  const id = Number(word);
-  if (/^\d+$/.test(word) && Number.isSafeInteger(id) && id > 0) return id;
-  throw new UsageError(`"${word}" is not a lease id; \`lease list\` shows the ids`);
+function idOf(word: string): LeaseId {
+  try {
+    return leaseId(word);
+  } catch {
+    throw new UsageError(`"${word}" is not a lease id; \`lease list\` shows the ids`);
+  }
 }

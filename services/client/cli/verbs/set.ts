@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { seconds, wholeNumber } from '../settings.js';
-import { numberOption, required, VALUES_HELP, type Verb } from '../verb.js';
+import { leaseId, seconds } from '../settings.js';
+import { leaseOption, numberOption, required, VALUES_HELP, type Verb } from '../verb.js';
 import { reportWritten } from './written.js';
 
 export const set: Verb = {
@@ -15,7 +15,7 @@ export const set: Verb = {
   options(command: Command) {
     command
       .option('--ttl <time>', 'delete the key after this time, such as 30s or 5m', seconds)
-      .option('--lease <id>', 'delete the key when this lease ends (see: lease)', wholeNumber)
+      .option('--lease <id>', 'delete the key when this lease ends (see: lease)', leaseId)
       .addHelpText('after', VALUES_HELP);
   },
   async run(call, args, options) {
@@ -23,7 +23,7 @@ export const set: Verb = {
     const value = await call.value(required(args, 1));
     const client = await call.client();
     const startedMs = call.cli.now();
-    const [ttl, lease] = [numberOption(options, 'ttl'), numberOption(options, 'lease')];
+    const [ttl, lease] = [numberOption(options, 'ttl'), leaseOption(options, 'lease')];
     if (ttl !== undefined && (lease !== undefined || call.settings.requestId !== null)) {
       throw new UsageError('--ttl grants a new lease, so it does not fit --lease or --request-id');
     }

@@ -92,6 +92,15 @@ export const ERRORS = {
   'lease-exists': refused('failedPrecondition', 'lease already exists'),
   'lease-ttl-too-large': refused('outOfRange', 'too large lease TTL'),
 
+  // Watch streams, locks and elections of the proxy. Their texts have no prefix in etcd.
+  /** The client must open its watch stream again. */
+  'watch-interrupted': notDone('unavailable'),
+  /** The key of a waiting candidate is gone, usually with its lease. */
+  'candidate-expired': refused('unknown'),
+  'not-elected': refused('unknown'),
+  'nobody-elected': refused('unknown'),
+  'leader-not-given': refused('unknown'),
+
   // Users and roles.
   /** The request has no login. */
   'not-authenticated': refused('invalidArgument', 'user name is empty'),

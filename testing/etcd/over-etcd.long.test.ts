@@ -13,7 +13,7 @@ import {
 import { WatchCreateRequest, WatchService } from '../../proto/generated/etcd/rpc.js';
 import { loadProxyConfig } from '../../runtime/config/index.js';
 import { callIn } from '../../services/proxy/over-etcd/call.js';
-import { hasOrderedProgress } from '../../services/proxy/over-etcd/member-watch.js';
+import { hasOrderedProgress } from '../../services/proxy/core/over-etcd/member-watch.js';
 import { startProxy, type Decorate } from '../../services/proxy/process.js';
 import { answers, EtcdCluster } from '../../tools/bench/etcd-cluster.js';
 import { EtcdConnection } from '../../tools/bench/etcd-connection.js';

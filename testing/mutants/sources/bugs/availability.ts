@@ -48,8 +48,8 @@ export const AVAILABILITY: readonly SourceBug[] = [
   {
     name: 'stop-cancels-watches',
     what: "A proxy that stops cancels the watches of etcd's clients, which then do not go on at another proxy.",
-    file: 'services/proxy/etcd/watch-service.ts',
-    edits: [{ text: "[LOGIN_LOST, 'closed']", replacement: '[LOGIN_LOST]' }],
+    file: 'services/proxy/core/api/watch-stream.ts',
+    edits: [{ text: "if (code === 'closed') return true;", replacement: '' }],
     test: {
       file: 'testing/cluster/interruptions.test.ts',
       name: 'a proxy that stops ends the stream of an etcd watch, and does not cancel the watch',

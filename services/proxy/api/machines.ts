@@ -1,0 +1,217 @@
+/** Runs the state machines of core/api as handlers. It only turns promises and signals into events; the machines decide. */
+import { performance } from 'node:perf_hooks';
+import { NO_BYTES } from '../../../core/call/frames.js';
+import { RelevoError, type OpenWatch } from '../../client/index.js';
+import {
+  LoginCall,
+  machineFor,
+  WATCH_DEFAULTS,
+  WatchUpdates,
+  type CallEvent,
+  type CallMachine,
+  type CallPorts,
+  type LoginTurns,
+  type MachineMethodName,
+  type UnreadLimit,
+} from '../core/api/index.js';
+import { failureOf } from './errors.js';
+import type { Call, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
+
+type MakeMachine = (ports: CallPorts, call: Call) => CallMachine;
+
+/** For both back ends. `unread`: limits the events that clients have not read. */
+export function machineHandlers(
+  cluster: Cluster,
+  unread: UnreadLimit,
+): Handlers<MachineMethodName> {
+  const updates = new WatchUpdates((one, other) => Buffer.compare(one, other) === 0);
+  const dependencies = { config: WATCH_DEFAULTS, headers: cluster, updates, unread };
+  const maker = (method: MachineMethodName): MakeMachine => {
+    return (ports, { caller }) => machineFor(method, ports, dependencies, caller.address);
+  };
+  const stream =
+    (method: MachineMethodName) =>
+    (requests: AsyncIterable<Uint8Array> | Uint8Array, call: Call, responses: Responses) =>
+      new RunningCall(cluster, call, responses, maker(method)).run(requests);
+  return {
+    Watch: stream('Watch'),
+    LeaseKeepAlive: stream('LeaseKeepAlive'),
+    Observe: stream('Observe'),
+    Lock: unary(cluster, maker('Lock')),
+    Unlock: unary(cluster, maker('Unlock')),
+    Campaign: unary(cluster, maker('Campaign')),
+    Proclaim: unary(cluster, maker('Proclaim')),
+    Leader: unary(cluster, maker('Leader')),
+    Resign: unary(cluster, maker('Resign')),
+  };
+}
+
+/** Authenticate in front of etcd. */
+export function loginHandler(cluster: Cluster, turns: LoginTurns): UnaryHandler {
+  return unary(cluster, (ports, { caller }) => new LoginCall(ports, turns, caller));
+}
+
+function unary(cluster: Cluster, make: MakeMachine): UnaryHandler {
+  return async (request, call) => {
+    let response: Uint8Array = NO_BYTES;
+    const write = (written: Uint8Array): boolean => {
+      response = written;
+      return true;
+    };
+    await new RunningCall(cluster, call, { write, drained: () => Promise.resolve() }, make).run(
+      request,
+    );
+    return response;
+  };
+}
+
+interface RunningWatch {
+  readonly stop: AbortController;
+  open: OpenWatch | null;
+  /** The machine has not taken the last message. */
+  isUnread: boolean;
+  /** Lets the next message come. */
+  onTaken: (() => void) | null;
+}
+
+class RunningCall implements CallPorts {
+  readonly #cluster: Cluster;
+  readonly #call: Call;
+  readonly #responses: Responses;
+  readonly #machine: CallMachine;
+  readonly #watches = new Map<number, RunningWatch>();
+  readonly #ended: Promise<void>;
+  #settle: (error: Error | null) => void = () => undefined;
+  #isOver = false;
+  #isFull = false;
+  /** Lets the next request come. */
+  #onReady: (() => void) | null = null;
+
+  constructor(cluster: Cluster, call: Call, responses: Responses, make: MakeMachine) {
+    this.#cluster = cluster;
+    this.#call = call;
+    this.#responses = responses;
+    this.#machine = make(this, call);
+    this.#ended = new Promise((resolve, reject) => {
+      this.#settle = (error) => (error === null ? resolve() : reject(error));
+    });
+  }
+
+  /** Settles when the machine ends the call. */
+  run(requests: AsyncIterable<Uint8Array> | Uint8Array): Promise<void> {
+    const { signal } = this.#call;
+    if (signal.aborted)
+      return Promise.reject(new RelevoError('cancelled', 'not-done', 'cancelled'));
+    signal.addEventListener('abort', () => this.#cancel());
+    if (requests instanceof Uint8Array) this.#handle({ type: 'request', message: requests });
+    else this.#read(requests).catch((error: unknown) => this.#fail(error));
+    return this.#ended;
+  }
+
+  readonly write: CallPorts['write'] = (parts) => {
+    const hasRoom = this.#responses.write(Buffer.concat(parts));
+    if (!hasRoom && !this.#isFull) {
+      this.#isFull = true;
+      void this.#responses.drained().then(() => {
+        this.#isFull = false;
+        this.#handle({ type: 'drained' });
+      });
+    }
+    return hasRoom;
+  };
+
+  readonly end: CallPorts['end'] = (failure) => {
+    this.#isOver = true;
+    for (const id of this.#watches.keys()) this.cancel(id);
+    this.#settle(failure && new RelevoError(failure.code, failure.outcome, failure.message));
+  };
+
+  readonly send: CallPorts['send'] = (id, method, request, isSteady) => {
+    const { caller, deadline, signal } = this.#call;
+    const call: Call = isSteady
+      ? { caller, deadline: Infinity, signal: new AbortController().signal, requestId: null }
+      : { caller, deadline, signal, requestId: null };
+    this.#report(id, () => this.#cluster.send(method, request, call));
+  };
+
+  watch(id: number, request: Uint8Array): void {
+    const stop = new AbortController();
+    const watch: RunningWatch = { stop, open: null, isUnread: false, onTaken: null };
+    this.#watches.set(id, watch);
+    const take = (payload: Uint8Array): Promise<void> | null => {
+      watch.isUnread = true;
+      this.#handle({ type: 'message', id, payload });
+      return untilTaken(watch);
+    };
+    this.#report(id, async () => {
+      watch.open = this.#cluster.watch(request, this.#call.caller, stop.signal, take);
+      return (await watch.open.ended).payload;
+    });
+  }
+
+  taken(id: number): void {
+    const watch = this.#watches.get(id);
+    if (watch === undefined) return;
+    watch.isUnread = false;
+    watch.onTaken?.();
+    watch.onTaken = null;
+  }
+
+  askProgress(id: number): void {
+    this.#watches.get(id)?.open?.askProgress();
+  }
+
+  cancel(id: number): void {
+    this.taken(id);
+    this.#watches.get(id)?.stop.abort();
+    this.#watches.delete(id);
+  }
+
+  async #read(requests: AsyncIterable<Uint8Array>): Promise<void> {
+    for await (const message of requests) {
+      if (this.#isOver || this.#call.signal.aborted) return;
+      this.#handle({ type: 'request', message });
+      if (!this.#isReady) await new Promise<void>((resolve) => (this.#onReady = resolve));
+    }
+    this.#handle({ type: 'requests-ended' });
+  }
+
+  get #isReady(): boolean {
+    return this.#isOver || this.#machine.takesRequests;
+  }
+
+  /** Gives the machine the result of a request, also if `start` throws. */
+  #report(id: number, start: () => Promise<Uint8Array>): void {
+    (async () => start())().then(
+      (payload) => this.#handle({ type: 'result', id, result: { outcome: 'ok', payload } }),
+      (error: unknown) => this.#handle({ type: 'result', id, result: failureOf(error) }),
+    );
+  }
+
+  #handle(event: CallEvent): void {
+    try {
+      this.#machine.handle(event, performance.now());
+    } catch (error) {
+      this.#fail(error);
+    }
+    if (this.#onReady === null || !this.#isReady) return;
+    this.#onReady();
+    this.#onReady = null;
+  }
+
+  /** An error ends this call, and nothing else. */
+  #fail(error: unknown): void {
+    this.#settle(error as Error);
+    const wasOver = this.#isOver;
+    this.end(null);
+    if (!wasOver) this.#handle({ type: 'cancelled' });
+  }
+
+  #cancel(): void {
+    if (!this.#isOver) this.#handle({ type: 'cancelled' });
+  }
+}
+
+function untilTaken(watch: RunningWatch): Promise<void> | null {
+  return watch.isUnread ? new Promise((resolve) => (watch.onTaken = resolve)) : null;
+}

@@ -1,0 +1,30 @@
+/** The calls of etcd's API that are state machines, in front of both back ends. README.md describes them. */
+import { KeepAliveStream } from './keep-alive-stream.js';
+import type { CallMachine, CallPorts } from './machine.js';
+import { OWNERSHIP } from './ownership.js';
+import { ProcedureCall } from './procedure.js';
+import { WatchStream, type WatchDependencies } from './watch-stream.js';
+
+export { LoginCall, LoginTurns, type Login } from './logins.js';
+export type * from './machine.js';
+export type { UnreadLimit } from './watch-backlog.js';
+export { WATCH_DEFAULTS, type WatchConfig, type WatchDependencies } from './watch-stream.js';
+export { WatchUpdates } from './watch-updates.js';
+
+export type MachineMethodName = 'Watch' | 'LeaseKeepAlive' | keyof typeof OWNERSHIP;
+
+export function isMachineMethod(name: string): name is MachineMethodName {
+  return name === 'Watch' || name === 'LeaseKeepAlive' || Object.hasOwn(OWNERSHIP, name);
+}
+
+/** `address`: of the client. */
+export function machineFor(
+  method: MachineMethodName,
+  ports: CallPorts,
+  dependencies: WatchDependencies,
+  address: string,
+): CallMachine {
+  if (method === 'Watch') return new WatchStream(ports, dependencies, address);
+  if (method === 'LeaseKeepAlive') return new KeepAliveStream(ports);
+  return new ProcedureCall(ports, (request) => OWNERSHIP[method](request));
+}

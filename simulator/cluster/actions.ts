@@ -1,7 +1,20 @@
-/** Converts the callers' actions to store operations, and the results to what the callers saw. */
-import type { Operation, OperationResult, Pair, RangeResult } from '../../core/kv/index.js';
-import { RequestKind } from '../../core/call/frames.js';
+/** Converts the callers' actions to etcd's requests, and the responses to what the callers saw. */
+import type { Pair, Range } from '../../core/kv/index.js';
+import { decode } from '../../core/protobuf/index.js';
+import {
+  CompareTarget,
+  DeleteRangeResponse,
+  PutResponse,
+  RangeResponse,
+  TxnResponse,
+  type ResponseHeader,
+} from '../../proto/generated/messages.js';
+import { encodeRequest } from '../../services/client/core/encoded-request.js';
+import type { EncodedRequest, Settlement } from '../../services/client/core/session-types.js';
+import { PropertyBroken } from './invariants/broken.js';
 import type { Action, Answer, Status } from './oracle/history.js';
+
+type Done = Extract<Settlement, { outcome: 'ok' }>;
 
 export const PAIR_KEYS = ['/a', '/b'] as const;
 /** More keys than a node deletes in one event if the limit for one event is low (`sliceUnits`). */
@@ -12,89 +25,88 @@ function keysOf(subject: string): readonly string[] {
   return subject.startsWith(CROWD) ? CROWD_KEYS : PAIR_KEYS;
 }
 
-export function operationOf(action: Action): Operation {
+export function requestOf(action: Action): EncodedRequest {
+  const key = action.subject;
   switch (action.kind) {
-    case 'put':
-      if (!action.pair) return put(action.subject, action.value);
-      return {
-        kind: 'txn',
-        compares: [],
-        success: keysOf(action.subject).map((part) => put(action.subject + part, action.value)),
-        failure: [],
-      };
-    case 'delete':
-      return {
-        kind: 'delete',
-        ...rangeKeys(action.subject, action.pair === true),
-        prevKv: false,
-      };
-    case 'get':
-      return rangeOf(action.subject, action.pair);
-    case 'cas': {
-      const range = { key: action.subject, end: null, result: 'equal' } as const;
-      return {
-        kind: 'txn',
-        compares: [
-          action.expected === null
-            ? { ...range, target: 'version', number: 0 }
-            : { ...range, target: 'value', value: action.expected },
-        ],
-        success: [put(action.subject, action.value)],
-        failure: [rangeOf(action.subject, false)],
-      };
+    case 'put': {
+      const { value } = action;
+      if (!action.pair) return encodeRequest('Put', { key, value });
+      const success = keysOf(key).map((part) => ({ requestPut: { key: key + part, value } }));
+      return encodeRequest('Txn', { success });
     }
+    case 'delete':
+      return encodeRequest('DeleteRange', rangeKeys(key, action.pair === true));
+    case 'get':
+      return encodeRequest('Range', rangeKeys(key, action.pair), action.stale);
+    case 'cas':
+      return encodeRequest('Txn', {
+        compare: [
+          action.expected === null
+            ? { key, target: CompareTarget.VERSION, version: 0 }
+            : { key, target: CompareTarget.VALUE, value: action.expected },
+        ],
+        success: [{ requestPut: { key, value: action.value } }],
+        failure: [{ requestRange: { key } }],
+      });
   }
 }
 
-/** The range that reads a subject at a revision (0: the newest). */
-export function rangeOf(
-  subject: string,
-  pair: boolean,
-  revision = 0,
-): Operation & { kind: 'range' } {
-  return {
-    kind: 'range',
-    ...rangeKeys(subject, pair),
-    limit: 0,
-    revision,
-    keysOnly: false,
-    countOnly: false,
-  };
+/** The range with which an oracle reads a subject from a store, at a revision (0: the newest). */
+export function rangeOf(subject: string, pair: boolean, revision = 0): Range {
+  const { key, rangeEnd: end = null } = rangeKeys(subject, pair);
+  return { kind: 'range', key, end, limit: 0, revision, keysOnly: false, countOnly: false };
 }
 
 /** '0' is the character after '/'. So the range contains all keys of a pair or crowd, and no others. */
-function rangeKeys(subject: string, isWhole: boolean): { key: string; end: string | null } {
-  return isWhole ? { key: `${subject}/`, end: `${subject}0` } : { key: subject, end: null };
+function rangeKeys(subject: string, isWhole: boolean): { key: string; rangeEnd?: string } {
+  return isWhole ? { key: `${subject}/`, rangeEnd: `${subject}0` } : { key: subject };
 }
 
-export function requestKindOf(action: Action): number {
-  if (action.kind !== 'get') return RequestKind.write;
-  return action.stale ? RequestKind.staleRead : RequestKind.read;
-}
-
-export function answerOf(action: Action, result: OperationResult, servedBy: number): Answer {
-  const answer: Answer = {
-    revision: result.revision,
+export function answerOf(action: Action, done: Done): Answer {
+  const { payload, servedBy } = done;
+  const answerAt = (revision: number): Answer => ({
+    revision,
     servedBy,
     status: null,
     succeeded: null,
     deleted: null,
-  };
-  switch (result.kind) {
+  });
+  switch (action.kind) {
     case 'put':
-      return answer;
-    case 'delete':
-      return { ...answer, deleted: wholes(action, result.deleted) };
-    case 'range':
-      return { ...answer, status: statusOf(result, action.kind === 'get' && action.pair) };
-    case 'txn': {
-      if (action.kind !== 'cas') return answer;
-      const [first] = result.results;
-      const told = !result.succeeded && result.readGone !== true;
-      const status = told && first?.kind === 'range' ? statusOf(first, false) : null;
-      return { ...answer, succeeded: result.succeeded, status };
+      return answerAt(
+        revisionOf(action.pair ? decode(TxnResponse, payload) : decode(PutResponse, payload)),
+      );
+    case 'delete': {
+      const response = decode(DeleteRangeResponse, payload);
+      return { ...answerAt(revisionOf(response)), deleted: wholes(action, response.deleted) };
+    }
+    case 'get': {
+      const range = joinedRange(done);
+      return { ...answerAt(range.revision), status: statusOf(range, action.pair) };
+    }
+    case 'cas': {
+      const response = decode(TxnResponse, payload);
+      const pairs = response.responses[0]?.responseRange?.kvs;
+      const status = pairs === undefined || done.readGone ? null : statusOf({ pairs }, false);
+      return { ...answerAt(revisionOf(response)), succeeded: response.succeeded, status };
     }
   }
+}
+
+export function revisionOf({ header }: { readonly header?: ResponseHeader | undefined }): number {
+  if (header === undefined) throw new Error('a response has no header');
+  return header.revision;
+}
+
+/** Joins the responses of a long range. All must have the same revision. */
+function joinedRange({ messages, payload }: Done): { revision: number; pairs: readonly Pair[] } {
+  const last = decode(RangeResponse, payload);
+  const revision = revisionOf(last);
+  const parts = [...messages.map((message) => decode(RangeResponse, message)), last];
+  if (parts.some((part) => revisionOf(part) !== revision)) {
+    throw new PropertyBroken('parts', 'a client got parts of several revisions');
+  }
+  return { revision, pairs: parts.flatMap(({ kvs }) => kvs) };
 }
 
 /** Counts keys that are deleted together as one. If only some of them were deleted, the result is a fraction. */
@@ -105,7 +117,7 @@ function wholes(action: Action, keys: number): number {
 }
 
 /** If keys that are written together differ, or some are missing, returns a value that no caller wrote. */
-export function statusOf(result: RangeResult, pair: boolean): Status {
+export function statusOf(result: { readonly pairs: readonly Pair[] }, pair: boolean): Status {
   const [first] = result.pairs;
   if (first === undefined) return { value: null, version: 0, modRevision: 0 };
   const { key, value, version, modRevision } = first;
@@ -124,8 +136,4 @@ function isAlike(first: Pair, second: Pair): boolean {
     first.version === second.version &&
     first.modRevision === second.modRevision
   );
-}
-
-function put(key: string, value: string): Operation {
-  return { kind: 'put', key, value, lease: 0, prevKv: false };
 }

@@ -1,14 +1,11 @@
 /** A client process: runs the production session over simulated streams to its endpoints. */
 import type { Settlement } from '../../services/client/core/session.js';
-import type { Watch } from '../../core/kv/index.js';
-import { RequestKind } from '../../core/call/frames.js';
-import { operationOf, requestKindOf } from './actions.js';
+import type { EncodedRequest, NewCall } from '../../services/client/core/session-types.js';
+import { requestOf } from './actions.js';
 import { ClientSession, SESSION_DEFAULTS } from './state-machines.js';
 import { checkUnanswered } from './invariants/unanswered.js';
 import type { Stream } from './network.js';
 import type { Action } from './oracle/history.js';
-import type { AboutLease, WireCodec } from './payload.js';
-import { jsonPayloads } from './payload.js';
 import { Process } from './process.js';
 import type { WireMessage, Signal, Environment, Timer } from './process.js';
 import type { Random } from './random.js';
@@ -35,10 +32,6 @@ export abstract class ClientProcess extends Process {
   /** Called for each message of a watch. `taken` must follow. */
   protected message(_callId: number, _number: number, _payload: Uint8Array): void {
     throw new Error(`${this.name} has no watches`);
-  }
-
-  protected get codec(): WireCodec {
-    return this.world.wire?.payloads ?? jsonPayloads;
   }
 
   /** Clients accept no connections. */
@@ -108,33 +101,22 @@ export abstract class ClientProcess extends Process {
   }
 
   protected ask(action: Action, requestId: Settlement['requestId'], timeoutMs = 0): void {
-    const callId = this.nextCallId++;
     this.detail(
-      () => `call ${String(callId)}: ${JSON.stringify(action)} ${JSON.stringify(requestId)}`,
+      () => `call ${String(this.nextId)}: ${JSON.stringify(action)} ${JSON.stringify(requestId)}`,
     );
-    const payload = this.codec.encodeOperation(operationOf(action));
     const minRevision = action.kind === 'get' ? action.minRevision : 0;
-    const call = { callId, kind: requestKindOf(action), payload, timeoutMs, minRevision };
-    this.session?.handle({ type: 'calls', calls: [{ ...call, requestId }] }, this.clock);
+    this.send(requestOf(action), { timeoutMs, minRevision, requestId });
   }
 
-  /** Makes a call about a lease. */
-  protected askAboutLease(operation: AboutLease): void {
-    const isQuery = operation.kind === 'keep-alive';
-    const call = { callId: this.nextCallId++, payload: this.codec.encodeAboutLease(operation) };
-    const kind = isQuery ? RequestKind.leaderRead : RequestKind.write;
-    const rest = { kind, timeoutMs: 0, minRevision: 0, requestId: null };
-    this.session?.handle({ type: 'calls', calls: [{ ...call, ...rest }] }, this.clock);
-  }
-
-  /** Begins a watch. */
-  protected askForChanges(watch: Watch): void {
-    const call = { callId: this.nextCallId++, payload: this.codec.encodeWatch(watch) };
-    const rest = { timeoutMs: 0, minRevision: 0, requestId: null, streams: true };
-    this.session?.handle(
-      { type: 'calls', calls: [{ kind: RequestKind.watch, ...call, ...rest }] },
-      this.clock,
-    );
+  /** Makes a call. `encodeRequest` makes its request. */
+  protected send(
+    { kind, method, payload }: EncodedRequest,
+    settings: Partial<Pick<NewCall, 'timeoutMs' | 'minRevision' | 'requestId' | 'streams'>> = {},
+  ): void {
+    const { timeoutMs = 0, minRevision = 0, requestId = null, streams = false } = settings;
+    const callId = this.nextCallId++;
+    const call = { callId, kind, method, payload, timeoutMs, minRevision, requestId, streams };
+    this.session?.handle({ type: 'calls', calls: [call] }, this.clock);
   }
 
   protected taken(callId: number): void {

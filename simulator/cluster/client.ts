@@ -1,9 +1,7 @@
 /** A client process with several callers. They draw random actions, and share one session. */
 import type { Settlement } from '../../services/client/core/session.js';
-import type { OperationResult } from '../../core/kv/index.js';
 import { answerOf } from './actions.js';
 import { ClientProcess } from './client-process.js';
-import { PropertyBroken } from './invariants/index.js';
 import type { HistoryCall, History } from './oracle/history.js';
 import type { Process, Environment, Timer } from './process.js';
 import type { Workload } from './workload.js';
@@ -124,8 +122,8 @@ export class SimulatedClient extends ClientProcess {
     call: HistoryCall,
     settlement: Settlement & { outcome: 'ok' },
   ): void {
-    const result = this.resultOf(settlement);
-    call.answer = answerOf(call.action, result, settlement.servedBy);
+    if (settlement.messages.length > 0) this.world.count('answer in parts');
+    call.answer = answerOf(call.action, settlement);
     call.newestRevision = this.watch.newestRevision();
     caller.revision = Math.max(caller.revision, call.answer.revision);
     const { requestId } = settlement;
@@ -133,19 +131,6 @@ export class SimulatedClient extends ClientProcess {
       requestId === null ? null : `${String(requestId.session)}:${String(requestId.sequence)}`;
     this.watch.acknowledged(call, name);
     this.conclude(caller, 'ok', '');
-  }
-
-  /** Joins the messages of a long answer. All must have the same revision. */
-  private resultOf({ payload, messages }: Settlement & { outcome: 'ok' }): OperationResult {
-    const last = this.codec.decodeResult(payload);
-    if (last.kind !== 'range' || messages.length === 0) return last;
-    this.world.count('answer in parts');
-    const pairs = [...messages, payload].flatMap((part) => {
-      const result = this.codec.decodeResult(part);
-      if (result.kind === 'range' && result.revision === last.revision) return result.pairs;
-      throw new PropertyBroken('parts', `${this.name} got parts of several revisions`);
-    });
-    return { ...last, pairs };
   }
 
   private failed(

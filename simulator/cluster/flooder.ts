@@ -2,10 +2,9 @@
  * An abusive client that uses up a node's resources: sessions that it never uses, reads at revisions far in the future,
  * a range whose parts it does not take, and more requests at once than one event handles.
  */
-import type { Operation } from '../../core/kv/index.js';
-import { NO_BYTES, Outcome, RequestKind, type Request } from '../../core/call/frames.js';
+import { emptyRequest, Outcome, RequestKind, type Request } from '../../core/call/frames.js';
+import { encodeRequest } from '../../services/client/core/encoded-request.js';
 import type { Stream } from './network.js';
-import { jsonPayloads } from './payload.js';
 import { Process } from './process.js';
 import type { WireMessage, Signal } from './process.js';
 
@@ -15,15 +14,7 @@ const READS = 1_500;
 const FAR_REVISION = 1e12;
 const TIMEOUT_MS = 20_000;
 
-const EVERYTHING: Operation = {
-  kind: 'range',
-  key: '\0',
-  end: '\0',
-  limit: 0,
-  revision: 0,
-  keysOnly: false,
-  countOnly: false,
-};
+const EVERYTHING = { key: '\0', rangeEnd: '\0' };
 
 export class Flooder extends Process {
   private nextId = 1;
@@ -62,30 +53,23 @@ export class Flooder extends Process {
   }
 
   private opened(stream: Stream<WireMessage>): void {
+    const read = encodeRequest('Range', EVERYTHING);
+    const staleRead = encodeRequest('Range', EVERYTHING, true);
     const requests = [
       ...this.requests(SESSIONS, { kind: RequestKind.openSession }),
-      ...this.requests(FAR_READS, { kind: RequestKind.staleRead, minRevision: FAR_REVISION }),
+      ...this.requests(FAR_READS, { ...staleRead, minRevision: FAR_REVISION }),
       // Request one part, and never grant another.
-      ...this.requests(1, { kind: RequestKind.staleRead, credit: 1 }),
-      ...this.requests(READS, { kind: RequestKind.read }),
+      ...this.requests(1, { ...staleRead, credit: 1 }),
+      ...this.requests(READS, read),
     ];
     const message: WireMessage = { type: 'requests', requests: this.requestsOnWire(requests) };
     this.world.network.send(stream.id, 0, message, this.world.now);
   }
 
   private requests(count: number, asked: Partial<Request> & Pick<Request, 'kind'>): Request[] {
-    const codec = this.world.wire?.payloads ?? jsonPayloads;
-    const isRead = asked.kind !== RequestKind.openSession;
-    const payload = isRead ? codec.encodeOperation(EVERYTHING) : NO_BYTES;
     return Array.from({ length: count }, () => ({
-      id: this.nextId++,
-      session: 0,
-      sequence: 0,
-      lowestAwaited: 0,
+      ...emptyRequest(this.nextId++, asked.kind),
       timeoutMs: TIMEOUT_MS,
-      minRevision: 0,
-      payload,
-      credit: 0,
       ...asked,
     }));
   }

@@ -2,14 +2,22 @@
  * A client that uses leases: it grants one, attaches a key, keeps it alive for a while, and then revokes it or lets it
  * expire. Some keep-alives come so late that they meet the end of the lease.
  */
-import type { Settlement } from '../../services/client/core/session.js';
+import type { LeaseId } from '../../core/kv/index.js';
+import { decode } from '../../core/protobuf/index.js';
+import { LeaseGrantResponse, LeaseKeepAliveResponse } from '../../proto/generated/messages.js';
+import { encodeRequest } from '../../services/client/core/encoded-request.js';
+import type { EncodedRequest, Settlement } from '../../services/client/core/session-types.js';
 import { ClientProcess } from './client-process.js';
 import type { LeaseTerms } from './invariants/lease-terms.js';
-import type { AboutLease } from './payload.js';
 import type { Environment, Process, Timer } from './process.js';
 
+/** `put` attaches a key. */
+type AboutLease =
+  | { readonly kind: 'grant'; readonly ttl: number }
+  | { readonly kind: 'put' | 'keep-alive' | 'revoke'; readonly lease: LeaseId };
+
 interface Held {
-  readonly lease: number;
+  readonly lease: LeaseId;
   readonly ttlMs: number;
   isAttached: boolean;
   keepAlivesLeft: number;
@@ -57,20 +65,36 @@ export class LeaseHolder extends ClientProcess {
     }
     if (operation.kind === 'revoke') this.terms.revoking(operation.lease);
     this.pending = { operation, at: this.world.now };
-    this.askAboutLease(operation);
+    this.send(this.requestOf(operation));
+  }
+
+  private requestOf(operation: AboutLease): EncodedRequest {
+    switch (operation.kind) {
+      case 'grant':
+        return encodeRequest('LeaseGrant', { TTL: operation.ttl });
+      case 'put': {
+        const { lease } = operation;
+        return encodeRequest('Put', {
+          key: `leased-${this.name}-${String(lease)}`,
+          value: 'x',
+          lease,
+        });
+      }
+      case 'keep-alive':
+        return encodeRequest('LeaseKeepAlive', { ID: operation.lease });
+      case 'revoke':
+        return encodeRequest('LeaseRevoke', { ID: operation.lease });
+    }
   }
 
   /** Null: the holder forgets its lease, or has nothing to do. */
   private next(): AboutLease | null {
     const { held, random } = this;
     if (held === null) {
-      return this.calling ? { kind: 'grant', lease: 0, ttl: random.integer(1, TTL_MAX) } : null;
+      return this.calling ? { kind: 'grant', ttl: random.integer(1, TTL_MAX) } : null;
     }
     const { lease } = held;
-    if (!held.isAttached) {
-      const key = `leased-${this.name}-${String(lease)}`;
-      return { kind: 'put', key, value: 'x', lease, prevKv: false };
-    }
+    if (!held.isAttached) return { kind: 'put', lease };
     if (held.keepAlivesLeft > 0 && this.calling) return { kind: 'keep-alive', lease };
     return random.chance(0.3) ? { kind: 'revoke', lease } : null;
   }
@@ -80,14 +104,14 @@ export class LeaseHolder extends ClientProcess {
     if (pending === null) return;
     this.pending = null;
     const { operation, at } = pending;
-    this.world.count(`lease ${operation.kind} ${settlement.outcome}`);
+    const wasGone = isGone(operation, settlement);
+    this.world.count(`lease ${operation.kind} ${wasGone ? 'refused' : settlement.outcome}`);
     // A revoke without an answer may still be carried out, so the lease is not used any more.
     if (operation.kind === 'revoke') this.held = null;
-    else if (settlement.outcome === 'ok') this.succeeded(operation, at, settlement);
-    else if (settlement.code === 'lease-not-found' && operation.kind !== 'grant') {
+    else if (operation.kind !== 'grant' && wasGone) {
       this.terms.missing(operation.lease, at);
       this.held = null;
-    }
+    } else if (settlement.outcome === 'ok') this.succeeded(operation, at, settlement);
     this.wait(this.pauseMs());
   }
 
@@ -98,7 +122,7 @@ export class LeaseHolder extends ClientProcess {
   ): void {
     const { held } = this;
     if (operation.kind === 'grant') {
-      const { lease, ttl } = this.codec.decodeGrant(payload);
+      const { ID: lease, TTL: ttl } = decode(LeaseGrantResponse, payload);
       this.terms.alive(lease, ttl * 1_000, at);
       const keepAlivesLeft = this.random.integer(0, KEEP_ALIVES_MAX);
       this.held = { lease, ttlMs: ttl * 1_000, isAttached: false, keepAlivesLeft };
@@ -120,4 +144,10 @@ export class LeaseHolder extends ClientProcess {
   private wait(ms: number): void {
     this.world.schedule(this, ms, { type: 'timer', timer: { kind: 'call', caller: 0 } });
   }
+}
+
+/** A keep-alive for a lease that has ended is no error: its response has no time to live. */
+function isGone({ kind }: AboutLease, settlement: Settlement): boolean {
+  if (settlement.outcome !== 'ok') return settlement.code === 'lease-not-found';
+  return kind === 'keep-alive' && decode(LeaseKeepAliveResponse, settlement.payload).TTL === 0;
 }

@@ -3,7 +3,7 @@
  * every call. At the end, the whole history is checked.
  */
 import type { RangeResult } from '../../core/kv/index.js';
-import { answerOf, rangeOf } from './actions.js';
+import { rangeOf, statusOf } from './actions.js';
 import { judge } from './oracle/index.js';
 import type { Wire } from './codecs.js';
 import type { Status } from './oracle/index.js';
@@ -312,11 +312,18 @@ export function finalStatuses(
   for (const [subject, pair] of pairs) {
     const action = { kind: 'get', subject, pair, stale: false, minRevision: 0 } as const;
     const call = world.history.invoke(-1, action, world.now);
-    call.answer = answerOf(action, store.read(rangeOf(subject, pair)) as RangeResult, 0);
+    const result = store.read(rangeOf(subject, pair)) as RangeResult;
+    const status = statusOf(result, pair);
+    call.answer = {
+      revision: result.revision,
+      servedBy: 0,
+      status,
+      succeeded: null,
+      deleted: null,
+    };
     call.newestRevision = store.revision;
     world.history.settle(call, 'ok', '', world.now);
-    if (call.answer.status !== null && call.answer.status.version > 0)
-      final.set(subject, call.answer.status);
+    if (status.version > 0) final.set(subject, status);
   }
   return final;
 }

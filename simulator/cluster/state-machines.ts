@@ -12,7 +12,6 @@ export {
 export { Storage } from '../../core/storage/index.js';
 export { ClientSession, Router };
 export type {
-  PayloadCodec,
   PeerMessage,
   Ports,
   RecoveredReplica,

@@ -3,8 +3,17 @@
  * another: at the next change, or at a revision that it knows. Some watches are read slowly, and some not at all for a while,
  * so that they run out of credit.
  */
-import type { Watch } from '../../core/kv/index.js';
-import type { Settlement } from '../../services/client/core/session.js';
+import type { Change, Watch, WatchResult } from '../../core/kv/index.js';
+import { decode } from '../../core/protobuf/index.js';
+import {
+  EventType,
+  FilterType,
+  WatchResponse,
+  type Event,
+} from '../../proto/generated/messages.js';
+import { encodeRequest } from '../../services/client/core/encoded-request.js';
+import type { EncodedRequest, Settlement } from '../../services/client/core/session-types.js';
+import { revisionOf } from './actions.js';
 import { ClientProcess } from './client-process.js';
 import { PropertyBroken } from './invariants/index.js';
 import type { ReferenceStore } from './oracle/index.js';
@@ -131,7 +140,7 @@ export class Watcher extends ClientProcess {
       wasPartial: false,
     };
     this.servedBy = 0;
-    this.askForChanges(wants);
+    this.send(requestOf(wants), { streams: true });
   }
 
   /** Often the first, a middle or the last key of the largest recent revision: only one of its parts has that key. */
@@ -153,7 +162,7 @@ export class Watcher extends ClientProcess {
     if (watch?.callId !== callId) {
       throw new PropertyBroken('watch', `${this.name} got a message of a watch that has ended`);
     }
-    const result = this.codec.decodeWatch(payload);
+    const result = resultOf(payload);
     if (number === 0) watch.changes.began(result);
     else watch.changes.took(result);
     this.known = Math.max(this.known, result.revision - (result.isPartial ? 1 : 0));
@@ -195,7 +204,7 @@ export class Watcher extends ClientProcess {
     if (watch?.callId !== callId) return;
     this.watch = null;
     if (settlement.outcome === 'ok') {
-      watch.changes.compacted(this.codec.decodeWatch(settlement.payload));
+      watch.changes.compacted(resultOf(settlement.payload));
       this.world.count('watch: compacted');
     } else if (settlement.code === 'cancelled') {
       this.world.count('watch: ended by the client');
@@ -221,4 +230,36 @@ export class Watcher extends ClientProcess {
     const ms = this.random.exponential(PAUSE_MS);
     this.world.schedule(this, ms, { type: 'timer', timer: { kind: 'call', caller: 0 } });
   }
+}
+
+function requestOf({ key, end, from, puts, deletes, previous }: Watch): EncodedRequest {
+  const filters = [...(puts ? [] : [FilterType.NOPUT]), ...(deletes ? [] : [FilterType.NODELETE])];
+  return encodeRequest('Watch', {
+    createRequest: {
+      key,
+      rangeEnd: end ?? '',
+      startRevision: from?.revision,
+      filters,
+      prevKv: previous,
+    },
+  });
+}
+
+/** A WatchResponse in the form that the oracle compares with the history. */
+function resultOf(payload: Uint8Array): WatchResult {
+  const response = decode(WatchResponse, payload);
+  return {
+    kind: 'watch',
+    revision: revisionOf(response),
+    changes: response.events.map(changeOf),
+    isPartial: response.fragment,
+    oldest: response.compactRevision,
+  };
+}
+
+function changeOf({ type, kv, prevKv }: Event): Change {
+  if (kv === undefined || (type === EventType.DELETE) !== (kv.version === 0)) {
+    throw new PropertyBroken('watch', 'an event has no pair, or a type that does not fit its pair');
+  }
+  return { pair: kv, previous: prevKv ?? null };
 }

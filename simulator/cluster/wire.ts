@@ -7,10 +7,8 @@ import {
 import type { NodeState, Reply, Request } from '../../core/call/frames.js';
 import { decodeEnvelope, encodeEnvelope, fromWire, toWire } from '../../services/node/index.js';
 import type { Wire } from './codecs.js';
-import { wirePayloads } from './wire-payloads.js';
 
 export const productionWire: Wire = {
-  payloads: wirePayloads,
   encodePeer: (message, sender) => encodeEnvelope(toWire(message, sender)),
   decodePeer: (bytes) => fromWire(decodeEnvelope(bytes)),
   request: travelling<Request>(WireRequest),

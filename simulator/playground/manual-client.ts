@@ -27,12 +27,7 @@ export class ManualClient extends ClientProcess {
     const asked = this.pending.get(callId);
     if (asked === undefined) return;
     this.pending.delete(callId);
-    if (settlement.outcome !== 'ok') {
-      asked.done(settlement, null);
-      return;
-    }
-    const result = this.codec.decodeResult(settlement.payload);
-    asked.done(settlement, answerOf(asked.action, result, settlement.servedBy));
+    asked.done(settlement, settlement.outcome === 'ok' ? answerOf(asked.action, settlement) : null);
   }
 
   /** This client has no timers. */

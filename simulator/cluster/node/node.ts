@@ -16,7 +16,6 @@ import { NodeStart } from './start.js';
 import type { Greeting } from './peer-links.js';
 import { NodePeers, type PeersOwner } from './peers.js';
 import { PropertyBroken } from '../invariants/index.js';
-import { jsonPayloads } from '../payload.js';
 import { Process } from '../process.js';
 import type { WireMessage, Signal, Environment } from '../process.js';
 import { drawDamage } from '../faults/rot.js';
@@ -319,7 +318,7 @@ export class SimulatedNode extends Process implements PeersOwner {
           this.sessions.publish(this.stateOnWire(state));
         },
       },
-      codec: this.world.wire?.payloads ?? jsonPayloads,
+      digest: (token) => token,
       report: (report) => {
         this.watch.reported(this, report);
         this.say(describeReport(report).text);

@@ -2,15 +2,17 @@
  * One call with many messages, through the production client, proxy and nodes: the reader is slow, and the node that
  * sends, and once the proxy, are lost again and again.
  */
-import { RequestKind, type Reply, type Request } from '../../../core/call/frames.js';
-import { encodeCommand, Store, type Range } from '../../../core/kv/index.js';
+import type { Reply, Request } from '../../../core/call/frames.js';
+import { encodeCommand, Store } from '../../../core/kv/index.js';
+import { decode } from '../../../core/protobuf/index.js';
 import { nodeId } from '../../../core/raft/index.js';
+import { RangeResponse } from '../../../proto/generated/messages.js';
+import { encodeRequest } from '../../../services/client/core/encoded-request.js';
 import { ReplicaCounters, type ReplicaConfig } from '../../../services/node/core/replica-config.js';
 import { RequestHandler } from '../../../services/node/core/request-handler.js';
 import type { RequestContext } from '../../../services/node/core/request-context.js';
 import { nodeState } from '../../../services/proxy/testing/bench.js';
 import { ClientSession, Router, ROUTER_DEFAULTS, SESSION_DEFAULTS } from '../state-machines.js';
-import { jsonPayloads } from '../payload.js';
 
 /** The node sends a message every 4 ms. */
 const READ_MS = 5;
@@ -20,15 +22,7 @@ const NODES = [1, 2, 3];
 const PROXY = 9;
 const CLIENT = 7;
 const TIMEOUT_MS = 600_000;
-const ALL: Range = {
-  kind: 'range',
-  key: '\0',
-  end: '\0',
-  limit: 0,
-  revision: 0,
-  keysOnly: true,
-  countOnly: false,
-};
+const ALL = { key: '\0', rangeEnd: '\0', keysOnly: true, serializable: true };
 
 const keyOf = (at: number): string => `k${String(at).padStart(6, '0')}`;
 
@@ -102,9 +96,8 @@ class World {
   }
 
   read(): void {
-    const payload = jsonPayloads.encodeOperation(ALL);
     const common = { minRevision: 0, requestId: null, timeoutMs: 0, streams: true };
-    const call = { callId: 1, kind: RequestKind.staleRead, payload };
+    const call = { callId: 1, ...encodeRequest('Range', ALL) };
     this.#session.handle({ type: 'calls', calls: [{ ...call, ...common }] }, this.now);
   }
 
@@ -152,8 +145,7 @@ class World {
   }
 
   #take(payload: Uint8Array): void {
-    const result = jsonPayloads.decodeResult(payload);
-    if (result.kind === 'range') this.keys.push(...result.pairs.map(({ key }) => key));
+    this.keys.push(...decode(RangeResponse, payload).kvs.map(({ key }) => key));
   }
 
   #later(event: () => void): void {
@@ -208,7 +200,12 @@ class World {
     const network = { send: () => true, reply, unread: () => 0, publish: () => undefined };
     return new RequestHandler(
       { ...config, limits, partKeys: 1, leader: {} } as ReplicaConfig,
-      { codec: jsonPayloads, disk: { submit: () => undefined }, network, report: () => undefined },
+      {
+        digest: (token) => token,
+        disk: { submit: () => undefined },
+        network,
+        report: () => undefined,
+      },
       new ReplicaCounters(),
     );
   }

@@ -1,7 +1,7 @@
 /** The lines of a snapshot about users, roles and logins. */
 import { Auth, type AuthContents, type User } from './auth.js';
-import { permissionOf } from './command-decoding.js';
-import { permissionText } from './command-encoding.js';
+import * as text from './log-text.js';
+import { ACCESSES } from './types.js';
 import {
   asMembers,
   countMember,
@@ -14,6 +14,14 @@ import {
 } from './json-members.js';
 import { LoginTable, type Login } from './login-table.js';
 import type { Permission } from './types.js';
+
+export const PERMISSION_TEXT = text.record<Permission>({
+  key: text.bytes('key'),
+  end: text.bytesOrNull('end'),
+  access: text.choice('access', ACCESSES),
+});
+
+const permissionText = (permission: Permission): string => `{${PERMISSION_TEXT.write(permission)}}`;
 
 /** The settings come first, then the users, the roles and the logins. */
 export type AuthLine =
@@ -85,7 +93,7 @@ export function authLineOf(members: Members): AuthLine | null {
   }
   if (role !== undefined) {
     const permissions = listMember(members, 'permissions').map((each) =>
-      permissionOf(asMembers(each, 'a permission')),
+      PERMISSION_TEXT.read(asMembers(each, 'a permission'), 0),
     );
     return { kind: 'role', name: textMember(members, 'role'), permissions };
   }

@@ -4,7 +4,9 @@ import { encodeCommand } from './command-encoding.js';
 import { SnapshotRestorer } from './snapshot-restore.js';
 import { Store } from './store.js';
 import { AUTH_CHANGES } from './types.js';
-import type { Applied, AuthChange, Operation, WriteOperation } from './types.js';
+import type { Applied } from './command.js';
+import type { WriteOperation } from './operations/index.js';
+import type { AuthChange, Operation } from './types.js';
 
 const NOTHING = { user: '', role: '', verifier: '', permission: null };
 

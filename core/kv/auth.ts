@@ -14,11 +14,8 @@ import type {
   ByteString,
   KeyRange,
   LogIn,
-  Operation,
   Permission,
   Refused,
-  Watch,
-  WriteOperation,
 } from './types.js';
 import { BCRYPT_COST, costOf } from './verifier.js';
 
@@ -57,7 +54,7 @@ const NOBODY: AuthTables = {
   roles: new Map(),
 };
 
-interface Rights {
+interface UserRights {
   readonly isRoot: boolean;
   /** Sorted by their first key. */
   readonly read: readonly Permission[];
@@ -69,7 +66,7 @@ export class Auth {
   readonly tables: AuthTables;
   readonly logins: LoginTable;
   readonly #memoryOfTables: number;
-  readonly #rights = new Map<string, Rights>();
+  readonly #rights = new Map<string, UserRights>();
   #highestCost: number | undefined;
 
   constructor(tables: AuthTables = NOBODY, logins = new LoginTable()) {
@@ -115,25 +112,14 @@ export class Auth {
     return this.#rightsOf(user).isRoot;
   }
 
-  /** Why the user may not do this, or null. Nobody needs a right to grant a lease. */
-  problemOf(user: string | undefined, operation: WriteOperation | Watch): Refused | null {
-    if (!this.enabled) return null;
-    if (user === undefined) return refusal.notAuthenticated();
-    if (user === LOGIN_ENDED) return refusal.loginExpired();
-    const rights = this.#rightsOf(user);
-    if (rights.isRoot) return null;
-    switch (operation.kind) {
-      case 'auth':
-      case 'compact':
-        return refusal.needsRoot(user);
-      case 'grant':
-      case 'revoke':
-        return null;
-      case 'watch':
-        return covers(rights.read, operation) ? null : refusal.mayNotRead(user, operation);
-      default:
-        return problemIn(rights, user, operation);
-    }
+  mayRead(user: string, range: KeyRange): boolean {
+    const { isRoot, read } = this.#rightsOf(user);
+    return isRoot || covers(read, range);
+  }
+
+  mayWrite(user: string, range: KeyRange): boolean {
+    const { isRoot, write } = this.#rightsOf(user);
+    return isRoot || covers(write, range);
   }
 
   mayReadKeys(user: string, keys: readonly ByteString[]): boolean {
@@ -169,7 +155,6 @@ export class Auth {
     const own = user === undefined ? undefined : users.get(user);
     const isShown = (name: string): boolean => all || own?.roles.includes(name) === true;
     return {
-      kind: 'auth-view',
       enabled,
       revision,
       all,
@@ -288,7 +273,7 @@ export class Auth {
     return { ...this.tables, roles: new Map(this.tables.roles).set(name, permissions) };
   }
 
-  #rightsOf(name: string): Rights {
+  #rightsOf(name: string): UserRights {
     const known = this.#rights.get(name);
     if (known !== undefined) return known;
     const { users, roles } = this.tables;
@@ -306,27 +291,6 @@ export class Auth {
 
 function isRoot(user: User | undefined): boolean {
   return user?.roles.includes(ROOT) === true;
-}
-
-/** Both branches of a transaction must be permitted, whichever is taken. */
-function problemIn(rights: Rights, user: string, operation: Operation): Refused | null {
-  if (operation.kind === 'txn') {
-    for (const compare of operation.compares) {
-      if (!covers(rights.read, compare)) return refusal.mayNotRead(user, compare);
-    }
-    for (const each of [...operation.success, ...operation.failure]) {
-      const problem = problemIn(rights, user, each);
-      if (problem !== null) return problem;
-    }
-    return null;
-  }
-  const { key } = operation;
-  const range = operation.kind === 'put' ? { key, end: null } : operation;
-  const reads = operation.kind === 'range' || operation.prevKv;
-  if (operation.kind !== 'range' && !covers(rights.write, range)) {
-    return refusal.mayNotWrite(user, range);
-  }
-  return reads && !covers(rights.read, range) ? refusal.mayNotRead(user, range) : null;
 }
 
 /** Whether the permissions, sorted by key, together contain the whole range. */

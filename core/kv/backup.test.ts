@@ -2,7 +2,8 @@ import { BackupCheck, backupHead, restoredLine, tableLines } from './backup.js';
 import { encodeCommand } from './command-encoding.js';
 import { keyLine } from './state-lines.js';
 import { Store } from './store.js';
-import type { AuthChange, Command, Pair } from './types.js';
+import type { Command } from './command.js';
+import type { AuthChange, Pair } from './types.js';
 import { Driver, put, storeFrom } from './testing/driver.js';
 
 const PAIRS = [

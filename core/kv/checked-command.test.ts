@@ -3,7 +3,9 @@ import { checkedText } from './checked-command.js';
 import { encodeCommand } from './command-encoding.js';
 import { Choices, someCommand } from './testing/commands.js';
 import { put, range, remove, txn } from './testing/driver.js';
-import type { Command, Compare, Operation, WriteOperation } from './types.js';
+import type { Command } from './command.js';
+import type { WriteOperation } from './operations/index.js';
+import type { Compare, Operation } from './types.js';
 
 const write = (operation: WriteOperation, session = 0, sequence = 0): Command => ({
   kind: 'write',

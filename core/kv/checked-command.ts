@@ -6,7 +6,7 @@
 import { fromText } from './byte-string.js';
 import { peekCommand } from './command-decoding.js';
 import { encodeCommand } from './command-encoding.js';
-import type { Command } from './types.js';
+import type { Command } from './command.js';
 
 /**
  * The longest text of a command, in bytes of UTF-8. An entry must fit into one message between nodes (16 MiB). The largest

@@ -1,36 +1,21 @@
 /** Parses the texts that command-encoding.ts writes. */
+import type { Command, Write } from './command.js';
+import { FIRST_FORMAT } from './format-level.js';
 import {
+  asInt64,
   asMembers,
-  bytesOf,
   countMember,
-  flagMember,
-  listMember,
   Malformed,
-  optionalBytes,
   optionalCount,
   parseMembers,
   textMember,
   type Members,
 } from './json-members.js';
-import type { Member } from './members.js';
+import { memberTextsOf } from './members.js';
+import type { WriteOperation } from './operations/index.js';
+import { WRITES } from './operations/table.js';
 import { COUNT, numberOf, POSITIVE, TEXT, textOf } from './plain-form.js';
-import { DEPTH_MAX } from './validation.js';
-import { AUTH_CHANGES, KEEP_LEASE } from './types.js';
-import type {
-  AuthChange,
-  Command,
-  Compare,
-  Delete,
-  KeyRange,
-  Operation,
-  Permission,
-  Put,
-  Range,
-  Txn,
-  WriteOperation,
-} from './types.js';
-
-type Write = Extract<Command, { kind: 'write' }>;
+import type { Put } from './types.js';
 
 /** The text is not a valid command. The message says why. */
 export class CommandMalformed extends Error {
@@ -87,8 +72,9 @@ function plainPut(text: string, stringOf: typeof textOf): Command | null {
 }
 
 function commandOf(members: Members): Command {
-  const operation = findOperation(members, 1) ?? findOtherWrite(members);
-  if (operation !== null) return writeOf(members, operation);
+  for (const { kind, text } of WRITES) {
+    if (members[kind] !== undefined) return writeOf(members, text.read(members, 0));
+  }
   const open = bodyOf(members, 'open-session');
   if (open !== null) return openingOf(open);
   const member = bodyOf(members, 'member');
@@ -102,7 +88,7 @@ function commandOf(members: Members): Command {
   const lease = bodyOf(members, 'expire-lease');
   if (lease !== null) {
     const granted = countMember(lease, 'granted');
-    return { kind: 'expire-lease', lease: countMember(lease, 'lease'), granted };
+    return { kind: 'expire-lease', lease: asInt64(lease['lease'], 'lease'), granted };
   }
   const login = bodyOf(members, 'login');
   if (login !== null) {
@@ -130,46 +116,6 @@ function bodyOf(members: Members, name: string): Members | null {
   return members[name] === undefined ? null : asMembers(members[name], `"${name}"`);
 }
 
-/** Finds the writes that can't be part of a transaction. */
-function findOtherWrite(members: Members): WriteOperation | null {
-  const grant = bodyOf(members, 'grant');
-  if (grant !== null) {
-    const ttl = countMember(grant, 'ttl');
-    if (ttl === 0) throw new Malformed('has "ttl" 0; a lease lives for at least a second');
-    return { kind: 'grant', lease: optionalCount(grant, 'lease', 0), ttl };
-  }
-  const revoke = bodyOf(members, 'revoke');
-  if (revoke !== null) return { kind: 'revoke', lease: countMember(revoke, 'lease') };
-  const compact = bodyOf(members, 'compact');
-  if (compact !== null) return { kind: 'compact', revision: countMember(compact, 'revision') };
-  const auth = bodyOf(members, 'auth');
-  return auth && authChangeOf(auth);
-}
-
-function authChangeOf(body: Members): AuthChange {
-  const change = AUTH_CHANGES.find((each) => each === body['change']);
-  if (change === undefined) throw new Malformed('has a "change" that is not known here');
-  const text = (name: string): string => (body[name] === undefined ? '' : textMember(body, name));
-  const permission = bodyOf(body, 'permission');
-  return {
-    kind: 'auth',
-    change,
-    user: text('user'),
-    role: text('role'),
-    verifier: text('verifier'),
-    permission: permission && permissionOf(permission),
-  };
-}
-
-/** The opposite of `permissionText`. */
-export function permissionOf(body: Members): Permission {
-  const { access } = body;
-  if (access !== 'read' && access !== 'write' && access !== 'read-write') {
-    throw new Malformed('has an "access" that is not known here');
-  }
-  return { ...keysOf(body), access };
-}
-
 function writeOf(members: Members, operation: WriteOperation): Command {
   const command = numberedWriteOf(members, operation);
   return members['user'] === undefined
@@ -187,93 +133,23 @@ function numberedWriteOf(members: Members, operation: WriteOperation): Write {
   return members['sum'] === undefined ? write : { ...write, sum: countMember(members, 'sum') };
 }
 
-/** The opposite of `memberTexts`. */
-export function memberTextsOf(body: Members): Member {
-  return {
-    storeId: textMember(body, 'store'),
-    name: textMember(body, 'name'),
-    address: body['address'] === undefined ? '' : textMember(body, 'address'),
-    capacity: optionalCount(body, 'capacity', 0),
-  };
-}
-
 function memberOf(body: Members): Command {
   const node = countMember(body, 'node');
   if (node === 0) throw new Malformed('has "node" 0; ids begin at 1');
   return { kind: 'member', node, ...memberTextsOf(body) };
 }
 
-function findOperation(members: Members, depth: number): Operation | null {
-  const put = bodyOf(members, 'put');
-  if (put !== null) return putOf(put);
-  const txn = bodyOf(members, 'txn');
-  if (txn !== null) return txnOf(txn, depth);
-  const deletion = bodyOf(members, 'delete');
-  if (deletion !== null) return deleteOf(deletion);
-  const range = bodyOf(members, 'range');
-  return range === null ? null : rangeOf(range);
-}
+/** How the text of the command `raise-format` begins. */
+export const RAISE_FORMAT = '"format":';
 
-function putOf(body: Members): Put {
-  return {
-    kind: 'put',
-    key: bytesOf(body, 'key'),
-    value: flagMember(body, 'keep-value') ? null : bytesOf(body, 'value'),
-    lease: flagMember(body, 'keep-lease') ? KEEP_LEASE : optionalCount(body, 'lease', 0),
-    prevKv: flagMember(body, 'previous'),
-  };
-}
-
-function keysOf(body: Members): KeyRange {
-  return { key: bytesOf(body, 'key'), end: optionalBytes(body, 'end') };
-}
-
-function deleteOf(body: Members): Delete {
-  return { kind: 'delete', ...keysOf(body), prevKv: flagMember(body, 'previous') };
-}
-
-function rangeOf(body: Members): Range {
-  return {
-    kind: 'range',
-    ...keysOf(body),
-    limit: optionalCount(body, 'limit', 0),
-    revision: optionalCount(body, 'revision', 0),
-    keysOnly: flagMember(body, 'keys-only'),
-    countOnly: flagMember(body, 'count-only'),
-  };
-}
-
-function txnOf(body: Members, depth: number): Txn {
-  if (depth > DEPTH_MAX) throw new Malformed(`nests transactions more than ${DEPTH_MAX} deep`);
-  const operations = (name: string): Operation[] =>
-    listMember(body, name).map((value) => {
-      const operation = findOperation(asMembers(value, `"${name}"`), depth + 1);
-      if (operation === null) throw new Malformed(`has "${name}" with no operation known here`);
-      return operation;
-    });
-  return {
-    kind: 'txn',
-    compares: listMember(body, 'if').map((value) => compareOf(asMembers(value, '"if"'))),
-    success: operations('then'),
-    failure: operations('else'),
-  };
-}
-
-function compareOf(body: Members): Compare {
-  const keys = keysOf(body);
-  const { target, result } = body;
-  if (result !== 'equal' && result !== 'greater' && result !== 'less' && result !== 'not-equal') {
-    throw new Malformed('has a compare whose "result" is not known here');
-  }
-  switch (target) {
-    case 'value':
-      return { key: keys.key, end: keys.end, result, target, value: bytesOf(body, 'value') };
-    case 'version':
-    case 'create':
-    case 'mod':
-    case 'lease':
-      return { key: keys.key, end: keys.end, result, target, number: countMember(body, 'number') };
-    default:
-      throw new Malformed('has a compare whose "target" is not known here');
+/** The level that the command raises the format to, or FIRST_FORMAT if it is another command. */
+export function formatRaisedBy(text: string): number {
+  if (!text.startsWith(RAISE_FORMAT)) return FIRST_FORMAT;
+  try {
+    const command = decodeCommand(text);
+    return command.kind === 'raise-format' ? command.level : FIRST_FORMAT;
+  } catch (error) {
+    if (error instanceof CommandMalformed) return FIRST_FORMAT;
+    throw error;
   }
 }

@@ -4,10 +4,11 @@
  */
 import { AnswerReader } from './answer-reader.js';
 import type { Keyspace } from './keyspace.js';
-import type { LeaseTable } from './lease-table.js';
 import { compactedAway, inFuture, noKeyToKeep, noLease } from './refusal.js';
+import { quotaProblem, type State } from './state.js';
 import type {
   ByteString,
+  LeaseId,
   Compare,
   Delete,
   DeleteResult,
@@ -21,9 +22,10 @@ import type {
   RangeResult,
   Refused,
 } from './types.js';
+import { problemOf } from './validation.js';
 import type { Steps } from './work.js';
 
-/** Performs puts, ranges and deletes: on the state (`Execution`), or from a stored answer (`cached-answer.ts`). */
+/** Performs puts, ranges and deletes: on the state (`Execution`), or from a stored answer (`replay.ts`). */
 export interface OperationExecutor {
   /** The current revision, which may change during the operation. */
   readonly revision: number;
@@ -36,6 +38,38 @@ export interface OperationExecutor {
 export type Branches = readonly boolean[];
 
 export type Simple = Put | Range | Delete;
+
+export type ResultOf<Given extends Operation> = Extract<OperationResult, Pick<Given, 'kind'>>;
+
+/** Executes a put, range, delete or transaction as one revision. A refusal changes nothing. */
+export function* transact<Given extends Operation>(
+  operation: Given,
+  state: State,
+): Steps<ResultOf<Given> | Refused> {
+  const problem = problemOf(operation) ?? (addsData(operation) ? quotaProblem(state) : null);
+  if (problem !== null) return problem;
+  const branches = yield* branchesOf(operation, state.keyspace);
+  const refused = checkSteps(stepsOf(operation, branches).steps, state);
+  if (refused !== null) return refused;
+  const execution = new Execution(state);
+  const result = yield* perform(operation, branches[Symbol.iterator](), execution);
+  execution.end();
+  return (execution.readsTooMuch ? { ...result, readGone: true } : result) as ResultOf<Given>;
+}
+
+function addsData(operation: Operation): boolean {
+  if (operation.kind !== 'txn') return operation.kind === 'put';
+  return operation.success.some(addsData) || operation.failure.some(addsData);
+}
+
+/** Deletes the keys of the lease in one revision, and then the lease. Returns the revision of the state after it. */
+export function* endLease(contents: Contents, lease: LeaseId): Steps<number> {
+  const execution = new Execution(contents);
+  yield* execution.deleteKeys(contents.leases.keysOf(lease));
+  execution.end();
+  contents.leases.end(lease);
+  return execution.revision;
+}
 
 /** Performs the operation along the given branches, and builds its result. */
 export function* perform(
@@ -99,10 +133,7 @@ export function stepsOf(
 }
 
 /** The keys and the leases, which change together. */
-export interface Contents {
-  readonly keyspace: Keyspace;
-  readonly leases: LeaseTable;
-}
+type Contents = Pick<State, 'keyspace' | 'leases'>;
 
 /** Returns why the put's lease can't be used, or why there is nothing to keep; or null. */
 export function putProblem(
@@ -173,7 +204,7 @@ function holdsFor(compare: Compare, pair: Pair): boolean {
   }
 }
 
-function matches<T extends number | string>(is: T, asked: T, result: Compare['result']): boolean {
+function matches<T extends LeaseId | string>(is: T, asked: T, result: Compare['result']): boolean {
   switch (result) {
     case 'equal':
       return is === asked;
@@ -194,8 +225,6 @@ export class Execution implements OperationExecutor {
   readonly #base: number;
   readonly #at: number;
   #changes = 0;
-  /** How many keys each delete has removed, in order. */
-  readonly counts: number[] = [];
 
   /** If `at` is 0, reads see the newest state, with the changes of this operation. Otherwise they see revision `at`. */
   constructor(contents: Contents, at = 0, bytesMax?: number) {
@@ -238,7 +267,6 @@ export class Execution implements OperationExecutor {
     yield* this.#detach(deletion);
     const deleted = yield* this.#keyspace.remove(deletion, this.#base + 1);
     this.#changes += deleted;
-    this.counts.push(deleted);
     return { kind: 'delete', revision: this.revision, deleted, previous };
   }
 

@@ -3,25 +3,9 @@
  * `"format":{"level":2}` raises it, and the head of each later snapshot contains it. These two forms belong to level 1,
  * so every program can read them, and can see whether it supports the level.
  */
-import { CommandMalformed, decodeCommand } from './command-decoding.js';
 
 /** The level that every program supports. */
 export const FIRST_FORMAT = 1;
 
 /** The level of the first release, with leases and users. Every release reads it, so no request waits for it. */
 export const FIRST_RELEASE_FORMAT = 2;
-
-/** How the text of that command begins. */
-export const RAISE_FORMAT = '"format":';
-
-/** The level that the command raises the format to, or FIRST_FORMAT if it is another command. */
-export function formatRaisedBy(text: string): number {
-  if (!text.startsWith(RAISE_FORMAT)) return FIRST_FORMAT;
-  try {
-    const command = decodeCommand(text);
-    return command.kind === 'raise-format' ? command.level : FIRST_FORMAT;
-  } catch (error) {
-    if (error instanceof CommandMalformed) return FIRST_FORMAT;
-    throw error;
-  }
-}

@@ -16,10 +16,22 @@ export { fromBytes, fromText, shownKey, toBytes, toText } from './byte-string.js
 export type { SnapshotCursor } from './snapshot-cursor.js';
 export { SnapshotMalformed, SnapshotRestorer } from './snapshot-restore.js';
 export { checkedText } from './checked-command.js';
-export { CommandMalformed, decodeCommand } from './command-decoding.js';
-export { commandWords } from './command-words.js';
+export type * from './command.js';
+export {
+  CommandMalformed,
+  decodeCommand,
+  formatRaisedBy,
+  RAISE_FORMAT,
+} from './command-decoding.js';
+export { describeCommand } from './command-description.js';
 export { compaction, encodeCommand } from './command-encoding.js';
-export { formatRaisedBy, RAISE_FORMAT } from './format-level.js';
+export type { RequestLimits } from './limits.js';
+export * from './operations/index.js';
+export type { LeaseDeadlines } from './operations/definition.js';
+export type { Grant, GrantResult } from './operations/grant.js';
+export type { Revoke } from './operations/revoke.js';
+export { watchResponse } from './operations/watch.js';
+export { FIRST_RELEASE_FORMAT } from './format-level.js';
 export { KeyListing } from './key-listing.js';
 export type { Member } from './members.js';
 export { RangeMap } from './range-map.js';
@@ -29,10 +41,8 @@ export {
   authDisabled,
   loginExpired,
   loginFailed,
-  mayNotKeepLease,
-  mayNotSeeLease,
   needsRoot,
-  noLease,
+  refused,
   notAuthenticated,
   sessionEnded,
 } from './refusal.js';

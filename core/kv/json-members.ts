@@ -83,14 +83,14 @@ export function textMember(members: Members, name: string): string {
 }
 
 /** The bytes of the member `name`, which is text, or of `name64`, which is base64. */
-export function bytesOf(members: Members, name: 'key' | 'value' | 'end'): ByteString {
+export function bytesOf(members: Members, name: string): ByteString {
   const bytes = optionalBytes(members, name);
   if (bytes === null) throw new Malformed(`has no "${name}"`);
   return bytes;
 }
 
 /** Null if the member is missing. */
-export function optionalBytes(members: Members, name: 'key' | 'value' | 'end'): ByteString | null {
+export function optionalBytes(members: Members, name: string): ByteString | null {
   const text = members[name];
   if (typeof text === 'string') {
     // A fast path: most texts are ASCII.

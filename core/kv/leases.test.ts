@@ -5,7 +5,8 @@ import { LEASES_MAX, LEASES_OF_HOLDER_MAX } from './lease-table.js';
 import { keyLine } from './state-lines.js';
 import { productionRules } from './rules.js';
 import { Driver, EVERYTHING, put, range, remove, storeFrom, txn } from './testing/driver.js';
-import type { LeaseId, WriteOperation } from './types.js';
+import type { WriteOperation } from './operations/index.js';
+import type { LeaseId } from './types.js';
 
 function write(driver: Driver, operation: WriteOperation, session = 0, sequence = 0) {
   return driver.apply({ kind: 'write', session, sequence, lowestAwaited: 0, operation });

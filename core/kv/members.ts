@@ -1,3 +1,4 @@
+import { optionalCount, textMember, type Members as JsonMembers } from './json-members.js';
 /** What the cluster records about a member. A removed member is forgotten. */
 export interface Member {
   /** Its data directory. An empty disk under a known node id has another one. Empty: the node has never connected. */
@@ -30,4 +31,21 @@ export function quotaOf(members: Members): number {
   let quota = Infinity;
   for (const { capacity } of members.values()) if (capacity > 0) quota = Math.min(quota, capacity);
   return quota;
+}
+
+/** Its text in the log and in a snapshot. Unknown values are left out. */
+export function memberTexts({ storeId, name, address, capacity }: Member): string {
+  const known = `"store":${JSON.stringify(storeId)},"name":${JSON.stringify(name)}`;
+  const where = address === '' ? '' : `,"address":${JSON.stringify(address)}`;
+  return known + where + (capacity === 0 ? '' : `,"capacity":${capacity}`);
+}
+
+/** The opposite of `memberTexts`. */
+export function memberTextsOf(body: JsonMembers): Member {
+  return {
+    storeId: textMember(body, 'store'),
+    name: textMember(body, 'name'),
+    address: body['address'] === undefined ? '' : textMember(body, 'address'),
+    capacity: optionalCount(body, 'capacity', 0),
+  };
 }

@@ -5,7 +5,8 @@ import { Store } from './store.js';
 import { Choices, someCommand, someOperation, type CommandContext } from './testing/commands.js';
 import { ModelStore, type Outcome } from './testing/model-store.js';
 import { put, remove, storeFrom, txn } from './testing/driver.js';
-import type { Applied, Command, Operation } from './types.js';
+import type { Applied, Command } from './command.js';
+import type { Operation } from './types.js';
 import { isReadOnly } from './validation.js';
 
 /** `npm run proof` tries three times as much. */

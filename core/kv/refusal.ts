@@ -1,6 +1,6 @@
 /** The texts of refusals. They are deterministic: they depend only on the command and the state. */
 import { shownKey, shownText } from './byte-string.js';
-import type { ByteString, KeyRange, RefusalCode, Refused } from './types.js';
+import type { ByteString, KeyRange, LeaseId, RefusalCode, Refused } from './types.js';
 
 export function refused(code: RefusalCode, message: string): Refused {
   return { kind: 'refused', code, message };
@@ -18,12 +18,12 @@ export function inFuture(revision: number, current: number): Refused {
   return refused('revision-in-future', message);
 }
 
-export function noLease(lease: number): Refused {
+export function noLease(lease: LeaseId): Refused {
   const message = `lease ${lease} does not exist, it has expired or was revoked; grant another one.`;
   return refused('lease-not-found', message);
 }
 
-export function leaseExists(lease: number): Refused {
+export function leaseExists(lease: LeaseId): Refused {
   return refused('lease-exists', `lease ${lease} exists already; use it, or choose another id.`);
 }
 
@@ -107,13 +107,13 @@ export function readsTooManyKeys(keys: number, max: number): Refused {
   const message =
     `the transaction's ranges and compares span ${keys} keys, the limit for one that only reads is ${max}; ` +
     'read large ranges by themselves, at one revision.';
-  return refused('too-large', message);
+  return refused('response-too-large', message);
 }
 
 export function readsTooMuch(): Refused {
   const message =
     'the transaction reads more than the 4 MiB that an answer holds; read less at a time.';
-  return refused('too-large', message);
+  return refused('response-too-large', message);
 }
 
 export function notAuthenticated(): Refused {
@@ -162,17 +162,17 @@ export function mayNotSeeLease(): Refused {
   return refused('permission-denied', message);
 }
 
-export function mayNotAttach(lease: number): Refused {
+export function mayNotAttach(lease: LeaseId): Refused {
   const message = `lease ${lease} has keys that this user may not write; use another lease.`;
   return refused('permission-denied', message);
 }
 
-export function mayNotKeepLease(lease: number): Refused {
+export function mayNotKeepLease(lease: LeaseId): Refused {
   const message = `lease ${lease} has keys that this user may not write; use a user who may.`;
   return refused('permission-denied', message);
 }
 
-export function mayNotEndLease(lease: number): Refused {
+export function mayNotEndLease(lease: LeaseId): Refused {
   const message = `lease ${lease} has keys that this user may not delete; use a user who may.`;
   return refused('permission-denied', message);
 }

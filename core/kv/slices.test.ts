@@ -4,7 +4,8 @@ import { productionRules } from './rules.js';
 import { Store } from './store.js';
 import { Choices, someCommand, someOperation, type CommandContext } from './testing/commands.js';
 import { Driver, EVERYTHING, put, range, remove, txn } from './testing/driver.js';
-import type { Applied, Command, Operation } from './types.js';
+import type { Applied, Command } from './command.js';
+import type { Operation } from './types.js';
 import { isReadOnly } from './validation.js';
 
 const scripts = fc.array(fc.array(fc.nat(1 << 20), { minLength: 3, maxLength: 40 }), {

@@ -6,7 +6,7 @@ import { productionRules, type StateRules } from './rules.js';
 import { Store } from './store.js';
 import { Choices, someCommand } from './testing/commands.js';
 import { Driver, put, remove, storeFrom, txn } from './testing/driver.js';
-import type { Applied, Command } from './types.js';
+import type { Applied, Command } from './command.js';
 import { WorkCounter } from './work.js';
 
 /** `npm run proof` tries three times as many. */

@@ -4,8 +4,9 @@
  * values have the same form as in commands.
  */
 import { authLineOf, type AuthLine } from './auth-lines.js';
-import { memberTextsOf } from './command-decoding.js';
-import { bytesMember, memberTexts } from './command-encoding.js';
+import { isRefusalCode } from '../api/errors.js';
+import { bytesMember } from './log-text.js';
+import { memberTexts, memberTextsOf } from './members.js';
 import { isTombstone } from './item.js';
 import {
   asCount,
@@ -27,7 +28,7 @@ import type { Member } from './members.js';
 import { COUNT, numberOf, POSITIVE, TEXT, textOf } from './plain-form.js';
 import type { Answer, StoredAnswer } from './cached-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from './session-table.js';
-import { REFUSAL_CODES, type Pair, type RefusalCode } from './types.js';
+import { type Pair, type RefusalCode } from './types.js';
 
 export interface StateHead {
   readonly revision: number;
@@ -103,7 +104,8 @@ export function sessionLine(session: Session): string {
 function answerText([sequence, { sum, answer }]: readonly [number, StoredAnswer]): string {
   if (typeof answer === 'number') return `[${sequence},${sum},${answer}]`;
   if (typeof answer === 'string') return `[${sequence},${sum},"${answer}"]`;
-  const { revision, counts, branches } = answer;
+  const { revision, value, counts = [], branches = [] } = answer;
+  if (value !== undefined) return `[${sequence},${sum},${revision},${int64Text(value)}]`;
   return `[${sequence},${sum},${revision},[${counts.join(',')}],[${branches.join(',')}]]`;
 }
 
@@ -246,6 +248,9 @@ function answerOf([first, counts, branches]: readonly unknown[]): Answer {
   if (typeof first === 'string') return refusalCodeOf(first);
   const revision = asCount(first, 'revision');
   if (counts === undefined) return revision;
+  if (!Array.isArray(counts) && branches === undefined) {
+    return { revision, value: asInt64(counts, 'value') };
+  }
   if (!Array.isArray(counts) || !Array.isArray(branches)) {
     throw new Malformed('has an answer without its counts and branches');
   }
@@ -262,7 +267,6 @@ function branchOf(value: unknown): boolean {
 }
 
 function refusalCodeOf(text: string): RefusalCode {
-  const code = REFUSAL_CODES.find((each) => each === text);
-  if (code === undefined) throw new Malformed('has an answer with an unknown code');
-  return code;
+  if (isRefusalCode(text)) return text;
+  throw new Malformed('has an answer with an unknown code');
 }

@@ -5,24 +5,25 @@
 import { Auth } from './auth.js';
 import { SnapshotCursor } from './snapshot-cursor.js';
 import type { SnapshotRestorer, Restored } from './snapshot-restore.js';
+import type { Applied, Command, Write } from './command.js';
 import { decodeCommand } from './command-decoding.js';
 import { rangeResult } from './answer-reader.js';
-import { branchesOf, Execution, perform, checkSteps, stepsOf } from './execution.js';
+import { branchesOf, endLease, Execution, perform, checkSteps, stepsOf } from './execution.js';
 import { epochAfter } from './epoch.js';
 import { FIRST_FORMAT } from './format-level.js';
 import { Keyspace } from './keyspace.js';
 import { LeaseTable } from './lease-table.js';
 import { quotaOf, updated, type Member } from './members.js';
+import { denialOf, type Guarded } from './operations/index.js';
 import { LONG_RANGE_KEYS, RangeCursor } from './range-cursor.js';
 import * as refusal from './refusal.js';
 import { productionRules, type StateRules } from './rules.js';
 import { SessionTable } from './session-table.js';
+import { memoryOf, spaceOf, type State } from './state.js';
 import { StateHash } from './state-hash.js';
 import type {
-  Applied,
   ByteString,
   ChangesRead,
-  Command,
   LeaseId,
   LeaseView,
   Operation,
@@ -35,16 +36,7 @@ import type {
 } from './types.js';
 import { isReadOnly, problemOf } from './validation.js';
 import { finish, type Steps, type WorkCounter } from './work.js';
-import {
-  applyPut,
-  applyWrite,
-  denialOf,
-  endLease,
-  memoryOf,
-  spaceOf,
-  type Write,
-  type WrittenState,
-} from './writes.js';
+import { applyPut, applyWrite } from './writes.js';
 
 /** An entry in progress. */
 interface EntryInProgress {
@@ -64,7 +56,7 @@ const LINES_AT_ONCE = 1024;
 const TXN_READ_KEYS_MAX = 10_000;
 
 export class Store {
-  readonly #state: WrittenState;
+  readonly #state: State;
   /** By node id. */
   readonly #members: Map<number, Member>;
   readonly #cursors = new Set<SnapshotCursor | RangeCursor>();
@@ -136,7 +128,12 @@ export class Store {
    * need not get into the log.
    */
   denialOf(write: Write): Refused | null {
-    return this.#wasAnswered(write) ? null : denialOf(this.#state, write);
+    return this.#wasAnswered(write) ? null : denialOf(write.operation, write.user, this.#state);
+  }
+
+  /** Why the user may not read this, or null. `user`: undefined for nobody, or `LOGIN_ENDED`. */
+  denialOfRead(operation: Guarded, user: string | undefined): Refused | null {
+    return denialOf(operation, user, this.#state);
   }
 
   #wasAnswered({ session, sequence }: Write): boolean {
@@ -259,7 +256,7 @@ export class Store {
       case 'expire-session':
         return this.#expire(command.session, command.lastActivity);
       case 'login':
-        return this.auth.logIn(command, index) ?? DONE;
+        return this.auth.logIn(command, index) ?? { kind: 'logged-in', revision: this.revision };
       case 'expire-login':
         this.auth.logins.end(command.login);
         return DONE;

@@ -1,6 +1,5 @@
 import type { RefusalCode } from '../api/errors.js';
 import type { Int64 } from '../protobuf/index.js';
-import type { Member } from './members.js';
 
 /**
  * The types of the replicated state. A byte-string has one character for each byte, with codes 0 to 255. So `<`
@@ -88,26 +87,12 @@ export type Txn = {
   readonly success: readonly Operation[];
   readonly failure: readonly Operation[];
 };
+/** What a transaction may contain. */
 export type Operation = Put | Range | Delete | Txn;
 
-/** Grants a lease of `ttl` seconds. If `lease` is 0, the store chooses the id. */
-export interface Grant {
-  readonly kind: 'grant';
-  readonly lease: LeaseId;
-  readonly ttl: number;
-}
-/** Ends a lease, and deletes its keys in one revision. */
-export interface Revoke {
-  readonly kind: 'revoke';
-  readonly lease: LeaseId;
-}
-/** Removes the history before `revision`, which stays readable. */
-export interface Compact {
-  readonly kind: 'compact';
-  readonly revision: number;
-}
-
-export type Access = 'read' | 'write' | 'read-write';
+/** In the order of etcd's enum. */
+export const ACCESSES = ['read', 'write', 'read-write'] as const;
+export type Access = (typeof ACCESSES)[number];
 export interface Permission extends KeyRange {
   readonly access: Access;
 }
@@ -148,12 +133,8 @@ export interface LogIn {
   readonly checkedAt: number;
 }
 
-/** What a write may contain. Only an `Operation` may be part of a transaction. */
-export type WriteOperation = Operation | Grant | Revoke | Compact | AuthChange;
-
 /** Users and roles, as far as the one who asks may see them; sorted by name. */
 export interface AuthView {
-  readonly kind: 'auth-view';
   readonly enabled: boolean;
   readonly revision: number;
   /** It contains all users and roles: whoever asks has the role root, or authentication is not enabled. */
@@ -214,16 +195,6 @@ export type TxnResult = Recalled & {
   readonly results: readonly OperationResult[];
 };
 export type OperationResult = PutResult | RangeResult | DeleteResult | TxnResult;
-export type GrantResult = {
-  readonly kind: 'grant';
-  readonly revision: number;
-  readonly lease: LeaseId;
-  readonly ttl: number;
-};
-export type RevokeResult = { readonly kind: 'revoke'; readonly revision: number };
-export type CompactResult = { readonly kind: 'compact'; readonly revision: number };
-export type AuthResult = { readonly kind: 'auth'; readonly revision: number };
-
 export type { RefusalCode };
 
 export interface Refused {
@@ -232,47 +203,6 @@ export interface Refused {
   /** Names the thing, the value, and what to do next. */
   readonly message: string;
 }
-
-/** The commands that log entries contain. */
-export type Command =
-  | {
-      readonly kind: 'write';
-      readonly session: number;
-      readonly sequence: number;
-      readonly lowestAwaited: number;
-      readonly operation: WriteOperation;
-      /** A checksum of the request. A stored answer is only given for the same one. Absent: 0, and always without a session. */
-      readonly sum?: number | undefined;
-      /** Who sent it; absent: nobody who is logged in. */
-      readonly user?: string;
-    }
-  /** `session`: the id of the session; absent: the epoch plus the index of this log entry. `owner`: as in `SessionView`. */
-  | { readonly kind: 'open-session'; readonly session?: number; readonly owner?: string }
-  | { readonly kind: 'close-session'; readonly session: number }
-  /** Ignored if the session was active after the entry `lastActivity`. */
-  | { readonly kind: 'expire-session'; readonly session: number; readonly lastActivity: number }
-  /** Ignored unless the lease still is the one that was granted by the entry `granted`. */
-  | { readonly kind: 'expire-lease'; readonly lease: LeaseId; readonly granted: number }
-  | LogIn
-  /** `login`: the index of the entry that began it. */
-  | { readonly kind: 'expire-login'; readonly login: number }
-  /** Records what is known of a member, so that an empty disk under a known id is noticed, and others find the node. */
-  | ({ readonly kind: 'member'; readonly node: number } & Member)
-  /** The first command of a restored cluster (`epoch.ts`); ignored anywhere else. `clockUs`: microseconds since 1970. */
-  | { readonly kind: 'begin-epoch'; readonly clockUs: number }
-  /** After this entry, the log and the state may use the forms of this format level. The level never decreases. */
-  | { readonly kind: 'raise-format'; readonly level: number };
-
-/** The result of applying one entry. */
-export type Applied =
-  | OperationResult
-  | GrantResult
-  | RevokeResult
-  | CompactResult
-  | AuthResult
-  | Refused
-  | { readonly kind: 'session-opened'; readonly session: number }
-  | { readonly kind: 'done' };
 
 export interface SessionView {
   readonly session: number;

@@ -4,7 +4,6 @@ export type { ReplicaConfig } from './core/replica-config.js';
 export type { ConnectionId, Network, PeerMessage, Ports, ReplicaEvent } from './core/ports.js';
 export { fromWire, toWire } from './wire/peer-codec.js';
 export { decodeEnvelope, encodeEnvelope } from '../../runtime/rpc/peer/envelope.js';
-export { protobufPayloads } from './wire/payload-codec.js';
 export { startNode, type RunningNode } from './process/start.js';
 export { runNode } from './process/run.js';
 export { type NodeDisk, type Environment, type Unsent } from './process/environment.js';

@@ -3,9 +3,10 @@
  * There are only a few keys and small numbers, so that the commands affect each other.
  */
 import { compaction } from '../command-encoding.js';
+import type { Command } from '../command.js';
+import type { WriteOperation } from '../operations/index.js';
 import type {
   ByteString,
-  Command,
   Compare,
   KeyRange,
   LeaseId,
@@ -13,7 +14,6 @@ import type {
   Put,
   Range,
   Txn,
-  WriteOperation,
 } from '../types.js';
 
 export class Choices {

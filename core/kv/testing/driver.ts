@@ -3,9 +3,8 @@ import { compaction, encodeCommand } from '../command-encoding.js';
 import type { StateRules } from '../rules.js';
 import { SnapshotRestorer } from '../snapshot-restore.js';
 import { Store } from '../store.js';
+import type { Applied, Command } from '../command.js';
 import type {
-  Applied,
-  Command,
   Compare,
   Delete,
   KeyRange,

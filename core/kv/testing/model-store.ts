@@ -2,13 +2,14 @@
  * The simplest implementation of the replicated state: a full copy of all pairs for each revision, and the complete
  * answer to every write. Tests compare the real store with it.
  */
+import type { Applied, Command } from '../command.js';
+import type { Compact } from '../operations/compact.js';
+import type { Grant } from '../operations/grant.js';
+import type { Revoke } from '../operations/revoke.js';
+import type { WriteOperation } from '../operations/index.js';
 import type {
-  Applied,
-  Command,
-  Compact,
   Compare,
   Delete,
-  Grant,
   KeyRange,
   LeaseId,
   Operation,
@@ -18,8 +19,6 @@ import type {
   Range,
   RangeResult,
   RefusalCode,
-  Revoke,
-  WriteOperation,
 } from '../types.js';
 
 /** A refusal has no message here. */

@@ -1,9 +1,4 @@
 export { LeaderDuties, loginTimesOf } from './duties.js';
-export {
-  answerLeaseQuery,
-  type LeaseAnswer,
-  type LeaseKeeping,
-  type LeaseQuery,
-} from './lease-queries.js';
+export { leaseDeadlines } from './lease-deadlines.js';
 export type { LeaderView, LeaderConfig } from './duties.js';
 export type { LogGrowth } from './snapshot-schedule.js';

@@ -14,7 +14,7 @@ export const USE_REPORT = 0;
 
 export class LoginUses {
   readonly #times: ReturnType<typeof loginTimesOf>;
-  readonly #ports: Pick<Ports, 'codec' | 'network'>;
+  readonly #ports: Pick<Ports, 'digest' | 'network'>;
   readonly #watchers: () => Iterable<string>;
   /** The tokens that were reported in this period. Only valid ones, so their number is limited. */
   readonly #reported = new Set<string>();
@@ -26,7 +26,7 @@ export class LoginUses {
   /** `watchers`: returns the tokens of the open watches. */
   constructor(
     config: LeaderConfig,
-    ports: Pick<Ports, 'codec' | 'network'>,
+    ports: Pick<Ports, 'digest' | 'network'>,
     watchers: () => Iterable<string>,
   ) {
     this.#times = loginTimesOf(config);
@@ -60,7 +60,7 @@ export class LoginUses {
   }
 
   #find(token: string, { auth }: Context['store']): number | undefined {
-    const id = auth.logins.withDigest(this.#ports.codec.digest(token))?.index;
+    const id = auth.logins.withDigest(this.#ports.digest(token))?.index;
     if (id !== undefined) this.#ids.set(token, id);
     return id;
   }

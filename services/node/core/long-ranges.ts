@@ -57,7 +57,7 @@ interface Crash {
 }
 
 export interface Part {
-  readonly read: WaitingRead;
+  readonly read: LongRead;
   /** A refusal or an unexpected error ends the answer. */
   readonly result: RangeResult | Refused | Crash;
   /** The number of parts before this one. */

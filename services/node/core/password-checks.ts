@@ -12,7 +12,10 @@ import {
 } from '../../../core/kv/index.js';
 import { timeoutOf, type Request } from '../../../core/call/frames.js';
 import { PasswordQueue } from '../../../core/call/password-queue.js';
-import { admitLogin } from './admission.js';
+import type { RequestLimits } from '../../../core/kv/index.js';
+import { encode } from '../../../core/protobuf/index.js';
+import { AuthenticateResponse } from '../../../proto/generated/messages.js';
+import { admit, misplaced } from './admission.js';
 import { loginRecord } from './audit.js';
 import type { ConnectionId, PasswordResult, Ports } from './ports.js';
 import type { Origin, Proposed } from './proposals.js';
@@ -21,7 +24,8 @@ import type { RequestContext } from './request-context.js';
 
 /** What it needs of the request handler. */
 export interface PasswordDependencies {
-  readonly ports: Pick<Ports, 'passwords' | 'codec' | 'audit'>;
+  readonly ports: Pick<Ports, 'passwords' | 'digest' | 'audit'>;
+  readonly limits: RequestLimits;
   readonly replies: Replies;
   /** For requests without a timeout of their own, ms. */
   readonly timeoutMs: number;
@@ -76,9 +80,9 @@ export class PasswordChecks {
 
   /** Handles a request of the kind `login`. The leader must have applied the entries of earlier terms. */
   logIn(origin: Origin, request: Request, auth: Auth, now: number): void {
-    const { ports, replies } = this.#dependencies;
-    const login = admitLogin(request.payload, ports.codec);
-    if (login.kind === 'inadmissible') replies.refused(origin, login);
+    const { limits, replies } = this.#dependencies;
+    const login = admit(request, limits);
+    if (login.kind !== 'login') replies.refused(origin, misplaced(login));
     else if (!auth.enabled) replies.refused(origin, authDisabled());
     else if (login.user === '') this.#refuse(origin, '', request.caller?.address, loginFailed());
     else this.#add(origin, request, { ...login, write: null }, auth, now);
@@ -118,15 +122,14 @@ export class PasswordChecks {
 
   /** The entry of a login is applied: answers its request. */
   applied(proposed: Proposed, login: LogIn, result: Applied): void {
-    if (result.kind === 'refused') {
-      this.#refuse(proposed, login.user, proposed.address, result);
-      return;
-    }
+    if (result.kind === 'refused') this.#refuse(proposed, login.user, proposed.address, result);
+    if (result.kind !== 'logged-in') return;
     this.#audit(login.user, proposed.address, null);
-    this.#dependencies.replies.other(proposed, {
-      kind: 'login',
+    const response = {
+      header: { revision: result.revision },
       token: this.#tokens.get(login) ?? '',
-    });
+    };
+    this.#dependencies.replies.response(proposed, encode(AuthenticateResponse, response), true);
   }
 
   tick(auth: Auth, now: number): void {
@@ -204,10 +207,10 @@ export class PasswordChecks {
   }
 
   #proposeLogin({ origin, user, address }: Waiting, checkedAt: number): void {
-    const { passwords, codec } = this.#dependencies.ports;
+    const { passwords, digest } = this.#dependencies.ports;
     if (passwords === undefined) throw new Error('a password was checked without a port for it.');
     const token = passwords.newToken();
-    const login = { kind: 'login', user, digest: codec.digest(token), checkedAt } as const;
+    const login = { kind: 'login', user, digest: digest(token), checkedAt } as const;
     this.#tokens.set(login, token);
     this.#dependencies.propose(login, origin, address);
   }

@@ -1,20 +1,5 @@
 /** The ports of a replica, and the events that it handles. The node process and the simulator implement them. */
-import type {
-  AuthChange,
-  AuthResult,
-  AuthView,
-  CompactResult,
-  GrantResult,
-  OperationResult,
-  RangeProgress,
-  RevokeResult,
-  Watch,
-  WatchResult,
-  WriteOperation,
-} from '../../../core/kv/index.js';
-import type { LeaseAnswer, LeaseQuery } from '../../leader/core/index.js';
 import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
-import type { Purpose } from '../../../core/api/purposes.js';
 import type { MoreRequests } from '../../../core/call/request-log.js';
 import type { NodeState, Reply, Request } from '../../../core/call/frames.js';
 import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
@@ -44,60 +29,6 @@ export interface Network {
   unread(connection: ConnectionId): number;
   /** Sends the state of this node to all connected proxies. */
   publish(state: NodeState): void;
-}
-
-/** The payload is not a valid operation. The message says why. */
-export class MalformedPayload extends Error {
-  override readonly name = 'MalformedPayload';
-}
-
-/** Asks for users and roles. */
-export interface AuthQuery {
-  readonly kind: 'auth-view';
-  /** Not null: asks only whether the caller has the right for this. */
-  readonly purpose: Purpose | null;
-  /** For a backup. */
-  readonly secrets: boolean;
-}
-
-export interface LoginRequest {
-  readonly kind: 'login';
-  readonly user: string;
-  readonly password: string;
-}
-
-/** A change with a password that is not hashed yet. It is no `WriteOperation`, so it can't enter the log. */
-export interface NewPassword {
-  readonly kind: 'new-password';
-  readonly change: AuthChange;
-  readonly password: string;
-}
-
-/** What a request may contain. */
-export type Payload = WriteOperation | LeaseQuery | Watch | AuthQuery | LoginRequest | NewPassword;
-/** How far a long range or a watch was sent (kv.proto, Position). A watch uses only `revision` and `nextKey`. */
-export type Position = RangeProgress;
-export type PayloadResult =
-  | OperationResult
-  | GrantResult
-  | RevokeResult
-  | CompactResult
-  | AuthResult
-  | LeaseAnswer
-  | WatchResult
-  | AuthView
-  | { readonly kind: 'login'; readonly token: string };
-
-/** Decodes operations and encodes results; in production with protobuf. */
-export interface PayloadCodec {
-  /** Throws `MalformedPayload` with a message that says what is wrong. */
-  decodeOperation(payload: Uint8Array): Payload;
-  encodeResult(result: PayloadResult): Uint8Array;
-  encodePosition(position: Position): Uint8Array;
-  /** Throws `MalformedPayload`. */
-  decodePosition(position: Uint8Array): Position;
-  /** With this, the state can recognise a token without storing it. */
-  digest(token: string): string;
 }
 
 export type PasswordJob = { readonly id: number; readonly password: string } & (
@@ -199,7 +130,8 @@ export type Report =
 export interface Ports {
   readonly disk: Disk;
   readonly network: Network;
-  readonly codec: PayloadCodec;
+  /** A hash of a token. With it, the state recognises a token without storing it. */
+  readonly digest: (token: string) => string;
   /** A random number below 2^48 that nobody can guess. Absent: the ids of sessions are not secret. */
   secret?(): number;
   /** Absent: nobody can set a password, or log in. */

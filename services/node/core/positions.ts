@@ -2,9 +2,20 @@
  * Positions: how far a long range or a watch was sent. They come back from the client, which may have changed them. So they
  * are validated like any other input, and can only move a request within what its payload asks for.
  */
-import { inRange, type HistoryPosition, type Range, type Watch } from '../../../core/kv/index.js';
-import { inadmissible, type Inadmissible } from './admission.js';
-import { MalformedPayload, type Payload, type PayloadCodec, type Position } from './ports.js';
+import { inRange, refused } from '../../../core/kv/index.js';
+import type {
+  AnyOperation,
+  HistoryPosition,
+  Range,
+  RangeProgress,
+  Refused,
+  Watch,
+} from '../../../core/kv/index.js';
+import { decode, encode, MalformedMessage } from '../../../core/protobuf/index.js';
+import { Position as PositionMessage } from '../../../proto/generated/messages.js';
+
+/** A watch uses only `revision` and `nextKey`. */
+export type Position = RangeProgress;
 
 /** More than any answer has of messages or keys. The node counts on from them, and `Reply.number` has 32 bits. */
 const COUNT_MAX = 2 ** 31;
@@ -13,26 +24,35 @@ export function positionOfWatch({ revision, key }: HistoryPosition): Position {
   return { revision, nextKey: key, messages: 0, sent: 0, counted: 0, count: null };
 }
 
+export function encodePosition(position: Position): Uint8Array {
+  return encode(PositionMessage, { ...position, count: position.count ?? undefined });
+}
+
+/** Throws `MalformedMessage`. */
+function decodePosition(encoded: Uint8Array): Position {
+  const position = decode(PositionMessage, encoded);
+  return { ...position, count: position.count ?? null };
+}
+
 /** Returns the operation that continues after `encoded`, which is a `Request.position`. Never throws, whatever its bytes. */
-export function resume<Kind extends Payload | Inadmissible>(
-  operation: Kind,
+export function resume(
+  operation: AnyOperation | Refused,
   encoded: Uint8Array | undefined,
-  codec: Pick<PayloadCodec, 'decodePosition'>,
-): Kind | Inadmissible {
-  if (encoded === undefined || operation.kind === 'inadmissible') return operation;
+): AnyOperation | Refused {
+  if (encoded === undefined || operation.kind === 'refused') return operation;
   if (operation.kind !== 'range' && operation.kind !== 'watch') {
-    return inadmissible('invalid', 'only a range or a watch can have a position (session.proto).');
+    return refused('invalid', 'only a range or a watch can have a position (session.proto).');
   }
   let position: Position;
   try {
-    position = codec.decodePosition(encoded);
+    position = decodePosition(encoded);
   } catch (error) {
-    if (error instanceof MalformedPayload) return inadmissible('malformed', error.message);
-    throw error;
+    if (!(error instanceof MalformedMessage)) throw error;
+    return refused('malformed', `the position can't be read: ${error.message}.`);
   }
   if (!isPositionOf(operation, position)) {
     const message = 'the position does not fit the request; send a position as you got it.';
-    return inadmissible('invalid', message);
+    return refused('invalid', message);
   }
   if (operation.kind === 'range') return { ...operation, progress: position };
   const from = { revision: position.revision, key: position.nextKey };

@@ -2,10 +2,12 @@
  * Answers reads. A linearizable read waits for its ReadIndex request and until this node has applied that index. Long
  * answers are sent in parts. Each read gets exactly one answer, unless its connection is closed.
  */
+import { answerQuery, isQuery, LOGIN_ENDED, needsLeader } from '../../../core/kv/index.js';
 import {
-  mayNotSeeLease,
   unitsOf,
+  type Operation,
   type OperationResult,
+  type Query,
   type RangeResult,
   type Refused,
   type Store,
@@ -18,15 +20,14 @@ import {
   type Caller,
   type Request,
 } from '../../../core/call/frames.js';
-import { admitRead, admitLeaseQuery, admitWatch } from './admission.js';
+import { admit, misplaced } from './admission.js';
 import { bytesOfPairs, isRange, LongRanges, STALLED_MS, type LongRead } from './long-ranges.js';
 import { auditRecord } from './audit.js';
-import type { AuthQuery, ConnectionId, Ports } from './ports.js';
+import type { ConnectionId, Ports } from './ports.js';
 import { resume } from './positions.js';
-import { denialOfRead } from './read-rights.js';
 import { ReadShares } from './read-shares.js';
 import { userOf } from './users.js';
-import { isAboutLeases, Reads, type WaitingRead } from './reads.js';
+import { Reads, type WaitingRead } from './reads.js';
 import {
   CLIENT_BOUNDS,
   clientUnitsOf,
@@ -35,7 +36,7 @@ import {
 } from './replica-config.js';
 import type { Replies } from './replies.js';
 import type { NodeRules } from './rules.js';
-import { answerLeaseQuery, type LeaseAnswer, type LeaseQuery } from '../../leader/core/index.js';
+import { leaseDeadlines } from '../../leader/core/index.js';
 import type { RequestContext } from './request-context.js';
 import type { WatchMessage, WatchRead } from './watch-feed.js';
 import { Watches } from './watches.js';
@@ -103,14 +104,16 @@ export class ReadHandler {
     connection: ConnectionId,
     request: Request,
     linearizable: boolean,
-    { store, failure }: RequestContext,
+    context: RequestContext,
     now: number,
   ): void {
-    const { codec } = this.#ports;
-    const admitted = admitRead(request.payload, codec, this.#config.limits);
-    const operation = resume(admitted, request.position, codec);
-    if (operation.kind === 'inadmissible') {
-      this.#replies.refused({ connection, id: request.id }, operation);
+    const { store, failure } = context;
+    const operation = resume(admit(request, this.#config.limits), request.position);
+    if (
+      operation.kind === 'refused' ||
+      !(operation.kind === 'range' || operation.kind === 'txn' || isQuery(operation))
+    ) {
+      this.#replies.refused({ connection, id: request.id }, misplaced(operation));
       return;
     }
     const { revision = 0, progress } = operation.kind === 'range' ? operation : {};
@@ -130,18 +133,18 @@ export class ReadHandler {
       const message = `this node is at revision ${store.revision} and applies no more entries; ask another node.`;
       this.#replies.notDone({ connection, id: request.id }, 'no-follower', message);
     } else if (this.#rules.asksLeader(linearizable) || isUnknown) this.#reads.collect(read);
-    else if (isNew) this.#answer(read, store);
+    else if (isNew) this.#answer(read, context, now);
     else this.#reads.awaitRevision(read);
   }
 
   /**
-   * On the leader: a request about leases. It waits like a read until a majority has confirmed the leader. A deposed leader
+   * On the leader: a query that only it can answer. It waits like a read until a majority has confirmed the leader. A deposed leader
    * could otherwise promise time that the new one does not grant.
    */
-  leases(connection: ConnectionId, request: Request, now: number): void {
-    const operation = admitLeaseQuery(request.payload, this.#ports.codec);
-    if (operation.kind === 'inadmissible') {
-      this.#replies.refused({ connection, id: request.id }, operation);
+  leaderRead(connection: ConnectionId, request: Request, now: number): void {
+    const operation = admit(request, this.#config.limits);
+    if (operation.kind === 'refused' || !isQuery(operation)) {
+      this.#replies.refused({ connection, id: request.id }, misplaced(operation));
       return;
     }
     const read = this.#waiting(connection, request, operation, now);
@@ -153,11 +156,9 @@ export class ReadHandler {
    * was acknowledged before, and does not begin on a node that has lost the leader.
    */
   watch(connection: ConnectionId, request: Request, now: number): void {
-    const { id, payload, position } = request;
-    const { codec } = this.#ports;
-    const operation = resume(admitWatch(payload, codec, this.#config.limits), position, codec);
-    if (operation.kind === 'inadmissible') {
-      this.#replies.refused({ connection, id }, operation);
+    const operation = resume(admit(request, this.#config.limits), request.position);
+    if (operation.kind !== 'watch') {
+      this.#replies.refused({ connection, id: request.id }, misplaced(operation));
       return;
     }
     const read = this.#waiting(connection, request, operation, now);
@@ -301,13 +302,9 @@ export class ReadHandler {
   }
 
   #answerAny(read: WaitingRead, context: Answering, now: number): void {
-    const { operation } = read;
-    const { store } = context;
-    const denied = this.#denied(read, store);
-    if (denied !== null) this.#refuse(read, denied, store);
-    else if (isAboutLeases(operation)) this.#answerAboutLeases(read, operation, context, now);
-    else if (isWatch(read)) this.#beginWatch(read, store, now);
-    else this.#answer(read, store);
+    const denied = this.#denied(read, context.store);
+    if (denied !== null) this.#refuse(read, denied, context.store);
+    else this.#answer(read, context, now);
   }
 
   #crashed(read: WaitingRead, error: unknown): void {
@@ -316,26 +313,25 @@ export class ReadHandler {
     this.#replies.crashed(read, error);
   }
 
-  #answerAboutLeases(
-    read: WaitingRead,
-    query: LeaseQuery,
-    { store, duties, caughtUp }: Answering,
-    now: number,
-  ): void {
+  #answerQuery(read: WaitingRead, query: Query, context: Answering, now: number): void {
+    const { store, caughtUp } = context;
+    const duties = needsLeader(query) ? context.duties : undefined;
     if (duties === null) {
       const message = `${this.#config.name} is no longer the leader; send it again.`;
       this.#replies.notDone(read, 'not-leader', message);
       return;
     }
-    const keeping = { leases: duties.leases, caughtUp, mayRenew: this.#rules.mayRenewLease };
-    const answer = answerLeaseQuery(query, store, keeping, now);
+    const user = store.auth.enabled ? this.#userOf(read.caller, store.auth) : undefined;
+    const deadlines = duties ? leaseDeadlines(duties.leases, this.#rules.mayRenewLease, now) : null;
+    const audit = (): void => this.#audit(read, null, store);
+    // An entry of an earlier term that a new leader has not applied yet may end a lease.
+    const answer =
+      duties && !caughtUp ? null : answerQuery(query, { store, user, deadlines, audit });
     if (answer === null) {
       this.#postponed.push(read);
       this.shares.enter(read);
-    } else if (answer.kind === 'refused') this.#replies.refused(read, answer);
-    else if (!this.#maySee(read, answer, store)) {
-      this.#refuse(read, mayNotSeeLease(), store);
-    } else this.#replies.other(read, answer);
+    } else if ('kind' in answer) this.#refuse(read, answer, store);
+    else this.#replies.whole(read, answer);
   }
 
   #beginWatch(read: WatchRead, store: Store, now: number): void {
@@ -365,38 +361,39 @@ export class ReadHandler {
     }
   }
 
-  /** For lack of a right. */
-  #refuse(read: WaitingRead, refused: Refused, { auth }: Store): void {
-    const { operation, caller } = read;
-    const user = this.#userOf(caller, auth);
-    const record = auditRecord(operation, user, caller.address, refused);
-    if (record !== null) this.#ports.audit?.(record);
+  #refuse(read: WaitingRead, refused: Refused, store: Store): void {
+    this.#audit(read, refused, store);
     this.#replies.refused(read, refused);
   }
 
-  /** Why the user who sent this may not read it, or null. */
-  #denied(read: WaitingRead, store: Store): Refused | null {
-    const { auth } = store;
-    return auth.enabled ? denialOfRead(read, this.#userOf(read.caller, auth), store) : null;
+  /** `refused`: null if the read was answered. */
+  #audit({ operation, caller }: WaitingRead, refused: Refused | null, { auth }: Store): void {
+    const record = auditRecord(operation, this.#userOf(caller, auth), caller.address, refused);
+    if (record !== null) this.#ports.audit?.(record);
   }
 
-  /** A lease may be seen by those who may read its keys. */
-  #maySee({ caller }: WaitingRead, answer: LeaseAnswer, store: Store): boolean {
-    const { auth } = store;
-    const user = auth.enabled ? this.#userOf(caller, auth) : undefined;
-    if (user === undefined) return true;
-    if (answer.kind === 'list') return store.mayReadAttached(user);
-    return answer.kind !== 'time-to-live' || auth.mayReadKeys(user, answer.keys);
+  /** Why the user who sent this may not read it, or null. */
+  #denied({ operation, caller }: WaitingRead, store: Store): Refused | null {
+    if (!store.auth.enabled) return null;
+    const nobody = caller.token === undefined ? undefined : LOGIN_ENDED;
+    return store.denialOfRead(operation, this.#userOf(caller, store.auth) ?? nobody);
   }
 
   #userOf(caller: Caller, auth: Store['auth']): string | undefined {
-    return userOf(caller, auth, this.#ports.codec);
+    return userOf(caller, auth, this.#ports);
   }
 
-  #answer(read: WaitingRead, store: Store): void {
-    if (!isRange(read)) {
-      this.#answerWhole(read, store);
-    } else if (
+  #answer(read: WaitingRead, context: Answering, now: number): void {
+    const { operation } = read;
+    const { store } = context;
+    if (isRange(read)) this.#answerRange(read, store);
+    else if (isWatch(read)) this.#beginWatch(read, store, now);
+    else if (isQuery(operation)) this.#answerQuery(read, operation, context, now);
+    else if (operation.kind === 'txn') this.#reply(read, operation, store.read(operation));
+  }
+
+  #answerRange(read: LongRead, store: Store): void {
+    if (
       read.operation.progress !== undefined ||
       store.isLong(read.operation, this.#config.partKeys) ||
       this.#replies.units > TURN_UNITS_MAX
@@ -405,7 +402,7 @@ export class ReadHandler {
     } else {
       const result = store.read(read.operation);
       if (result.kind === 'range' && isLarge(result)) this.#answerInParts(read);
-      else this.#reply(read, result);
+      else this.#reply(read, read.operation, result);
     }
   }
 
@@ -414,39 +411,9 @@ export class ReadHandler {
     this.#longRanges.add(read);
   }
 
-  #answerWhole(read: WaitingRead, store: Store): void {
-    const { operation } = read;
-    if (operation.kind === 'auth-view') {
-      this.#answerAboutUsers(read, operation, store);
-    } else if (!isAboutLeases(operation) && operation.kind !== 'watch') {
-      this.#reply(read, store.read(operation));
-    }
-  }
-
-  #answerAboutUsers(read: WaitingRead, query: AuthQuery, { auth }: Store): void {
-    if (query.purpose !== null) {
-      const { enabled, revision } = auth.tables;
-      const view = {
-        kind: 'auth-view',
-        enabled,
-        revision,
-        all: false,
-        users: [],
-        roles: [],
-      } as const;
-      this.#replies.other(read, view);
-      return;
-    }
-    const user = this.#userOf(read.caller, auth);
-    const view = auth.viewFor(user, query.secrets);
-    const record = view.all ? auditRecord(query, user, read.caller.address, null) : null;
-    if (record !== null) this.#ports.audit?.(record);
-    this.#replies.other(read, view);
-  }
-
-  #reply(read: WaitingRead, result: OperationResult | Refused): void {
+  #reply(read: WaitingRead, operation: Operation, result: OperationResult | Refused): void {
     this.#count(read);
-    this.#replies.read(read, result);
+    this.#replies.read(read, operation, result);
   }
 
   #count({ linearizable }: WaitingRead): void {
@@ -465,7 +432,7 @@ export class ReadHandler {
           this.#refuse(read, denied, store);
         } else if (result.kind === 'refused') this.#replies.refused(read, result);
         else if (result.kind === 'crash') this.#replies.crashed(read, result.error);
-        else this.#replies.part(read, { ...part, result });
+        else this.#replies.part(read, read.operation, { ...part, result });
       } catch (error) {
         this.#crashed(read, error);
       }

@@ -3,12 +3,11 @@
  * (dissertation, 6.4), and are answered when this node has applied the index that it returns. Reads that wait for a
  * revision are sorted by revision and by timeout, so that no event has to check all of them.
  */
-import type { Operation, Watch } from '../../../core/kv/index.js';
-import type { LeaseQuery } from '../../leader/core/index.js';
+import type { Operation, Query, Watch } from '../../../core/kv/index.js';
 import type { Caller } from '../../../core/call/frames.js';
 import { Heap, type HeapEntry } from '../../../core/call/heap.js';
 import { IdMap } from '../../../core/call/id-map.js';
-import type { AuthQuery, ConnectionId } from './ports.js';
+import type { ConnectionId } from './ports.js';
 import { ReadShares } from './read-shares.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 
@@ -16,8 +15,7 @@ export interface WaitingRead {
   readonly connection: ConnectionId;
   /** The id of the request on its connection. */
   readonly id: number;
-  /** Only the leader answers a `LeaseQuery`. */
-  readonly operation: Operation | LeaseQuery | Watch | AuthQuery;
+  readonly operation: Operation | Query | Watch;
   readonly caller: Caller;
   /** The size of the request. */
   readonly bytes: number;
@@ -203,9 +201,4 @@ export const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 /** Whether the client allows another message. `credit`: what is left. A read without any credit has no limit. */
 export function hasCredit(open: { readonly read: WaitingRead; readonly credit: number }): boolean {
   return open.read.credit === 0 || open.credit > 0;
-}
-
-export function isAboutLeases(operation: WaitingRead['operation']): operation is LeaseQuery {
-  const { kind } = operation;
-  return kind === 'keep-alive' || kind === 'time-to-live' || kind === 'list';
 }

@@ -3,7 +3,7 @@ import type { LeaderConfig } from '../../leader/core/index.js';
 import type { NodeId, Rules } from '../../../core/raft/index.js';
 import type { Program } from '../../../core/call/versions.js';
 import type { StorageRules } from '../../../core/storage/index.js';
-import type { RequestLimits } from './admission.js';
+import type { RequestLimits } from '../../../core/kv/index.js';
 import type { NodeRules } from './rules.js';
 
 /** Replaceable rules. Production uses the defaults; tests and lessons replace one with a wrong rule. */

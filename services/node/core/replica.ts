@@ -53,7 +53,7 @@ export { named, describeReport, type ReportDescription } from './report-text.js'
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
 export { NODE_RULES, type NodeRules } from './rules.js';
 export { formatOfDirectory, type RecoveredReplica } from './recovered-replica.js';
-export type { PayloadCodec, PeerMessage, Ports, ReplicaEvent, Report } from './ports.js';
+export type { PeerMessage, Ports, ReplicaEvent, Report } from './ports.js';
 
 /** After a storage failure a node handles only these events: it answers stale reads, rejects other requests, and stops. */
 const HEARD_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([

@@ -1,13 +1,20 @@
 /** Collects the replies of one event, so that each connection gets them in one batch. */
-import {
-  unitsOf,
-  type Applied,
-  type OperationResult,
-  type Pair,
-  type RangeProgress,
-  type RangeResult,
-  type Refused,
+import { encodeResponse, unitsOf, watchResponse, withoutData } from '../../../core/kv/index.js';
+import type {
+  Applied,
+  Command,
+  Operation,
+  OperationResult,
+  Pair,
+  Range,
+  RangeProgress,
+  RangeResult,
+  Refused,
+  WriteOperation,
+  WriteResult,
 } from '../../../core/kv/index.js';
+import { encode } from '../../../core/protobuf/index.js';
+import { WatchResponse } from '../../../proto/generated/messages.js';
 import {
   emptyReply,
   NO_BYTES,
@@ -16,8 +23,8 @@ import {
   type ErrorCode,
   failure,
 } from '../../../core/call/frames.js';
-import type { ConnectionId, PayloadCodec, PayloadResult, Ports } from './ports.js';
-import { positionOfWatch } from './positions.js';
+import type { ConnectionId, Ports } from './ports.js';
+import { encodePosition, positionOfWatch } from './positions.js';
 import type { WatchMessage } from './watch-feed.js';
 
 /** The approximate size of one part of a long reply. All parts show the same revision. */
@@ -27,7 +34,8 @@ const PAYLOAD_BYTES_MAX = (4 << 20) - (64 << 10);
 
 /** The work for a new watch, in units. It counts twice: when the request is read, and when the watch begins. */
 export const NEW_WATCH_UNITS = 50;
-/** Who has asked: the connection, and the id of the request on it. */
+
+/** The connection of a request, and its id there. */
 interface Requester {
   readonly connection: ConnectionId;
   readonly id: number;
@@ -48,7 +56,6 @@ interface AnswerPart {
 
 export class Replies {
   readonly #nodeId: number;
-  readonly #codec: PayloadCodec;
   readonly #ports: Pick<Ports, 'report'>;
   #gathered = new Map<ConnectionId, Reply[]>();
   /** The number of collected replies. */
@@ -56,64 +63,60 @@ export class Replies {
   /** The work that they took, in units (`core/kv/work.ts`). */
   units = 0;
 
-  constructor(nodeId: number, ports: Pick<Ports, 'codec' | 'report'>) {
+  constructor(nodeId: number, ports: Pick<Ports, 'report'>) {
     this.#nodeId = nodeId;
-    this.#codec = ports.codec;
     this.#ports = ports;
   }
 
-  /** Adds the reply to an applied write. */
-  applied(to: Requester, applied: Applied): void {
-    switch (applied.kind) {
-      case 'refused':
-        this.refused(to, applied);
-        return;
-      case 'session-opened':
-        this.#ok(to).session = applied.session;
-        return;
-      case 'done':
-        this.done(to);
-        return;
-      case 'put':
-      case 'range':
-      case 'delete':
-      case 'txn':
-        this.#appliedResult(to, applied);
-        return;
-      default:
-        this.other(to, applied);
-    }
+  /** Adds the reply to a command that was applied. */
+  applied(to: Requester, command: Command, applied: Applied): void {
+    if (applied.kind === 'refused') this.refused(to, applied);
+    else if (applied.kind === 'session-opened') this.#ok(to).session = applied.session;
+    else if (applied.kind === 'done' || applied.kind === 'logged-in' || command.kind !== 'write')
+      this.done(to);
+    else this.#written(to, command.operation, applied);
   }
 
-  /** Adds the reply to a request about leases or users, or to a compaction. */
-  other(to: Requester, result: PayloadResult): void {
-    this.#payload(to, this.#codec.encodeResult(result), true);
+  /** Adds a reply with an encoded response. */
+  response(to: Requester, payload: Uint8Array, linearizable: boolean): Reply {
+    const reply = this.#ok(to);
+    reply.payload = payload;
+    reply.linearizable = linearizable;
+    this.units += 1 + unitsOf(payload.length);
+    return reply;
   }
 
-  read(to: Reader, result: OperationResult | Refused): void {
+  read(to: Reader, operation: Operation, result: OperationResult | Refused): void {
     if (result.kind === 'refused') {
       this.refused(to, result);
-    } else if (result.kind === 'range') {
+    } else if (operation.kind === 'range' && result.kind === 'range') {
       let number = 0;
       for (const [part, more] of partsOf(result)) {
-        this.part(to, { result: part, number, more, position: null });
+        this.part(to, operation, { result: part, number, more, position: null });
         number += 1;
       }
     } else {
-      const payload = this.#codec.encodeResult(result);
-      if (payload.length <= PAYLOAD_BYTES_MAX) this.#payload(to, payload, to.linearizable);
-      else {
-        const message = `${tooLarge(payload)} Ask for less at a time.`;
-        this.refused(to, { code: 'too-large', message });
-      }
+      this.whole(to, encodeResponse(operation, result));
     }
   }
 
+  /** Adds the encoded response to a read that can't be sent in parts. */
+  whole(to: Reader, payload: Uint8Array): void {
+    if (payload.length <= PAYLOAD_BYTES_MAX) {
+      this.response(to, payload, to.linearizable);
+      return;
+    }
+    const message = `the answer has ${payload.length} bytes, more than the ${PAYLOAD_BYTES_MAX} that fit into one message. Ask for less at a time.`;
+    this.refused(to, { code: 'response-too-large', message });
+  }
+
   /** Adds one part of a long answer. */
-  part(to: Reader, { result, number, more, position }: AnswerPart): void {
+  part(to: Reader, range: Range, { result, number, more, position }: AnswerPart): void {
     // Everything that may throw comes before the reply is added.
-    const next = position === null ? NO_BYTES : this.#codec.encodePosition(position);
-    const reply = this.#payload(to, this.#codec.encodeResult(result), to.linearizable);
+    const next = position === null ? NO_BYTES : encodePosition(position);
+    // The proxy joins the encoded parts, and a later `false` would not replace an earlier `true`.
+    const payload = encodeResponse(range, more ? { ...result, more: false } : result);
+    const reply = this.response(to, payload, to.linearizable);
     reply.number = number;
     reply.position = next;
     reply.more = more;
@@ -122,10 +125,10 @@ export class Replies {
   /** Adds a message of a watch, or the end of it, for all who get the same. */
   watched({ reads, isFirst, result, position }: WatchMessage): void {
     if (isFirst) this.units += NEW_WATCH_UNITS;
-    const payload = this.#codec.encodeResult(result);
-    const next = position === null ? null : this.#codec.encodePosition(positionOfWatch(position));
+    const payload = encode(WatchResponse, watchResponse(result));
+    const next = position === null ? null : encodePosition(positionOfWatch(position));
     for (const read of reads) {
-      const reply = this.#payload(read, payload, true);
+      const reply = this.response(read, payload, true);
       reply.number = isFirst ? 0 : 1;
       reply.more = next !== null;
       if (next !== null) reply.position = next;
@@ -190,19 +193,14 @@ export class Replies {
    * An applied write must be reported as successful. If its result is too large for a message, the data read is left
    * out.
    */
-  #appliedResult(to: Requester, result: OperationResult): void {
-    const whole = this.#codec.encodeResult(result);
-    const fits = whole.length <= PAYLOAD_BYTES_MAX;
-    const payload = fits ? whole : this.#codec.encodeResult(withoutWhatWasRead(result));
-    this.#payload(to, payload, true);
-  }
-
-  #payload(to: Requester, payload: Uint8Array, linearizable: boolean): Reply {
-    const reply = this.#ok(to);
-    reply.payload = payload;
-    reply.linearizable = linearizable;
-    this.units += 1 + unitsOf(payload.length);
-    return reply;
+  #written(to: Requester, operation: WriteOperation, result: WriteResult): void {
+    let sent = result;
+    let payload = encodeResponse(operation, sent);
+    if (payload.length > PAYLOAD_BYTES_MAX) {
+      sent = withoutData(operation, result);
+      payload = encodeResponse(operation, sent);
+    }
+    this.response(to, payload, true).readGone = 'readGone' in sent ? sent.readGone : undefined;
   }
 
   #add(connection: ConnectionId, reply: Reply): void {
@@ -211,24 +209,6 @@ export class Replies {
     if (replies === undefined) this.#gathered.set(connection, [reply]);
     else replies.push(reply);
   }
-}
-
-/** The result without the data that was read, as for a repeated write whose old result was dropped. */
-function withoutWhatWasRead(result: OperationResult): OperationResult {
-  switch (result.kind) {
-    case 'put':
-      return { ...result, previous: null, readGone: true };
-    case 'range':
-      return { ...result, pairs: [], readGone: true };
-    case 'delete':
-      return { ...result, previous: [], readGone: true };
-    case 'txn':
-      return { ...result, results: [], readGone: true };
-  }
-}
-
-function tooLarge({ length }: Uint8Array): string {
-  return `the answer has ${length} bytes, more than the ${PAYLOAD_BYTES_MAX} that fit into one message.`;
 }
 
 /** Splits a range into parts of about 1 MiB. The boolean is `more`: false for the last part. */

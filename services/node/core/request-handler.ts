@@ -6,7 +6,13 @@
  * An unexpected error while a request is read or answered ends only that request (`Replies.crashed`). Nothing here changes
  * the replicated state. `Applier` does, outside this boundary, and an error there stops the node.
  */
-import { LOGIN_ENDED, type Applied, type Command, type Grant } from '../../../core/kv/index.js';
+import {
+  FIRST_RELEASE_FORMAT,
+  isWrite,
+  LOGIN_ENDED,
+  writeDefinition,
+} from '../../../core/kv/index.js';
+import type { Applied, Command, RequestLimits, WriteOperation } from '../../../core/kv/index.js';
 import { Forwarding } from '../../follower/core/index.js';
 import type { LeaderDuties } from '../../leader/core/index.js';
 import type { EntryBody, NodeId } from '../../../core/raft/index.js';
@@ -18,7 +24,7 @@ import {
   type Reply,
   type Request,
 } from '../../../core/call/frames.js';
-import { admitWrite } from './admission.js';
+import { admit, misplaced } from './admission.js';
 import { auditUnknown, auditWrite } from './audit.js';
 import type { Burst } from './backlog.js';
 import type { ConnectionId, Ports, Report } from './ports.js';
@@ -53,6 +59,7 @@ const EXPIRE_EVERY_MS = 100;
 
 export class RequestHandler {
   readonly #config: ReplicaConfig;
+  readonly #limits: RequestLimits;
   readonly #rules: NodeRules;
   readonly #ports: Ports;
   readonly #counters: ReplicaCounters;
@@ -70,6 +77,9 @@ export class RequestHandler {
 
   constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters) {
     this.#config = config;
+    // A lease must outlive an election, or no client could keep it alive over a failover.
+    const leaseTtlMin = Math.ceil((1.5 * config.electionTimeoutMsMax) / 1_000);
+    this.#limits = { ...config.limits, leaseTtlMin };
     this.#rules = config.rules?.node ?? NODE_RULES;
     this.#ports = ports;
     this.#counters = counters;
@@ -79,6 +89,7 @@ export class RequestHandler {
     this.passwords = new PasswordChecks({
       ports,
       replies: this.replies,
+      limits: config.limits,
       timeoutMs: config.readTimeoutMs,
       propose: (login, origin, address) => this.#propose(login, origin, address),
       request: (...request) => this.request(...request),
@@ -254,7 +265,7 @@ export class RequestHandler {
     if (refused !== null) this.#noteFailed(proposed, 'refused', refused.code);
     if (command.kind === 'write')
       auditWrite(this.#ports, command, proposed.address, refused, isRepeat);
-    this.replies.applied(proposed, result);
+    this.replies.applied(proposed, command, result);
   }
 
   tick(now: number): void {
@@ -342,7 +353,7 @@ export class RequestHandler {
         this.#aboutSession(origin, request, context, now);
         return;
       case RequestKind.leaderRead:
-        this.reads.leases(origin.connection, request, now);
+        this.reads.leaderRead(origin.connection, request, now);
         return;
       case RequestKind.login:
         if (context.caughtUp) this.passwords.logIn(origin, request, context.store.auth, now);
@@ -367,10 +378,11 @@ export class RequestHandler {
   }
 
   #operation(origin: Origin, request: Request, context: RequestContext, now: number): void {
-    const operation = admitWrite(request.payload, this.#ports.codec, this.#config.limits);
-    if (operation.kind === 'inadmissible') {
-      this.#noteFailed(origin, 'refused', operation.code);
-      this.replies.refused(origin, operation);
+    const admitted = admit(request, this.#limits);
+    if (admitted.kind === 'refused' || !(admitted.kind === 'new-password' || isWrite(admitted))) {
+      const refusal = misplaced(admitted);
+      this.#noteFailed(origin, 'refused', refusal.code);
+      this.replies.refused(origin, refusal);
       return;
     }
     const { session, sequence, lowestAwaited, caller = ANONYMOUS } = request;
@@ -384,20 +396,23 @@ export class RequestHandler {
       this.#postpone(origin, request);
       return;
     }
-    const admitted =
-      operation.kind === 'new-password'
-        ? { ...operation.change, verifier: this.passwords.verifierOf(request) ?? '' }
-        : operation.kind === 'grant'
-          ? this.#longEnough(operation)
-          : operation;
+    const password = admitted.kind === 'new-password' ? admitted.password : null;
+    const operation =
+      admitted.kind === 'new-password'
+        ? {
+            ...admitted.change,
+            verifier: this.passwords.verifierOf(request) ?? admitted.change.verifier,
+          }
+        : admitted;
+    if (!this.#isReadableEverywhere(origin, request, operation, context)) return;
     const command = {
       kind: 'write',
       session,
       // Without a session they have no meaning, and no text in the log.
       sequence: session === 0 ? 0 : sequence,
       lowestAwaited: session === 0 ? 0 : lowestAwaited,
-      operation: admitted,
-      sum: session === 0 ? undefined : sumOf(admitted, request.payload),
+      operation,
+      sum: session === 0 ? undefined : sumOf(operation, request),
     } as const;
     const write = user === undefined ? command : Object.assign(command, { user });
     const { store } = context;
@@ -405,14 +420,13 @@ export class RequestHandler {
     if (foreign === null) this.#sessionRequests.renew(session, context, now);
     // While entries are left to apply, one of them may change the rights, or be this write itself. But a password is never
     // hashed without the right: it may wait for minutes, and meanwhile the session of a proxy runs out of numbers.
-    const isNewPassword = operation.kind === 'new-password';
-    const isChecked = context.unapplied === 0 || isNewPassword;
+    const isChecked = context.unapplied === 0 || password !== null;
     const denied = foreign ?? (isChecked ? store.denialOf(write) : null);
     if (denied !== null) {
       auditWrite(this.#ports, write, caller.address, denied);
       this.replies.refused(origin, denied);
-    } else if (isNewPassword && this.passwords.verifierOf(request) === undefined) {
-      this.passwords.hash(origin, request, operation.password, store.auth, now);
+    } else if (password !== null && this.passwords.verifierOf(request) === undefined) {
+      this.passwords.hash(origin, request, password, store.auth, now);
     } else this.#propose(write, origin, caller.address);
   }
 
@@ -422,13 +436,23 @@ export class RequestHandler {
     if (caller.token === undefined && !enabled) return undefined;
     if (!caughtUp) return null;
     const ended = enabled && caller.token !== undefined ? LOGIN_ENDED : undefined;
-    return userOf(caller, store.auth, this.#ports.codec) ?? ended;
+    return userOf(caller, store.auth, this.#ports) ?? ended;
   }
 
-  /** A lease must outlive an election, or no client could keep it alive over a failover. */
-  #longEnough(grant: Grant): Grant {
-    const ttlMin = Math.ceil((1.5 * this.#config.electionTimeoutMsMax) / 1_000);
-    return { ...grant, ttl: Math.max(ttlMin, grant.ttl) };
+  /** Whether all nodes can read the operation in the log. Otherwise the request is answered or postponed. */
+  #isReadableEverywhere(
+    origin: Origin,
+    request: Request,
+    operation: WriteOperation,
+    { store, caughtUp }: RequestContext,
+  ): boolean {
+    const { formatLevel } = writeDefinition(operation);
+    if (formatLevel <= FIRST_RELEASE_FORMAT || formatLevel <= store.formatLevel) return true;
+    const message = `${operation.kind} needs format level ${formatLevel}, and the cluster has ${store.formatLevel}; upgrade all nodes.`;
+    // A new leader knows the level only when it has caught up.
+    if (caughtUp) this.replies.refused(origin, { code: 'unimplemented', message });
+    else this.#postpone(origin, request);
+    return false;
   }
 
   #postpone(origin: Origin, request: Request): void {

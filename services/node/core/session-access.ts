@@ -70,8 +70,9 @@ export function openingFor(owner: string | undefined, { auth }: Store, ports: Se
  * A checksum that tells this write from another one with the same number. It guards against a client's mistake, and
  * needs no strength: only the owner of the session can send either. It has 30 bits, which V8 stores without an object.
  */
-export function sumOf(operation: WriteOperation, payload: Uint8Array): number {
-  if (operation.kind !== 'auth') return crc32c(payload) >>> 2;
+export function sumOf(operation: WriteOperation, { method, payload }: Request): number {
+  // Requests of two methods can have the same bytes.
+  if (operation.kind !== 'auth') return (crc32c(payload) >>> 2) ^ method;
   // The sum goes into the log, so it must not depend on a password.
   const { change, user, role, permission } = operation;
   const text = JSON.stringify([change, user, role, permission]);

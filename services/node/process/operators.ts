@@ -4,7 +4,7 @@ import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { loginExpired, needsRoot, notAuthenticated } from '../../../core/kv/index.js';
 import { CODE_TRAILER, unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
 import { callerOf } from '../../../runtime/rpc/login.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
+import { digest } from './digest.js';
 import { isAboutRights } from '../core/audit.js';
 import type { AuditRecord, ReplicaEvent } from '../core/ports.js';
 import type { Replica } from '../core/replica.js';
@@ -58,7 +58,7 @@ export class Operators {
 
   #record(call: OperatorCall, act: string, subject: string, refusal: string | undefined): void {
     const caller = callerOf(call);
-    const user = userOf(caller, this.#replica.store.auth, protobufPayloads);
+    const user = userOf(caller, this.#replica.store.auth, { digest });
     this.#audit?.({ act, subject, user, address: caller.address, refusal });
   }
 }
@@ -73,7 +73,7 @@ export function rootProblem(replica: Rights, call: OperatorCall): UnaryError | n
     return unaryError({ code: 'leader-changed', outcome: 'not-done', message: text });
   }
   const caller = callerOf(call);
-  const user = userOf(caller, auth, protobufPayloads);
+  const user = userOf(caller, auth, { digest });
   if (user !== undefined && auth.isRoot(user)) return null;
   const nobody = caller.token === undefined ? notAuthenticated() : loginExpired();
   const { code, message } = user === undefined ? nobody : needsRoot(user);

@@ -47,7 +47,7 @@ import { LogDeduplicator } from './log-deduplicator.js';
 import { capacityOfHeap, replicaConfigOf } from './replica-settings.js';
 import { logReport } from './report-log.js';
 import { PRODUCTION, type FaultInjector, type NodeDisk, type Environment } from './environment.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
+import { digest } from './digest.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
 export interface StartOptions {
@@ -138,7 +138,7 @@ async function startLocked(
     passwords,
     secret: () => randomInt(2 ** 48 - 1),
     wallClockMs: Date.now,
-    codec: protobufPayloads,
+    digest,
     ...(options.audit !== undefined && { audit: options.audit }),
     network: networkOf(() => peers, clients, observation),
     report: (report) => {

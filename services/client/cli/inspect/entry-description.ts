@@ -1,5 +1,5 @@
 /** Log entries in words for people. */
-import { CommandMalformed, commandWords, decodeCommand } from '../../../../core/kv/index.js';
+import { CommandMalformed, describeCommand, decodeCommand } from '../../../../core/kv/index.js';
 import { bodyOf } from '../../../../core/storage/index.js';
 import { printable } from '../escapes.js';
 
@@ -21,7 +21,7 @@ export function describeEntry(content: string): string {
     }
     case 'command':
       try {
-        return printable(commandWords(decodeCommand(body.text))).replaceAll('\n', '\\n');
+        return printable(describeCommand(decodeCommand(body.text))).replaceAll('\n', '\\n');
       } catch (error) {
         if (error instanceof CommandMalformed) return UNREADABLE;
         throw error;

@@ -1,0 +1,115 @@
+/** The reads of users and roles. */
+import { isPurpose, PURPOSES, type Purpose } from '../../api/purposes.js';
+import { shownText } from '../byte-string.js';
+import { noRole, noUser, refused } from '../refusal.js';
+import { ACCESSES, type Permission } from '../types.js';
+import type { QueryDefinition } from './definition.js';
+
+export const authStatus: QueryDefinition<{ readonly kind: 'auth-status' }, 'AuthStatus'> = {
+  kind: 'auth-status',
+  isPublic: true,
+  parse: { AuthStatus: () => ({ kind: 'auth-status' }) },
+  authorize: () => null,
+  subject: () => '',
+  answer: (_, { store: { revision, auth } }) => {
+    return { header: { revision }, enabled: auth.enabled, authRevision: auth.tables.revision };
+  },
+};
+
+export const getUser: QueryDefinition<
+  { readonly kind: 'get-user'; readonly name: string },
+  'UserGet'
+> = {
+  kind: 'get-user',
+  parse: { UserGet: ({ name }) => ({ kind: 'get-user', name }) },
+  authorize: ({ name }, rights) => (name === rights.user ? null : rights.root()),
+  subject: ({ name }) => `user ${shownText(name)}`,
+  answer({ name }, { store: { revision, auth } }) {
+    const user = auth.tables.users.get(name);
+    return user === undefined ? noUser(name) : { header: { revision }, roles: user.roles };
+  },
+};
+
+export const listUsers: QueryDefinition<{ readonly kind: 'list-users' }, 'UserList'> = {
+  kind: 'list-users',
+  parse: { UserList: () => ({ kind: 'list-users' }) },
+  authorize: (_, rights) => rights.root(),
+  subject: () => '',
+  answer: (_, { store: { revision, auth } }) => {
+    return { header: { revision }, users: [...auth.tables.users.keys()].sort() };
+  },
+};
+
+export const getRole: QueryDefinition<
+  { readonly kind: 'get-role'; readonly name: string },
+  'RoleGet'
+> = {
+  kind: 'get-role',
+  parse: { RoleGet: ({ role }) => ({ kind: 'get-role', name: role }) },
+  authorize: ({ name }, rights) => (rights.hasRole(name) ? null : rights.root()),
+  subject: ({ name }) => `role ${shownText(name)}`,
+  answer({ name }, { store: { revision, auth } }) {
+    const permissions = auth.tables.roles.get(name);
+    if (permissions === undefined) return noRole(name);
+    return { header: { revision }, perm: permissions.map(permissionMessage) };
+  },
+};
+
+export const listRoles: QueryDefinition<{ readonly kind: 'list-roles' }, 'RoleList'> = {
+  kind: 'list-roles',
+  parse: { RoleList: () => ({ kind: 'list-roles' }) },
+  authorize: (_, rights) => rights.root(),
+  subject: () => '',
+  answer: (_, { store: { revision, auth } }) => {
+    return { header: { revision }, roles: [...auth.tables.roles.keys()].sort() };
+  },
+};
+
+/** The response has only what the caller may see. */
+export const describeAuth: QueryDefinition<
+  { readonly kind: 'describe-auth'; readonly secrets: boolean },
+  'DescribeAuth'
+> = {
+  kind: 'describe-auth',
+  isPublic: true,
+  parse: { DescribeAuth: ({ secrets }) => ({ kind: 'describe-auth', secrets }) },
+  authorize: () => null,
+  act: ({ kind, secrets }) => (secrets ? 'read password hashes' : kind),
+  subject: () => '',
+  answer({ secrets }, context) {
+    const { revision, auth } = context.store;
+    const {
+      enabled,
+      revision: authRevision,
+      all,
+      users,
+      roles,
+    } = auth.viewFor(context.user, secrets);
+    if (secrets && all) context.audit();
+    const described = roles.map(({ name, permissions }) => {
+      return { name, permissions: permissions.map(permissionMessage) };
+    });
+    return { header: { revision }, enabled, authRevision, all, users, roles: described };
+  },
+};
+
+export const checkRights: QueryDefinition<
+  { readonly kind: 'check-rights'; readonly purpose: Purpose },
+  'CheckRights'
+> = {
+  kind: 'check-rights',
+  parse: {
+    CheckRights: ({ purpose }) =>
+      isPurpose(purpose)
+        ? { kind: 'check-rights', purpose }
+        : refused('malformed', `the purpose ${shownText(purpose)} is not known.`),
+  },
+  authorize: ({ purpose }, rights) => (PURPOSES[purpose] === 'root' ? rights.root() : null),
+  act: ({ purpose }) => purpose,
+  subject: () => '',
+  answer: (_, { store: { revision } }) => ({ header: { revision } }),
+};
+
+function permissionMessage({ key, end, access }: Permission) {
+  return { permType: ACCESSES.indexOf(access), key, rangeEnd: end ?? '' };
+}

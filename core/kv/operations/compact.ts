@@ -1,0 +1,39 @@
+/** Removes the history before a revision, which itself stays readable. */
+import { FIRST_FORMAT } from '../format-level.js';
+import * as text from '../log-text.js';
+import { compactedAway, inFuture } from '../refusal.js';
+import type { WriteDefinition } from './definition.js';
+
+export interface Compact {
+  readonly kind: 'compact';
+  readonly revision: number;
+}
+
+export interface CompactResult {
+  readonly kind: 'compact';
+  /** The newest revision. */
+  readonly revision: number;
+}
+
+export const compact: WriteDefinition<Compact, CompactResult, 'Compact'> = {
+  kind: 'compact',
+  formatLevel: FIRST_FORMAT,
+  parse: { Compact: ({ revision }) => ({ kind: 'compact', revision: Math.max(0, revision) }) },
+
+  authorize: (_, rights) => rights.root(),
+  isAudited: () => true,
+  subject: ({ revision }) => `revision ${revision}`,
+
+  text: text.operation<Compact>('compact', { revision: text.count('revision') }),
+  describe: ({ revision }) => `compact the history before revision ${revision}`,
+
+  *execute({ revision }, { keyspace }) {
+    if (revision <= keyspace.compacted) return compactedAway(revision, keyspace.compacted);
+    if (revision > keyspace.revision) return inFuture(revision, keyspace.revision);
+    keyspace.compact(revision);
+    return { kind: 'compact', revision: keyspace.revision };
+  },
+  remember: ({ revision }) => ({ revision }),
+  recall: (_, { revision }) => ({ kind: 'compact', revision }),
+  respond: ({ revision }) => ({ header: { revision } }),
+};

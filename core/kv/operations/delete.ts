@@ -1,0 +1,42 @@
+/** Deletes a key, or a range of keys, in one revision. */
+import { auditedKeys, describeKeys } from '../descriptions.js';
+import { transact } from '../execution.js';
+import { FIRST_FORMAT } from '../format-level.js';
+import { endFrom, keyProblem } from '../limits.js';
+import * as text from '../log-text.js';
+import { replay } from '../replay.js';
+import type { Delete, DeleteResult } from '../types.js';
+import type { WriteDefinition } from './definition.js';
+
+export const deleteRange: WriteDefinition<Delete, DeleteResult, 'DeleteRange'> = {
+  kind: 'delete',
+  formatLevel: FIRST_FORMAT,
+  parse: {
+    DeleteRange: ({ key, rangeEnd, prevKv }, limits) =>
+      keyProblem(key, limits) ?? { kind: 'delete', key, end: endFrom(rangeEnd), prevKv },
+  },
+
+  authorize: (keys, rights) => rights.write(keys) ?? (keys.prevKv ? rights.read(keys) : null),
+  isAudited: () => true,
+  subject: auditedKeys,
+
+  text: text.operation<Delete>('delete', {
+    key: text.bytes('key'),
+    end: text.bytesOrNull('end'),
+    prevKv: text.flag('previous'),
+  }),
+  describe: (keys) => `delete ${describeKeys(keys)}`,
+
+  execute: transact,
+  remember: ({ revision, deleted }) => ({ revision, counts: [deleted] }),
+  detailsMax: () => 1,
+  recall: (_, { revision, counts: [deleted = 0] }) => {
+    return { kind: 'delete', revision, deleted, previous: [], readGone: true };
+  },
+  replay,
+  respond: ({ revision, deleted, previous }) => ({
+    header: { revision },
+    deleted,
+    prevKvs: previous,
+  }),
+};

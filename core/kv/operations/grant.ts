@@ -1,0 +1,59 @@
+/** Grants a lease. The keys that are put with it are deleted when it ends. */
+import { FIRST_RELEASE_FORMAT } from '../format-level.js';
+import { LEASES_MAX, LEASES_OF_HOLDER_MAX } from '../lease-table.js';
+import * as text from '../log-text.js';
+import * as refusal from '../refusal.js';
+import { quotaProblem } from '../state.js';
+import type { LeaseId } from '../types.js';
+import type { WriteDefinition } from './definition.js';
+
+export interface Grant {
+  readonly kind: 'grant';
+  /** 0: the store chooses the id. */
+  readonly lease: LeaseId;
+  /** The time to live, in seconds. */
+  readonly ttl: number;
+}
+
+export interface GrantResult extends Grant {
+  readonly revision: number;
+}
+
+/** In seconds, as in etcd. */
+const TTL_MAX = 9_000_000_000;
+
+export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
+  kind: 'grant',
+  formatLevel: FIRST_RELEASE_FORMAT,
+  parse: {
+    LeaseGrant({ ID: lease, TTL }, { leaseTtlMin = 1 }) {
+      if (TTL <= TTL_MAX) return { kind: 'grant', lease, ttl: Math.max(leaseTtlMin, TTL) };
+      const message = `the lease has a time to live of ${TTL} s; give it at most ${TTL_MAX} s.`;
+      return refusal.refused('lease-ttl-too-large', message);
+    },
+  },
+
+  authorize: () => null,
+  isAudited: () => false,
+  subject: () => '',
+
+  text: text.operation<Grant>('grant', { lease: text.int64('lease'), ttl: text.positive('ttl') }),
+  describe: ({ lease, ttl }) => `grant ${lease === 0 ? 'a lease' : `lease ${lease}`} for ${ttl} s`,
+
+  *execute({ lease: wanted, ttl }, state, { index, session, user }) {
+    const { leases, keyspace, epoch } = state;
+    if (leases.get(wanted) !== undefined) return refusal.leaseExists(wanted);
+    if (leases.size >= LEASES_MAX) return refusal.tooManyLeases(LEASES_MAX);
+    if (leases.countOf({ session, user }) >= LEASES_OF_HOLDER_MAX) {
+      return refusal.tooManyLeasesOfHolder(LEASES_OF_HOLDER_MAX);
+    }
+    const full = quotaProblem(state);
+    if (full !== null) return full;
+    const lease = wanted === 0 ? leases.freeId((epoch ?? 0) + index) : wanted;
+    leases.add({ lease, ttl, granted: index, session, user });
+    return { kind: 'grant', revision: keyspace.revision, lease, ttl };
+  },
+  remember: ({ revision, lease }) => ({ revision, value: lease }),
+  recall: ({ ttl }, { revision, value }) => ({ kind: 'grant', revision, lease: value, ttl }),
+  respond: ({ revision, lease, ttl }) => ({ header: { revision }, ID: lease, TTL: ttl }),
+};

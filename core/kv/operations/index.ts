@@ -1,0 +1,146 @@
+/** From a request's bytes to its operation, and from a result to the response's bytes. All of it follows from `table.ts`. */
+import { METHODS, type Method, type NodeMethodName } from '../../api/methods.js';
+import { decode, encode, MalformedMessage, type MessageType } from '../../protobuf/index.js';
+import { LOGIN_ENDED } from '../auth.js';
+import { unpacked } from '../cached-answer.js';
+import { tooLarge, type RequestLimits } from '../limits.js';
+import { loginExpired, notAuthenticated, refused } from '../refusal.js';
+import { Rights } from '../rights.js';
+import type { State } from '../state.js';
+import type { Refused, Watch } from '../types.js';
+import type {
+  GuardedDefinition,
+  QueryContext,
+  AnyQueryDefinition,
+  AnyWriteDefinition,
+} from './definition.js';
+import { OTHERS, QUERIES, WRITES } from './table.js';
+import { watch } from './watch.js';
+
+const DEFINITIONS = [...WRITES, ...QUERIES, ...OTHERS];
+type Definition = (typeof DEFINITIONS)[number];
+
+type MethodsOf<Each> = Each extends { parse: infer Parsers } ? keyof Parsers : never;
+type OperationOf<Each> = Each extends { parse: Record<string, (...input: never) => infer Parsed> }
+  ? Exclude<Parsed, Refused>
+  : never;
+
+export type WriteOperation = OperationOf<(typeof WRITES)[number]>;
+export type WriteResult = ReturnType<(typeof WRITES)[number]['recall']>;
+export type Query = OperationOf<(typeof QUERIES)[number]>;
+export type AnyOperation = OperationOf<Definition>;
+/** An operation that the rights of its user apply to. */
+export type Guarded = WriteOperation | Query | Watch;
+
+type Parser = (request: unknown, limits: RequestLimits) => AnyOperation | Refused;
+
+/** If this does not compile, the method that the error names has no operation in `table.ts`. */
+const PARSERS: Readonly<Record<NodeMethodName, Parser>> = Object.fromEntries(
+  DEFINITIONS.flatMap(({ parse }) => Object.entries(parse)),
+) as Record<MethodsOf<Definition>, Parser>;
+
+const byKind = <Each extends { kind: string }>(all: readonly Each[]): ReadonlyMap<string, Each> =>
+  new Map(all.map((each) => [each.kind, each]));
+
+const WRITES_BY_KIND = byKind<AnyWriteDefinition<WriteOperation, WriteResult>>(WRITES);
+const QUERIES_BY_KIND = byKind<AnyQueryDefinition<Query>>(QUERIES);
+const GUARDED_BY_KIND = byKind<GuardedDefinition<Guarded, never>>([...WRITES, ...QUERIES, watch]);
+
+/** The methods of one operation have the same route, and responses with the same fields. */
+const METHOD_BY_KIND = new Map<string, Method>(
+  DEFINITIONS.map(({ kind, parse }) => [kind, METHODS[Object.keys(parse)[0] as NodeMethodName]]),
+);
+
+/** Enough for a transaction of 25,000 puts. etcd allows 128 by default. */
+const PARTS_MAX = 65_536;
+
+/** The operation that a request asks for, or why it is refused. Never throws, whatever the bytes. */
+export function parseRequest(
+  method: Method,
+  payload: Uint8Array,
+  limits: RequestLimits,
+): AnyOperation | Refused {
+  const parse = (PARSERS as Partial<Record<string, Parser>>)[method.name];
+  if (parse === undefined) {
+    return refused(
+      'unimplemented',
+      `only a proxy answers ${method.name}; call it there, with gRPC.`,
+    );
+  }
+  let request: unknown;
+  try {
+    request = decode(method.request, payload, PARTS_MAX);
+  } catch (error) {
+    if (!(error instanceof MalformedMessage)) throw error;
+    return refused(
+      'malformed',
+      `the request is not a valid ${method.request.name}: ${error.message}.`,
+    );
+  }
+  const operation = parse(request, limits);
+  const { requestBytesMax } = limits;
+  // An error about a key or a value is more useful than one about the whole request.
+  if (operation.kind === 'refused' || payload.length <= requestBytesMax) return operation;
+  return tooLarge('request', payload.length, `MAX_REQUEST_BYTES ${requestBytesMax}`, 'Split it.');
+}
+
+export const isWrite = (operation: AnyOperation): operation is WriteOperation =>
+  WRITES_BY_KIND.has(operation.kind);
+
+export const isQuery = (operation: AnyOperation): operation is Query =>
+  QUERIES_BY_KIND.has(operation.kind);
+
+export function writeDefinition({
+  kind,
+}: WriteOperation): AnyWriteDefinition<WriteOperation, WriteResult> {
+  return WRITES_BY_KIND.get(kind) ?? unknownKind(kind);
+}
+
+export function guardedDefinition({ kind }: Guarded): GuardedDefinition<Guarded, never> {
+  return GUARDED_BY_KIND.get(kind) ?? unknownKind(kind);
+}
+
+/** Whether only the leader may answer the query. */
+export const needsLeader = ({ kind }: Query): boolean =>
+  METHOD_BY_KIND.get(kind)?.route === 'leaderRead';
+
+/** Why the user may not do this, or null. `user`: undefined for nobody, or `LOGIN_ENDED`. */
+export function denialOf(
+  operation: Guarded,
+  user: string | undefined,
+  state: State,
+): Refused | null {
+  if (!state.auth.enabled) return null;
+  if (user === LOGIN_ENDED) return loginExpired();
+  if (user === undefined)
+    return QUERIES_BY_KIND.get(operation.kind)?.isPublic ? null : notAuthenticated();
+  if (state.auth.isRoot(user)) return null;
+  return guardedDefinition(operation).authorize(operation, new Rights(user, state));
+}
+
+/** The encoded response to an operation that was executed or read. */
+export function encodeResponse(operation: WriteOperation, result: WriteResult): Uint8Array {
+  return encode(responseType(operation), writeDefinition(operation).respond(result, operation));
+}
+
+/** The result as a session would recall it: without the data that the write has read. */
+export function withoutData(operation: WriteOperation, result: WriteResult): WriteResult {
+  const definition = writeDefinition(operation);
+  return definition.recall(operation, unpacked(definition.remember(result)));
+}
+
+/** The encoded response to a query. Null: it can't be answered now. */
+export function answerQuery(query: Query, context: QueryContext): Uint8Array | Refused | null {
+  const definition = QUERIES_BY_KIND.get(query.kind) ?? unknownKind(query.kind);
+  const response = definition.answer(query, context);
+  if (response === null || 'kind' in response) return response as Refused | null;
+  return encode(responseType(query), response);
+}
+
+function responseType({ kind }: AnyOperation): MessageType {
+  return METHOD_BY_KIND.get(kind)?.response ?? unknownKind(kind);
+}
+
+function unknownKind(kind: string): never {
+  throw new Error(`the table of operations has no ${kind}.`);
+}

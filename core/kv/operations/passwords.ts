@@ -1,0 +1,81 @@
+/**
+ * The requests with a password. They never enter the log as they are: the leader first checks or hashes the password
+ * (services/node/core/password-checks.ts).
+ */
+import { fromBase64 } from '../base64.js';
+import { fromText } from '../byte-string.js';
+import { tooLarge } from '../limits.js';
+import { refused } from '../refusal.js';
+import type { AuthChange, Refused } from '../types.js';
+import { BCRYPT_COST_MAX, BCRYPT_COST_MIN, costOf, PASSWORD_BYTES_MAX } from '../verifier.js';
+import { changeOf } from './auth-change.js';
+import type { RequestDefinition } from './definition.js';
+
+export interface LoginRequest {
+  readonly kind: 'login';
+  readonly user: string;
+  readonly password: string;
+}
+
+export interface NewPassword {
+  readonly kind: 'new-password';
+  readonly change: AuthChange;
+  /** Null: `change` is complete. It has a hash, or the user gets no password. */
+  readonly password: string | null;
+}
+
+/** Enough for every name and password. */
+const LOGIN_BYTES_MAX = 2_048;
+
+export const login: RequestDefinition<LoginRequest, 'Authenticate'> = {
+  kind: 'login',
+  parse: {
+    Authenticate({ name: user, password }) {
+      const bytes = fromText(user).length + fromText(password).length;
+      if (bytes <= LOGIN_BYTES_MAX) return { kind: 'login', user, password };
+      return tooLarge('login', bytes, `${LOGIN_BYTES_MAX}`, 'Check the name and the password.');
+    },
+  },
+};
+
+export const newPassword: RequestDefinition<NewPassword, 'UserAdd' | 'UserChangePassword'> = {
+  kind: 'new-password',
+  parse: {
+    UserAdd({ name, options, password, hashedPassword }) {
+      if (options?.noPassword === true) return withHash('add-user', name, '');
+      // As in etcd, a new user may have the empty password.
+      return password === '' && hashedPassword !== ''
+        ? withHash('add-user', name, hashedPassword)
+        : withPassword('add-user', name, password);
+    },
+    // If both are empty, no password is right afterwards, as in etcd.
+    UserChangePassword: ({ name, password, hashedPassword }) =>
+      password === ''
+        ? withHash('set-password', name, hashedPassword)
+        : withPassword('set-password', name, password),
+  },
+};
+
+function withPassword(
+  name: AuthChange['change'],
+  user: string,
+  password: string,
+): NewPassword | Refused {
+  const change = changeOf(name, { user });
+  if (change.kind === 'refused') return change;
+  if (fromText(password).length <= PASSWORD_BYTES_MAX)
+    return { kind: 'new-password', change, password };
+  const message = `the password is longer than the ${PASSWORD_BYTES_MAX} bytes that bcrypt uses; choose a shorter one.`;
+  return refused('invalid', message);
+}
+
+/** `hash`: a bcrypt hash in base64; empty: the user has no password. */
+function withHash(name: AuthChange['change'], user: string, hash: string): NewPassword | Refused {
+  const verifier = fromBase64(hash) ?? '';
+  if (hash !== '' && costOf(verifier) === null) {
+    const message = `the hashed password is not a bcrypt hash with a cost from ${BCRYPT_COST_MIN} to ${BCRYPT_COST_MAX} in base64; send one, or the password itself.`;
+    return refused('invalid', message);
+  }
+  const change = changeOf(name, { user, verifier });
+  return change.kind === 'refused' ? change : { kind: 'new-password', change, password: null };
+}

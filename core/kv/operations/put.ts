@@ -1,0 +1,78 @@
+/** Sets one key. */
+import type { PutRequest } from '../../../proto/generated/messages.js';
+import { auditedKeys, describeKeys, describeValue } from '../descriptions.js';
+import { putKey, putProblem, transact } from '../execution.js';
+import { FIRST_FORMAT } from '../format-level.js';
+import { keyProblem, valueProblem, type RequestLimits } from '../limits.js';
+import * as text from '../log-text.js';
+import { mayNotAttach, refused } from '../refusal.js';
+import { replay } from '../replay.js';
+import { quotaProblem, type State } from '../state.js';
+import type { Put, PutResult, Refused } from '../types.js';
+import { problemOf } from '../validation.js';
+import type { WriteDefinition } from './definition.js';
+
+/** How many keys of a lease are checked when another one is attached to it. */
+const ATTACHED_CHECKED_MAX = 100;
+
+export const put: WriteDefinition<Put, PutResult, 'Put'> = {
+  kind: 'put',
+  formatLevel: FIRST_FORMAT,
+  parse: { Put: parsePut },
+
+  authorize({ key, lease, prevKv }, rights) {
+    const keys = { key, end: null };
+    const problem = rights.write(keys) ?? (prevKv ? rights.read(keys) : null);
+    if (problem !== null || lease === 0) return problem;
+    // Otherwise the new key could prevent the owner of the lease from revoking it.
+    return rights.mayWriteKeysOf(lease, ATTACHED_CHECKED_MAX) ? null : mayNotAttach(lease);
+  },
+  isAudited: () => false,
+  subject: ({ key }, refusal) => auditedKeys({ key, end: null }, refusal),
+
+  text: text.operation<Put>('put', {
+    key: text.bytes('key'),
+    value: text.bytes('value'),
+    ignoreValue: text.mark('keep-value'),
+    lease: text.int64('lease'),
+    ignoreLease: text.mark('keep-lease'),
+    prevKv: text.flag('previous'),
+  }),
+  describe({ key, value, lease, ignoreValue, ignoreLease }) {
+    const shown = ignoreValue ? '(same value)' : `= ${describeValue(value)}`;
+    const attached = ignoreLease ? ' (same lease)' : lease === 0 ? '' : ` (lease ${lease})`;
+    return `put ${describeKeys({ key, end: null })} ${shown}${attached}`;
+  },
+
+  execute: transact,
+  remember: ({ revision }) => ({ revision }),
+  recall: (_, { revision }) => ({ kind: 'put', revision, previous: null, readGone: true }),
+  replay,
+  respond: ({ revision, previous }) => ({ header: { revision }, prevKv: previous ?? undefined }),
+};
+
+function parsePut(request: PutRequest, limits: RequestLimits): Put | Refused {
+  const { key, value, lease, prevKv, ignoreValue, ignoreLease } = request;
+  const problem = keyProblem(key, limits) ?? valueProblem(value, limits);
+  if (problem !== null) return problem;
+  const parsed: Put = { kind: 'put', key, value, lease, prevKv };
+  if (!ignoreValue && !ignoreLease) return parsed;
+  if (ignoreValue && value !== '') {
+    return refused('value-provided', 'the put has a value, and keeps the old one; choose one.');
+  }
+  if (ignoreLease && lease !== 0) {
+    return refused('lease-provided', 'the put has a lease, and keeps the old one; choose one.');
+  }
+  return { ...parsed, ...(ignoreValue && { ignoreValue }), ...(ignoreLease && { ignoreLease }) };
+}
+
+/** The same as `put.execute`, without a generator. This is the most frequent write. */
+export function putAtOnce(operation: Put, state: State): PutResult | Refused {
+  const problem = operation.key === '' ? problemOf(operation) : putProblem(operation, state);
+  const refusal = problem ?? quotaProblem(state);
+  if (refusal !== null) return refusal;
+  const revision = state.keyspace.revision + 1;
+  const previous = putKey(operation, state, revision);
+  state.keyspace.changed(revision);
+  return { kind: 'put', revision, previous: operation.prevKv ? (previous ?? null) : null };
+}

@@ -1,0 +1,83 @@
+/** Reads a key, or a range of keys. A range by itself is a read (`Store.read`); in a transaction it can be in the log. */
+import type { RangeRequest } from '../../../proto/generated/messages.js';
+import { auditedKeys, describeKeys } from '../descriptions.js';
+import { transact } from '../execution.js';
+import { FIRST_FORMAT } from '../format-level.js';
+import { endFrom, keyProblem, type RequestLimits } from '../limits.js';
+import * as text from '../log-text.js';
+import { refused } from '../refusal.js';
+import { replay } from '../replay.js';
+import type { Range, RangeResult, Refused } from '../types.js';
+import type { WriteDefinition } from './definition.js';
+
+/** In the order of etcd's enums, after their default. */
+const ORDERS = ['ascend', 'descend'] as const;
+const TARGETS = ['version', 'create', 'mod', 'value'] as const;
+
+export const range: WriteDefinition<Range, RangeResult, 'Range'> = {
+  kind: 'range',
+  formatLevel: FIRST_FORMAT,
+  parse: { Range: parseRange },
+
+  authorize: (keys, rights) => rights.read(keys),
+  isAudited: () => false,
+  subject: auditedKeys,
+
+  text: text.operation<Range>('range', {
+    key: text.bytes('key'),
+    end: text.bytesOrNull('end'),
+    limit: text.count('limit'),
+    revision: text.count('revision'),
+    keysOnly: text.flag('keys-only'),
+    countOnly: text.flag('count-only'),
+    sortOrder: text.optional('order', (name) => text.choice(name, ORDERS)),
+    sortTarget: text.optional('sort-by', (name) => text.choice(name, TARGETS)),
+    minModRevision: text.optional('min-mod', text.integer),
+    maxModRevision: text.optional('max-mod', text.integer),
+    minCreateRevision: text.optional('min-create', text.integer),
+    maxCreateRevision: text.optional('max-create', text.integer),
+    // Only a read has it.
+    progress: { write: () => '', read: () => undefined },
+  }),
+  describe: (keys) => `get ${describeKeys(keys)}`,
+
+  execute: transact,
+  remember: ({ revision }) => ({ revision }),
+  recall: (_, { revision }) => {
+    return { kind: 'range', revision, pairs: [], more: false, count: 0, readGone: true };
+  },
+  replay,
+  respond({ revision, pairs, more, count }, { keysOnly, sortTarget }) {
+    // Since 3.7, etcd reads the leases only together with the values.
+    const hasLeases = !keysOnly || sortTarget === 'value';
+    const kvs = hasLeases ? pairs : pairs.map((pair) => ({ ...pair, lease: 0 }));
+    return { header: { revision }, kvs, more, count };
+  },
+};
+
+function parseRange(request: RangeRequest, limits: RequestLimits): Range | Refused {
+  const { key, keysOnly, countOnly, sortOrder, sortTarget } = request;
+  const problem = keyProblem(key, limits);
+  if (problem !== null) return problem;
+  const end = endFrom(request.rangeEnd);
+  const limit = Math.max(0, request.limit);
+  const revision = Math.max(0, request.revision);
+  const parsed: Range = { kind: 'range', key, end, limit, revision, keysOnly, countOnly };
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
+  const bound = minModRevision || maxModRevision || minCreateRevision || maxCreateRevision;
+  if (sortOrder === 0 && sortTarget === 0 && bound === 0) return parsed;
+  const [order, target] = [ORDERS[sortOrder - 1], TARGETS[sortTarget - 1]];
+  if ((sortOrder !== 0 && order === undefined) || (sortTarget !== 0 && target === undefined)) {
+    const message = `sort order ${sortOrder} with target ${sortTarget} is not known; see RangeRequest.`;
+    return refused('invalid-sort-option', message);
+  }
+  return {
+    ...parsed,
+    ...(order !== undefined && { sortOrder: order }),
+    ...(target !== undefined && { sortTarget: target }),
+    ...(minModRevision !== 0 && { minModRevision }),
+    ...(maxModRevision !== 0 && { maxModRevision }),
+    ...(minCreateRevision !== 0 && { minCreateRevision }),
+    ...(maxCreateRevision !== 0 && { maxCreateRevision }),
+  };
+}

@@ -1,0 +1,45 @@
+/** Ends a lease, and deletes its keys in one revision. */
+import { endLease } from '../execution.js';
+import { FIRST_RELEASE_FORMAT } from '../format-level.js';
+import * as text from '../log-text.js';
+import { mayNotEndLease, noLease } from '../refusal.js';
+import type { LeaseId } from '../types.js';
+import type { WriteDefinition } from './definition.js';
+
+export interface Revoke {
+  readonly kind: 'revoke';
+  readonly lease: LeaseId;
+}
+
+export interface RevokeResult {
+  readonly kind: 'revoke';
+  readonly revision: number;
+}
+
+export const revoke: WriteDefinition<Revoke, RevokeResult, 'LeaseRevoke'> = {
+  kind: 'revoke',
+  formatLevel: FIRST_RELEASE_FORMAT,
+  parse: { LeaseRevoke: ({ ID }) => ({ kind: 'revoke', lease: ID }) },
+
+  // A lease may have very many keys, so `execute` checks them, in slices.
+  authorize: () => null,
+  isAudited: () => true,
+  subject: ({ lease }) => `lease ${lease}`,
+
+  text: text.operation<Revoke>('revoke', { lease: text.int64('lease') }),
+  describe: ({ lease }) => `revoke lease ${lease}`,
+
+  *execute({ lease }, state, { user }) {
+    if (state.leases.get(lease) === undefined) return noLease(lease);
+    const { counter } = state.keyspace;
+    for (const key of state.leases.keysOf(lease)) {
+      if (counter.left <= 0) yield;
+      counter.total++;
+      if (!state.auth.mayWriteKey(user, key)) return mayNotEndLease(lease);
+    }
+    return { kind: 'revoke', revision: yield* endLease(state, lease) };
+  },
+  remember: ({ revision }) => ({ revision }),
+  recall: (_, { revision }) => ({ kind: 'revoke', revision }),
+  respond: ({ revision }) => ({ header: { revision } }),
+};

@@ -1,0 +1,33 @@
+/** The table of operations. All other code reaches an operation through it. */
+import { authChange } from './auth-change.js';
+import * as auth from './auth-queries.js';
+import { compact } from './compact.js';
+import { deleteRange } from './delete.js';
+import { grant } from './grant.js';
+import { keepAlive, listLeases, timeToLive } from './lease-queries.js';
+import { login, newPassword } from './passwords.js';
+import { put } from './put.js';
+import { range } from './range.js';
+import { revoke } from './revoke.js';
+import { txn } from './txn.js';
+import { watch } from './watch.js';
+
+/** What can be an entry of the log. */
+export const WRITES = [put, txn, deleteRange, range, grant, revoke, compact, authChange] as const;
+
+/** Reads with a short response. */
+export const QUERIES = [
+  keepAlive,
+  timeToLive,
+  listLeases,
+  auth.authStatus,
+  auth.getUser,
+  auth.listUsers,
+  auth.getRole,
+  auth.listRoles,
+  auth.describeAuth,
+  auth.checkRights,
+] as const;
+
+/** The node has code of its own for these. */
+export const OTHERS = [watch, login, newPassword] as const;

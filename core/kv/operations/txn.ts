@@ -1,0 +1,208 @@
+/** Evaluates comparisons, then executes one of two lists of operations, all at one revision. */
+import type { RequestOp, TxnRequest } from '../../../proto/generated/messages.js';
+import { auditedKeys } from '../descriptions.js';
+import { transact } from '../execution.js';
+import { FIRST_FORMAT } from '../format-level.js';
+import { Malformed } from '../json-members.js';
+import type { RequestLimits } from '../limits.js';
+import * as text from '../log-text.js';
+import { refused } from '../refusal.js';
+import { replay } from '../replay.js';
+import type {
+  Compare,
+  KeyRange,
+  Operation,
+  OperationResult,
+  Refused,
+  Txn,
+  TxnResult,
+} from '../types.js';
+import { DEPTH_MAX, problemOf } from '../validation.js';
+import { COMPARE_TEXT, describeCompare, parseCompare } from './compare.js';
+import type { AnyWriteDefinition, Response, WriteDefinition } from './definition.js';
+import { deleteRange } from './delete.js';
+import { put } from './put.js';
+import { range } from './range.js';
+
+/** In the audit line of a refusal. A transaction that was done is listed completely, so that no key can hide behind others. */
+const REFUSED_RANGES_MAX = 10;
+
+const STEP_TEXT: text.TextForm<Operation> = {
+  write: (step) => definitionOf(step).text.write(step),
+  read(members, depth) {
+    const definition = Object.values(STEPS).find(({ kind }) => members[kind] !== undefined);
+    if (definition === undefined) throw new Malformed('has a step that is not known here');
+    if (definition.kind !== 'txn' || depth < DEPTH_MAX) return definition.text.read(members, depth);
+    throw new Malformed(`nests transactions more than ${DEPTH_MAX} deep`);
+  },
+};
+
+export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
+  kind: 'txn',
+  formatLevel: FIRST_FORMAT,
+  parse: {
+    Txn(request, limits) {
+      const parsed = parseTxn(request, limits, limits.txnOperationsMax);
+      return parsed.kind === 'refused' ? parsed : (problemOf(parsed) ?? parsed);
+    },
+  },
+
+  /** Both branches must be permitted, whichever is taken. */
+  authorize({ compares, success, failure }, rights) {
+    let problem: Refused | null = null;
+    for (const compare of compares) problem ??= rights.read(compare);
+    for (const step of [...success, ...failure])
+      problem ??= definitionOf(step).authorize(step, rights);
+    return problem;
+  },
+  isAudited: ({ success, failure }) =>
+    [...success, ...failure].some((step) => definitionOf(step).isAudited(step)),
+  subject(operation, refusal) {
+    const all = changedBy(operation);
+    const listed = refusal === null ? all : all.slice(0, REFUSED_RANGES_MAX);
+    const keys = listed.map((each) => auditedKeys(each, refusal)).join(', ');
+    const rest = all.length > listed.length ? `, and ${all.length - listed.length} more` : '';
+    // The message names the key for which the right is missing.
+    return refusal === null ? keys : `${keys}${rest} (${refusal.message})`.trim();
+  },
+
+  text: text.operation<Txn>('txn', {
+    compares: text.list('if', COMPARE_TEXT),
+    success: text.list('then', STEP_TEXT),
+    failure: text.list('else', STEP_TEXT),
+  }),
+  describe({ compares, success, failure }) {
+    if (compares.length === 0) return describeBranch(success);
+    const otherwise = failure.length === 0 ? '' : ` else ${describeBranch(failure)}`;
+    return `if ${compares.map(describeCompare).join(' and ')} then ${describeBranch(success)}${otherwise}`;
+  },
+
+  execute: transact,
+  remember(result) {
+    const counts: number[] = [];
+    const branches: boolean[] = [];
+    collectDetails(result, counts, branches);
+    // Copies have no spare capacity, so they take the memory that is counted for them.
+    return { revision: result.revision, counts: counts.slice(), branches: branches.slice() };
+  },
+  detailsMax: ({ success, failure }) => 1 + Math.max(detailsOf(success), detailsOf(failure)),
+  recall: (_, { revision, branches: [succeeded = false] }) => {
+    return { kind: 'txn', revision, succeeded, results: [], readGone: true };
+  },
+  replay,
+  respond({ revision, succeeded, results }, { success, failure }) {
+    const taken = succeeded ? success : failure;
+    const responses = results.map((result, at) => responseOf(result, taken[at] as Operation));
+    return { header: { revision }, succeeded, responses };
+  },
+};
+
+/** The operations that a transaction may contain. */
+const STEPS = { put, range, delete: deleteRange, txn };
+
+function definitionOf({ kind }: Operation): AnyWriteDefinition<Operation, OperationResult> {
+  return STEPS[kind];
+}
+
+/** `operationsMax`: for its longest list. A transaction within this one may have what is left, as in etcd. */
+function parseTxn(
+  request: TxnRequest,
+  limits: RequestLimits,
+  operationsMax: number,
+): Txn | Refused {
+  const size = Math.max(request.compare.length, request.success.length, request.failure.length);
+  if (size > operationsMax) {
+    const message =
+      `the transaction has ${size} operations, the limit is MAX_TXN_OPS ${limits.txnOperationsMax} ` +
+      'with those of the transactions within it. Split it.';
+    return refused('too-many-operations', message);
+  }
+  const compares: Compare[] = [];
+  for (const each of request.compare) {
+    const compare = parseCompare(each, limits);
+    if ('kind' in compare) return compare;
+    compares.push(compare);
+  }
+  const success = parseBranch(request.success, limits, operationsMax - size);
+  if ('kind' in success) return success;
+  const failure = parseBranch(request.failure, limits, operationsMax - size);
+  return 'kind' in failure ? failure : { kind: 'txn', compares, success, failure };
+}
+
+function parseBranch(
+  requests: readonly RequestOp[],
+  limits: RequestLimits,
+  operationsMax: number,
+): Operation[] | Refused {
+  const steps: Operation[] = [];
+  for (const request of requests) {
+    const step = parseStep(request, limits, operationsMax);
+    if (step.kind === 'refused') return step;
+    steps.push(step);
+  }
+  return steps;
+}
+
+function parseStep(
+  request: RequestOp,
+  limits: RequestLimits,
+  operationsMax: number,
+): Operation | Refused {
+  const { requestPut, requestRange, requestDeleteRange, requestTxn } = request;
+  if (requestPut) return put.parse.Put(requestPut, limits);
+  if (requestRange) return range.parse.Range(requestRange, limits);
+  if (requestDeleteRange) return deleteRange.parse.DeleteRange(requestDeleteRange, limits);
+  if (requestTxn) return parseTxn(requestTxn, limits, operationsMax);
+  // This is etcd's error for it.
+  return refused('key-not-found', 'an operation of the transaction is empty; leave it out.');
+}
+
+type StepResponse = NonNullable<Response<'Txn'>['responses']>[number];
+
+function responseOf(result: OperationResult, step: Operation): StepResponse {
+  const response = definitionOf(step).respond(result, step);
+  switch (step.kind) {
+    case 'put':
+      return { responsePut: response };
+    case 'range':
+      return { responseRange: response };
+    case 'delete':
+      return { responseDeleteRange: response };
+    case 'txn':
+      // As in etcd, a transaction within another has an empty header.
+      return { responseTxn: Object.assign(response, { header: {} }) };
+  }
+}
+
+/** An outer transaction comes before its inner ones. */
+function collectDetails(result: OperationResult, counts: number[], branches: boolean[]): void {
+  if (result.kind === 'delete') counts.push(result.deleted);
+  if (result.kind !== 'txn') return;
+  branches.push(result.succeeded);
+  for (const each of result.results) collectDetails(each, counts, branches);
+}
+
+function detailsOf(branch: readonly Operation[]): number {
+  let details = 0;
+  for (const step of branch) details += definitionOf(step).detailsMax?.(step) ?? 0;
+  return details;
+}
+
+/** The keys that the operation may write or delete. */
+function changedBy(operation: Operation): KeyRange[] {
+  switch (operation.kind) {
+    case 'txn':
+      return [...operation.success, ...operation.failure].flatMap(changedBy);
+    case 'put':
+      return [{ key: operation.key, end: null }];
+    case 'delete':
+      return [operation];
+    case 'range':
+      return [];
+  }
+}
+
+function describeBranch(steps: readonly Operation[]): string {
+  if (steps.length === 0) return 'nothing';
+  return `{ ${steps.map((step) => definitionOf(step).describe(step)).join('; ')} }`;
+}

@@ -1,0 +1,54 @@
+/** The changes of some keys, from a revision on. services/node/core/watches.ts serves it. */
+import { EventType, FilterType } from '../../../proto/generated/messages.js';
+import { auditedKeys } from '../descriptions.js';
+import { endFrom, keyLengthProblem } from '../limits.js';
+import { refused } from '../refusal.js';
+import type { Change, Watch, WatchResult } from '../types.js';
+import type { GuardedDefinition, Response } from './definition.js';
+
+export const watch: GuardedDefinition<Watch, 'Watch'> = {
+  kind: 'watch',
+  parse: {
+    Watch({ createRequest }, limits) {
+      if (createRequest === undefined) {
+        return refused('invalid', 'a watch begins with a create_request (session.proto).');
+      }
+      const { key, rangeEnd, startRevision, filters, prevKv } = createRequest;
+      const problem = keyLengthProblem(key, limits) ?? keyLengthProblem(rangeEnd, limits);
+      if (problem !== null) return problem;
+      return {
+        kind: 'watch',
+        // As in etcd, the empty key is the smallest one.
+        key: key === '' ? '\0' : key,
+        end: endFrom(rangeEnd),
+        previous: prevKv,
+        puts: !filters.includes(FilterType.NOPUT),
+        deletes: !filters.includes(FilterType.NODELETE),
+        isResumed: false,
+        from: startRevision > 0 ? { revision: startRevision, key: '' } : null,
+      };
+    },
+  },
+  authorize: (keys, rights) => rights.read(keys),
+  subject: auditedKeys,
+};
+
+export function watchResponse({
+  revision,
+  changes,
+  isPartial,
+  oldest,
+}: WatchResult): Response<'Watch'> {
+  return {
+    header: { revision },
+    canceled: oldest !== 0,
+    compactRevision: oldest,
+    fragment: isPartial,
+    events: changes.map(eventOf),
+  };
+}
+
+function eventOf({ pair, previous }: Change) {
+  const type = pair.version === 0 ? EventType.DELETE : EventType.PUT;
+  return { type, kv: pair, prevKv: previous ?? undefined };
+}

@@ -1,0 +1,34 @@
+import type { Auth } from './auth.js';
+import type { Keyspace } from './keyspace.js';
+import type { LeaseTable } from './lease-table.js';
+import { noSpace } from './refusal.js';
+import type { StateRules } from './rules.js';
+import type { SessionTable, Space } from './session-table.js';
+import type { Refused } from './types.js';
+
+/** The parts of the replicated state that writes use. They are equal on all nodes. */
+export interface State {
+  readonly keyspace: Keyspace;
+  readonly leases: LeaseTable;
+  readonly sessions: SessionTable;
+  readonly rules: StateRules;
+  /** Writes that add data are refused while the state takes so much memory, in bytes. */
+  quota: number;
+  auth: Auth;
+  /** See `epoch.ts`; null: it has not begun. */
+  epoch: number | null;
+}
+
+/** Approximately, in bytes. All replicas compute the same, because it depends only on the state. */
+export function memoryOf({ keyspace, leases, sessions, auth }: State): number {
+  return keyspace.memory + leases.memory + sessions.memory + auth.memory;
+}
+
+export function spaceOf(state: State): Space {
+  return { memory: memoryOf(state), quota: state.quota };
+}
+
+/** Why a write that adds data is refused, or null. */
+export function quotaProblem(state: State): Refused | null {
+  return state.rules.hasSpace(memoryOf(state), state.quota) ? null : noSpace(state.quota);
+}

@@ -101,6 +101,10 @@ export const ERRORS = {
   'nobody-elected': refused('unknown'),
   'leader-not-given': refused('unknown'),
 
+  // Members.
+  'member-not-found': refused('notFound', 'member not found'),
+  'bad-transferee': refused('failedPrecondition', 'bad leader transferee'),
+
   // Users and roles.
   /** The request has no login. */
   'not-authenticated': refused('invalidArgument', 'user name is empty'),

@@ -103,7 +103,7 @@ const ROWS = {
   Observe: { number: 65, route: 'proxy', http: ['election/observe'] },
   Resign: { number: 66, route: 'proxy', http: ['election/resign'] },
 
-  OpenSession: { number: 70, route: 'proxy' },
+  OpenSession: { number: 70, route: 'proxy', http: ['relevo/session/open'] },
   ListLeases: { number: 71, route: 'leaderRead' },
   DescribeAuth: { number: 72, route: 'read' },
   CheckRights: { number: 73, route: 'read' },

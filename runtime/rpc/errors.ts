@@ -1,10 +1,9 @@
 /**
- * Converts our errors to gRPC statuses for unary calls. No other file does this.
+ * Converts our errors to gRPC statuses. The trailer `relevo-outcome` names the outcome, and `relevo-code` is our own error code.
  *
- * Ordinary gRPC clients retry UNAVAILABLE. So UNAVAILABLE always means that the operation was *not done*. An unknown
- * outcome is DEADLINE_EXCEEDED if the time ran out, and UNKNOWN otherwise, which clients do not retry by themselves.
- * The trailer `relevo-outcome` names the outcome, `relevo-code` is our own error code, and `relevo-request-id` is the
- * id with which a write of unknown outcome can be repeated safely.
+ * Ordinary gRPC clients retry UNAVAILABLE. So here it always means that the operation was *not done*. An unknown outcome is
+ * DEADLINE_EXCEEDED if the time ran out, and UNKNOWN otherwise. The methods of etcd differ in this, because its clients expect
+ * etcd's statuses (services/proxy/api/errors.ts).
  */
 import { Metadata, status } from '@grpc/grpc-js';
 import { errorRule } from '../../core/api/errors.js';
@@ -14,7 +13,6 @@ export type OutcomeName = 'ok' | 'not-done' | 'refused' | 'unknown';
 
 export const OUTCOME_TRAILER = 'relevo-outcome';
 export const CODE_TRAILER = 'relevo-code';
-export const REQUEST_ID_TRAILER = 'relevo-request-id';
 
 export function outcomeName(outcome: Outcome): OutcomeName {
   switch (outcome) {
@@ -52,8 +50,6 @@ export interface Failure {
   readonly code: string;
   readonly outcome: Exclude<OutcomeName, 'ok'>;
   readonly message: string;
-  /** `session:sequence`. */
-  readonly requestId?: string;
 }
 
 /** The error that a unary handler passes to its callback. */
@@ -63,11 +59,10 @@ export interface UnaryError {
   readonly metadata: Metadata;
 }
 
-export function unaryError({ code, outcome, message, requestId }: Failure): UnaryError {
+export function unaryError({ code, outcome, message }: Failure): UnaryError {
   const metadata = new Metadata();
   metadata.set(OUTCOME_TRAILER, outcome);
   // A newer node, or a foreign server, may send a code that is not a valid header value.
   if (/^[a-z0-9-]{1,64}$/.test(code)) metadata.set(CODE_TRAILER, code);
-  if (requestId !== undefined) metadata.set(REQUEST_ID_TRAILER, requestId);
   return { code: statusOf(code, outcome), details: message, metadata };
 }

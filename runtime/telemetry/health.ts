@@ -5,7 +5,7 @@ import { HealthImplementation } from 'grpc-health-check';
 /** Sets whether the process serves: for the whole process (the empty name) and for each service. */
 export type SetServing = (isServing: boolean) => void;
 
-/** Starts as not serving. `services` are full names such as `relevo.v1.Kv`. */
+/** Starts as not serving. `services` are full names such as `etcdserverpb.KV`. */
 export function addHealth(server: Server, services: readonly string[]): SetServing {
   const names = ['', ...services];
   const health = new HealthImplementation(

@@ -12,5 +12,4 @@ export { failResponse, guardedHttp } from './http-boundary.js';
 export { escapeControl } from './json-value.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';
 export { type BucketReading, Metrics, type MetricValue } from './metrics.js';
-export { messageTypes } from './descriptors.js';
 export { addReflection, ETCD_FILES, protoDirectory } from './reflection.js';

@@ -10,11 +10,11 @@ export const ETCD_FILES = ['rpc', 'lock', 'election'].map((name) => `etcd/${name
 
 /** All .proto files that define a service. */
 const FILES = [
-  ...['kv', 'session', 'peer', 'admin'].map((name) => `relevo/v1/${name}.proto`),
+  ...['extensions', 'session', 'peer', 'admin'].map((name) => `relevo/v1/${name}.proto`),
   ...ETCD_FILES,
 ];
 
-/** Makes these services visible. `services` are full names such as `relevo.v1.Kv`. */
+/** Makes these services visible. `services` are full names such as `etcdserverpb.KV`. */
 export function addReflection(server: Server, services: readonly string[]): void {
   const definition = loadSync(FILES, { includeDirs: [protoDirectory()] });
   new ReflectionService(definition, { services: [...services] }).addToServer(server);

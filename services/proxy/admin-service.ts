@@ -1,10 +1,11 @@
 /** Answers the requests of operators to this proxy (relevo.v1.Admin). */
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
-import type { AdminCall, AdminFailed, ClusterView } from '../../runtime/rpc/admin.js';
+import { AdminFailed, type AdminCall, type ClusterView } from '../../runtime/rpc/admin.js';
 import type { AdminServer } from '../../proto/generated/relevo/v1/admin.js';
 import { unaryError } from '../../runtime/rpc/errors.js';
 import { passToNode } from '../../runtime/rpc/hash-keys.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
+import { callOf, grpcErrorOf } from './api/grpc.js';
 import type { AskLeader } from './ask-leader.js';
 import { ONLY_ETCD } from './backend.js';
 
@@ -26,11 +27,12 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
     callback: sendUnaryData<Response>,
     again: AdminCall<Response>,
   ): void => {
+    const ask = async () => askLeader(kind, again, callOf(call));
     if (isOverEtcd) callback(unaryError(REFUSAL));
     else {
-      askLeader(kind, again, call).then(
+      ask().then(
         (response) => callback(null, response),
-        (error: unknown) => callback(error as AdminFailed),
+        (error: unknown) => callback(error instanceof AdminFailed ? error : grpcErrorOf(error)),
       );
     }
   };

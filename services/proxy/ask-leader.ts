@@ -3,9 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { AdminFailed, askNode, timeLeft, type AdminCall } from '../../runtime/rpc/admin.js';
 import { CODE_TRAILER, OUTCOME_TRAILER, unaryError } from '../../runtime/rpc/errors.js';
-import { callerOf } from '../../runtime/rpc/login.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
-import type { Call } from './unary-calls.js';
+import type { Call } from './api/handler.js';
 
 /**
  * Waits for at most ten seconds, and less than the deadline of the call. A `change` is sent again only if it was
@@ -14,7 +13,7 @@ import type { Call } from './unary-calls.js';
 export type AskLeader = <Response>(
   kind: 'read' | 'change',
   ask: AdminCall<Response>,
-  call: Pick<Call, 'cancelled' | 'getDeadline' | 'getPeer' | 'metadata'>,
+  call: Call,
 ) => Promise<Response>;
 
 export interface LeaderAccess {
@@ -35,10 +34,10 @@ const DURING_ELECTION = new Set(['no-leader', 'leader-changed']);
 export function leaderAsker({ address, isStopping, identity }: LeaderAccess): AskLeader {
   let waiting = 0;
   return async (kind, ask, call) => {
-    const allowedMs = timeLeft(call.getDeadline());
+    const allowedMs = timeLeft(call.deadline);
     const began = performance.now();
     const passedMs = (): number => performance.now() - began;
-    const forwarding = { identity, lastHop: false, caller: callerOf(call) };
+    const forwarding = { identity, lastHop: false, caller: call.caller };
     for (;;) {
       try {
         const timeoutMs = allowedMs - passedMs();
@@ -53,7 +52,8 @@ export function leaderAsker({ address, isStopping, identity }: LeaderAccess): As
         waiting += 1;
         await sleep(PAUSE_MS);
         waiting -= 1;
-        if (call.cancelled || isStopping() || passedMs() > WAITING_SHARE * allowedMs) throw error;
+        if (call.signal.aborted || isStopping() || passedMs() > WAITING_SHARE * allowedMs)
+          throw error;
       }
     }
   };

@@ -1,19 +1,15 @@
 /** What stands behind the router: the nodes of Relevo (nodes.ts), or the members of an etcd cluster (over-etcd/members.ts). */
-import type { Server } from '@grpc/grpc-js';
 import type { ConnectionProblems, Request } from '../../core/call/frames.js';
-import type { Calls } from '../client/index.js';
+import type { Api } from './api/dispatch.js';
+import type { Upstream } from './api/upstream.js';
 import type { AskLeader } from './ask-leader.js';
 import type { RouterConfig, RouterView } from './core/types.js';
-import type { Served } from './etcd/gateway.js';
-import type { UnaryAnswers } from './unary-answers.js';
-import type { UnaryCalls } from './unary-calls.js';
+import type { ClientSessions } from './over-nodes/client-sessions.js';
 
-/** What etcd's API needs of the proxy. */
-export interface EtcdApiDependencies {
-  readonly calls: UnaryCalls;
-  /** For watches. */
-  readonly watches: Calls;
-  readonly held: UnaryAnswers;
+/** What the API of a back end needs of the proxy. */
+export interface ApiDependencies {
+  readonly upstream: Upstream;
+  readonly sessions: ClientSessions;
   readonly view: () => Pick<RouterView, 'nodes'>;
   readonly askLeader: AskLeader;
   /** The addresses of all proxies, as `host:port`. */
@@ -61,6 +57,5 @@ export interface Backend {
   reportedName(node: number): string;
   /** The address for clients, as `host:port`; empty if it is unknown. */
   addressOf(node: number): string;
-  /** Adds the services of etcd's API. Returns them, for the JSON gateway. */
-  addEtcdApi(server: Server, dependencies: EtcdApiDependencies): readonly Served[];
+  api(dependencies: ApiDependencies): Api;
 }

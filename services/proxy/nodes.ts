@@ -1,5 +1,4 @@
 /** The proxy's connections to the nodes: to those in NODES first, and then to the members of the cluster. */
-import type { Server } from '@grpc/grpc-js';
 import {
   endpointText,
   listsConflict,
@@ -15,9 +14,12 @@ import {
 import type { ConnectionProblems, NodeState, Request, Welcome } from '../../core/call/frames.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
 import type { RouterEvent } from './core/types.js';
-import { addEtcdServices, type KnownNode } from './etcd/index.js';
-import type { Backend, EtcdApiDependencies } from './backend.js';
-import type { Served } from './etcd/gateway.js';
+import type { Api } from './api/dispatch.js';
+import type { ApiDependencies, Backend } from './backend.js';
+import { ClusterFacts } from './over-nodes/cluster-facts.js';
+import { NodeCluster } from './over-nodes/cluster.js';
+import { nodeHandlers } from './over-nodes/handlers.js';
+import type { KnownNode } from './over-nodes/members.js';
 import { NodeDialer } from './node-dialer.js';
 import type { Log } from '../../runtime/telemetry/index.js';
 
@@ -136,9 +138,15 @@ export class Nodes implements Backend {
     return this.#addressesOf(node)[0] ?? '';
   }
 
-  addEtcdApi(server: Server, dependencies: EtcdApiDependencies): readonly Served[] {
-    const known = { nodes: () => this.members, clusterId: () => this.#clusterId };
-    return addEtcdServices(server, { ...dependencies, ...known });
+  api(dependencies: ApiDependencies): Api {
+    const facts = new ClusterFacts(dependencies.view, () => this.#clusterId);
+    const cluster = new NodeCluster(dependencies.upstream, facts);
+    const handlers = nodeHandlers(cluster, {
+      ...dependencies,
+      nodes: () => this.members,
+      sessionTimeoutMs: () => this.sessionTimeoutMs,
+    });
+    return { cluster, handlers };
   }
 
   /** What the cluster says comes first, then NODES. */

@@ -17,7 +17,6 @@ import {
 } from '../../runtime/lifecycle/index.js';
 import { healthText, type ClusterView } from '../../runtime/rpc/admin.js';
 import { AdminService } from '../../proto/generated/relevo/v1/admin.js';
-import { KvService } from '../../proto/generated/relevo/v1/kv.js';
 import {
   ClientStreams,
   ConnectionLimit,
@@ -44,14 +43,17 @@ import type { TlsIdentity } from '../../runtime/tls/index.js';
 import { adminService, type AdminDependencies } from './admin-service.js';
 import { leaderAsker, type AskLeader } from './ask-leader.js';
 import { clusterView } from './cluster-view.js';
-import type { Backend, EtcdApiDependencies } from './backend.js';
-import { answerEtcdPage, ETCD_SERVICES, etcdGateway } from './etcd/index.js';
+import { endpointsOf } from './api/dispatch.js';
+import { answerEtcdPage } from './api/gateway/pages.js';
+import { jsonGateway } from './api/gateway/server.js';
+import { serveGrpc } from './api/grpc.js';
+import { explainRefusal } from './api/transport-errors.js';
+import { Upstream } from './api/upstream.js';
+import type { ApiDependencies, Backend } from './backend.js';
 import { HELD_BYTES_MAX, UnaryAnswers } from './unary-answers.js';
-import { UnaryCalls } from './unary-calls.js';
-import { UnarySessions } from './unary-sessions.js';
-import { kvService } from './kv-service.js';
 import { Nodes } from './nodes.js';
-import { NO_SESSIONS, onlyEtcd, OverEtcd } from './over-etcd/index.js';
+import { onlyEtcd, OverEtcd } from './over-etcd/index.js';
+import { ClientSessions } from './over-nodes/client-sessions.js';
 import { OwnClient } from './own-client.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { dashboardServer, type DashboardServer } from './dashboard/index.js';
@@ -63,9 +65,9 @@ import {
   type RouterPorts,
   type RouterView,
 } from './core/types.js';
-import { explainRefusal } from './unary-limits.js';
 
-const SERVICES = ['relevo.v1.Session', 'relevo.v1.Kv', 'relevo.v1.Admin', ...ETCD_SERVICES];
+/** Besides those in the table of methods. */
+const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
 /** How long requests in flight may take to finish when the proxy stops. */
 const STOP_MS_MAX = 3_000;
 const STOP_LOOK_MS = 5;
@@ -118,7 +120,7 @@ export class RunningProxy {
   /** Made for the first connection in HTTP/1.1. */
   #gateway: HttpServer | null = null;
   readonly #openGateway: () => HttpServer;
-  readonly #unarySessions: UnarySessions;
+  readonly #clientSessions: ClientSessions;
   readonly #setServing: (isServing: boolean) => void;
   #http: HttpPort | null = null;
   readonly #dashboard: DashboardServer;
@@ -163,29 +165,15 @@ export class RunningProxy {
     );
     this.#events.run(this.#router);
     const held = new UnaryAnswers();
-    const transport = held.over(this.#ownClient);
-    this.#ownCalls = new Calls(['this proxy'], transport, config.requestTimeoutMs, true);
+    this.#ownCalls = new Calls(['this proxy'], this.#ownClient, config.requestTimeoutMs, true);
     this.#longReads = new Calls(['this proxy'], this.#ownClient, config.requestTimeoutMs);
-    this.#unarySessions = new UnarySessions(this.#ownClient);
+    this.#clientSessions = new ClientSessions(this.#ownClient);
     const nameOf = this.#nodes.nameOf.bind(this.#nodes);
-    const unary = { calls: this.#ownCalls, reads: this.#longReads, held };
-    const calls = new UnaryCalls(unary);
-    this.#server.addService(
-      KvService,
-      kvService({
-        calls,
-        nameOf,
-        sessions: config.backend === null ? this.#unarySessions : NO_SESSIONS,
-        sessionTimeoutMs: () => this.#nodes.sessionTimeoutMs,
-      }),
-    );
     const askLeader = this.#leaderAsker();
-    const etcd = this.#nodes.addEtcdApi(
-      this.#server,
-      this.#etcdDependencies(calls, held, askLeader),
-    );
+    const endpoints = endpointsOf(this.#nodes.api(this.#apiDependencies(held, askLeader)), held);
+    const services = [...serveGrpc(this.#server, endpoints), ...OTHER_SERVICES];
     this.#openGateway = () =>
-      etcdGateway(etcd, this.#server.memory, (request, response) =>
+      jsonGateway(endpoints, this.#server.memory, (request, response) =>
         answerEtcdPage(request, response, () => this.notReady()),
       );
     const cluster = this.#cluster.bind(this);
@@ -195,7 +183,7 @@ export class RunningProxy {
       log: this.#log.line,
       nameOf,
       held,
-      transport,
+      transport: held.over(this.#ownClient),
       viewers: this.#nodes.viewers,
       calls: this.#ownCalls,
       nodes: () => this.#nodes.list,
@@ -203,8 +191,8 @@ export class RunningProxy {
       view: () => this.view(),
       cluster,
     });
-    this.#setServing = addHealth(this.#server, SERVICES);
-    if (config.reflection) addReflection(this.#server, SERVICES);
+    this.#setServing = addHealth(this.#server, services);
+    if (config.reflection) addReflection(this.#server, services);
   }
 
   async start(): Promise<void> {
@@ -269,7 +257,7 @@ export class RunningProxy {
     const end = performance.now() + STOP_MS_MAX;
     while (this.view().inFlight > 0 && performance.now() < end) await sleep(STOP_LOOK_MS);
     this.#dashboard.close();
-    this.#unarySessions.close();
+    this.#clientSessions.close();
     await Promise.all([this.#ownCalls, this.#longReads].map((calls) => calls.close(STOP_LOOK_MS)));
     this.#streams.close();
     this.#gateway?.close().closeAllConnections();
@@ -282,15 +270,10 @@ export class RunningProxy {
     this.#log.line('info', 'stopped', {});
   }
 
-  #etcdDependencies(
-    calls: UnaryCalls,
-    held: UnaryAnswers,
-    askLeader: AskLeader,
-  ): EtcdApiDependencies {
+  #apiDependencies(held: UnaryAnswers, askLeader: AskLeader): ApiDependencies {
     return {
-      held,
-      watches: this.#longReads,
-      calls,
+      upstream: new Upstream(this.#ownCalls, this.#longReads, held),
+      sessions: this.#clientSessions,
       askLeader,
       view: () => this.#router,
       endpoints: () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)],
@@ -384,7 +367,7 @@ function clientStreams(
       handle({ type: 'client-opened', connection, address }),
     requests: (connection: number, requests: Request[]) => {
       if (config.backend === null) handle({ type: 'client-requests', connection, requests });
-      // A payload could look like a call that the proxy itself has checked.
+      // Only the API keeps the proxies' own records from clients.
       else
         streams.reply(connection, requests.filter(({ kind }) => awaitsReply(kind)).map(onlyEtcd));
     },

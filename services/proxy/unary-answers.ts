@@ -138,7 +138,7 @@ class PartialAnswers {
       const message =
         `the answer is larger than one message (${ANSWER_BYTES_MAX} bytes); set a limit and request the ` +
         'rest after the last key, request keys only, or use the session stream';
-      return failure(id, Outcome.refused, 'too-large', message);
+      return failure(id, Outcome.refused, 'response-too-large', message);
     }
     const problem = this.#held.problem(bytes);
     return problem === null ? null : failure(id, Outcome.notDone, 'overloaded', problem);

@@ -48,25 +48,25 @@ function encodeRequest(write: EtcdWrite): { method: string; message: Uint8Array 
   };
   if (write.kind === 'grant') {
     const grant = { ID: write.lease, TTL: write.ttl };
-    return call('Lease/LeaseGrant', etcd.LeaseGrantRequest.encode(grant));
+    return call('LeaseGrant', etcd.LeaseGrantRequest.encode(grant));
   }
   if (write.kind === 'revoke') {
-    return call('Lease/LeaseRevoke', etcd.LeaseRevokeRequest.encode({ ID: write.lease }));
+    return call('LeaseRevoke', etcd.LeaseRevokeRequest.encode({ ID: write.lease }));
   }
   if (write.kind === 'compact') {
     const compaction = { revision: write.revision, physical: false };
-    return call('KV/Compact', etcd.CompactionRequest.encode(compaction));
+    return call('Compact', etcd.CompactionRequest.encode(compaction));
   }
   const { $case, value } = requestOf(write);
   switch ($case) {
     case 'requestPut':
-      return call('KV/Put', etcd.PutRequest.encode(value));
+      return call('Put', etcd.PutRequest.encode(value));
     case 'requestRange':
-      return call('KV/Range', etcd.RangeRequest.encode(value));
+      return call('Range', etcd.RangeRequest.encode(value));
     case 'requestDeleteRange':
-      return call('KV/DeleteRange', etcd.DeleteRangeRequest.encode(value));
+      return call('DeleteRange', etcd.DeleteRangeRequest.encode(value));
     case 'requestTxn':
-      return call('KV/Txn', etcd.TxnRequest.encode(value));
+      return call('Txn', etcd.TxnRequest.encode(value));
   }
 }
 
@@ -118,23 +118,23 @@ function decodeCompare(compare: etcd.Compare): Compare {
 
 function decodeRequest(method: string, message: Uint8Array): EtcdRequest {
   switch (method) {
-    case 'KV/Put':
+    case 'Put':
       return operationOf({ $case: 'requestPut', value: etcd.PutRequest.decode(message) });
-    case 'KV/DeleteRange': {
+    case 'DeleteRange': {
       const value = etcd.DeleteRangeRequest.decode(message);
       return operationOf({ $case: 'requestDeleteRange', value });
     }
-    case 'KV/Txn':
+    case 'Txn':
       return operationOf({ $case: 'requestTxn', value: etcd.TxnRequest.decode(message) });
-    case 'KV/Compact':
+    case 'Compact':
       return { kind: 'compact', revision: etcd.CompactionRequest.decode(message).revision };
-    case 'Lease/LeaseGrant': {
+    case 'LeaseGrant': {
       const { ID, TTL } = etcd.LeaseGrantRequest.decode(message);
       return { kind: 'grant', lease: ID, ttl: TTL };
     }
-    case 'Lease/LeaseRevoke':
+    case 'LeaseRevoke':
       return { kind: 'revoke', lease: etcd.LeaseRevokeRequest.decode(message).ID };
-    case 'Lease/LeaseTimeToLive':
+    case 'LeaseTimeToLive':
       return { kind: 'time-to-live', lease: etcd.LeaseTimeToLiveRequest.decode(message).ID };
     default:
       throw new Error(`the model of etcd has no method ${method}`);

@@ -104,7 +104,7 @@ class World {
       later: soon,
     };
     for (const lease of [PROXY_LEASE, LIVE_LEASE]) etcd.apply({ kind: 'grant', lease, ttl: 600 });
-    etcd.apply(wire.decodeRequest('KV/Txn', ports.codec.create(1)));
+    etcd.apply(wire.decodeRequest('Txn', ports.codec.create(1)));
     const config = { created: etcd.revision, batchesPuts: random.chance(0.5) };
     this.#session = new OnceSession(config, ports);
   }

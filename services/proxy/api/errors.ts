@@ -2,12 +2,12 @@
 import { errorRule, Status, type ErrorCode, ERRORS } from '../../../core/api/errors.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { AdminFailed } from '../../../runtime/rpc/admin.js';
-import { statusOf, type Failure } from '../../../runtime/rpc/errors.js';
+import { OUTCOME_TRAILER, statusOf, type Failure } from '../../../runtime/rpc/errors.js';
 import { INTERNAL_ERROR, requestErrors } from '../../../runtime/rpc/request-errors.js';
 import { RelevoError } from '../../client/index.js';
 
 /** An error as a client gets it. `code` and `outcome` go into the metadata. */
-export interface ApiFailure extends Omit<Failure, 'requestId'> {
+export interface ApiFailure extends Failure {
   /** A gRPC status. */
   readonly status: number;
 }
@@ -31,7 +31,9 @@ export function statusError(
 
 /** What a client gets for anything that a handler throws. Logs the errors that are bugs. */
 export function failureOf(error: unknown): ApiFailure {
-  const { code, outcome, message } = relevoErrorOf(error);
+  const { code: given, outcome, message } = relevoErrorOf(error);
+  // A newer node may send a code that is not a valid value of a header.
+  const code = /^[a-z0-9-]{1,64}$/.test(given) ? given : 'unknown';
   if (code.startsWith(STATUS_CODE)) {
     return { status: Number(code.slice(STATUS_CODE.length)), code, outcome, message };
   }
@@ -64,6 +66,8 @@ function relevoErrorOf(error: unknown): RelevoError {
   }
   if (error instanceof AdminFailed) {
     const status: number = error.code;
+    const [told] = error.metadata.get(OUTCOME_TRAILER);
+    if (told === 'not-done' || told === 'unknown') return statusError(status, error.message, told);
     const isUnknown = status === Status.unknown || status === Status.deadlineExceeded;
     return statusError(status, error.message, isUnknown ? 'unknown' : 'refused');
   }

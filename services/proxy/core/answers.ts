@@ -113,8 +113,9 @@ export function cancelled(id: number): Reply {
   return failure(id, Outcome.notDone, 'cancelled', 'cancelled');
 }
 
-export function tooLarge({ id, payload, position }: Request, config: RouterConfig): Reply {
-  const valueBytes = valueBytesOf(payload) ?? 0;
+export function tooLarge(request: Request, config: RouterConfig): Reply {
+  const { id, payload, position } = request;
+  const valueBytes = valueBytesOf(request) ?? 0;
   const bytes = payload.length + (position?.length ?? 0);
   if (valueBytes > config.valueBytesMax) {
     const text =

@@ -54,7 +54,7 @@ async function firstPairs(
     try {
       return await relevo.range({ prefix }, { consistency, limit });
     } catch (error) {
-      const isTooLong = error instanceof RelevoError && error.code === 'too-large';
+      const isTooLong = error instanceof RelevoError && error.code === 'response-too-large';
       if (!isTooLong || limit === 1) throw error;
     }
   }

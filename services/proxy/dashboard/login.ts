@@ -3,9 +3,10 @@
  * node. The browser asks for the name and the password (HTTP Basic). In front of etcd, etcd decides instead.
  */
 import { createHmac, randomBytes } from 'node:crypto';
-import { RequestKind } from '../../../core/call/frames.js';
-import { Operation } from '../../../proto/generated/relevo/v1/kv.js';
+import { METHODS, type Route } from '../../../core/api/methods.js';
+import { encode } from '../../../core/protobuf/index.js';
 import { logIn, DEFAULT_CALL, RelevoError, type Calls } from '../../client/index.js';
+import { envelopeOf } from '../api/upstream.js';
 import type { User, Viewers } from '../backend.js';
 
 /** How long etcd's answer holds. With Relevo's nodes: how long a viewer stays admitted while no node answers. */
@@ -14,9 +15,7 @@ const LOGIN_MS_MAX = 10_000;
 const CHECK_MS_MAX = 1_000;
 const VIEWERS_MAX = 1_000;
 
-const IS_ROOT = Operation.encode({
-  kind: { $case: 'authView', value: { secrets: false, purpose: 'dashboard' } },
-}).finish();
+const IS_ROOT = encode(METHODS.CheckRights.request, { purpose: 'dashboard' });
 
 interface Admitted {
   readonly token: string | undefined;
@@ -85,7 +84,7 @@ export class DashboardLogin {
     if (this.#viewers !== undefined) return recent;
     try {
       // Any node can answer this, so the dashboard also shows a cluster without a leader.
-      return await this.#asRoot(known.token, address, RequestKind.staleRead, CHECK_MS_MAX);
+      return await this.#asRoot(known.token, address, 'staleRead', CHECK_MS_MAX);
     } catch (error) {
       return isRefusal(error) ? null : recent;
     }
@@ -99,7 +98,7 @@ export class DashboardLogin {
     try {
       const settings = { ...DEFAULT_CALL, timeoutMs: LOGIN_MS_MAX, caller: { address } };
       const token = await logIn(this.#calls, user, settings);
-      return await this.#asRoot(token, address, RequestKind.read, LOGIN_MS_MAX);
+      return await this.#asRoot(token, address, 'read', LOGIN_MS_MAX);
     } catch (error) {
       if (isRefusal(error)) return null;
       throw error;
@@ -110,11 +109,12 @@ export class DashboardLogin {
   #asRoot(
     token: string | undefined,
     address: string,
-    kind: RequestKind,
+    route: Route,
     timeoutMs: number,
   ): Promise<Admitted> {
     const settings = { ...DEFAULT_CALL, timeoutMs, caller: { token, address } };
-    return this.#calls.call(kind, IS_ROOT, settings, () => ({ token, at: performance.now() }));
+    const request = envelopeOf(METHODS.CheckRights, route, IS_ROOT);
+    return this.#calls.call(request, settings, () => ({ token, at: performance.now() }));
   }
 }
 

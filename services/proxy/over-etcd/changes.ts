@@ -1,7 +1,7 @@
 /** Lets etcd find out whether the operations of a transaction change anything. */
-import { Compare_CompareTarget as CompareTarget } from '../../../proto/generated/etcd/rpc.js';
-import { Keys, type RequestOp } from '../../../proto/generated/etcd/passing.js';
-import { equal } from '../etcd/equal.js';
+import { decodeViews, encode } from '../../../core/protobuf/index.js';
+import { Compare, CompareTarget, DeleteRangeRequest } from '../../../proto/generated/messages.js';
+import type { Operation } from './transactions.js';
 
 /** The conditions grow with the product of the inner transactions. Beyond these limits, a branch counts as a change. */
 const NEIGHBOURS_MAX = 4;
@@ -22,31 +22,29 @@ interface Budget {
  * `operations`, because etcd evaluates all comparisons before the first operation.
  */
 export function onlyIfChanged(
-  operations: readonly RequestOp[],
-  then: RequestOp,
+  operations: readonly Operation[],
+  then: Operation,
   budget: Budget = { conditions: CONDITIONS_MAX, bytes: BYTES_MAX },
-): RequestOp[] {
-  if (operations.some(({ request }) => request?.$case === 'put')) return [then];
-  const [inner, ...others] = operations.flatMap(({ request }) =>
-    request?.$case === 'txn' ? request.value : [],
-  );
+): Operation[] {
+  if (operations.some(({ requestPut }) => requestPut !== undefined)) return [then];
+  const [inner, ...others] = operations.flatMap(({ requestTxn }) => requestTxn ?? []);
   if (inner !== undefined) {
     if (others.length >= NEIGHBOURS_MAX || budget.conditions-- <= 0) return [then];
     if (!spend(budget, inner.compare)) return [then];
-    const rest = operations.filter(({ request }) => request?.value !== inner);
+    const rest = operations.filter(({ requestTxn }) => requestTxn !== inner);
     const [success, failure] = [inner.success, inner.failure].map((branch) =>
       onlyIfChanged([...branch, ...rest], then, budget),
     );
     return txnOf(inner.compare, success, failure);
   }
-  const deletions = operations.flatMap(({ request }) =>
-    request?.$case === 'deleteRange' ? [request.value] : [],
-  );
+  const deletions = operations
+    .map((each) => each.requestDeleteRange)
+    .filter((each) => each !== undefined);
   if (deletions.length === 0) return [];
   if (!spend(budget, deletions)) return [then];
   const areEmpty = deletions.map((deletion) => {
-    const { key, rangeEnd } = Keys.decode(deletion);
-    return equal(key, CompareTarget.VERSION, 'version', 0, rangeEnd);
+    const { key, rangeEnd } = decodeViews(DeleteRangeRequest, deletion);
+    return encode(Compare, { key, rangeEnd, target: CompareTarget.VERSION, version: 0 });
   });
   return txnOf(areEmpty, [], [then]);
 }
@@ -58,10 +56,10 @@ function spend(budget: Budget, messages: readonly Uint8Array[]): boolean {
 }
 
 function txnOf(
-  compare: Uint8Array[],
-  success: RequestOp[] = [],
-  failure: RequestOp[] = [],
-): RequestOp[] {
+  compare: readonly Uint8Array[],
+  success: Operation[] = [],
+  failure: Operation[] = [],
+): Operation[] {
   if (success.length + failure.length === 0) return [];
-  return [{ request: { $case: 'txn', value: { compare, success, failure } } }];
+  return [{ requestTxn: { compare, success, failure } }];
 }

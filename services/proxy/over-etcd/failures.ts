@@ -1,12 +1,10 @@
 /** The errors of etcd and of the connection to it. */
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { Outcome, type Reply, type Request, failure } from '../../../core/call/frames.js';
+import { RelevoError } from '../../client/index.js';
+import { statusError } from '../api/errors.js';
 import { ONLY_ETCD } from '../backend.js';
 import type { CallResult, Reason } from '../core/once/types.js';
-import { EtcdError } from '../etcd/errors.js';
-
-/** Codes of replies with an error for the client begin with this, and end with the name of the gRPC status. */
-const CODE = 'etcd-';
 
 /** What gRPC and etcd say when a member ends, or ends its connections. */
 const ENDING =
@@ -26,7 +24,7 @@ const REFUSALS: ReadonlySet<unknown> = new Set([
 ]);
 
 export function wasRefused(error: unknown): boolean {
-  if (error instanceof EtcdError) return error.outcome !== 'unknown';
+  if (error instanceof RelevoError) return error.outcome !== 'unknown';
   return !isLost(error) && REFUSALS.has((error as Partial<ServiceError>).code);
 }
 
@@ -35,7 +33,7 @@ export function wasRefused(error: unknown): boolean {
  * client.
  */
 export function isLost(error: unknown): boolean {
-  if (error instanceof EtcdError) return false;
+  if (error instanceof RelevoError) return false;
   const { code, details = '' } = error as Partial<ServiceError>;
   return code === status.UNAVAILABLE || ENDING.test(details);
 }
@@ -54,9 +52,9 @@ export function callResultOf(error: unknown): CallResult {
 }
 
 /** Nobody can know whether the write was carried out. */
-export function unknownOutcome(): EtcdError {
+export function unknownOutcome(): RelevoError {
   const text = 'etcdserver: request timed out, possibly due to previous leader failure';
-  return new EtcdError(status.UNAVAILABLE, text, 'unknown');
+  return statusError(status.UNAVAILABLE, text, 'unknown');
 }
 
 /** The error of gRPC for a member that is not connected. */
@@ -70,21 +68,28 @@ export function replyFor(id: number, error: unknown, isOnce: boolean): Reply {
   if (isLost(error) && !isOnce) {
     return failure(id, Outcome.unknown, 'leader-changed', textOf(error));
   }
-  const code = error instanceof EtcdError ? error.code : (error as Partial<ServiceError>).code;
-  const outcome = wasRefused(error) ? Outcome.refused : Outcome.unknown;
-  const reply = failure(id, outcome, 'invalid', textOf(error));
-  reply.code = CODE + status[code ?? status.UNKNOWN];
+  const { code, outcome, message } = errorForClient(error);
+  const reply = failure(
+    id,
+    outcome === 'refused' ? Outcome.refused : Outcome.unknown,
+    'invalid',
+    message,
+  );
+  reply.code = code;
   return reply;
+}
+
+/** An error of etcd reaches the client with its status and text. */
+export function errorForClient(error: unknown): RelevoError {
+  if (error instanceof RelevoError) return error;
+  const { code } = error as Partial<ServiceError>;
+  const outcome = wasRefused(error) ? 'refused' : 'unknown';
+  return statusError(typeof code === 'number' ? code : status.UNKNOWN, textOf(error), outcome);
 }
 
 /** The answer to a request of Relevo's own clients. */
 export function onlyEtcd({ id }: Request): Reply {
   return failure(id, Outcome.refused, 'unimplemented', ONLY_ETCD);
-}
-
-/** The gRPC status in the code of a reply; undefined: the error is not from etcd. */
-export function statusIn(code: string): status | undefined {
-  return code.startsWith(CODE) ? status[code.slice(CODE.length) as keyof typeof status] : undefined;
 }
 
 export function textOf(error: unknown): string {

@@ -1,8 +1,18 @@
 /** The user of the proxy itself in etcd (BACKEND_USER). */
 import { Metadata } from '@grpc/grpc-js';
+import type { MethodName } from '../../../core/api/methods.js';
+import type { Caller } from '../../../core/call/frames.js';
 import type { EtcdBackend } from '../../../runtime/config/index.js';
 import { OwnUser, wantsLogin } from '../core/over-etcd/own-user.js';
-import { NOBODY, type Ask } from './call.js';
+
+/** Stands for the login of a client that has none. */
+export const NOBODY = 'nobody';
+
+/** The login with which the proxy calls etcd for this client. */
+export const tokenOf = (caller: Caller | undefined): string => caller?.token ?? NOBODY;
+
+/** Makes a call of etcd's API. Rejects with the error of etcd. */
+export type Ask = (method: MethodName, message: Uint8Array) => Promise<Uint8Array>;
 
 /** Makes a call of etcd's API with this login; empty: without one. */
 export type AskAs = (...call: [...Parameters<Ask>, token: string]) => ReturnType<Ask>;
@@ -39,7 +49,7 @@ export class OwnLogin {
       const asked =
         step.type === 'request'
           ? askAs(...call, step.token)
-          : askAs('Auth/Authenticate', step.request, '');
+          : askAs('Authenticate', step.request, '');
       next = await asked.then(
         (response) => steps.next(response),
         (error: unknown) => steps.throw(error),

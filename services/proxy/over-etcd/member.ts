@@ -7,6 +7,7 @@ import {
   type ChannelOptions,
   type ClientReadableStream,
 } from '@grpc/grpc-js';
+import { METHODS, methodWithNumber, type MethodName } from '../../../core/api/methods.js';
 import {
   emptyReply,
   NodeRole,
@@ -18,7 +19,8 @@ import {
   type Welcome,
   failure,
 } from '../../../core/call/frames.js';
-import { StatusResponse } from '../../../proto/generated/etcd/passing.js';
+import { decode, type Int64 } from '../../../core/protobuf/index.js';
+import { StatusResponse, type ResponseHeader } from '../../../proto/generated/messages.js';
 import {
   CHANNEL_OPTIONS,
   ClientConnection,
@@ -26,13 +28,13 @@ import {
   type HostNames,
   type Security,
 } from '../../../runtime/rpc/session/index.js';
+import { hasOrderedProgress, type MemberWatch } from '../core/over-etcd/member-watch.js';
+import { ProgressRounds } from '../core/over-etcd/progress-rounds.js';
 import type { NodeEvents } from '../node-dialer.js';
-import { callIn, type Ask, type EtcdCall } from './call.js';
-import { notConnected, onlyEtcd, replyFor, textOf } from './failures.js';
-import { fieldsFor, metadataFor, remedyFor, type OwnLogin } from './login.js';
-import { hasOrderedProgress, MemberWatch } from './member-watch.js';
+import { notConnected, replyFor, textOf } from './failures.js';
+import { fieldsFor, metadataFor, remedyFor, tokenOf, type Ask, type OwnLogin } from './login.js';
+import { watchAtMember } from './member-watch.js';
 import { SESSION_TTL, SessionExpired, WriteTarget, type WriteSessions } from './write-sessions.js';
-import { ProgressRounds } from './progress-rounds.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
 /** How often a member is asked for its state, in ms; and while there is no leader. */
@@ -62,12 +64,14 @@ export interface MemberOptions {
   readonly fastHttp2: boolean;
   readonly sessions: WriteSessions;
   /** The id for the router of the member with this id in etcd; 0: unknown. */
-  readonly nodeOf: (memberId: string) => number;
+  readonly nodeOf: (memberId: Int64) => number;
   /** The number of members that vote. */
   readonly voters: () => number;
   readonly login: OwnLogin;
   /** The newest revision that this proxy knows. */
   readonly newest: () => number;
+  /** A watch has got a response with this header. */
+  readonly saw: (header: ResponseHeader) => void;
   /** A member has reported its state. */
   readonly heard: (status: StatusResponse) => void;
 }
@@ -139,16 +143,22 @@ export class EtcdMember {
   }
 
   /** Makes a call of etcd's API at this member. Rejects with the error of etcd. `timeoutMs` 0: no time limit. */
-  ask(method: string, message: Uint8Array, token: string, timeoutMs: number): Promise<Uint8Array> {
+  ask(
+    method: MethodName,
+    message: Uint8Array,
+    token: string,
+    timeoutMs: number,
+  ): Promise<Uint8Array> {
     const client = this.#client;
     if (client === null) return Promise.reject(notConnected());
-    if (this.#options.fastHttp2 && method.startsWith('KV/')) {
-      return this.#connection().call(pathOf(method), message, fieldsFor(token), timeoutMs);
+    const { path } = METHODS[method];
+    if (this.#options.fastHttp2 && path.startsWith('/etcdserverpb.KV/')) {
+      return this.#connection().call(path, message, fieldsFor(token), timeoutMs);
     }
     const options: CallOptions = timeoutMs === 0 ? {} : { deadline: Date.now() + timeoutMs };
     return new Promise((resolve, reject) => {
       client.makeUnaryRequest(
-        pathOf(method),
+        path,
         asBuffer,
         asIs,
         message,
@@ -173,17 +183,14 @@ export class EtcdMember {
     return this.#fastConnection;
   }
 
-  /** Null if it is not connected. */
+  /** Undefined if it is not connected. */
   download(
-    method: string,
+    method: MethodName,
     message: Uint8Array,
     token: string,
-  ): ClientReadableStream<Uint8Array> | null {
-    const path = pathOf(method);
-    return (
-      this.#client?.makeServerStreamRequest(path, asBuffer, asIs, message, metadataFor(token)) ??
-      null
-    );
+  ): ClientReadableStream<Uint8Array> | undefined {
+    const { path } = METHODS[method];
+    return this.#client?.makeServerStreamRequest(path, asBuffer, asIs, message, metadataFor(token));
   }
 
   get leads(): boolean {
@@ -191,7 +198,7 @@ export class EtcdMember {
   }
 
   #take(request: Request): void {
-    const { id, kind, payload, credit } = request;
+    const { id, kind, credit } = request;
     if (kind === RequestKind.grant) {
       this.#watches.get(id)?.grant(credit);
       return;
@@ -201,22 +208,21 @@ export class EtcdMember {
       this.#watches.delete(id);
       return;
     }
-    const call = callIn(request);
-    if (call === null && payload.length > 0) this.#reply(onlyEtcd(request));
-    else if (kind === RequestKind.watch && call !== null) this.#watch(request, call);
-    else void this.#answer(request, call);
+    if (kind === RequestKind.watch) this.#watch(request);
+    else void this.#answer(request);
   }
 
-  async #answer(request: Request, call: EtcdCall | null): Promise<void> {
+  async #answer(request: Request): Promise<void> {
     const { id, kind, payload, session } = request;
+    const method = methodWithNumber(request.method)?.name;
     this.pendingBytes += payload.length;
     let reply: Reply;
     try {
       reply = emptyReply(id, Outcome.ok);
       reply.linearizable = kind !== RequestKind.staleRead;
       if (kind === RequestKind.openSession) reply.session = await this.#sessions(request).open();
-      else if (call === null) await this.#sessions(request).keepOrClose();
-      else reply.payload = await this.#response(request, call);
+      else if (method === undefined) await this.#sessions(request).keepOrClose();
+      else reply.payload = await this.#response(request, method);
     } catch (error) {
       const isOnce = kind === RequestKind.write && session === 0;
       reply =
@@ -240,13 +246,13 @@ export class EtcdMember {
     };
   }
 
-  #response(request: Request, call: EtcdCall): Promise<Uint8Array> {
-    const { timeoutMs } = request;
-    const { method, message, token } = call;
+  #response(request: Request, method: MethodName): Promise<Uint8Array> {
+    const { timeoutMs, payload: message } = request;
+    const token = tokenOf(request.caller);
     if (request.kind !== RequestKind.write || request.session === 0) {
       return this.ask(method, message, token, timeoutMs);
     }
-    return this.#options.sessions.write(request, call, this.#target);
+    return this.#options.sessions.write(request, { method, message, token }, this.#target);
   }
 
   /** For calls of the proxy itself. */
@@ -255,12 +261,13 @@ export class EtcdMember {
     return (...wanted) => login.ask((...call) => this.ask(...call, timeoutMs), ...wanted);
   }
 
-  #watch({ id, credit }: Request, call: EtcdCall): void {
+  #watch(request: Request): void {
+    const { id, caller } = request;
     const stream = this.#client?.makeBidiStreamRequest(
-      pathOf('Watch/Watch'),
+      METHODS.Watch.path,
       asBuffer,
       asIs,
-      metadataFor(call.token),
+      metadataFor(tokenOf(caller)),
     );
     if (stream === undefined) return;
     const reply = (given: Reply): void => {
@@ -271,7 +278,10 @@ export class EtcdMember {
       newest: this.#options.newest(),
       isOrdered: hasOrderedProgress(this.status?.version ?? ''),
     };
-    this.#watches.set(id, new MemberWatch(id, call, credit, stream, reply, options));
+    this.#watches.set(
+      id,
+      watchAtMember(request, stream, { reply, saw: this.#options.saw }, options),
+    );
   }
 
   #reply(reply: Reply): void {
@@ -289,9 +299,9 @@ export class EtcdMember {
   /** Asks for its state, again and again. */
   async #look(client: Client): Promise<void> {
     try {
-      const message = await this.asProxy(LOOK_MS_MAX)('Maintenance/Status', new Uint8Array(0));
+      const message = await this.asProxy(LOOK_MS_MAX)('Status', new Uint8Array(0));
       if (this.#client !== client) return;
-      const status = StatusResponse.decode(message);
+      const status = decode(StatusResponse, message);
       this.#silence = '';
       this.status = status;
       this.#options.heard(status);
@@ -306,7 +316,7 @@ export class EtcdMember {
         return;
       }
     }
-    const hasLeader = this.status !== null && this.status.leader !== '0';
+    const hasLeader = this.status !== null && this.status.leader !== 0;
     const pauseMs = hasLeader ? LOOK_MS : LOOK_WITHOUT_LEADER_MS;
     this.#timer = setTimeout(() => void this.#look(client), pauseMs);
   }
@@ -323,10 +333,14 @@ export class EtcdMember {
     this.#isUp = true;
     this.#failures = 0;
     const { address } = this.#options;
-    this.#log('info', 'member connected', { member: address, id: header?.memberId, version });
+    this.#log('info', 'member connected', {
+      member: address,
+      id: String(header?.memberId),
+      version,
+    });
     const welcome: Welcome = {
       protocol: 0,
-      clusterId: header?.clusterId ?? '',
+      clusterId: String(header?.clusterId ?? ''),
       name: this.#options.name(),
       nodeId: this.id,
       requestsMax: 0,
@@ -358,7 +372,7 @@ export class EtcdMember {
 
   #stateFrom(status: StatusResponse): NodeState {
     const { header, leader, raftTerm, raftIndex, raftAppliedIndex, isLearner, version } = status;
-    const isLeader = leader !== '0' && leader === header?.memberId;
+    const isLeader = leader !== 0 && leader === header?.memberId;
     const role = isLearner ? NodeRole.learner : isLeader ? NodeRole.leader : NodeRole.follower;
     const isCorrupt = status.errors.some((text) => text.includes('CORRUPT'));
     return {
@@ -375,7 +389,7 @@ export class EtcdMember {
       revision: header?.revision ?? 0,
       problem: isCorrupt ? 'failed' : '',
       problemText: isCorrupt ? status.errors.join('; ') : '',
-      incarnation: header?.memberId ?? '',
+      incarnation: String(header?.memberId ?? ''),
       dataDirectory: '',
       processId: 0,
       members: '',
@@ -398,9 +412,6 @@ function reasonIn(text: string): string {
     /Last error: (.*?)(?:\s*\([-\d:.TZ]+\))?\. Resolution note/s.exec(text) ?? [];
   return reason;
 }
-
-/** `method`: such as `KV/Put`. */
-const pathOf = (method: string): string => `/etcdserverpb.${method}`;
 
 const asBuffer = (message: Uint8Array): Buffer =>
   Buffer.isBuffer(message)

@@ -1,12 +1,13 @@
 /** The members of an etcd cluster, as nodes of the router. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { NO_BYTES, type Request } from '../../../core/call/frames.js';
+import { decode, type Int64 } from '../../../core/protobuf/index.js';
 import {
   MemberListResponse,
-  type Header,
   type Member,
+  type ResponseHeader,
   type StatusResponse,
-} from '../../../proto/generated/etcd/passing.js';
+} from '../../../proto/generated/messages.js';
 import type { EtcdBackend } from '../../../runtime/config/index.js';
 import { HostNames } from '../../../runtime/rpc/session/index.js';
 import type { Backend } from '../backend.js';
@@ -14,7 +15,7 @@ import type { RouterEvent } from '../core/types.js';
 import { LoginQueue } from '../login-queue.js';
 import { OwnLogin } from './login.js';
 import { EtcdMember } from './member.js';
-import { checksRightsWithinTransactions } from './methods.js';
+import { checksRightsWithinTransactions } from './routes.js';
 import { nudge, type Survivor } from './nudge.js';
 import { BackendSecurity } from './security.js';
 import { EtcdViewers } from './viewers.js';
@@ -29,7 +30,7 @@ const NUDGE_EVERY_MS = 40;
 const LIST_EVERY_MS = 5_000;
 const ASK_MS_MAX = 5_000;
 
-export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
+export class EtcdMembers implements Omit<Backend, 'api'> {
   readonly sessionTimeoutMs = SESSION_TTL * 1_000;
   readonly #config: EtcdBackend;
   readonly #handle: (event: RouterEvent) => void;
@@ -46,13 +47,14 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   });
   readonly viewers = new EtcdViewers(this.#nodes, this.logins);
   /** The ids that the members have in etcd. They stay known when a member is lost. */
-  readonly #memberIds = new Map<number, string>();
+  readonly #memberIds = new Map<number, Int64>();
   /** As the cluster lists them. */
   #members: readonly Member[] = [];
-  #clusterId = 'etcd';
+  /** 0 until a member was connected. */
+  #clusterId: Int64 = 0;
   #timer: NodeJS.Timeout | undefined;
   /** The member that led last, and its term. */
-  #leader = '0';
+  #leader: Int64 = 0;
   #term = 0;
   /** The newest revision that this proxy knows. */
   newest = 0;
@@ -93,7 +95,7 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   }
 
   get clusterId(): string {
-    return this.#clusterId;
+    return this.#clusterId === 0 ? 'etcd' : String(this.#clusterId);
   }
 
   connect(): void {
@@ -121,7 +123,7 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
 
   reportedName(node: number): string {
     const id = this.#memberIds.get(node);
-    return this.#members.find((member) => member.id === id)?.name ?? '';
+    return this.#members.find((member) => member.ID === id)?.name ?? '';
   }
 
   addressOf(node: number): string {
@@ -135,40 +137,21 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   }
 
   /** The members that are connected. */
-  get leaderLast(): readonly number[] {
-    const up = [...this.#nodes].filter(([, { status }]) => status !== null);
-    return up
-      .sort(([, one], [, other]) => Number(one.leads) - Number(other.leads))
-      .map(([id]) => id);
+  get leaderLast(): readonly EtcdMember[] {
+    const up = [...this.#nodes.values()].filter(({ status }) => status !== null);
+    return up.sort((one, other) => Number(one.leads) - Number(other.leads));
   }
 
   /** For answers that this proxy gives itself: as if the leader had answered. */
-  header(revision: number): Header {
-    const [speaker] = this.leaderLast.slice(-1);
-    const { clusterId = this.#clusterId, memberId = '0' } =
-      this.#nodes.get(speaker ?? 0)?.status?.header ?? {};
-    return { clusterId, memberId, revision, raftTerm: this.#highestTerm };
+  header(revision: number): ResponseHeader {
+    const memberId = this.leaderLast.at(-1)?.status?.header?.memberId ?? 0;
+    return { clusterId: this.#clusterId, memberId, revision, raftTerm: this.#highestTerm };
   }
 
   /** Notes the revision and the term of a response. */
-  saw(header: Header | undefined): void {
+  saw(header: ResponseHeader | undefined): void {
     this.newest = Math.max(this.newest, header?.revision ?? 0);
     this.#highestTerm = Math.max(this.#highestTerm, header?.raftTerm ?? 0);
-  }
-
-  /** Null if the member is not connected. */
-  download(
-    node = 0,
-    ...call: Parameters<EtcdMember['download']>
-  ): ReturnType<EtcdMember['download']> {
-    return this.#nodes.get(node)?.download(...call) ?? null;
-  }
-
-  /** Makes a call at one member. Rejects with the error of etcd, or if the member is not connected. */
-  ask(node: number, method: string, message: Uint8Array, token: string): Promise<Uint8Array> {
-    const member = this.#nodes.get(node);
-    if (member === undefined) return Promise.reject(new Error(`there is no member ${node}`));
-    return member.ask(method, message, token, 0);
   }
 
   #add(address: string): EtcdMember {
@@ -180,14 +163,15 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
       names: this.#hosts,
       sessions: this.#sessions,
       security: () => this.#security.for(address),
-      nodeOf: (memberId: string) =>
+      nodeOf: (memberId: Int64) =>
         [...this.#memberIds].find(([, known]) => known === memberId)?.[0] ??
-        (memberId === '0' ? 0 : UNKNOWN_NODE),
+        (memberId === 0 ? 0 : UNKNOWN_NODE),
       name: () => this.nameOf(id),
       newest: () => this.newest,
       voters: () => this.#members.filter(({ isLearner }) => !isLearner).length,
       login: this.#login,
       fastHttp2: this.#config.fastHttp2,
+      saw: (header: ResponseHeader) => this.saw(header),
       heard: (status: StatusResponse) => this.#heard(id, status),
     };
     const handle = this.#handle;
@@ -229,8 +213,8 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
   }
 
   #survivorAt({ status, address }: EtcdMember): Survivor | null {
-    const id = status?.header?.memberId ?? '0';
-    const [peerUrl] = this.#members.find((member) => member.id === id)?.peerUrls ?? [];
+    const id = status?.header?.memberId ?? 0;
+    const [peerUrl] = this.#members.find((member) => member.ID === id)?.peerURLs ?? [];
     if (status === null || peerUrl === undefined) return null;
     const clientUrl = `${this.#config.isSecure ? 'https' : 'http'}://${address}`;
     return { id, clientUrl, peerUrl, term: status.raftTerm, version: status.version };
@@ -243,7 +227,7 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
     this.#clusterId = header.clusterId;
     this.#memberIds.set(id, header.memberId);
     this.saw(header);
-    if (leader === '0' || raftTerm < this.#term) return;
+    if (leader === 0 || raftTerm < this.#term) return;
     this.#leader = leader;
     this.#term = raftTerm;
   }
@@ -253,14 +237,14 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
     const asked = [...this.#nodes.values()].find(({ status }) => status !== null);
     if (asked === undefined) return;
     try {
-      const answer = await asked.asProxy(ASK_MS_MAX)('Cluster/MemberList', NO_BYTES);
-      this.#members = MemberListResponse.decode(answer).members;
+      const answer = await asked.asProxy(ASK_MS_MAX)('MemberList', NO_BYTES);
+      this.#members = decode(MemberListResponse, answer).members;
     } catch (error) {
       this.#log('debug', 'list of members not read', { member: asked.address, error });
       return;
     }
-    const isListed = (id: string | undefined): boolean =>
-      id === undefined || this.#members.some((member) => member.id === id);
+    const isListed = (id: Int64 | undefined): boolean =>
+      id === undefined || this.#members.some((member) => member.ID === id);
     const removed = [...this.#nodes.keys()].filter((id) => !isListed(this.#memberIds.get(id)));
     for (const id of removed) {
       this.#nodes.get(id)?.close();
@@ -270,8 +254,8 @@ export class EtcdMembers implements Omit<Backend, 'addEtcdApi'> {
     // A member without a known id may be one of the list.
     const areKnown = this.#memberIds.size === this.#nodes.size;
     const known = new Set(this.#memberIds.values());
-    const added = this.#members.flatMap(({ id, clientUrls: [url] }) =>
-      areKnown && !known.has(id) && url !== undefined ? this.#add(new URL(url).host) : [],
+    const added = this.#members.flatMap(({ ID, clientURLs: [url] }) =>
+      areKnown && !known.has(ID) && url !== undefined ? this.#add(new URL(url).host) : [],
     );
     if (removed.length + added.length === 0) return;
     this.#handle({ type: 'nodes', nodes: [...this.#nodes.keys()] });

@@ -5,7 +5,19 @@
  */
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
-import { RaftMessage } from '../../../proto/generated/etcd/passing.js';
+import { encode, messageType, type Int64 } from '../../../core/protobuf/index.js';
+
+/** The beginning of `Message` in etcd's raft.proto. */
+const RaftMessage = messageType<never, { type: number; to: Int64; from: Int64; term: number }>(
+  'raftpb.Message',
+  () => ({ type: 0, to: 0, from: 0, term: 0 }),
+  [
+    [1, 'type', 'uint32'],
+    [2, 'to', 'unsignedId'],
+    [3, 'from', 'unsignedId'],
+    [4, 'term', 'uint64'],
+  ],
+);
 
 const ANSWER_MS_MAX = 300;
 /** raft.proto. */
@@ -13,9 +25,9 @@ const TIMEOUT_NOW = 14;
 /** etcd refuses messages of much older releases. */
 const CLUSTER_VERSION_MIN = '3.0.0';
 
-/** A member that is left. Ids are decimal numbers. */
+/** A member that is left. */
 export interface Survivor {
-  readonly id: string;
+  readonly id: Int64;
   /** For clients, such as `http://10.0.0.7:2379`. */
   readonly clientUrl: string;
   readonly peerUrl: string;
@@ -31,13 +43,13 @@ type Security = Pick<RequestOptions, 'ca' | 'cert' | 'key'>;
  */
 export async function nudge(
   { id, clientUrl, peerUrl, term, version }: Survivor,
-  leader: string,
-  clusterId: string,
+  leader: Int64,
+  clusterId: Int64,
   security: Security,
 ): Promise<boolean> {
   const metrics = await send(`${clientUrl}/metrics`, security, {});
   if (!hasLost(metrics, id, leader)) return false;
-  const message = RaftMessage.encode({ type: TIMEOUT_NOW, to: id, from: leader, term }).finish();
+  const message = encode(RaftMessage, { type: TIMEOUT_NOW, to: id, from: leader, term });
   const headers = {
     'content-type': 'application/protobuf',
     'x-server-from': hexadecimal(leader),
@@ -50,13 +62,13 @@ export async function nudge(
 }
 
 /** Whether a member says that it has no connection to the leader. */
-export function hasLost(metrics: string, member: string, leader: string): boolean {
+export function hasLost(metrics: string, member: Int64, leader: Int64): boolean {
   const labels = `{Local="${hexadecimal(member)}",Remote="${hexadecimal(leader)}"}`;
   return metrics.split('\n').includes(`etcd_network_active_peers${labels} 0`);
 }
 
-function hexadecimal(id: string): string {
-  return BigInt(id).toString(16);
+function hexadecimal(id: Int64): string {
+  return id.toString(16);
 }
 
 /** Resolves with the text of the answer. With a body, it is a POST. */

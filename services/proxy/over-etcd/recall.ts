@@ -1,20 +1,27 @@
 /** Rebuilds the responses of a transaction whose answer was lost, from etcd's history before and at its revision. */
 import { NO_BYTES } from '../../../core/call/frames.js';
-import { DeleteRangeRequest, RangeRequest } from '../../../proto/generated/etcd/rpc.js';
+import { decodeViews, encode, type Encodable } from '../../../core/protobuf/index.js';
 import {
+  DeleteRangeRequest,
   DeleteRangeResponse,
-  Headed,
-  Keys,
-  PutOptions,
+  PutRequest,
   PutResponse,
+  RangeRequest,
   RangeResponse,
   TxnRequest,
-  TxnResponse,
-  type RequestOp,
-  type ResponseOp,
-} from '../../../proto/generated/etcd/passing.js';
+} from '../../../proto/generated/messages.js';
+import type { Keys } from './records.js';
+import {
+  AnyResponse,
+  decodeTxnResult,
+  type Operation,
+  type OperationResult,
+} from './transactions.js';
 
-type Simple = Exclude<NonNullable<RequestOp['request']>, { $case: 'txn' }>;
+/** An operation that is no transaction. */
+type Simple =
+  | ({ readonly kind: 'range' } & RangeRequest<Uint8Array>)
+  | ({ readonly kind: 'put' | 'delete'; readonly prevKv: boolean } & Keys);
 
 /** What the response of an operation needs: this range, or nothing. `impossible`: the history does not have it. */
 type Need = Uint8Array | 'nothing' | 'impossible';
@@ -23,80 +30,70 @@ export interface RecallPlan {
   /** A transaction of ranges; null: nothing has to be read, or can be. */
   readonly reads: Uint8Array | null;
   /** `read`: the response to `reads`, if there is one. A response that can't be rebuilt is empty. */
-  responses(read: Uint8Array | null): ResponseOp[];
+  responses(read: Uint8Array | null): OperationResult[];
 }
 
 /** `revision`: at which the operations were carried out. */
-export function planRecall(operations: readonly RequestOp[], revision: number): RecallPlan {
-  const simple = operations.flatMap(({ request }) =>
-    request === undefined || request.$case === 'txn' ? [] : request,
-  );
+export function planRecall(operations: readonly Operation[], revision: number): RecallPlan {
+  const simple = operations.flatMap((operation) => simpleOf(operation) ?? []);
   // The record does not say which branch a transaction within this one took.
   if (simple.length < operations.length) {
     return { reads: null, responses: () => operations.map(() => ({})) };
   }
   const needs = simple.map((each, at) => needOf(each, revision, simple, at));
-  const success = needs.flatMap((value): RequestOp[] =>
-    typeof value === 'string' ? [] : [{ request: { $case: 'range', value } }],
-  );
-  const reads = TxnRequest.encode({ compare: [], success, failure: [] }).finish();
+  const success = needs.flatMap((need) => (typeof need === 'string' ? [] : { requestRange: need }));
   return {
-    reads: success.length === 0 ? null : reads,
+    reads: success.length === 0 ? null : encode(TxnRequest, { success }),
     responses: (read) => {
-      const ranges = read === null ? [] : TxnResponse.decode(read).responses;
-      return simple.map(({ $case }, at) => {
+      const ranges = read === null ? [] : [...decodeTxnResult(read).responses];
+      return simple.map(({ kind }, at) => {
         if (needs[at] === 'impossible') return {};
-        const range = needs[at] === 'nothing' ? NO_BYTES : ranges.shift()?.response?.value;
-        return range instanceof Uint8Array ? responseOf($case, range, revision) : {};
+        const range = needs[at] === 'nothing' ? NO_BYTES : ranges.shift()?.responseRange;
+        return range === undefined ? {} : responseOf(kind, range, revision);
       });
     },
   };
 }
 
-function responseOf($case: Simple['$case'], range: Uint8Array, revision: number): ResponseOp {
-  const header = { clusterId: '0', memberId: '0', revision, raftTerm: 0 };
-  if ($case === 'range') {
-    const value = Buffer.concat([range, Headed.encode({ header }).finish()]);
-    return { response: { $case, value } };
-  }
-  const { kvs, count } = RangeResponse.decode(range);
-  const value =
-    $case === 'put'
-      ? PutResponse.encode({ header, prevKv: kvs }).finish()
-      : DeleteRangeResponse.encode({ header, deleted: count, prevKvs: kvs }).finish();
-  return { response: { $case, value } };
+function simpleOf({ requestRange, requestPut, requestDeleteRange }: Operation): Simple | null {
+  if (requestRange) return { kind: 'range', ...decodeViews(RangeRequest, requestRange) };
+  if (requestPut)
+    return { kind: 'put', ...decodeViews(PutRequest, requestPut), rangeEnd: NO_BYTES };
+  if (requestDeleteRange === undefined) return null;
+  return { kind: 'delete', ...decodeViews(DeleteRangeRequest, requestDeleteRange) };
 }
 
-function needOf({ $case, value }: Simple, revision: number, all: Simple[], at: number): Need {
-  if ($case === 'put') {
-    const { key, prevKv } = PutOptions.decode(value);
-    return prevKv ? rangeOf({ key, revision: revision - 1 }) : 'nothing';
+function responseOf(kind: Simple['kind'], range: Uint8Array, revision: number): OperationResult {
+  const header = { revision };
+  if (kind === 'range') {
+    return { responseRange: Buffer.concat([range, encode(AnyResponse, { header })]) };
   }
-  const touched = Keys.decode(value);
+  const { kvs, count } = decodeViews(RangeResponse, range);
+  if (kind === 'put') return { responsePut: encode(PutResponse, { header, prevKv: kvs[0] }) };
+  const deletion = { header, deleted: count, prevKvs: kvs };
+  return { responseDeleteRange: encode(DeleteRangeResponse, deletion) };
+}
+
+function needOf(operation: Simple, revision: number, all: Simple[], at: number): Need {
+  const { key, rangeEnd } = operation;
+  if (operation.kind === 'put') {
+    return operation.prevKv ? rangeOf({ key, revision: revision - 1 }) : 'nothing';
+  }
   const isTouchedBy = (other: Simple): boolean =>
-    other.$case !== 'range' && overlap(touched, keysOf(other));
+    other.kind !== 'range' && overlap(operation, other);
   const isChangedBefore = all.slice(0, at).some(isTouchedBy);
-  if ($case === 'deleteRange') {
+  if (operation.kind !== 'range') {
     if (isChangedBefore) return 'impossible';
-    const { prevKv } = DeleteRangeRequest.decode(value);
-    return rangeOf({ ...touched, revision: revision - 1, countOnly: !prevKv });
+    return rangeOf({ key, rangeEnd, revision: revision - 1, countOnly: !operation.prevKv });
   }
-  const range = RangeRequest.decode(value);
-  if (range.revision > 0) return rangeOf(range);
-  if (!isChangedBefore) return rangeOf({ ...range, revision: revision - 1 });
-  return all.slice(at + 1).some(isTouchedBy) ? 'impossible' : rangeOf({ ...range, revision });
+  if (operation.revision > 0) return rangeOf(operation);
+  if (!isChangedBefore) return rangeOf({ ...operation, revision: revision - 1 });
+  return all.slice(at + 1).some(isTouchedBy) ? 'impossible' : rangeOf({ ...operation, revision });
 }
 
 /** Never serializable, because the member may not have the revision yet. */
-function rangeOf(range: Partial<RangeRequest>): Uint8Array {
-  const whole = { ...RangeRequest.decode(NO_BYTES), ...range, serializable: false };
-  return RangeRequest.encode(whole).finish();
-}
-
-/** A put has its value where others have the end of their range. */
-function keysOf({ $case, value }: Simple): Keys {
-  const keys = Keys.decode(value);
-  return $case === 'put' ? { ...keys, rangeEnd: NO_BYTES } : keys;
+function rangeOf(range: Encodable<RangeRequest<Uint8Array>>): Uint8Array {
+  return encode(RangeRequest, { ...range, serializable: false });
 }
 
 function overlap(one: Keys, other: Keys): boolean {

@@ -18,7 +18,7 @@ function disguise(field: number): Uint8Array {
   return new BinaryWriter().uint64(tag).bytes(Buffer.from('harmless')).finish();
 }
 
-test.each(['KV/Put', 'KV/Range', 'KV/DeleteRange'])('%s cannot name a record', (method) => {
+test.each(['Put', 'Range', 'DeleteRange'])('%s cannot name a record', (method) => {
   expect(() => cutRecords(method, record)).toThrow('reserved');
   expect(() => cutRecords(method, Buffer.concat([record, disguise(1)]))).toThrow('field tag');
 });
@@ -31,7 +31,7 @@ test('a transaction cannot hide the key of a record behind a long tag', () => {
     { compare: [Buffer.concat([compared, disguise(3)])], success: [], failure: [] },
   ];
   for (const txn of transactions) {
-    expect(() => cutRecords('KV/Txn', TxnRequest.encode(txn).finish())).toThrow('field tag');
+    expect(() => cutRecords('Txn', TxnRequest.encode(txn).finish())).toThrow('field tag');
   }
 });
 
@@ -44,5 +44,5 @@ test('a client cannot use the lease of a proxy', () => {
     expect(cutRecords(method, other)).toBe(other);
   }
   const grant = LeaseGrantRequest.encode({ id, ttl: 5 }).finish();
-  expect(() => cutRecords('Lease/LeaseGrant', grant)).toThrow('reserved');
+  expect(() => cutRecords('LeaseGrant', grant)).toThrow('reserved');
 });

@@ -1,19 +1,24 @@
 /**
  * The proxies' own keys in etcd. They come last, so that they can be cut off from every range: clients and their watches never
- * see them.
+ * see them. Our decoder reads the same fields in a message as etcd's, or refuses it. So a client can't show one key to the proxy, and
+ * another to etcd.
  */
-import { BinaryReader } from '@bufbuild/protobuf/wire';
-import { status } from '@grpc/grpc-js';
-import { NO_BYTES } from '../../../core/call/frames.js';
+import type { MethodName } from '../../../core/api/methods.js';
+import { decodeViews, encode, type Int64, type MessageType } from '../../../core/protobuf/index.js';
 import {
-  ComparedKeys,
-  Keys,
-  Lease,
+  Compare,
+  DeleteRangeRequest,
   LeaseGrantRequest,
-  PutOptions,
+  LeaseKeepAliveRequest,
+  LeaseRevokeRequest,
+  LeaseTimeToLiveRequest,
+  PutRequest,
+  RangeRequest,
   TxnRequest,
-} from '../../../proto/generated/etcd/passing.js';
-import { EtcdError } from '../etcd/errors.js';
+  WatchRequest,
+} from '../../../proto/generated/messages.js';
+import { apiError } from '../api/errors.js';
+import { decodeTxn, type Operation, type Txn } from './transactions.js';
 
 /** All keys from here on are the proxies'. */
 export const RECORDS = Buffer.from('\xff\xff\xff\xffrelevo/', 'latin1');
@@ -22,17 +27,8 @@ export const RECORDS = Buffer.from('\xff\xff\xff\xffrelevo/', 'latin1');
 export const FIRST_LEASE = 0xe1e70 * 2 ** 32;
 export const LEASES = 2 ** 32;
 
-/** Where each method of the service Lease has the id. */
-const LEASE_IN: Readonly<Record<string, { decode(message: Uint8Array): Lease }>> = {
-  'Lease/LeaseGrant': LeaseGrantRequest,
-  'Lease/LeaseRevoke': Lease,
-  'Lease/LeaseKeepAlive': Lease,
-  'Lease/LeaseTimeToLive': Lease,
-};
-
-export function isOurLease(id: string): boolean {
-  const number = Number(id);
-  return number >= FIRST_LEASE && number < FIRST_LEASE + LEASES;
+export function isOurLease(id: Int64): boolean {
+  return id >= FIRST_LEASE && id < FIRST_LEASE + LEASES;
 }
 
 export function recordKey(lease: number, record: number): Uint8Array {
@@ -40,84 +36,79 @@ export function recordKey(lease: number, record: number): Uint8Array {
 }
 
 /**
- * The request without the proxies' keys in its ranges. `method`: such as `KV/Put`. Throws an `EtcdError` if it names a key or a
- * lease of the proxies.
+ * The request without the proxies' keys in its ranges. Throws a `RelevoError` if it names a key or a lease of the proxies, or a
+ * `MalformedMessage`.
  */
-export function cutRecords(method: string, message: Uint8Array): Uint8Array {
-  const lease = LEASE_IN[method];
-  if (lease !== undefined && isOurLease(lease.decode(unambiguous(message)).id)) {
-    throw new EtcdError(
-      status.INVALID_ARGUMENT,
-      'this lease is reserved for the proxies of Relevo',
-    );
-  }
-  if (method === 'KV/Txn') {
-    return TxnRequest.encode(txnWithoutRecords(TxnRequest.decode(message))).finish();
-  }
-  if (method === 'KV/Put') return checkPut(message);
-  return method === 'KV/Range' || method === 'KV/DeleteRange' ? withoutRecords(message) : message;
+export function cutRecords(method: MethodName, request: Uint8Array): Uint8Array {
+  return CUTS[method]?.(request) ?? request;
 }
 
-/** For a request with a range of keys, as in `Keys`. Throws if the range begins with a key of the proxies. */
-export function withoutRecords(message: Uint8Array): Uint8Array {
-  const { key, rangeEnd } = Keys.decode(unambiguous(message));
-  return isCut(key, rangeEnd) ? ended(message, Keys.encode(CUT).finish()) : message;
-}
+const CUTS: Partial<Record<MethodName, (request: Uint8Array) => Uint8Array>> = {
+  Range: (request) => cutRange(RangeRequest, request),
+  Put: checkPut,
+  DeleteRange: (request) => cutRange(DeleteRangeRequest, request),
+  Txn: (request) => encode(TxnRequest, cutTxn(decodeTxn(request))),
+  Watch: cutWatch,
+  LeaseGrant: (request) => checkLease(LeaseGrantRequest, request),
+  LeaseRevoke: (request) => checkLease(LeaseRevokeRequest, request),
+  LeaseKeepAlive: (request) => checkLease(LeaseKeepAliveRequest, request),
+  LeaseTimeToLive: (request) => checkLease(LeaseTimeToLiveRequest, request),
+};
 
-/** Throws if a PutRequest is for a key of the proxies. */
-function checkPut(message: Uint8Array): Uint8Array {
-  isCut(PutOptions.decode(unambiguous(message)).key, NO_BYTES);
-  return message;
+export interface Keys {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
 }
-
-function txnWithoutRecords({ compare, success, failure }: TxnRequest): TxnRequest {
-  const inOperation = ({ request }: TxnRequest['success'][number]) => {
-    if (request?.$case === 'txn') {
-      return { request: { ...request, value: txnWithoutRecords(request.value) } };
-    }
-    if (request === undefined) return { request };
-    const checked = request.$case === 'put' ? checkPut : withoutRecords;
-    return { request: { ...request, value: checked(request.value) } };
-  };
-  return {
-    compare: compare.map((each) => {
-      const { key, rangeEnd } = ComparedKeys.decode(unambiguous(each));
-      return isCut(key, rangeEnd) ? ended(each, ComparedKeys.encode(CUT).finish()) : each;
-    }),
-    success: success.map(inOperation),
-    failure: failure.map(inOperation),
-  };
-}
-
-/**
- * Throws unless etcd finds the same fields in this message as the generated decoder. That one drops the high bits of a long tag, and
- * stops at a tag 0. A client could so show one key to the proxy, and another to etcd. `tag` refuses both.
- */
-export function unambiguous(message: Uint8Array): Uint8Array {
-  const reader = new BinaryReader(message);
-  try {
-    while (reader.pos < reader.len) {
-      const [field, type] = reader.tag();
-      reader.skip(type, field);
-    }
-  } catch {
-    throw new EtcdError(status.INVALID_ARGUMENT, 'the request has an invalid field tag or length');
-  }
-  return message;
-}
-
-const CUT = { key: NO_BYTES, rangeEnd: RECORDS };
 
 /** Of a field that comes twice, the last one counts. */
-function ended(message: Uint8Array, end: Uint8Array): Uint8Array {
-  return Buffer.concat([message, end]);
+function cutRange(type: MessageType<unknown, Keys>, message: Uint8Array): Uint8Array {
+  if (!reachesRecords(decodeViews(type, message))) return message;
+  return Buffer.concat([message, encode(type, { rangeEnd: RECORDS })]);
 }
 
-function isCut(key: Uint8Array, rangeEnd: Uint8Array): boolean {
-  if (Buffer.compare(key, RECORDS) >= 0) {
-    const text = 'keys from \\xff\\xff\\xff\\xffrelevo/ on are reserved for the proxies of Relevo';
-    throw new EtcdError(status.INVALID_ARGUMENT, text);
-  }
+function checkPut(request: Uint8Array): Uint8Array {
+  checkKey(decodeViews(PutRequest, request).key);
+  return request;
+}
+
+function cutTxn({ compare, success, failure }: Txn): Txn {
+  return {
+    compare: compare.map((each) => cutRange(Compare, each)),
+    success: success.map(cutOperation),
+    failure: failure.map(cutOperation),
+  };
+}
+
+function cutOperation(operation: Operation): Operation {
+  const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
+  return {
+    requestRange: requestRange && cutRange(RangeRequest, requestRange),
+    requestPut: requestPut && checkPut(requestPut),
+    requestDeleteRange: requestDeleteRange && cutRange(DeleteRangeRequest, requestDeleteRange),
+    requestTxn: requestTxn && cutTxn(requestTxn),
+  };
+}
+
+function cutWatch(request: Uint8Array): Uint8Array {
+  const { createRequest } = decodeViews(WatchRequest, request);
+  if (createRequest === undefined || !reachesRecords(createRequest)) return request;
+  return encode(WatchRequest, { createRequest: { ...createRequest, rangeEnd: RECORDS } });
+}
+
+function checkLease(type: MessageType<unknown, { ID: Int64 }>, request: Uint8Array): Uint8Array {
+  if (!isOurLease(decodeViews(type, request).ID)) return request;
+  throw apiError('invalid', 'this lease is reserved for the proxies of Relevo');
+}
+
+/** Throws if the range even begins there. */
+function reachesRecords({ key, rangeEnd }: Keys): boolean {
+  checkKey(key);
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   return isOpen || Buffer.compare(rangeEnd, RECORDS) > 0;
+}
+
+function checkKey(key: Uint8Array): void {
+  if (Buffer.compare(key, RECORDS) < 0) return;
+  const text = 'keys from \\xff\\xff\\xff\\xffrelevo/ on are reserved for the proxies of Relevo';
+  throw apiError('invalid', text);
 }

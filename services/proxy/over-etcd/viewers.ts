@@ -2,15 +2,15 @@
  * Decides who may see the state of an etcd cluster on the dashboard. The proxy reads that state with its own rights. So it repeats
  * its calls with the rights of the viewer, and etcd decides.
  */
-import { AuthenticateRequest } from '../../../proto/generated/etcd/rpc.js';
-import { Login } from '../../../proto/generated/etcd/passing.js';
+import { decode, encode } from '../../../core/protobuf/index.js';
+import { AuthenticateRequest, AuthenticateResponse } from '../../../proto/generated/messages.js';
 import type { User, Viewers } from '../backend.js';
 import type { LoginQueue } from '../login-queue.js';
 import { wasRefused } from './failures.js';
-import { NOBODY } from './call.js';
+import { NOBODY } from './login.js';
 import type { EtcdMember } from './member.js';
 
-const SHOWN_METHODS = ['Maintenance/Status', 'Cluster/MemberList'];
+const SHOWN_METHODS = ['Status', 'MemberList'] as const;
 const ASK_MS_MAX = 3_000;
 const NO_ANSWER =
   'no member of etcd answers, so your rights are unknown; see the log of the proxy, and try again';
@@ -64,8 +64,8 @@ const isRefusal = (error: unknown): boolean =>
   wasRefused(error) || String(error).includes('auth: ');
 
 async function logIn(member: EtcdMember, user: User): Promise<string> {
-  const request = AuthenticateRequest.encode(user).finish();
-  const response = await member.ask('Auth/Authenticate', request, NOBODY, ASK_MS_MAX);
+  const request = encode(AuthenticateRequest, user);
+  const response = await member.ask('Authenticate', request, NOBODY, ASK_MS_MAX);
   // An empty token would stand for the proxy itself.
-  return Login.decode(response).token || NOBODY;
+  return decode(AuthenticateResponse, response).token || NOBODY;
 }

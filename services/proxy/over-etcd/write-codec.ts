@@ -1,25 +1,20 @@
 /** etcd's messages for writes that take effect once (../core/once). The requests of clients stay encoded within them. */
+import type { MethodName } from '../../../core/api/methods.js';
 import { NO_BYTES } from '../../../core/call/frames.js';
+import { decode, decodeViews, encode, type Int64 } from '../../../core/protobuf/index.js';
 import {
-  Compare_CompareTarget as CompareTarget,
-  PutRequest,
-} from '../../../proto/generated/etcd/rpc.js';
-import {
-  Headed,
-  KeyValue,
-  Keys,
-  Lease,
+  CompareTarget,
   LeaseGrantRequest,
-  LeaseResponse,
-  PutOptions,
+  LeaseGrantResponse,
+  LeaseRevokeRequest,
+  LeaseTimeToLiveRequest,
+  LeaseTimeToLiveResponse,
+  PutRequest,
   RangeResponse,
   TxnRequest,
   TxnResponse,
-  type Header,
-  type RequestOp,
-  type ResponseOp,
-} from '../../../proto/generated/etcd/passing.js';
-import { decode, encode } from '../../../runtime/rpc/transport/generated-codecs.js';
+  type ResponseHeader,
+} from '../../../proto/generated/messages.js';
 import type {
   AttemptResult,
   Branch,
@@ -30,10 +25,18 @@ import type {
   Transaction,
   WriteCodec,
 } from '../core/once/types.js';
-import { equal } from '../etcd/equal.js';
 import { onlyIfChanged } from './changes.js';
 import { planRecall } from './recall.js';
 import { recordKey } from './records.js';
+import {
+  AnyResponse,
+  decodeTxn,
+  decodeTxnResult,
+  type Operation,
+  type OperationResult,
+  type Txn,
+  type TxnResult,
+} from './transactions.js';
 
 /** How many operations etcd allows in a transaction within another, less one for the record. */
 const OPERATIONS_MAX = 125;
@@ -46,23 +49,20 @@ export class EtcdWriteCodec implements WriteCodec {
     this.#records = new RecordMessages(lease);
   }
 
-  transaction(method: string, messages: readonly Uint8Array[]): Transaction | null {
-    const $case = method === 'KV/Put' ? 'put' : 'deleteRange';
-    const wanted: TxnRequest =
-      method === 'KV/Txn'
-        ? decode(TxnRequest, messages[0] ?? NO_BYTES)
-        : {
-            compare: [],
-            success: messages.map((value) => ({ request: { $case, value } })),
-            failure: [],
-          };
+  transaction(method: MethodName, messages: readonly Uint8Array[]): Transaction | null {
+    const operationOf = (message: Uint8Array): Operation =>
+      method === 'Put' ? { requestPut: message } : { requestDeleteRange: message };
+    const wanted: Txn =
+      method === 'Txn'
+        ? decodeTxn(messages[0] ?? NO_BYTES)
+        : { compare: [], success: messages.map(operationOf), failure: [] };
     const { compare, success, failure } = wanted;
     if (Math.max(compare.length, success.length, failure.length) > OPERATIONS_MAX) return null;
     return new GuardedTransaction(method, wanted, this.#records);
   }
 
   keyOf(put: Uint8Array): string {
-    return textOf(decode(PutOptions, put).key);
+    return textOf(decodeViews(PutRequest, put).key);
   }
 
   create(record: number): Uint8Array {
@@ -74,28 +74,28 @@ export class EtcdWriteCodec implements WriteCodec {
   }
 
   resultOf(response: Uint8Array): GuardResult {
-    return guardResultOf(decode(TxnResponse, response));
+    return guardResultOf(decodeTxnResult(response));
   }
 
-  leaseIn(method: string, message: Uint8Array): string {
-    return (method === 'Lease/LeaseGrant' ? LeaseGrantRequest : Lease).decode(message).id;
+  leaseIn(method: MethodName, message: Uint8Array): Int64 {
+    return decode(method === 'LeaseGrant' ? LeaseGrantRequest : LeaseRevokeRequest, message).ID;
   }
 
-  grantOf(grant: Uint8Array, id: string): Uint8Array {
-    return encode(LeaseGrantRequest, { ttl: LeaseGrantRequest.decode(grant).ttl, id });
+  grantOf(grant: Uint8Array, ID: Int64): Uint8Array {
+    return encode(LeaseGrantRequest, { TTL: decode(LeaseGrantRequest, grant).TTL, ID });
   }
 
-  timeToLive(id: string): Uint8Array {
-    return encode(Lease, { id });
+  timeToLive(ID: Int64): Uint8Array {
+    return encode(LeaseTimeToLiveRequest, { ID });
   }
 
   granted(timeToLive: Uint8Array): Uint8Array | null {
-    const { header, id, ttl, grantedTtl } = LeaseResponse.decode(timeToLive);
-    return ttl > 0 ? encode(LeaseResponse, { header, id, ttl: grantedTtl, grantedTtl: 0 }) : null;
+    const { header, ID, TTL, grantedTTL } = decode(LeaseTimeToLiveResponse, timeToLive);
+    return TTL > 0 ? encode(LeaseGrantResponse, { header, ID, TTL: grantedTTL }) : null;
   }
 
   headerOf(response: Uint8Array): Uint8Array {
-    return encode(Headed, Headed.decode(response));
+    return encode(AnyResponse, decodeViews(AnyResponse, response));
   }
 }
 
@@ -110,26 +110,18 @@ class RecordMessages {
   }
 
   /** A transaction that carries out `success` if the guard holds, and otherwise reads the record. */
-  guarded({ record, modRevision }: Guard, success: RequestOp[]): Uint8Array {
+  guarded({ record, modRevision }: Guard, success: Operation[]): Uint8Array {
     const key = this.#key(record);
-    const read = encode(Keys, { key, rangeEnd: NO_BYTES });
     return encode(TxnRequest, {
-      compare: [equal(key, CompareTarget.MOD, 'modRevision', modRevision)],
+      compare: [{ key, target: CompareTarget.MOD, modRevision }],
       success,
-      failure: [{ request: { $case: 'range', value: read } }],
+      failure: [{ requestRange: { key } }],
     });
   }
 
-  put(record: number, tag: string): RequestOp {
-    const value = encode(PutRequest, {
-      key: this.#key(record),
-      value: Buffer.from(tag, 'latin1'),
-      lease: this.#lease,
-      prevKv: false,
-      ignoreValue: false,
-      ignoreLease: false,
-    });
-    return { request: { $case: 'put', value } };
+  put(record: number, tag: string): Operation {
+    const put = { key: this.#key(record), value: tag, lease: this.#lease };
+    return { requestPut: encode(PutRequest, put) };
   }
 
   #key(record: number): Uint8Array {
@@ -138,13 +130,13 @@ class RecordMessages {
 }
 
 class GuardedTransaction implements Transaction {
-  readonly #method: string;
-  readonly #wanted: TxnRequest;
+  readonly #method: MethodName;
+  readonly #wanted: Txn;
   readonly #records: RecordMessages;
   /** It needs no transaction within the one with the guard. */
   readonly #isFlat: boolean;
 
-  constructor(method: string, wanted: TxnRequest, records: RecordMessages) {
+  constructor(method: MethodName, wanted: Txn, records: RecordMessages) {
     this.#method = method;
     this.#wanted = wanted;
     this.#records = records;
@@ -152,19 +144,19 @@ class GuardedTransaction implements Transaction {
   }
 
   attempt(guard: Guard, tagOf: (branch: Branch) => string, alwaysTags: boolean): Uint8Array {
-    const tagged = (branch: Branch): RequestOp[] => {
+    const tagged = (branch: Branch): Operation[] => {
       const operations = this.#wanted[branch];
       const tag = this.#records.put(guard.record, tagOf(branch));
       return [...operations, ...(alwaysTags ? [tag] : onlyIfChanged(operations, tag))];
     };
     const success = tagged('success');
     if (this.#isFlat) return this.#records.guarded(guard, success);
-    const value = { compare: this.#wanted.compare, success, failure: tagged('failure') };
-    return this.#records.guarded(guard, [{ request: { $case: 'txn', value } }]);
+    const requestTxn = { compare: this.#wanted.compare, success, failure: tagged('failure') };
+    return this.#records.guarded(guard, [{ requestTxn }]);
   }
 
   resultOf(message: Uint8Array): AttemptResult {
-    const outer = decode(TxnResponse, message);
+    const outer = decodeTxnResult(message);
     const result = guardResultOf(outer);
     if (!result.held) return result;
     const { succeeded, responses } = this.#isFlat ? outer : innerOf(outer);
@@ -178,7 +170,7 @@ class GuardedTransaction implements Transaction {
   }
 
   recall(branch: Branch, revision: number, seen: Uint8Array): Recall {
-    const header = { ...headerOf(decode(Headed, seen)), revision };
+    const header = { ...headerOf(decodeViews(AnyResponse, seen)), revision };
     const plan = planRecall(this.#wanted[branch], revision);
     return {
       reads: plan.reads,
@@ -187,44 +179,43 @@ class GuardedTransaction implements Transaction {
   }
 
   /** An element of `responses` is empty if it could not be rebuilt. */
-  #responses(header: Header, succeeded: boolean, responses: ResponseOp[]): Responses {
+  #responses(header: ResponseHeader, succeeded: boolean, responses: OperationResult[]): Responses {
     return (place) => {
-      if (this.#method === 'KV/Txn') {
-        const isWhole = responses.every(({ response }) => response !== undefined);
+      if (this.#method === 'Txn') {
+        const isWhole = responses.every((each) => Object.values(each).some(Boolean));
         return isWhole ? encode(TxnResponse, { header, succeeded, responses }) : null;
       }
-      const response = responses[place]?.response;
-      if (response === undefined || response.$case === 'txn') return null;
-      return Buffer.concat([response.value, encode(Headed, { header })]);
+      const response = responses[place]?.responsePut ?? responses[place]?.responseDeleteRange;
+      return response ? Buffer.concat([response, encode(AnyResponse, { header })]) : null;
     };
   }
 }
 
-function guardResultOf(response: TxnResponse): GuardResult {
-  if (response.succeeded) return { held: true, revision: headerOf(response).revision };
-  const range = response.responses[0]?.response;
-  if (range?.$case !== 'range') throw new Error('etcd did not read the record');
-  const [pair] = RangeResponse.decode(range.value).kvs;
+function guardResultOf(result: TxnResult): GuardResult {
+  if (result.succeeded) return { held: true, revision: headerOf(result).revision };
+  const range = result.responses[0]?.responseRange;
+  if (range === undefined) throw new Error('etcd did not read the record');
+  const [pair] = decode(RangeResponse, range).kvs;
   if (pair === undefined) return { held: false, record: null };
-  const { createRevision, modRevision, version, value } = KeyValue.decode(pair);
-  return { held: false, record: { createRevision, modRevision, version, value: textOf(value) } };
+  const { createRevision, modRevision, version, value } = pair;
+  return { held: false, record: { createRevision, modRevision, version, value } };
 }
 
-function headerOf({ header }: Headed): Header {
+function headerOf({ header }: Pick<TxnResult, 'header'>): ResponseHeader {
   if (header === undefined) throw new Error('etcd answered without a header');
   return header;
 }
 
-function innerOf({ responses }: TxnResponse): TxnResponse {
-  const inner = responses[0]?.response;
-  if (inner?.$case !== 'txn') throw new Error('etcd did not answer the transaction');
-  return inner.value;
+function innerOf({ responses }: TxnResult): TxnResult {
+  const inner = responses[0]?.responseTxn;
+  if (inner === undefined) throw new Error('etcd did not answer the transaction');
+  return inner;
 }
 
-function hasPut(responses: readonly ResponseOp[]): boolean {
+function hasPut(responses: readonly OperationResult[]): boolean {
   return responses.some(
-    ({ response }) =>
-      response?.$case === 'put' || (response?.$case === 'txn' && hasPut(response.value.responses)),
+    ({ responsePut, responseTxn }) =>
+      responsePut !== undefined || hasPut(responseTxn?.responses ?? []),
   );
 }
 

@@ -3,17 +3,20 @@
  * each write that is in flight. So the number of records does not grow, and they disappear when the proxy is gone.
  */
 import { createHmac, createSecretKey, randomBytes, randomInt } from 'node:crypto';
-import { status } from '@grpc/grpc-js';
 import type { Request } from '../../../core/call/frames.js';
-import { LeaseKeepAliveRequest, LeaseRevokeRequest } from '../../../proto/generated/etcd/rpc.js';
-import { LeaseGrantRequest, LeaseResponse } from '../../../proto/generated/etcd/passing.js';
+import { decode, encode } from '../../../core/protobuf/index.js';
+import {
+  LeaseGrantRequest,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+  LeaseRevokeRequest,
+} from '../../../proto/generated/messages.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
+import { apiError } from '../api/errors.js';
 import { OnceSession, type SessionResult } from '../core/once/session.js';
 import type { CallResult, EtcdCall, Member, OncePorts, Step } from '../core/once/types.js';
-import { EtcdError } from '../etcd/errors.js';
-import type { Ask } from './call.js';
 import { callResultOf, isLost, notConnected, unknownOutcome } from './failures.js';
-import type { AskAs } from './login.js';
+import type { Ask, AskAs } from './login.js';
 import { FIRST_LEASE, LEASES } from './records.js';
 import { EtcdWriteCodec } from './write-codec.js';
 
@@ -72,9 +75,8 @@ export class WriteSessions {
     const ports = portsFor(lease);
     let created = 0;
     try {
-      const grant = { id: String(lease), ttl: SESSION_TTL };
-      await ask('Lease/LeaseGrant', LeaseGrantRequest.encode(grant).finish());
-      const result = ports.codec.resultOf(await ask('KV/Txn', ports.codec.create(1)));
+      await ask('LeaseGrant', encode(LeaseGrantRequest, { ID: lease, TTL: SESSION_TTL }));
+      const result = ports.codec.resultOf(await ask('Txn', ports.codec.create(1)));
       if (!result.held) throw new Error('another client has created the first record');
       created = result.revision;
     } catch (error) {
@@ -95,14 +97,13 @@ export class WriteSessions {
     session.keptAt = performance.now();
     // The next session may have them.
     if (!session.hasRecords) throw this.#expire(id);
-    const message = LeaseKeepAliveRequest.encode({ ID: id }).finish();
-    const { ttl } = LeaseResponse.decode(await ask('Lease/LeaseKeepAlive', message));
-    if (ttl <= 0) throw this.#expire(id);
+    const response = await ask('LeaseKeepAlive', encode(LeaseKeepAliveRequest, { ID: id }));
+    if (decode(LeaseKeepAliveResponse, response).TTL <= 0) throw this.#expire(id);
   }
 
   async close(id: number, ask: Ask): Promise<void> {
     if (!this.#sessions.delete(id)) return;
-    await ask('Lease/LeaseRevoke', LeaseRevokeRequest.encode({ ID: id }).finish());
+    await ask('LeaseRevoke', encode(LeaseRevokeRequest, { ID: id }));
   }
 
   /** Resolves with the response of etcd. Rejects with its error, with an unknown outcome, or with a `SessionExpired`. */
@@ -158,6 +159,6 @@ function errorOf(
         ? unknownOutcome()
         : (result.error as Error);
     case 'number-taken':
-      return new EtcdError(status.INVALID_ARGUMENT, 'the sequence number belongs to another write');
+      return apiError('invalid', 'the sequence number belongs to another write');
   }
 }

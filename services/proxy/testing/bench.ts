@@ -182,6 +182,7 @@ export function write(id: number, sequence = id, change: Partial<Request> = {}):
     lowestAwaited: 1,
     timeoutMs: 0,
     minRevision: 0,
+    method: 0,
     payload: new Uint8Array([id % 256]),
     credit: 0,
     ...change,

@@ -1,4 +1,5 @@
 /** How each kind of write is sent, so that it takes effect at most once. */
+import type { Int64 } from '../../../../core/protobuf/index.js';
 import { repeat } from './exchange.js';
 import type { Records, Verdict } from './records.js';
 import {
@@ -13,7 +14,6 @@ import {
 /** The leases that proxies grant for clients have random ids from here on. They are exact in JavaScript. */
 const FIRST_RANDOM_LEASE = 2 ** 52;
 const RANDOM_LEASES = 2 ** 48 - 1;
-const TIME_TO_LIVE = 'Lease/LeaseTimeToLive';
 
 /** `records`: null if etcd does not let this proxy have any. */
 export function protocolFor(
@@ -23,15 +23,15 @@ export function protocolFor(
 ): Protocol<WriteResult> {
   const { method, message } = call;
   switch (method) {
-    case 'KV/Put':
-    case 'KV/DeleteRange':
-    case 'KV/Txn':
+    case 'Put':
+    case 'DeleteRange':
+    case 'Txn':
       return records === null ? sendOnce(call) : sendGuarded(call, records, ports);
-    case 'KV/Compact':
+    case 'Compact':
       return sendUntilDone(call, 'compacted', ports);
-    case 'Lease/LeaseGrant':
-      return ports.codec.leaseIn(method, message) === '0' ? grant(call, ports) : sendOnce(call);
-    case 'Lease/LeaseRevoke':
+    case 'LeaseGrant':
+      return ports.codec.leaseIn(method, message) === 0 ? grant(call, ports) : sendOnce(call);
+    case 'LeaseRevoke':
       // An id that a client chose may be granted again. A second attempt would then revoke the new lease.
       return isRandomLease(ports.codec.leaseIn(method, message))
         ? sendUntilDone(call, 'lease-not-found', ports)
@@ -73,7 +73,11 @@ function* sendUntilDone(call: EtcdCall, done: Reason, { codec }: OncePorts): Pro
   if (result.type === 'response' || !wasLost) return result;
   if (result.reason !== done) return UNKNOWN;
   // The response is only a header, which any small call has too.
-  const step = { method: TIME_TO_LIVE, token: call.token, message: codec.timeToLive('0') };
+  const step: EtcdCall = {
+    method: 'LeaseTimeToLive',
+    token: call.token,
+    message: codec.timeToLive(0),
+  };
   const { result: any } = yield* repeat(step);
   if (any.type === 'refused') return UNKNOWN;
   return { type: 'response', message: codec.headerOf(any.message) };
@@ -87,17 +91,17 @@ function* grant(call: EtcdCall, ports: OncePorts): Protocol<WriteResult> {
   const { method, token } = call;
   const { codec } = ports;
   for (;;) {
-    const lease = String(FIRST_RANDOM_LEASE + ports.random(RANDOM_LEASES));
+    const lease = FIRST_RANDOM_LEASE + ports.random(RANDOM_LEASES);
     const result = yield { method, token, message: codec.grantOf(call.message, lease) };
     if (result.type !== 'lost') return result;
-    const step = { method: TIME_TO_LIVE, token, message: codec.timeToLive(lease) };
+    const step: EtcdCall = { method: 'LeaseTimeToLive', token, message: codec.timeToLive(lease) };
     const { result: found } = yield* repeat(step);
     const message = found.type === 'response' ? codec.granted(found.message) : null;
     if (message !== null) return { type: 'response', message };
   }
 }
 
-function isRandomLease(id: string): boolean {
+function isRandomLease(id: Int64): boolean {
   const place = Number(id) - FIRST_RANDOM_LEASE;
   return place >= 0 && place < RANDOM_LEASES;
 }

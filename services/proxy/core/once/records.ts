@@ -22,7 +22,7 @@ import {
 /** Without a forger, a write needs two guards at most. */
 const GUARDS_MAX = 4;
 const BRANCHES: readonly Branch[] = ['success', 'failure'];
-const TXN = 'KV/Txn';
+const TXN = 'Txn';
 
 /** No attempt was applied, and none can be. The write may be sent in another way. */
 const NOT_APPLIED = { type: 'not-applied' } as const;

@@ -63,7 +63,7 @@ export class OnceSession {
 
   #begin(sequence: number, call: EtcdCall): Write {
     const write =
-      call.method === 'KV/Put' && this.#batches !== null
+      call.method === 'Put' && this.#batches !== null
         ? this.#batches.put(call)
         : new Exchange(protocolFor(call, this.#records, this.#ports));
     this.#writes.set(sequence, { call, write });

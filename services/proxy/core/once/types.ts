@@ -1,9 +1,10 @@
 /** What the protocol for writes in front of etcd uses of the world: the members of etcd, and etcd's messages. */
+import type { MethodName } from '../../../../core/api/methods.js';
+import type { Int64 } from '../../../../core/protobuf/index.js';
 
 /** A call of etcd's API. */
 export interface EtcdCall {
-  /** Such as `KV/Put`. */
-  readonly method: string;
+  readonly method: MethodName;
   /** The login of the user who calls. */
   readonly token: string;
   /** The encoded request of this method. */
@@ -117,7 +118,7 @@ export interface Recall {
 /** etcd's messages for the records of one session. It throws if a message is malformed. */
 export interface WriteCodec {
   /** `messages`: one request, or several puts. Null: it is too large to get a guard. */
-  transaction(method: string, messages: readonly Uint8Array[]): Transaction | null;
+  transaction(method: MethodName, messages: readonly Uint8Array[]): Transaction | null;
   /** The key of a put, with one character for each byte. */
   keyOf(put: Uint8Array): string;
   /** A transaction that holds if the record does not exist, and then creates it. */
@@ -126,11 +127,11 @@ export interface WriteCodec {
   fence(guard: Guard, changesRecord: boolean): Uint8Array;
   /** Reads the response to `create` or `fence`. */
   resultOf(response: Uint8Array): GuardResult;
-  /** The id in a request that grants or revokes a lease; '0': it has none. */
-  leaseIn(method: string, message: Uint8Array): string;
+  /** The id in a request that grants or revokes a lease; 0: it has none. */
+  leaseIn(method: MethodName, message: Uint8Array): Int64;
   /** The same grant with this id. */
-  grantOf(grant: Uint8Array, lease: string): Uint8Array;
-  timeToLive(lease: string): Uint8Array;
+  grantOf(grant: Uint8Array, lease: Int64): Uint8Array;
+  timeToLive(lease: Int64): Uint8Array;
   /** The response to a grant, from the response to `timeToLive`; null: there is no such lease. */
   granted(timeToLive: Uint8Array): Uint8Array | null;
   /** A response that has only the header of this one. */

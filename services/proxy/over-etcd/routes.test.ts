@@ -2,8 +2,8 @@ import { ONCE } from '../../client/index.js';
 import { checksRightsWithinTransactions, readRequest } from './methods.js';
 
 test.each([
-  ['KV/Txn', '1205'],
-  ['KV/Range', '0a016118ffffffffffffffff7f'],
+  ['Txn', '1205'],
+  ['Range', '0a016118ffffffffffffffff7f'],
 ])('an unreadable %s is an error of the client, and no bug of the proxy', (method, hex) => {
   expect(() => readRequest(method, Buffer.from(hex, 'hex'))).toThrow(
     /^the request is not a valid message/,
@@ -13,17 +13,17 @@ test.each([
 test('a login with a name that only the proxy would see is refused', () => {
   // The name `a`, and then `b` with a tag that is the same in its low 32 bits.
   const login = Buffer.from('0a0161' + '8a808080100162', 'hex');
-  expect(() => readRequest('Auth/Authenticate', login)).toThrow('invalid field tag');
+  expect(() => readRequest('Authenticate', login)).toThrow('invalid field tag');
 });
 
 const [PUT, COMPARE] = ['0a0161', '0a031a0161'];
 
 test.each([
-  ['a put', 'KV/Put', PUT, null],
-  ['a put with prev_kv', 'KV/Put', `${PUT}2001`, ONCE],
-  ['a plain transaction', 'KV/Txn', `12051203${PUT}`, null],
-  ['a transaction with a comparison', 'KV/Txn', `${COMPARE}12051203${PUT}`, ONCE],
-  ['a transaction with a failure branch', 'KV/Txn', `1a051203${PUT}`, ONCE],
+  ['a put', 'Put', PUT, null],
+  ['a put with prev_kv', 'Put', `${PUT}2001`, ONCE],
+  ['a plain transaction', 'Txn', `12051203${PUT}`, null],
+  ['a transaction with a comparison', 'Txn', `${COMPARE}12051203${PUT}`, ONCE],
+  ['a transaction with a failure branch', 'Txn', `1a051203${PUT}`, ONCE],
 ])('%s gets a guard only if etcd then checks its rights', (_, method, hex, ifLax) => {
   const idOf = (isLax: boolean) =>
     readRequest(method, Buffer.from(hex, 'hex'), isLax).way.requestId;

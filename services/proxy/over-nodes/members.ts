@@ -1,6 +1,8 @@
 /** etcdserverpb.Cluster. Clients take the addresses of the proxies from the list of the members. */
+import { METHODS } from '../../../core/api/methods.js';
 import { NodeRole } from '../../../core/call/frames.js';
-import type { ClusterServer, Member } from '../../../proto/generated/etcd/rpc.js';
+import type { Int64 } from '../../../core/protobuf/index.js';
+import type { Member } from '../../../proto/generated/messages.js';
 import {
   MemberChangeType,
   type MemberChange,
@@ -13,11 +15,12 @@ import {
   PEER_PORT_OFFSET,
 } from '../../../runtime/config/index.js';
 import { AdminFailed, type AdminCall } from '../../../runtime/rpc/admin.js';
+import { UINT32_MAX } from '../../../runtime/rpc/transport/wire.js';
+import { decoding } from '../api/dispatch.js';
+import { apiError } from '../api/errors.js';
+import type { Call } from '../api/handler.js';
 import type { AskLeader } from '../ask-leader.js';
-import type { Ask, Call, UnaryCalls } from '../unary-calls.js';
-import type { ClusterFacts } from './cluster-facts.js';
-import { failureOf, invalidPeerUrl, learnersOnly, noSuchMember } from './errors.js';
-import { checkRights } from './rights.js';
+import type { NodeCluster } from './cluster.js';
 
 /** A node of the cluster, as this proxy knows it. */
 export interface KnownNode {
@@ -43,12 +46,15 @@ const {
   MEMBER_CHANGE_TYPE_UPDATE: UPDATE,
 } = MemberChangeType;
 
-export function clusterService(
-  calls: UnaryCalls,
-  facts: ClusterFacts,
+const LEARNERS_ONLY =
+  'a new member must be a learner until it has the data; add it with --learner, and promote it then';
+
+export function memberHandlers(
+  cluster: NodeCluster,
   { nodes, endpoints, isSecure }: Addresses,
   askLeader: AskLeader,
-): ClusterServer {
+) {
+  const { facts } = cluster;
   const urlOf = (address: string): string => `${isSecure ? 'https' : 'http'}://${address}`;
   const memberOf = ({ id, name, peerAddress }: KnownNode, isLearner: boolean): Member => ({
     ID: id,
@@ -60,9 +66,7 @@ export function clusterService(
   const isLearner = ({ id }: KnownNode): boolean =>
     facts.states.some(({ nodeId, role }) => nodeId === id && role === NodeRole.learner);
   // As in etcd, these headers have no revision.
-  const headed = (members: Member[]) => {
-    return { header: { ...facts.ownHeader(), revision: 0 }, members };
-  };
+  const headed = (members: Member[]) => ({ header: cluster.header(0), members });
   const change = async (wanted: MemberChange, call: Call): Promise<Member[]> => {
     const ask: AdminCall<MemberList> = (leader, ...others) =>
       leader.changeMember(wanted, ...others);
@@ -72,46 +76,48 @@ export function clusterService(
       return memberOf({ id, name, peerAddress: endpointText(host, peerPort) }, learner);
     });
   };
-  const changeKnown = async (wanted: MemberChange, ask: Ask, call: Call) => {
+  const changeKnown = async (type: MemberChangeType, id: Int64, address: string, call: Call) => {
     // The leader checks them too, but etcd's clients need etcd's errors to log in again.
-    await checkRights(ask, facts, 'change member');
+    await cluster.checkRights('change member', call);
+    if (!isNodeId(id)) throw apiError('member-not-found');
     try {
-      return headed(await change(wanted, call));
+      return headed(await change({ type, id, address }, call));
     } catch (error) {
       const isUnknown = error instanceof AdminFailed && error.message.includes('is not a member');
-      throw isUnknown ? noSuchMember() : error;
+      throw isUnknown ? apiError('member-not-found') : error;
     }
   };
   return {
-    memberList: calls.handler(async (_request, ask) => {
-      await checkRights(ask, facts, 'list members');
+    MemberList: decoding(METHODS.MemberList, async (_request, call) => {
+      await cluster.checkRights('list members', call);
       return headed(nodes().map((node) => memberOf(node, isLearner(node))));
-    }, failureOf),
-    memberAdd: calls.handler(async ({ peerURLs, isLearner: asLearner }, ask, call) => {
-      await checkRights(ask, facts, 'change member');
-      if (!asLearner) throw learnersOnly();
-      const address = addressOf(peerURLs);
+    }),
+    MemberAdd: decoding(METHODS.MemberAdd, async (request, call) => {
+      await cluster.checkRights('change member', call);
+      if (!request.isLearner) throw apiError('invalid', LEARNERS_ONLY);
+      const address = addressOf(request.peerURLs);
       // This proxy may not know the member that was added last.
       const list: AdminCall<MemberList> = (leader, ...others) => leader.listMembers({}, ...others);
       const before = await askLeader('read', list, call);
       const id = Math.max(...before.members.map((member) => member.id)) + 1;
       const members = await change({ type: ADD, id, address }, call);
       return { ...headed(members), member: members.find(({ ID }) => ID === id) };
-    }, failureOf),
-    memberRemove: calls.handler(
-      ({ ID: id }, ask, call) => changeKnown({ type: REMOVE, id, address: '' }, ask, call),
-      failureOf,
+    }),
+    MemberRemove: decoding(METHODS.MemberRemove, ({ ID }, call) =>
+      changeKnown(REMOVE, ID, '', call),
     ),
-    memberPromote: calls.handler(
-      ({ ID: id }, ask, call) => changeKnown({ type: PROMOTE, id, address: '' }, ask, call),
-      failureOf,
+    MemberPromote: decoding(METHODS.MemberPromote, ({ ID }, call) =>
+      changeKnown(PROMOTE, ID, '', call),
     ),
-    memberUpdate: calls.handler(
-      ({ ID: id, peerURLs }, ask, call) =>
-        changeKnown({ type: UPDATE, id, address: addressOf(peerURLs) }, ask, call),
-      failureOf,
+    MemberUpdate: decoding(METHODS.MemberUpdate, ({ ID, peerURLs }, call) =>
+      changeKnown(UPDATE, ID, addressOf(peerURLs), call),
     ),
   };
+}
+
+/** The id of a member has 64 bits in etcd's API, and that of a node 32. */
+export function isNodeId(id: Int64): id is number {
+  return id > 0 && id <= UINT32_MAX;
 }
 
 /** etcd names only the port for the other members. That for clients is the usual distance below it. */
@@ -119,7 +125,12 @@ function addressOf(peerUrls: readonly string[]): string {
   const [url = ''] = peerUrls;
   const { hostname = '', port = '' } = URL.canParse(url) ? new URL(url) : {};
   const peerPort = Number(port);
-  if (hostname === '' || peerPort <= PEER_PORT_OFFSET) throw invalidPeerUrl(url);
+  if (hostname === '' || peerPort <= PEER_PORT_OFFSET) {
+    const text =
+      `the URL ${JSON.stringify(url.slice(0, 80))} needs the host of the node and its PEER_PORT, above 10000, as in ` +
+      'http://10.0.0.7:16790; for other ports use `relevo member`';
+    throw apiError('invalid', text);
+  }
   const host = hostname.replace(/^\[|\]$/g, '');
   return nodeAddressText({ host, port: peerPort - PEER_PORT_OFFSET, peerPort });
 }

@@ -5,9 +5,9 @@
  * `JSON.parse` would round numbers above 2^53, hide repeated names, and build millions of objects from a hostile text.
  */
 import { isUtf8 } from 'node:buffer';
-import protobuf from 'protobufjs';
-import { DEPTH_MAX, TooComplex } from '../../../runtime/rpc/transport/message-cost.js';
-import { CollectedText } from './gateway-text.js';
+import { encode, type Field, type MessageType } from '../../../../core/protobuf/index.js';
+import { DEPTH_MAX, TooComplex } from '../../../../runtime/rpc/transport/message-cost.js';
+import { CollectedText } from './collected-text.js';
 
 /** The text is not a message of the wanted type. The error names the field, and never its value, which may be a secret. */
 export class InvalidJson extends Error {
@@ -15,11 +15,9 @@ export class InvalidJson extends Error {
 }
 
 /** `text` has one character for each byte. As in etcd, what follows the object is ignored. Throws InvalidJson or TooComplex. */
-export function encodeJson(type: protobuf.Type, text: string): Buffer {
+export function encodeJson(type: MessageType, text: string): Uint8Array {
   const tokens = new Tokens(text);
-  const writer = protobuf.Writer.create();
-  if (tokens.peek() !== '') writeMessage(type, tokens, writer);
-  return Buffer.from(writer.finish());
+  return encode(type, tokens.peek() === '' ? {} : readMessage(type, tokens));
 }
 
 /** A text is read without a pause, so this limits how long others wait. A transaction of 128 operations has about 1,000. */
@@ -129,77 +127,60 @@ class Tokens {
   }
 }
 
-function writeMessage(type: protobuf.Type, tokens: Tokens, writer: protobuf.Writer): void {
-  const seen = new Set<protobuf.Field | protobuf.OneOf>();
-  const once = (part: protobuf.Field | protobuf.OneOf): void => {
-    if (seen.has(part)) throw new InvalidJson(`${part.name} is given more than once`);
-    seen.add(part);
+/** Returns what `encode` takes. */
+function readMessage(type: MessageType, tokens: Tokens): object {
+  const message: Record<string, unknown> = {};
+  const seen = new Set<string>();
+  const once = (name: string): void => {
+    if (seen.has(name)) throw new InvalidJson(`${name} is given more than once`);
+    seen.add(name);
   };
   tokens.object((name) => {
-    const field = fieldsByName(type).get(name);
-    if (field !== undefined) once(field);
+    // A field has its name of the .proto file, and the same in lowerCamelCase.
+    const field = type.fields.find((each) => each.protoName === name || each.name === name);
+    if (field !== undefined) once(field.protoName);
     // `null` is the only value that begins with this letter. It means that the field is not set.
     if (field === undefined || tokens.peek() === 'n') {
       tokens.skipValue();
       return;
     }
-    if (field.partOf !== null) once(field.partOf);
-    if (field.repeated) tokens.array(() => writeValue(field, tokens, writer));
-    else writeValue(field, tokens, writer);
+    if (field.oneof !== '') once(field.oneof);
+    message[field.name] = field.isRepeated ? readList(field, tokens) : readValue(field, tokens);
   });
+  return message;
 }
 
-const FIELDS = new Map<protobuf.Type, ReadonlyMap<string, protobuf.Field>>();
-
-/** A field has its name of the .proto file, and the same in lowerCamelCase. */
-function fieldsByName(type: protobuf.Type): ReadonlyMap<string, protobuf.Field> {
-  let fields = FIELDS.get(type);
-  if (fields === undefined) {
-    const camel = (name: string) =>
-      name.replace(/_(.)/g, (_, first: string) => first.toUpperCase());
-    fields = new Map(
-      type.fieldsArray.flatMap((each) => [[each.name, each] as const, [camel(each.name), each]]),
-    );
-    FIELDS.set(type, fields);
-  }
-  return fields;
+function readList(field: Field, tokens: Tokens): unknown[] {
+  const list: unknown[] = [];
+  tokens.array(() => list.push(readValue(field, tokens)));
+  return list.filter((value) => value !== undefined);
 }
 
-const VARINT = 0;
-const WITH_LENGTH = 2;
+/** The type in the .proto file, for the kinds with another name. */
+const PROTO_TYPES: Partial<Record<Field['kind'], string>> = { id: 'int64', unsignedId: 'uint64' };
 
-function writeValue(field: protobuf.Field, tokens: Tokens, writer: protobuf.Writer): void {
-  const { id, resolvedType } = field;
-  if (resolvedType instanceof protobuf.Type) {
-    writeMessage(resolvedType, tokens, writer.uint32((id << 3) | WITH_LENGTH).fork());
-    writer.ldelim();
-    return;
-  }
+/** Undefined: the value is ignored. */
+function readValue(field: Field, tokens: Tokens): unknown {
+  if (field.type !== null) return readMessage(field.type(), tokens);
+  const type = PROTO_TYPES[field.kind] ?? field.kind;
   const first = tokens.peek();
-  const value = first === '{' || first === '[' ? null : scalarOf(field, tokens);
-  if (value === null) {
-    const type = resolvedType === null ? field.type : 'enum';
-    throw new InvalidJson(`invalid value for ${type} field ${field.name}`);
-  }
-  if (typeof value === 'bigint') {
-    const [low, high] = [value, value >> 32n].map((half) => Number(BigInt.asIntN(32, half)));
-    writer.uint32((id << 3) | VARINT).uint64({ low, high, unsigned: true } as protobuf.Long);
-  } else if (value !== 'ignored') writer.uint32((id << 3) | WITH_LENGTH).bytes(value);
+  const value = first === '{' || first === '[' ? null : readScalar(type, field.values, tokens);
+  if (value === null) throw new InvalidJson(`invalid value for ${type} field ${field.protoName}`);
+  return value;
 }
 
-/** Null: the value does not fit the type. */
-function scalarOf(field: protobuf.Field, tokens: Tokens): Buffer | bigint | 'ignored' | null {
-  const { type, resolvedType } = field;
+/** `names`: of an enum. Null: the value does not fit the type. */
+function readScalar(type: string, names: Field['values'], tokens: Tokens): unknown {
   const isText = tokens.peek() === '"';
   const value = isText ? tokens.string() : tokens.word();
-  if (resolvedType instanceof protobuf.Enum) {
+  if (names !== null) {
     if (!isText) return integerOf(value, 'int32');
-    const { values } = resolvedType;
-    return Object.hasOwn(values, value) ? BigInt(values[value] ?? 0) : 'ignored';
+    return Object.hasOwn(names, value) ? names[value] : undefined;
   }
   if (type === 'bytes') return isText ? bytesOf(value) : null;
-  if (type === 'string') return isText && !/\p{Surrogate}/u.test(value) ? Buffer.from(value) : null;
-  if (type === 'bool') return isText ? null : value === 'true' ? 1n : value === 'false' ? 0n : null;
+  if (type === 'string') return isText && !/\p{Surrogate}/u.test(value) ? value : null;
+  if (type === 'bool')
+    return isText || !['true', 'false'].includes(value) ? null : value === 'true';
   return integerOf(value, type);
 }
 

@@ -1,11 +1,17 @@
 /**
- * Opens sessions for callers of the unary API. Each address has a connection of its own to the router, which so limits
- * its sessions like those of any other client.
+ * Opens sessions for clients that number their own writes (extensions.proto, OpenSession). Each address has a connection of its own
+ * to the router, which so limits its sessions like those of any other client.
  */
-import { RelevoError, type Link, type Transport } from '../client/index.js';
-import { NO_BYTES, Outcome, RequestKind, type Reply, failure } from '../../core/call/frames.js';
-import { outcomeName } from '../../runtime/rpc/errors.js';
-import type { KnownCaller } from '../../runtime/rpc/login.js';
+import {
+  emptyRequest,
+  Outcome,
+  RequestKind,
+  type Reply,
+  failure,
+} from '../../../core/call/frames.js';
+import { outcomeName } from '../../../runtime/rpc/errors.js';
+import type { KnownCaller } from '../../../runtime/rpc/login.js';
+import { RelevoError, type Link, type Transport } from '../../client/index.js';
 
 /** As long as the router counts a session that is not used. Then the connection is closed. */
 const IDLE_MS = 300_000;
@@ -20,7 +26,7 @@ interface Connection {
   idle: NodeJS.Timeout | undefined;
 }
 
-export class UnarySessions {
+export class ClientSessions {
   readonly #transport: Transport;
   /** By address, the oldest first. */
   readonly #connections = new Map<string, Connection>();
@@ -44,9 +50,7 @@ export class UnarySessions {
         // A session that was opened without an answer is never used, and expires.
         else reject(new RelevoError(code, word === 'refused' ? word : 'not-done', message));
       });
-      const rest = { session: 0, sequence: 0, lowestAwaited: 0, minRevision: 0, credit: 0 };
-      const kind = RequestKind.openSession;
-      connection.link.send([{ ...rest, id, kind, timeoutMs, payload: NO_BYTES, caller }]);
+      connection.link.send([{ ...emptyRequest(id, RequestKind.openSession), timeoutMs, caller }]);
     });
   }
 

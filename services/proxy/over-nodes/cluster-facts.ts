@@ -1,10 +1,10 @@
 /** What etcd's clients want to know about the cluster, from the states that the nodes report to this proxy. */
 import { createHash } from 'node:crypto';
 import { NodeRole, type NodeState } from '../../../core/call/frames.js';
-import type { ResponseHeader } from '../../../proto/generated/etcd/rpc.js';
+import type { ResponseHeader } from '../../../proto/generated/messages.js';
 import type { RouterView } from '../core/types.js';
 
-/** A uint64 on the wire, but our generated code has only numbers, so 48 bits must do. */
+/** Each response has this id. With 48 bits it is a number, which is faster to encode than a bigint. */
 const ID_BYTES = 6;
 
 /** The same in every process, because it follows from the id of the cluster. */

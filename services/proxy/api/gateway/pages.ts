@@ -1,7 +1,9 @@
 /** The HTTP pages /version and /health, on the port for clients as in etcd, and on the HTTP port. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { send } from '../../../runtime/telemetry/index.js';
-import { ETCD_VERSION } from './maintenance-service.js';
+import { send } from '../../../../runtime/telemetry/index.js';
+
+/** The version of etcd whose API this is. Some clients use newer functions only if it is high enough. */
+export const ETCD_VERSION = '3.7.4';
 
 /** `notReady`: why the cluster does not accept requests; null: it does. Returns false for any other page. */
 export function answerEtcdPage(

@@ -3,7 +3,7 @@
  * decode. These errors do not have our trailers, and do not say what to do.
  */
 import { status } from '@grpc/grpc-js';
-import { OUTCOME_TRAILER, unaryError, type UnaryError } from '../../runtime/rpc/errors.js';
+import { OUTCOME_TRAILER, unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
 
 export interface UnaryLimits {
   /** The limit for one gRPC message, in both directions. */
@@ -22,9 +22,7 @@ export function explainRefusal(
   { messageBytesMax, requestBytesMax }: UnaryLimits,
 ): UnaryError | null {
   if (code === INTERNAL) {
-    const message =
-      'the request is not a valid message for this method (see the folder proto/), or has a number above ' +
-      `2^53 - 1: ${grpc}`;
+    const message = `the request is not a valid message for this method (see the folder proto/): ${grpc}`;
     return unaryError({ code: 'malformed', outcome: 'refused', message });
   }
   if (code !== RESOURCE_EXHAUSTED) return null;

@@ -1,12 +1,11 @@
 /** Writes the responses of the JSON gateway. */
-import type { ServerResponse } from 'node:http';
+import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { status } from '@grpc/grpc-js';
+import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
+import type { ApiFailure } from '../errors.js';
 
-export interface Failure {
-  /** A gRPC status. */
-  readonly code?: number;
-  readonly details?: string;
-  /** Default: the HTTP status that etcd has for `code`. */
+export interface Failure extends ApiFailure {
+  /** Default: the HTTP status that etcd has for `status`. */
   readonly http?: number;
 }
 
@@ -44,15 +43,20 @@ export class GatewayResponse {
   }
 
   /** The whole response to a unary call. */
-  send(http: number, text: string): void {
+  send(text: string, http = 200, headers: OutgoingHttpHeaders = JSON_HEADERS): void {
     if (this.#response.headersSent) return;
-    this.#response.writeHead(http, { ...JSON_HEADERS, 'content-length': Buffer.byteLength(text) });
+    this.#response.writeHead(http, { ...headers, 'content-length': Buffer.byteLength(text) });
     this.#end(text);
   }
 
-  refuse({ code = status.UNKNOWN, details: message = '', http }: Failure): void {
+  refuse(failure: Failure): void {
+    const { status: code, message } = failure;
     // etcd had `error` up to 3.5, and has `message` now.
-    this.send(http ?? HTTP_STATUS[code] ?? 500, JSON.stringify({ error: message, code, message }));
+    this.send(
+      JSON.stringify({ error: message, code, message }),
+      httpOf(failure),
+      headersOf(failure),
+    );
   }
 
   /** One message of a stream. The next one must wait for `sent`. */
@@ -63,11 +67,17 @@ export class GatewayResponse {
 
   /** `failure` null: the stream ends without an error. */
   endStream(failure: Failure | null): void {
-    const { code = status.UNKNOWN, details: message = '' } = failure ?? {};
-    const http = failure === null ? 200 : (failure.http ?? HTTP_STATUS[code] ?? 500);
-    if (!this.#response.headersSent) this.#response.writeHead(http, JSON_HEADERS);
+    const response = this.#response;
+    if (failure === null) {
+      if (!response.headersSent) response.writeHead(200, JSON_HEADERS);
+      this.#end('');
+      return;
+    }
+    const http = httpOf(failure);
+    if (!response.headersSent) response.writeHead(http, headersOf(failure));
+    const { status: code, message } = failure;
     const error = { grpc_code: code, http_code: http, message, http_status: '' };
-    this.#end(failure === null ? '' : `${JSON.stringify({ error })}\n`);
+    this.#end(`${JSON.stringify({ error })}\n`);
   }
 
   #end(text: string): void {
@@ -100,4 +110,10 @@ export class GatewayResponse {
     };
     writeFrom(0);
   }
+}
+
+const httpOf = (failure: Failure): number => failure.http ?? HTTP_STATUS[failure.status] ?? 500;
+
+function headersOf({ outcome, code }: Failure): OutgoingHttpHeaders {
+  return { ...JSON_HEADERS, [OUTCOME_TRAILER]: outcome, [CODE_TRAILER]: code };
 }

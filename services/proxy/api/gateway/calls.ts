@@ -1,0 +1,228 @@
+/** Turns a request of the JSON gateway into a call of a handler. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Readable, Writable } from 'node:stream';
+import { TLSSocket } from 'node:tls';
+import { ERRORS, type ErrorCode } from '../../../../core/api/errors.js';
+import { boundedToken, type KnownCaller } from '../../../../runtime/rpc/login.js';
+import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
+import type { CallStatus } from '../../../../runtime/rpc/http2/stream.js';
+import { CallMemory, type RequestLimits } from '../../../../runtime/rpc/transport/call-memory.js';
+import { bufferOf } from '../../../../runtime/rpc/transport/generated-codecs.js';
+import { TooComplex } from '../../../../runtime/rpc/transport/message-cost.js';
+import { certificateNames } from '../../../../runtime/tls/index.js';
+import type { Endpoint } from '../dispatch.js';
+import { failureOf } from '../errors.js';
+import { OpenCall, REQUEST_ID } from '../open-call.js';
+import { requestsFrom, responsesTo } from '../streams.js';
+import { CollectedText } from './collected-text.js';
+import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
+import { jsonOf } from './json-responses.js';
+import type { Failure, GatewayResponse } from './responses.js';
+
+/** One request and its response. */
+export interface Exchange {
+  readonly endpoint: Endpoint;
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly output: GatewayResponse;
+  readonly limits: RequestLimits;
+}
+
+/** More than the largest request, because base64 takes a third more. */
+const BODY_BYTES_MAX = 4 * 1024 * 1024;
+
+/** An error of the gateway itself, with its own text and HTTP status. */
+export function refusal(code: ErrorCode, message: string, http: number): Failure {
+  const { status, outcome } = ERRORS[code];
+  return { status, outcome, code, message, http };
+}
+
+export function answerCall(exchange: Exchange): void {
+  const { endpoint, request, response, output } = exchange;
+  let call: OpenCall;
+  try {
+    call = new OpenCall(callerOf(request), Infinity, request.headersDistinct[REQUEST_ID] ?? []);
+  } catch (error) {
+    output.refuse(failureOf(error));
+    return;
+  }
+  response.once('close', () => call.end());
+  if (endpoint.kind !== 'unary') {
+    answerStream(exchange, endpoint, call);
+    return;
+  }
+  new RequestReader(exchange, (failure) => output.refuse(failure)).readOne((message) => {
+    endpoint
+      .handle(message, call)
+      .then((encoded) => output.send(responseText(endpoint, encoded)))
+      .catch((error: unknown) => output.refuse(failureOf(error)));
+  });
+}
+
+/** The response is a stream of JSON objects. */
+function answerStream(
+  exchange: Exchange,
+  endpoint: Exclude<Endpoint, { kind: 'unary' }>,
+  call: OpenCall,
+): void {
+  const { request, output } = exchange;
+  const results = new Writable({
+    objectMode: true,
+    write: (encoded: Uint8Array, _encoding, done) => {
+      try {
+        output.sendResult(responseText(endpoint, encoded), done);
+      } catch (error) {
+        output.endStream(failureOf(error));
+      }
+    },
+  });
+  const end = (failure: Failure | null): void => {
+    if (call.aborted) return;
+    call.end();
+    reader.stop();
+    results.end(() => output.endStream(failure));
+  };
+  const endWith = (handled: Promise<void>): void => {
+    handled.then(
+      () => end(null),
+      (error: unknown) => end(failureOf(error)),
+    );
+  };
+  const reader = new RequestReader(exchange, end);
+  const responses = responsesTo(results, call);
+  if (endpoint.kind === 'serverStream') {
+    reader.readOne((message) => endWith(endpoint.handle(message, call, responses)));
+    return;
+  }
+  const messages = new Readable({ objectMode: true, read: () => request.resume() });
+  reader.readMany((message) => {
+    if (!messages.push(message)) request.pause();
+  });
+  endWith(endpoint.handle(requestsFrom(messages, responses, call), call, responses));
+}
+
+/** A response that can't be read is no error of the client, and may follow a write. */
+function responseText({ method }: Endpoint, encoded: Uint8Array): string {
+  try {
+    return jsonOf(method.response, encoded);
+  } catch (cause) {
+    throw new Error(`the response of ${method.name} can't be converted: ${String(cause)}`, {
+      cause,
+    });
+  }
+}
+
+/** Reads the messages in the body of a request, within the limits of the port. */
+class RequestReader {
+  readonly #endpoint: Endpoint;
+  readonly #request: IncomingMessage;
+  readonly #memory: CallMemory;
+  readonly #refuse: (failure: Failure) => void;
+  readonly #splitter = new ObjectSplitter();
+  readonly #body = new CollectedText();
+  #isStopped = false;
+
+  /** After `refuse`, no message follows. */
+  constructor(
+    { endpoint, request, response, limits }: Exchange,
+    refuse: (failure: Failure) => void,
+  ) {
+    this.#endpoint = endpoint;
+    this.#request = request.setEncoding('latin1');
+    this.#refuse = (failure) => {
+      this.stop();
+      refuse(failure);
+    };
+    const { remoteAddress, remotePort } = request.socket;
+    this.#memory = new CallMemory(
+      limits,
+      endpoint.method.path,
+      `${remoteAddress}:${remotePort}`,
+      (status) => this.#refuse(failureIn(status)),
+    );
+    response.once('close', () => this.stop());
+  }
+
+  /** The rest of the body is dropped. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#body.clear();
+    this.#splitter.rest.clear();
+    this.#memory.release();
+  }
+
+  readOne(take: (message: Uint8Array) => void): void {
+    this.#request.on('data', (part: string) => {
+      if (this.#isStopped) return;
+      this.#body.add(part);
+      this.#hold(this.#body.length);
+    });
+    this.#request.on('end', () => {
+      const text = this.#body.take();
+      this.#hold(0);
+      this.#read([text], (message) => {
+        this.#memory.isUnfinished = false;
+        take(message);
+      });
+    });
+  }
+
+  /** `take` gets null after the last message. */
+  readMany(take: (message: Uint8Array | null) => void): void {
+    const splitter = this.#splitter;
+    this.#request.on('data', (part: string) => {
+      this.#read(splitter.add(part), take);
+      this.#hold(splitter.rest.length);
+    });
+    this.#request.on('end', () => {
+      if (splitter.rest.length > 0) this.#read([splitter.rest.take()], take);
+      if (!this.#isStopped) take(null);
+    });
+  }
+
+  #hold(bytes: number): void {
+    if (bytes <= BODY_BYTES_MAX) this.#memory.buffered(bytes);
+    else this.#refuse(refusal('too-large', ERRORS['too-large'].etcdText ?? '', 413));
+  }
+
+  #read(texts: Iterable<string>, take: (message: Uint8Array) => void): void {
+    if (this.#isStopped) return;
+    try {
+      for (const text of texts) {
+        const message = bufferOf(encodeJson(this.#endpoint.method.request, text));
+        if (!this.#admits(message)) return;
+        take(message);
+      }
+    } catch (error) {
+      if (!(error instanceof InvalidJson || error instanceof TooComplex)) throw error;
+      const code = error instanceof InvalidJson ? 'malformed' : 'too-large';
+      this.#refuse(refusal(code, error.message, 400));
+    }
+  }
+
+  /** False if the call has ended. */
+  #admits(message: Buffer): boolean {
+    const problem = this.#memory.admit(message);
+    if (problem !== null) this.#refuse(failureIn(problem));
+    return !this.#isStopped;
+  }
+}
+
+/** The limits of the port report their errors as gRPC sends them. */
+function failureIn({ code: status, details: message, metadata }: CallStatus): Failure {
+  const [outcome = 'refused'] = (metadata?.get(OUTCOME_TRAILER) ?? []) as Failure['outcome'][];
+  const [code = 'malformed'] = (metadata?.get(CODE_TRAILER) ?? []) as string[];
+  return { status, outcome, code, message };
+}
+
+/** No node or proxy passes calls on to the gateway, so their certificates name no user. */
+function callerOf({ headers: { authorization = '' }, socket }: IncomingMessage): KnownCaller {
+  const shown = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
+  const names = shown && certificateNames(shown);
+  return {
+    // gRPC's metadata can't have other characters, and no login has them.
+    token: /^[ -~]+$/.test(authorization) ? boundedToken(authorization) : undefined,
+    address: String(socket.remoteAddress),
+    certificate: names?.isService === false ? names.name : undefined,
+  };
+}

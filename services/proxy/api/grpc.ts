@@ -1,0 +1,91 @@
+/** Serves the API over gRPC. Messages stay encoded in both directions. */
+import type {
+  sendUnaryData,
+  Server,
+  ServerDuplexStream,
+  ServerUnaryCall,
+  UntypedHandleCall,
+} from '@grpc/grpc-js';
+import { unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
+import { callerOf } from '../../../runtime/rpc/login.js';
+import { bufferOf } from '../../../runtime/rpc/transport/generated-codecs.js';
+import type { Endpoint } from './dispatch.js';
+import { failureOf } from './errors.js';
+import type { UnaryHandler } from './handler.js';
+import { OpenCall, REQUEST_ID } from './open-call.js';
+import { requestsFrom, responsesTo } from './streams.js';
+
+type UnaryCall = ServerUnaryCall<Uint8Array, Uint8Array>;
+/** It has a `request` if the client sends only one. */
+type StreamCall = ServerDuplexStream<Uint8Array, Uint8Array> & Pick<UnaryCall, 'request'>;
+
+/** What unary calls and streams have in common. */
+type GrpcCall = Pick<UnaryCall, 'cancelled' | 'getDeadline' | 'getPeer' | 'metadata'> & {
+  on(event: 'cancelled', listener: () => void): unknown;
+};
+
+const TYPES = { unary: 'unary', serverStream: 'serverStream', duplex: 'bidi' } as const;
+
+/** Returns the full names of the services, such as `etcdserverpb.KV`. */
+export function serveGrpc(server: Server, endpoints: readonly Endpoint[]): string[] {
+  for (const endpoint of endpoints) {
+    const handle =
+      endpoint.kind === 'unary'
+        ? unaryHandler(endpoint.handle)
+        : (stream: StreamCall) => answerStream(endpoint, stream);
+    const { method, kind } = endpoint;
+    server.register(method.path, handle as UntypedHandleCall, asBuffer, asItIs, TYPES[kind]);
+  }
+  return [...new Set(endpoints.flatMap(({ method }) => method.path.split('/', 2).slice(1)))];
+}
+
+/** Throws a RelevoError if the request id is malformed. */
+export function callOf(grpc: GrpcCall): OpenCall {
+  const deadline = Number(grpc.getDeadline());
+  const call = new OpenCall(callerOf(grpc), deadline, grpc.metadata.get(REQUEST_ID));
+  // gRPC emits this event at the end of every call, also after a complete response.
+  grpc.on('cancelled', () => call.end());
+  if (grpc.cancelled) call.end();
+  return call;
+}
+
+export function grpcErrorOf(error: unknown): UnaryError {
+  const failure = failureOf(error);
+  return { ...unaryError(failure), code: failure.status };
+}
+
+function unaryHandler(handle: UnaryHandler) {
+  return (grpc: UnaryCall, respond: sendUnaryData<Uint8Array>): void => {
+    try {
+      handle(grpc.request, callOf(grpc)).then(
+        (response) => respond(null, response),
+        (error: unknown) => respond(grpcErrorOf(error)),
+      );
+    } catch (error) {
+      respond(grpcErrorOf(error));
+    }
+  };
+}
+
+async function answerStream(
+  endpoint: Exclude<Endpoint, { kind: 'unary' }>,
+  stream: StreamCall,
+): Promise<void> {
+  let call: OpenCall | undefined;
+  try {
+    call = callOf(stream);
+    const responses = responsesTo(stream, call);
+    if (endpoint.kind === 'serverStream') await endpoint.handle(stream.request, call, responses);
+    else await endpoint.handle(requestsFrom(stream, responses, call), call, responses);
+    if (!call.aborted) stream.end();
+  } catch (error) {
+    if (call?.aborted !== true) stream.emit('error', grpcErrorOf(error));
+  } finally {
+    call?.end();
+  }
+}
+
+/** Not `passThrough`: the port does not measure or decompress the messages of methods with that codec. */
+const asItIs = (request: Buffer): Uint8Array => request;
+const asBuffer = (response: Uint8Array): Buffer =>
+  Buffer.isBuffer(response) ? response : bufferOf(response);

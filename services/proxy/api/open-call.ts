@@ -1,0 +1,58 @@
+/** A call of a client, from its request to its end. Both transports make one for each call. */
+import type { KnownCaller } from '../../../runtime/rpc/login.js';
+import { parseRequestId, type CancelSignal } from '../../client/index.js';
+import { apiError } from './errors.js';
+import type { Call } from './handler.js';
+
+/** The name in gRPC's metadata, and of the HTTP header. */
+export const REQUEST_ID = 'relevo-request-id';
+/** How many earlier responses of a session are kept for repeated writes (extensions.proto). */
+const RESPONSES_KEPT = 100;
+
+/** It is its own signal, because an AbortController costs more than the rest of the call. */
+export class OpenCall implements Call, CancelSignal {
+  readonly caller: KnownCaller;
+  readonly deadline: number;
+  readonly requestId: Call['requestId'];
+  readonly signal: CancelSignal = this;
+  aborted = false;
+  readonly #listeners: (() => void)[] = [];
+
+  /** `requestIds`: the values of `REQUEST_ID`. Throws a RelevoError unless there is none, or one that is well-formed. */
+  constructor(caller: KnownCaller, deadline: number, requestIds: readonly unknown[]) {
+    this.caller = caller;
+    this.deadline = deadline;
+    this.requestId = requestIds.length === 0 ? null : requestIdIn(requestIds.join(', '));
+  }
+
+  addEventListener(_type: 'abort', listener: () => void): void {
+    if (!this.aborted) this.#listeners.push(listener);
+  }
+
+  removeEventListener(_type: 'abort', listener: () => void): void {
+    const place = this.#listeners.lastIndexOf(listener);
+    if (place >= 0) this.#listeners.splice(place, 1);
+  }
+
+  end(): void {
+    this.aborted = true;
+    while (this.#listeners.length > 0) this.#listeners.pop()?.();
+  }
+}
+
+/** Until the deadline of the call, in milliseconds; 0: it has none. */
+export function timeoutOf({ deadline }: Pick<Call, 'deadline'>): number {
+  return Number.isFinite(deadline) ? Math.max(1, Math.ceil(deadline - Date.now())) : 0;
+}
+
+function requestIdIn(text: string): Call['requestId'] {
+  try {
+    const { session, sequence } = parseRequestId(text);
+    return { session, sequence, lowestAwaited: Math.max(1, sequence - RESPONSES_KEPT) };
+  } catch {
+    const message =
+      `${REQUEST_ID} is ${JSON.stringify(text.slice(0, 40))}; send one SESSION:SEQUENCE, such as 42:7, with a session from ` +
+      'relevo.v1.Extensions/OpenSession and a sequence number from 1 on';
+    throw apiError('invalid', message);
+  }
+}

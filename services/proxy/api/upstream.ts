@@ -1,0 +1,102 @@
+/**
+ * Sends requests to the router for clients that have no session stream. Writes without a request id use the proxy's own session. So
+ * a write that is in flight when the leader dies is sent again under its number, and applied once.
+ */
+import type { Method, Route } from '../../../core/api/methods.js';
+import { RequestKind } from '../../../core/call/frames.js';
+import { decode } from '../../../core/protobuf/index.js';
+import type { Calls, CallSettings, Done, EncodedRequest } from '../../client/index.js';
+import type { UnaryAnswers } from '../unary-answers.js';
+import { apiError } from './errors.js';
+import type { Call, Cluster } from './handler.js';
+import { timeoutOf } from './open-call.js';
+
+/** The route in the table of methods. Throws a `MalformedMessage` if that depends on the request, which can't be read. */
+export function routeOf(method: Method, request: Uint8Array): Route {
+  const { route } = method;
+  if (route === 'proxy') throw new TypeError(`${method.name} has no route; it needs a handler`);
+  return typeof route === 'string' ? route : route(decode(method.request, request) as never);
+}
+
+export function envelopeOf(method: Method, route: Route, payload: Uint8Array): EncodedRequest {
+  return { kind: RequestKind[route], method: method.number, payload };
+}
+
+/** Takes a part of a long response. `isFirst`: all earlier parts must be discarded. The next part waits for its promise. */
+export type TakePart = (part: Uint8Array, isFirst: boolean) => unknown;
+
+/** All methods fail with a `RelevoError`. */
+export class Upstream {
+  readonly #calls: Calls;
+  readonly #streams: Calls;
+  readonly #held: UnaryAnswers;
+
+  /** `streams`: for watches and long ranges, so that they don't use up the limits of `calls`. */
+  constructor(calls: Calls, streams: Calls, held: UnaryAnswers) {
+    this.#calls = calls;
+    this.#streams = streams;
+    this.#held = held;
+  }
+
+  /** For a response in one part. Resolves with what `read` returns. */
+  send<Result>(request: EncodedRequest, call: Call, read: (done: Done) => Result): Promise<Result> {
+    const { address } = call.caller;
+    this.#checkRoom(0, address);
+    const isWrite = request.kind === RequestKind.write;
+    return this.#calls.call(request, settingsOf(call, isWrite), (done) => {
+      // A write is done already, so the size of its response must not make it fail.
+      if (!isWrite) this.#checkRoom(done.payload.length, address);
+      return read(done);
+    });
+  }
+
+  /** For a response of any size. `take` gets the parts before the last one, which is the result. */
+  readInParts(request: EncodedRequest, call: Call, take: TakePart): Promise<Done> {
+    const settings = { ...settingsOf(call, false), onMessage: take };
+    return this.#streams.call(request, settings, (done) => done);
+  }
+
+  /** Collects the parts before the last one, within the limits for unread responses. */
+  async collect(request: EncodedRequest, call: Call): Promise<[parts: Uint8Array[], last: Done]> {
+    const { address } = call.caller;
+    this.#checkRoom(0, address);
+    let parts: Uint8Array[] = [];
+    let bytes = 0;
+    const discard = (): void => {
+      this.#held.release(bytes, address);
+      [parts, bytes] = [[], 0];
+    };
+    try {
+      const last = await this.readInParts(request, call, (part, isFirst) => {
+        if (isFirst) discard();
+        this.#checkRoom(part.length, address);
+        this.#held.hold(part.length, address);
+        bytes += part.length;
+        parts.push(part);
+      });
+      if (beganAgain(last)) discard();
+      this.#checkRoom(last.payload.length, address);
+      return [parts, last];
+    } finally {
+      discard();
+    }
+  }
+
+  readonly watch: Cluster['watch'] = (request, caller, signal, onMessage) =>
+    this.#streams.watch(request, signal, onMessage, caller);
+
+  #checkRoom(bytes: number, address: string): void {
+    const problem = this.#held.problem(bytes, address);
+    if (problem !== null) throw apiError('overloaded', problem);
+  }
+}
+
+/** Whether the result is a whole response. Earlier parts then belong to an attempt that was given up. */
+export const beganAgain = (last: Done): boolean => last.messages.length === 0;
+
+/** A read can be repeated without a request id, so it needs none. */
+function settingsOf(call: Call, isWrite: boolean): CallSettings {
+  const { caller, signal } = call;
+  const requestId = isWrite ? call.requestId : null;
+  return { timeoutMs: timeoutOf(call), minRevision: 0, requestId, signal, caller };
+}

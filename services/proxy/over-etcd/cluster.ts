@@ -1,0 +1,63 @@
+/** An etcd cluster as the back end of the API. Requests and responses pass as they are, except for the proxies' own records. */
+import type { Method } from '../../../core/api/methods.js';
+import { decodeViews } from '../../../core/protobuf/index.js';
+import type { ResponseHeader } from '../../../proto/generated/messages.js';
+import { ONCE, type Done } from '../../client/index.js';
+import { apiError } from '../api/errors.js';
+import type { Call, Cluster } from '../api/handler.js';
+import { REQUEST_ID } from '../api/open-call.js';
+import { envelopeOf, type Upstream } from '../api/upstream.js';
+import { ONLY_ETCD } from '../backend.js';
+import type { EtcdMembers } from './members.js';
+import { cutRecords } from './records.js';
+import { routeOverEtcd } from './routes.js';
+import { AnyResponse } from './transactions.js';
+
+const NO_REQUEST_IDS =
+  `this proxy stands in front of an etcd cluster, which has no sessions for ${REQUEST_ID}; send the request without it. ` +
+  'Nothing was changed';
+
+/** The prefix of the paths that etcd does not have. */
+export const OUR_PACKAGE = '/relevo.v1.';
+
+export class EtcdCluster implements Cluster {
+  readonly #upstream: Upstream;
+  readonly #members: EtcdMembers;
+
+  constructor(upstream: Upstream, members: EtcdMembers) {
+    this.#upstream = upstream;
+    this.#members = members;
+  }
+
+  get revision(): number {
+    return this.#members.newest;
+  }
+
+  header(revision: number): ResponseHeader {
+    return this.#members.header(revision);
+  }
+
+  async send(method: Method, given: Uint8Array, call: Call): Promise<Uint8Array> {
+    if (method.path.startsWith(OUR_PACKAGE)) throw apiError('unimplemented', ONLY_ETCD);
+    if (call.requestId !== null) throw apiError('unimplemented', NO_REQUEST_IDS);
+    const request = cutRecords(method.name, given);
+    const isLax = call.caller.token !== undefined && !this.#members.checksRightsWithinTransactions;
+    const route = routeOverEtcd(method, request, isLax);
+    const envelope = envelopeOf(method, route === 'sentOnce' ? 'write' : route, request);
+    if (route === 'sentOnce') {
+      return this.#upstream.send(envelope, { ...call, requestId: ONCE }, this.#written);
+    }
+    return this.#upstream.send(envelope, call, route === 'write' ? this.#written : payloadOf);
+  }
+
+  readonly watch: Cluster['watch'] = (request, ...others) =>
+    this.#upstream.watch(cutRecords('Watch', request), ...others);
+
+  /** A watch that begins after a write must not get its event. */
+  readonly #written = ({ payload }: Done): Uint8Array => {
+    this.#members.saw(decodeViews(AnyResponse, payload).header);
+    return payload;
+  };
+}
+
+const payloadOf = ({ payload }: Done): Uint8Array => payload;

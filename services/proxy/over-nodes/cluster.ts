@@ -1,0 +1,138 @@
+/** Relevo's nodes as the back end of the API. They check and answer the requests. The proxy only completes the header. */
+import { Status } from '../../../core/api/errors.js';
+import { METHODS, type Method } from '../../../core/api/methods.js';
+import type { Purpose } from '../../../core/api/purposes.js';
+import { NO_BYTES } from '../../../core/call/frames.js';
+import { decode, encode, fieldsOf } from '../../../core/protobuf/index.js';
+import {
+  CheckRightsRequest,
+  CompactionResponse as OnlyHeader,
+  RangeRequest,
+  ResponseHeader,
+} from '../../../proto/generated/messages.js';
+import { RelevoError, type Done, type EncodedRequest } from '../../client/index.js';
+import { apiError, statusError } from '../api/errors.js';
+import type { Call, Cluster } from '../api/handler.js';
+import { beganAgain, envelopeOf, routeOf, type TakePart, type Upstream } from '../api/upstream.js';
+import type { ClusterFacts } from './cluster-facts.js';
+
+/** Field 1, with a length. */
+const HEADER_TAG = 0x0a;
+/** Of RangeResponse. */
+const PAIRS_FIELD = 2;
+
+const READ_GONE =
+  'the write was carried out, but the pairs that it read are not in the answer: they are larger than 4 MiB, or were compacted ' +
+  'since then';
+
+export class NodeCluster implements Cluster {
+  readonly facts: ClusterFacts;
+  readonly watch: Cluster['watch'];
+  readonly #upstream: Upstream;
+
+  constructor(upstream: Upstream, facts: ClusterFacts) {
+    this.facts = facts;
+    this.watch = upstream.watch;
+    this.#upstream = upstream;
+  }
+
+  get revision(): number {
+    return this.facts.revision;
+  }
+
+  header(revision: number): ResponseHeader {
+    return this.facts.header(this.facts.speaker?.nodeId ?? 0, revision);
+  }
+
+  send(method: Method, request: Uint8Array, call: Call): Promise<Uint8Array> {
+    try {
+      if (method.name === 'Range') return this.#range(request, call);
+      const envelope = envelopeOf(method, routeOf(method, request), request);
+      const response = this.#upstream.send(envelope, call, this.#responseOf);
+      return call.requestId === null ? response : response.catch(refuseIfExpired);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  /**
+   * Reads a range of any size. `take` gets RangeResponses with nothing but pairs. Resolves with the last part, which is a complete
+   * response. If the range has begun again with that part, `take` gets an empty first part before.
+   */
+  async readInParts(request: Uint8Array, call: Call, take: TakePart): Promise<Uint8Array> {
+    const envelope = this.#rangeEnvelope(decode(RangeRequest, request), request);
+    const last = await this.#upstream.readInParts(envelope, call, (part, isFirst) =>
+      take(pairsOf(part), isFirst),
+    );
+    if (beganAgain(last)) await take(NO_BYTES, true);
+    return this.#responseOf(last);
+  }
+
+  /**
+   * Rejects unless the caller has the right for this purpose. Any node may answer if the cluster has no users or no leader, so that
+   * its status can be read in an outage.
+   */
+  async checkRights(purpose: Purpose, call: Call): Promise<void> {
+    const { leader } = this.facts;
+    const mayBeStale = leader === null || !leader.authEnabled || leader.problem !== '';
+    const request = encode(CheckRightsRequest, { purpose });
+    const envelope = envelopeOf(METHODS.CheckRights, mayBeStale ? 'staleRead' : 'read', request);
+    await this.#upstream.send(envelope, call, () => undefined);
+  }
+
+  #range(request: Uint8Array, call: Call): Promise<Uint8Array> {
+    const range = decode(RangeRequest, request);
+    const envelope = this.#rangeEnvelope(range, request);
+    if (range.rangeEnd === '') return this.#upstream.send(envelope, call, this.#responseOf);
+    return this.#upstream
+      .collect(envelope, call)
+      .then(([parts, last]) => this.#responseOf(last, parts));
+  }
+
+  /**
+   * A node waits for a revision that it does not have yet, if old data is allowed. Only a linearizable read finds out that no node
+   * has it.
+   */
+  #rangeEnvelope(range: RangeRequest, request: Uint8Array): EncodedRequest {
+    const isKnown = range.revision <= 0 || range.revision <= this.revision;
+    return envelopeOf(METHODS.Range, isKnown ? METHODS.Range.route(range) : 'read', request);
+  }
+
+  /** Encoded messages, one after the other, are one message with the pairs of all, and the last `count`. */
+  readonly #responseOf = (last: Done, parts: readonly Uint8Array[] = NO_PARTS): Uint8Array => {
+    // Without the pairs, the client would conclude that a key does not exist.
+    if (last.readGone) throw statusError(Status.unknown, READ_GONE, 'unknown');
+    const { payload, servedBy } = last;
+    const end = endOfHeader(payload);
+    const { revision } = decode(ResponseHeader, payload.subarray(2, end));
+    const header = encode(OnlyHeader, { header: this.facts.header(servedBy, revision) });
+    if (end === payload.length && parts.length === 0) return header;
+    const earlier = parts.map((part) => part.subarray(endOfHeader(part)));
+    return Buffer.concat([header, ...earlier, payload.subarray(end)]);
+  };
+}
+
+const NO_PARTS: readonly Uint8Array[] = [];
+
+/** A RangeResponse with only the pairs of this one. */
+export function pairsOf(response: Uint8Array): Uint8Array {
+  const pairs = fieldsOf(response).filter(({ number }) => number === PAIRS_FIELD);
+  return Buffer.concat(pairs.map(({ whole }) => whole));
+}
+
+/** The header of a node is the first field and has only the revision, so its length takes one byte. */
+function endOfHeader(response: Uint8Array): number {
+  const length = response[1] ?? Infinity;
+  if (response[0] === HEADER_TAG && length < 0x80) return 2 + length;
+  const text = 'a node sent a response without a header; install the same release on all hosts';
+  throw new RelevoError('malformed', 'unknown', text);
+}
+
+/** With the outcome `unknown`, the client would repeat the write for ever. */
+function refuseIfExpired(error: unknown): never {
+  if (!(error instanceof RelevoError) || error.code !== 'session-expired') throw error;
+  const text =
+    'the session of this request id has ended, so this request was refused; it is not known whether an earlier one with the ' +
+    'same id was carried out';
+  throw apiError('session-expired', text);
+}

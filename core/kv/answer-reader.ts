@@ -1,6 +1,7 @@
-import { bytesOfPair, type Keyspace, type RangeQuery } from './keyspace.js';
+import { BYTES_OF_NUMBERS, bytesOfPair, type Keyspace, type RangeQuery } from './keyspace.js';
+import { needsSelection, select, shownPair } from './range-selection.js';
 import type { KeyRange, Pair, Range, RangeResult } from './types.js';
-import type { Steps } from './work.js';
+import { unitsOf, type Steps } from './work.js';
 
 /** Limit for all data that one operation reads, in bytes, because no message is larger. Data above it is left out. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
@@ -21,12 +22,32 @@ export class AnswerReader {
   }
 
   *range(range: Range, at: RangeQuery['at'], revision: number): Steps<RangeResult> {
+    if (needsSelection(range)) return yield* this.#selected(range, at, revision);
     const { limit, countOnly, keysOnly } = range;
     if (countOnly && at === 0) return rangeResult(range, [], this.#keyspace.count(range), revision);
     const bytesMax = countOnly ? 0 : Math.max(0, this.#bytesLeft);
     const found = yield* this.#keyspace.pairs(range, { at, limit, bytesMax, keysOnly });
     if (!countOnly) this.#bytesLeft -= found.bytes;
     return rangeResult(range, found.pairs, found.count, revision);
+  }
+
+  *#selected(range: Range, at: RangeQuery['at'], revision: number): Steps<RangeResult> {
+    const { counter } = this.#keyspace;
+    // So many pairs are too large for the answer, even if they are empty.
+    const tooMany = Math.floor(Math.max(0, this.#bytesLeft) / BYTES_OF_NUMBERS) + 1;
+    const size = range.limit === 0 ? tooMany : Math.min(range.limit, tooMany);
+    const query = { at, after: undefined, size };
+    const { items, more, count } = yield* select(this.#keyspace, range, query);
+    const pairs: Pair[] = [];
+    for (const item of items) {
+      if (counter.left <= 0) yield;
+      const pair = shownPair(item, at, range);
+      counter.total += unitsOf(bytesOfPair(pair));
+      this.#bytesLeft -= bytesOfPair(pair);
+      if (this.isOver) return { kind: 'range', revision, pairs: [], more: true, count };
+      pairs.push(pair);
+    }
+    return { kind: 'range', revision, pairs, more, count };
   }
 
   /** The previous pairs that a deletion of this range returns. */
@@ -45,7 +66,7 @@ export class AnswerReader {
   }
 }
 
-/** `pairs` must not have more elements than the limit. */
+/** `pairs` are the first pairs of the range, and not more than its limit. */
 export function rangeResult(
   range: Range,
   pairs: readonly Pair[],

@@ -41,7 +41,7 @@ export interface KeyspaceState {
 }
 
 /** Approximate size of the numbers of a pair, in bytes. */
-const BYTES_OF_NUMBERS = 40;
+export const BYTES_OF_NUMBERS = 40;
 
 /** What a key takes besides the bytes of key and value, measured with a million keys. */
 const MEMORY_OF_KEY = 200;
@@ -319,7 +319,8 @@ function sizeOf(pair: Pair, keysOnly: boolean): number {
   return bytesOfPair(pair) - (keysOnly ? pair.value.length : 0);
 }
 
-function versionIn(item: Item, at: RangeQuery['at']): Pair | undefined {
+/** The pair that a read at `at` sees, if any. For `at` 0, the key must exist. */
+export function versionIn(item: Item, at: RangeQuery['at']): Pair | undefined {
   if (at === 0) return item.newest;
   return item.asOf(typeof at === 'number' ? at : at(item.key));
 }

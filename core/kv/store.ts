@@ -16,6 +16,7 @@ import { LeaseTable } from './lease-table.js';
 import { quotaOf, updated, type Member } from './members.js';
 import { denialOf, type Guarded } from './operations/index.js';
 import { LONG_RANGE_KEYS, RangeCursor } from './range-cursor.js';
+import { candidatesOf, passesFilters, unitsOfValues } from './range-selection.js';
 import * as refusal from './refusal.js';
 import { productionRules, type StateRules } from './rules.js';
 import { SessionTable } from './session-table.js';
@@ -309,7 +310,7 @@ export class Store {
     if (problem !== null) return problem;
     if (!isReadOnly(operation)) return refusal.notRead(operation.kind);
     if (operation.kind === 'txn') {
-      const keys = this.#keysOf(operation);
+      const keys = this.#keysOf(operation, TXN_READ_KEYS_MAX);
       if (keys > TXN_READ_KEYS_MAX) return refusal.readsTooManyKeys(keys, TXN_READ_KEYS_MAX);
     }
     this.#state.keyspace.counter.beginSlice(Infinity);
@@ -330,8 +331,9 @@ export class Store {
     const isNow = this.#underway === null;
     const pair = isNow ? keyspace.get(range.key) : keyspace.getAsOf(range.key, revision);
     keyspace.counter.total++;
-    const pairs = pair === undefined ? [] : [pair];
-    return rangeResult(range, pairs, pairs.length, revision);
+    if (pair === undefined) return rangeResult(range, [], 0, revision);
+    if (passesFilters(pair, range)) return rangeResult(range, [pair], 1, revision);
+    return { kind: 'range', revision, pairs: [], more: false, count: 1 };
   }
 
   /** The revision for reads of the newest state while an entry is in progress; otherwise 0. */
@@ -340,28 +342,32 @@ export class Store {
   }
 
   /** How many keys the ranges and compares of the transaction span, in both branches together. */
-  #keysOf({ compares, success, failure }: Txn): number {
+  #keysOf({ compares, success, failure }: Txn, max: number): number {
     let keys = 0;
     for (const compare of compares) keys += this.#state.keyspace.span(compare);
     for (const operation of [...success, ...failure]) {
-      if (operation.kind === 'txn') keys += this.#keysOf(operation);
-      else if (operation.kind === 'range') keys += this.#keysIn(operation);
+      if (operation.kind === 'txn') keys += this.#keysOf(operation, max - keys);
+      else if (operation.kind === 'range') keys += this.#keysIn(operation, max - keys);
     }
     return keys;
   }
 
-  /** How many keys must be visited to answer the range. */
-  #keysIn(range: Range): number {
+  /**
+   * How many keys must be visited to answer the range. Large values that it sorts count as several keys, unless there are
+   * more than `max` anyway.
+   */
+  #keysIn(range: Range, max: number): number {
     if (range.end === null) return 1;
-    const { limit, revision, countOnly } = range;
-    if (revision !== 0 || this.#underway !== null) return this.#state.keyspace.span(range);
-    const count = countOnly ? 0 : this.#state.keyspace.count(range);
-    return limit === 0 ? count : Math.min(limit, count);
+    const { keyspace } = this.#state;
+    const at = range.revision === 0 ? this.#readsAt : range.revision;
+    const keys =
+      at === 0 ? Math.min(candidatesOf(range), keyspace.count(range)) : keyspace.span(range);
+    return keys > max ? keys : keys + unitsOfValues(keyspace, range, at);
   }
 
   /** Whether `read` would visit more than `keysMax` keys. Then use `beginRange`, which reads in slices. */
   isLong(operation: Operation, keysMax = LONG_RANGE_KEYS): operation is Range {
-    return operation.kind === 'range' && this.#keysIn(operation) > keysMax;
+    return operation.kind === 'range' && this.#keysIn(operation, keysMax) > keysMax;
   }
 
   /**

@@ -64,6 +64,7 @@ export type Range = KeyRange & {
 export interface RangeProgress {
   /** The revision of the store when the range began. */
   readonly revision: number;
+  /** The key to continue with. With an order or filters: the key of the last pair that was sent, if there is one. */
   readonly nextKey: ByteString;
   /** The number of messages that were sent. */
   readonly messages: number;

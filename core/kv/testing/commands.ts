@@ -158,7 +158,7 @@ function somePut(choices: Choices, around: CommandContext): Put {
 }
 
 function someRange(choices: Choices, around: CommandContext): Range {
-  return {
+  const range: Range = {
     kind: 'range',
     ...someKeys(choices),
     limit: choices.one(0, 0, 1, 2),
@@ -166,6 +166,31 @@ function someRange(choices: Choices, around: CommandContext): Range {
     keysOnly: choices.below(4) === 3,
     countOnly: choices.below(5) === 4,
   };
+  return choices.flag() ? withSelection(range, choices, around) : range;
+}
+
+const FILTERS = [
+  'minModRevision',
+  'maxModRevision',
+  'minCreateRevision',
+  'maxCreateRevision',
+] as const;
+
+/** The range, most often with an order or with filters. */
+export function withSelection(
+  asked: Range,
+  choices: Choices,
+  { revision }: Pick<CommandContext, 'revision'>,
+): Range {
+  let range = asked;
+  const sortOrder = choices.one(undefined, 'ascend', 'descend');
+  if (sortOrder !== undefined) range = { ...range, sortOrder };
+  const sortTarget = choices.one(undefined, 'version', 'create', 'mod', 'value');
+  if (sortTarget !== undefined) range = { ...range, sortTarget };
+  for (const filter of FILTERS) {
+    if (choices.below(6) === 5) range = { ...range, [filter]: 1 + choices.below(revision) };
+  }
+  return range;
 }
 
 function someTxn(choices: Choices, around: CommandContext, depth: number): Txn {

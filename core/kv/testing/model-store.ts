@@ -309,16 +309,43 @@ class Attempt {
     const { revision } = this;
     const count = all.length;
     if (range.countOnly) return { kind: 'range', revision, pairs: [], more: false, count };
-    const pairs = range.limit === 0 ? all : all.slice(0, range.limit);
+    const sorted = filteredAndSorted(all, range);
+    const pairs = range.limit === 0 ? sorted : sorted.slice(0, range.limit);
     return {
       kind: 'range',
       revision,
       pairs: range.keysOnly ? pairs.map((pair) => ({ ...pair, value: '' })) : pairs,
-      more: pairs.length < count,
+      more: pairs.length < sorted.length,
       count,
     };
   }
 }
+
+/** The steps of etcd's server/etcdserver/txn/range.go. `all` are in the order of their keys, and the sort is stable. */
+function filteredAndSorted(all: readonly Pair[], range: Range): Pair[] {
+  const { limit, sortOrder, sortTarget = 'key' } = range;
+  const { minModRevision = 0, maxModRevision = 0 } = range;
+  const { minCreateRevision = 0, maxCreateRevision = 0 } = range;
+  const hasFilters = minModRevision + maxModRevision + minCreateRevision + maxCreateRevision > 0;
+  const readsAll = limit === 0 || sortOrder !== undefined || hasFilters;
+  const sign = sortOrder === 'descend' ? -1 : 1;
+  const field = FIELDS[sortTarget];
+  return (readsAll ? all : all.slice(0, limit + 1))
+    .filter(({ modRevision }) => modRevision >= minModRevision)
+    .filter(({ modRevision }) => maxModRevision === 0 || modRevision <= maxModRevision)
+    .filter(({ createRevision }) => createRevision >= minCreateRevision)
+    .filter(({ createRevision }) => maxCreateRevision === 0 || createRevision <= maxCreateRevision)
+    .sort((a, b) => (a[field] === b[field] ? 0 : a[field] < b[field] ? -sign : sign));
+}
+
+const FIELDS = {
+  key: 'key',
+  value: 'value',
+  version: 'version',
+  create: 'createRevision',
+  mod: 'modRevision',
+  lease: 'lease',
+} as const;
 
 function covers({ key, end }: KeyRange, candidate: string): boolean {
   if (end === null) return candidate === key;
@@ -331,12 +358,7 @@ function holds(compare: Compare, pairs: readonly Pair[]): boolean {
     const { value } = compare;
     return found.length > 0 && found.every((pair) => relation(pair.value, value, compare.result));
   }
-  const field = {
-    version: 'version',
-    create: 'createRevision',
-    mod: 'modRevision',
-    lease: 'lease',
-  }[compare.target] as 'version' | 'createRevision' | 'modRevision' | 'lease';
+  const field = FIELDS[compare.target];
   const numbers = found.length > 0 ? found.map((pair) => pair[field]) : [0];
   return numbers.every((number) => relation(number, compare.number, compare.result));
 }

@@ -174,6 +174,28 @@ describe('LongRanges', () => {
     expect(ranges.deadline).toBe(Infinity);
   });
 
+  test('short answers that take much work do not share one slice', () => {
+    const store = filled();
+    const ranges = new LongRanges(() => 0);
+    const last: Range = { ...ALL, sortOrder: 'descend', limit: 1 };
+    for (let id = 1; id <= 100; id++) ranges.add(readOf(1, id, { operation: last }));
+    expect(idsOf(ranges.next(store, 0))).toEqual([1, 2, 3, 4]);
+  });
+
+  test('a range that is being sorted sends a part in each turn, so it does not count as stalled', () => {
+    const store = filled();
+    const ranges = new LongRanges(() => 0, new ReadShares(), 10);
+    const operation: Range = { ...ALL, sortOrder: 'descend', sortTarget: 'mod', limit: 1 };
+    ranges.add(readOf(1, 1, { operation, dueAt: Infinity }));
+    const pairs: number[] = [];
+    for (let now = 0; ranges.deadline !== Infinity; now += STALLED_MS - 1) {
+      expect(ranges.expire(now)).toEqual([]);
+      const [part] = ranges.next(store, now);
+      pairs.push(part?.result.kind === 'range' ? part.result.pairs.length : NaN);
+    }
+    expect(pairs.join('')).toMatch(/^0{20,}1$/);
+  });
+
   test('what was compacted before its turn came is refused', () => {
     const store = filled();
     const ranges = new LongRanges(() => 0);

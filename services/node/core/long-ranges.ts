@@ -19,6 +19,8 @@ import { type WaitingRead, hasCredit, UNREAD_BYTES_MAX } from './reads.js';
 const SLICE_EVERY_MS = 4;
 const SLICE_ANSWERS_MAX = 1_000;
 const SLICE_BYTES_MAX = 1024 * 1024;
+/** A short answer may have taken much work: a count, or the first pair of an order. */
+const SLICE_UNITS_MAX = 10_000;
 /** The maximum number of open ranges, on the node and for one connection. */
 export const OPEN_MAX = 128;
 export const OPEN_PER_CONNECTION_MAX = 32;
@@ -125,6 +127,7 @@ export class LongRanges {
     this.#sliceAt = now + SLICE_EVERY_MS;
     const slice: Part[] = [];
     const turns = [...this.#queues.values()];
+    const unitsEnd = store.workDone + SLICE_UNITS_MAX;
     let bytes = 0;
     for (let queue = turns.shift(); queue !== undefined; queue = turns.shift()) {
       const part = this.#nextPart(queue, store, now);
@@ -134,6 +137,7 @@ export class LongRanges {
       if (part.more || part.number > 0) break;
       if (part.result.kind === 'range') bytes += bytesOfPairs(part.result);
       if (slice.length >= SLICE_ANSWERS_MAX || bytes >= SLICE_BYTES_MAX) break;
+      if (store.workDone >= unitsEnd) break;
     }
     return slice;
   }

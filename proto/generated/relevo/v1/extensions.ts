@@ -100,7 +100,7 @@ export interface CheckRightsResponse {
 export interface Position {
   /** A range: the revision of the state when it began. A watch: the revision to continue with. */
   revision: number;
-  /** The key to continue with. */
+  /** The key to continue with. A range with an order or filters: the key of the last pair that was sent. */
   nextKey: Uint8Array;
   /** The rest is only for ranges. */
   messages: number;

@@ -43,6 +43,7 @@ function inSlices(store: Store, query: Range, meanwhile: (slice: number) => void
     const part = cursor.next(1 + (slice % 3));
     pairs.push(...part.pairs);
     if (!cursor.isOpen) return { ...part, pairs };
+    expect(part.more).toBe(false);
     meanwhile(slice);
   }
 }

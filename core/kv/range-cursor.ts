@@ -80,7 +80,7 @@ export class RangeCursor {
 
   /**
    * The next part, which may have no pairs. When `isOpen` becomes false, it was the last one. Only the last part has
-   * `more` and a valid `count`.
+   * a valid `count`. No other has `more`, because in joined protobuf messages a later false does not replace a true.
    */
   next(keysAtOnce = KEYS_AT_ONCE, selectedAtOnce = SELECTED_AT_ONCE): RangeResult {
     const { pairs, more, count, isLast } = this.#scan.next(keysAtOnce, selectedAtOnce);

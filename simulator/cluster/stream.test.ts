@@ -7,3 +7,14 @@ test('messages reach a slow reader once and in order, while their senders are lo
   // The reader's pace holds the node back.
   expect(record.unreadMax).toBeLessThanOrEqual(9);
 });
+
+test('so do those of a sorted range, although each node sorts for longer than the proxy waits for a message', () => {
+  const record = streamToSlowReader(1_000, 150, true);
+  expect(record).toMatchObject({
+    outcome: 'ok',
+    received: 1_000,
+    isExact: true,
+    impatientMoves: 0,
+  });
+  expect(record.losses).toBeGreaterThanOrEqual(6);
+});

@@ -114,8 +114,7 @@ export class Replies {
   part(to: Reader, range: Range, { result, number, more, position }: AnswerPart): void {
     // Everything that may throw comes before the reply is added.
     const next = position === null ? NO_BYTES : encodePosition(position);
-    // The proxy joins the encoded parts, and a later `false` would not replace an earlier `true`.
-    const payload = encodeResponse(range, more ? { ...result, more: false } : result);
+    const payload = encodeResponse(range, result);
     const reply = this.response(to, payload, to.linearizable);
     reply.number = number;
     reply.position = next;

@@ -23,6 +23,7 @@ const PROXY = 9;
 const CLIENT = 7;
 const TIMEOUT_MS = 600_000;
 const ALL = { key: '\0', rangeEnd: '\0', keysOnly: true, serializable: true };
+const DESCEND = 2;
 
 const keyOf = (at: number): string => `k${String(at).padStart(6, '0')}`;
 
@@ -49,6 +50,9 @@ class World {
   /** Messages that the reader has not taken yet, and the most there were. */
   unread = 0;
   unreadMax = 0;
+  /** How often the proxy took the read from a node, because it seemed not to answer. */
+  impatientMoves = 0;
+  #messages = 0;
   outcome = '';
   readonly #store: Store;
   #nodes = new Map<number, RequestHandler>();
@@ -80,7 +84,7 @@ class World {
           });
         },
         message: (_, number, payload) => {
-          if (number !== this.keys.length) throw new Error(`message ${number} came out of order`);
+          if (number !== this.#messages++) throw new Error(`message ${number} came out of order`);
           this.#take(payload);
           this.unread += 1;
           this.unreadMax = Math.max(this.unreadMax, this.unread);
@@ -95,9 +99,10 @@ class World {
     );
   }
 
-  read(): void {
+  read(isDescending: boolean): void {
+    const request = isDescending ? { ...ALL, sortOrder: DESCEND } : ALL;
     const common = { minRevision: 0, requestId: null, timeoutMs: 0, streams: true };
-    const call = { callId: 1, ...encodeRequest('Range', ALL) };
+    const call = { callId: 1, ...encodeRequest('Range', request) };
     this.#session.handle({ type: 'calls', calls: [{ ...call, ...common }] }, this.now);
   }
 
@@ -166,7 +171,9 @@ class World {
             this.#session.handle({ type: 'replies', replies }, this.now);
           });
         },
-        report: () => undefined,
+        report: (report) => {
+          if (report.type === 'taken-back' && report.reason !== 'lost') this.impatientMoves += 1;
+        },
       },
     );
     for (const node of NODES) this.#connect(router, node);
@@ -245,6 +252,8 @@ export interface StreamRecord {
   readonly outcome: string;
   /** How often a node or the proxy was lost while it sent. */
   readonly losses: number;
+  /** How often the proxy gave up on a node that was not lost. */
+  readonly impatientMoves: number;
   readonly received: number;
   /** Every message arrived once, and in order. */
   readonly isExact: boolean;
@@ -252,10 +261,14 @@ export interface StreamRecord {
   readonly unreadMax: number;
 }
 
-/** Streams one message for each key to a slow reader. Its sender is lost after every `lostEvery` messages. */
-export function streamToSlowReader(messages: number, lostEvery: number): StreamRecord {
+/** Streams one message for each key to a slow reader. Its sender is lost after every `lostEvery` keys. */
+export function streamToSlowReader(
+  messages: number,
+  lostEvery: number,
+  isDescending = false,
+): StreamRecord {
   const world = new World(messages);
-  world.read();
+  world.read(isDescending);
   let losses = 0;
   while (world.outcome === '') {
     world.step();
@@ -264,7 +277,8 @@ export function streamToSlowReader(messages: number, lostEvery: number): StreamR
     if (losses === 5) world.loseProxy();
     else world.loseSender();
   }
-  const { outcome, keys, unreadMax } = world;
+  const { outcome, unreadMax, impatientMoves } = world;
+  const keys = isDescending ? world.keys.toReversed() : world.keys;
   const isExact = keys.length === messages && keys.every((key, at) => key === keyOf(at));
-  return { outcome, losses, received: keys.length, isExact, unreadMax };
+  return { outcome, losses, impatientMoves, received: keys.length, isExact, unreadMax };
 }

@@ -120,7 +120,7 @@ describe('leases', () => {
     driver.do(put('a', '1', { lease }));
     const revoked = write(driver, { kind: 'revoke', lease }, session, 2);
     expect(write(driver, { kind: 'revoke', lease }, session, 2)).toEqual(revoked);
-    expect(write(driver, operation, session, 1)).toEqual({ ...first, revision: 3 });
+    expect(write(driver, operation, session, 1)).toEqual(first);
     expect(driver.store.leaseCount).toBe(0);
   });
 

@@ -141,13 +141,13 @@ describe('what is read in a transaction', () => {
   test('is refused where nothing is changed: too many keys, too many bytes', () => {
     const { store } = filled(10_001);
     const keys = store.read(txn([], [range('k', 'l')]));
-    expect(keys).toMatchObject({ code: 'too-large' });
+    expect(keys).toMatchObject({ code: 'response-too-large' });
     expect(keys).toHaveProperty('message', expect.stringContaining('span 10001 keys'));
     expect(store.read(txn([], [range('k', 'l', { limit: 5 })]))).toMatchObject({ kind: 'txn' });
 
     const driver = new Driver();
     for (let n = 0; n < 10; n++) driver.do(put(`k${String(n)}`, 'x'.repeat(500_000)));
-    expect(driver.read(txn([], [range('k', 'l')]))).toMatchObject({ code: 'too-large' });
+    expect(driver.read(txn([], [range('k', 'l')]))).toMatchObject({ code: 'response-too-large' });
     const keysOnly = txn([], [range('k', 'l', { keysOnly: true })]);
     expect(driver.read(keysOnly)).toMatchObject({ results: [{ count: 10 }] });
   });

@@ -6,6 +6,8 @@ import {
   DeleteRangeResponse,
   PutResponse,
   RangeResponse,
+  SortOrder,
+  SortTarget,
   TxnResponse,
   type ResponseHeader,
 } from '../../proto/generated/messages.js';
@@ -20,6 +22,7 @@ export const PAIR_KEYS = ['/a', '/b'] as const;
 /** More keys than a node deletes in one event if the limit for one event is low (`sliceUnits`). */
 const CROWD_KEYS = Array.from({ length: 100 }, (_, at) => `/${String(at).padStart(2, '0')}`);
 const CROWD = 'crowd-';
+const NEWEST_FIRST = { sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.MOD };
 
 function keysOf(subject: string): readonly string[] {
   return subject.startsWith(CROWD) ? CROWD_KEYS : PAIR_KEYS;
@@ -36,8 +39,11 @@ export function requestOf(action: Action): EncodedRequest {
     }
     case 'delete':
       return encodeRequest('DeleteRange', rangeKeys(key, action.pair === true));
-    case 'get':
-      return encodeRequest('Range', rangeKeys(key, action.pair), action.stale);
+    case 'get': {
+      // The answer is judged without its order. So some reads can be sorted, which takes other paths in a node.
+      const order = action.pair && action.stale ? NEWEST_FIRST : {};
+      return encodeRequest('Range', { ...rangeKeys(key, action.pair), ...order }, action.stale);
+    }
     case 'cas':
       return encodeRequest('Txn', {
         compare: [

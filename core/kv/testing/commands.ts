@@ -116,8 +116,12 @@ function someLeaseOperation(choices: Choices, around: CommandContext): WriteOper
   return { kind: 'grant', lease, ttl: 1 + choices.below(3) };
 }
 
+/** Most often one that exists. */
 function someLease(choices: Choices, { leases }: CommandContext): LeaseId {
-  return choices.one<LeaseId>(choices.one<LeaseId>(...LEASES), ...leases.map(({ lease }) => lease));
+  const existing = leases[choices.below(Math.max(1, leases.length))];
+  return existing === undefined || choices.below(5) === 4
+    ? choices.one<LeaseId>(...LEASES)
+    : existing.lease;
 }
 
 function someSession(choices: Choices, around: CommandContext): number {

@@ -144,8 +144,6 @@ export class ModelStore {
       session.answers.set(command.sequence, remembered);
       return remembered.outcome;
     }
-    // The id of the lease is remembered, and the revision is that of now.
-    if (known.outcome.kind === 'grant') return { ...known.outcome, revision: this.revision };
     const isGone = known.needs !== null && known.needs < this.compacted;
     return isGone ? { kind: 'gone', revision: known.revision } : known.outcome;
   }

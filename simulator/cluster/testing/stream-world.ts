@@ -6,7 +6,7 @@ import type { Reply, Request } from '../../../core/call/frames.js';
 import { encodeCommand, Store } from '../../../core/kv/index.js';
 import { decode } from '../../../core/protobuf/index.js';
 import { nodeId } from '../../../core/raft/index.js';
-import { RangeResponse } from '../../../proto/generated/messages.js';
+import { RangeResponse, SortOrder } from '../../../proto/generated/messages.js';
 import { encodeRequest } from '../../../services/client/core/encoded-request.js';
 import { ReplicaCounters, type ReplicaConfig } from '../../../services/node/core/replica-config.js';
 import { RequestHandler } from '../../../services/node/core/request-handler.js';
@@ -23,7 +23,6 @@ const PROXY = 9;
 const CLIENT = 7;
 const TIMEOUT_MS = 600_000;
 const ALL = { key: '\0', rangeEnd: '\0', keysOnly: true, serializable: true };
-const DESCEND = 2;
 
 const keyOf = (at: number): string => `k${String(at).padStart(6, '0')}`;
 
@@ -100,7 +99,7 @@ class World {
   }
 
   read(isDescending: boolean): void {
-    const request = isDescending ? { ...ALL, sortOrder: DESCEND } : ALL;
+    const request = isDescending ? { ...ALL, sortOrder: SortOrder.DESCEND } : ALL;
     const common = { minRevision: 0, requestId: null, timeoutMs: 0, streams: true };
     const call = { callId: 1, ...encodeRequest('Range', request) };
     this.#session.handle({ type: 'calls', calls: [{ ...call, ...common }] }, this.now);

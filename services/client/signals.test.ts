@@ -1,4 +1,4 @@
-import { Relevo, RelevoError, type RelevoClient } from './index.js';
+import { Relevo, RelevoError } from './index.js';
 import { RequestKind } from '../../core/call/frames.js';
 import { MemoryNode } from './cli/testing/memory-node.js';
 
@@ -24,24 +24,12 @@ async function failureOf(call: Promise<unknown>): Promise<string> {
   return [code, outcome, ...(requestId === undefined ? [] : [requestId])].join(' ');
 }
 
-type Ask = (client: RelevoClient, signal: AbortSignal) => Promise<unknown>;
-
-const EVERY_CALL: readonly (readonly [string, Ask])[] = [
-  ['put', (client, signal) => client.put('k', 'v', { signal })],
-  ['get', (client, signal) => client.get('there', { signal })],
-  ['getWithMeta', (client, signal) => client.getWithMeta('there', { signal })],
-  ['range', (client, signal) => client.range({ all: true }, { signal })],
-  ['delete', (client, signal) => client.delete('there', { signal })],
-  [
-    'txn',
-    (client, signal) =>
-      client.txn({ success: [{ kind: 'put', key: 'k', value: 'v' }] }, { signal }),
-  ],
-];
-
+// methods.test.ts shows for every method that it follows its signal.
 describe('a signal that was aborted before the call', () => {
-  test.each(EVERY_CALL)('%s: nothing is sent, and it was not done', async (_name, ask) => {
-    expect(await failureOf(ask(relevo, AbortSignal.abort()))).toBe('cancelled not-done');
+  test('nothing is sent, and it was not done', async () => {
+    expect(await failureOf(relevo.put('there', 'after', { signal: AbortSignal.abort() }))).toBe(
+      'cancelled not-done',
+    );
     // What is sent later comes after anything that was sent before.
     expect((await relevo.get('there'))?.text).toBe('before');
     expect(node.requests.map(({ kind }) => kind)).toEqual([RequestKind.read]);
@@ -93,9 +81,11 @@ describe('a signal that is aborted after the call', () => {
     const controller = new AbortController();
     const writing = relevo.put('k', 'v', { signal: controller.signal });
     controller.abort();
-    expect(await failureOf(writing)).toBe('cancelled unknown 7:2');
+    const failure = await failureOf(writing);
+    const requestId = node.lastRequestId;
+    expect(failure).toBe(`cancelled unknown ${requestId}`);
     node.mute = false;
-    await relevo.put('k', 'v', { requestId: '7:2' });
+    await relevo.put('k', 'v', { requestId });
     expect(node.revision).toBe(3);
   });
 });

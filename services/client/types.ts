@@ -284,7 +284,7 @@ export interface DeleteResult extends Written {
 export type Compare = KeySelector & {
   readonly result: 'equal' | 'not-equal' | 'greater' | 'less';
 } & (
-    | { readonly target: 'version' | 'create' | 'mod'; readonly number: number }
+    | { readonly target: 'version' | 'create' | 'mod' | 'lease'; readonly number: number }
     | { readonly target: 'lease'; readonly number: LeaseId }
     | { readonly target: 'value'; readonly value: Data }
   );

@@ -215,11 +215,12 @@ describe('exit codes and messages', () => {
     const { exit, err } = await world.run('--timeout', '50ms', 'set', 'k', 'a b');
     expect(exit).toBe(4);
     const line = err.trim().split('\n').at(-1)?.trim() ?? '';
-    expect(line).toMatch(/^relevo --request-id 7:1 --timeout 50ms set k 'a b'$/);
+    const id = world.node.lastRequestId;
+    expect(line).toBe(`relevo --request-id ${id} --timeout 50ms set k 'a b'`);
     expect(world.node.requests.filter(({ kind }) => kind === 6)).toEqual([]);
 
     world.node.mute = false;
-    const again = await world.run('--request-id', '7:1', '--timeout', '50ms', 'set', 'k', 'a b');
+    const again = await world.run('--request-id', id, '--timeout', '50ms', 'set', 'k', 'a b');
 
     expect(again).toMatchObject({ exit: 0, out: 'OK rev 2\n' });
     expect(world.node.revision).toBe(2);
@@ -237,7 +238,7 @@ describe('exit codes and messages', () => {
 
     const { exit, err } = await running;
     expect(exit).toBe(130);
-    expect(err).toContain('Request id: 7:1');
+    expect(err).toContain(`Request id: ${world.node.lastRequestId}`);
   });
 
   test('help is 0, names every verb and the exit codes', async () => {

@@ -9,24 +9,46 @@ beforeEach(() => {
 afterEach(() => world.close());
 
 test('a lease is granted, gets keys, is shown, and deletes them', async () => {
-  expect(await world.run('lease', 'grant', '5m')).toMatchObject({ exit: 0, out: '100\n', err: '' });
-  expect(await world.run('set', 'a', '1', '--lease', '100')).toMatchObject({ exit: 0 });
-  expect((await world.run('get', 'a', '-o', 'ndjson')).out).toContain('"lease":100');
-  expect((await world.run('lease', 'list')).out).toBe('100\t300s\n');
-  const shown = await world.run('lease', 'timetolive', '100', '--keys');
-  expect(shown.out).toBe('lease 100: 300 of 300 s left, 1 keys\na\n');
-  const kept = await world.run('lease', 'keep-alive', '100', '--once');
-  expect(kept).toMatchObject({ exit: 0, out: 'lease 100 lives for 300 s\n' });
-  expect(await world.run('lease', 'revoke', '100')).toMatchObject({ exit: 0, out: 'OK rev 3\n' });
+  const granted = await world.run('lease', 'grant', '5m');
+  expect(granted).toMatchObject({ exit: 0, err: '' });
+  expect(granted.out).toMatch(/^\d+\n$/);
+  const id = granted.out.trim();
+  expect(await world.run('set', 'a', '1', '--lease', id)).toMatchObject({ exit: 0 });
+  expect((await world.run('get', 'a', '-o', 'ndjson')).out).toContain(`"lease":${id}`);
+  expect((await world.run('lease', 'list')).out).toBe(`${id}\t300s\n`);
+  const shown = await world.run('lease', 'timetolive', id, '--keys');
+  expect(shown.out).toBe(`lease ${id}: 300 of 300 s left\na\n`);
+  const kept = await world.run('lease', 'keep-alive', id, '--once');
+  expect(kept).toMatchObject({ exit: 0, out: `lease ${id} lives for 300 s\n` });
+  expect(await world.run('lease', 'revoke', id)).toMatchObject({ exit: 0, out: 'OK rev 3\n' });
   expect(await world.run('get', 'a')).toMatchObject({ exit: 1 });
 });
 
 test('a key with a time to live has a lease of its own', async () => {
   const set = await world.run('set', 'a', '1', '--ttl', '30s', '-o', 'ndjson');
-  expect(JSON.parse(set.out)).toMatchObject({ ok: true, lease: 100 });
-  const lease = await world.run('lease', 'timetolive', '100', '-o', 'ndjson');
-  expect(JSON.parse(lease.out)).toMatchObject({ found: true, grantedTtl: 30, keyCount: 1 });
+  const { lease } = JSON.parse(set.out) as { lease: number };
+  const shown = await world.run('lease', 'timetolive', String(lease), '--keys', '-o', 'ndjson');
+  expect(JSON.parse(shown.out)).toMatchObject({
+    found: true,
+    grantedTtl: 30,
+    keys: [{ key: 'a' }],
+  });
 });
+
+test.each(['9223372036854775807', '-9223372036854775808'])(
+  'the id %s keeps all its digits',
+  async (id) => {
+    expect((await world.run('lease', 'grant', '90', `--id=${id}`)).out).toBe(`${id}\n`);
+    expect(await world.run('set', 'a', '1', `--lease=${id}`)).toMatchObject({ exit: 0 });
+    for (const line of ['get a', 'ls', 'history a', 'lease list', `lease timetolive ${id}`]) {
+      expect((await world.run('-o', 'ndjson', ...line.split(' '))).out).toContain(
+        `"lease":"${id}"`,
+      );
+    }
+    expect(await world.run('lease', 'revoke', id)).toMatchObject({ exit: 0 });
+    expect(await world.run('get', 'a')).toMatchObject({ exit: 1 });
+  },
+);
 
 test('an id can be chosen', async () => {
   const granted = await world.run('lease', 'grant', '90', '--id', '7', '-o', 'ndjson');
@@ -39,6 +61,7 @@ test.each([
   [['lease', 'grant'], 2, 'expected lease grant TIME'],
   [['lease', 'grant', 'soon'], 2, 'such as 30s'],
   [['lease', 'revoke', 'x'], 2, '"x" is not a lease id'],
+  [['lease', 'revoke', '9223372036854775808'], 2, 'is not a lease id'],
   [['lease', 'renew', '5'], 2, 'use grant TIME, revoke ID, keep-alive ID, timetolive ID, list'],
   [['set', 'a', '1', '--ttl', '10ms'], 2, 'such as 30s'],
   [['set', 'a', '1', '--ttl', '10s', '--lease', '5'], 2, 'does not fit --lease'],

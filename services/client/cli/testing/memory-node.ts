@@ -1,19 +1,7 @@
 /**
- * The server for tests of the command line, in memory: one node that always leads and keeps every revision. With
- * `mute`, it does not answer writes. It uses the real messages of the protocol.
+ * The server for tests of the library and the command: a real node that is the only voter, on a disk in memory. Its clock runs
+ * only a moment for each request, so no lease and no session expires.
  */
-import {
-  CompareTarget,
-  Operation,
-  OperationResult,
-  type Change,
-  type Compare,
-  type DeleteRequest,
-  type KeyValue,
-  type PutRequest,
-  type RangeRequest,
-  type TxnRequest,
-} from '../../../../proto/generated/relevo/v1/kv.js';
 import {
   emptyReply,
   Outcome,
@@ -21,11 +9,68 @@ import {
   type Reply,
   type Request,
 } from '../../../../core/call/frames.js';
-import type { LinkEvents, Transport } from '../../index.js';
+import { encode } from '../../../../core/protobuf/index.js';
+import { nodeId, term } from '../../../../core/raft/index.js';
+import { Storage, type DiskCompletion } from '../../../../core/storage/index.js';
+import { PutResponse } from '../../../../proto/generated/messages.js';
+import { SimulatedDisk } from '../../../../simulator/cluster/disk/disk.js';
+import { Random } from '../../../../simulator/cluster/random.js';
+import { Replica, type ReplicaConfig, type ReplicaEvent } from '../../../node/core/replica.js';
+import type { Link, LinkEvents, Transport } from '../../index.js';
 
-type State = ReadonlyMap<string, KeyValue>;
+/** Long enough for the answers that a node delays, such as the messages of watches. */
+const MOMENT_MS = 10;
+const HOUR_MS = 3_600_000;
+/** Its replies go nowhere. */
+const NO_CONNECTION = 0;
+const OWNER = { clusterId: 'memory', nodeId: nodeId(1), name: 'memory' };
 
-const FIRST_SESSION = 7;
+const WELCOME = {
+  ...OWNER,
+  protocol: 1,
+  requestsMax: 1_000,
+  bytesMax: 4_000_000,
+  sessionTimeoutMs: HOUR_MS,
+  release: '0.1.0',
+};
+
+const CONFIG: ReplicaConfig = {
+  nodeId: OWNER.nodeId,
+  name: OWNER.name,
+  address: 'memory:1',
+  dataDirectory: 'memory',
+  processId: 1,
+  incarnation: 'first',
+  nodes: new Map(),
+  capacity: 0,
+  electionTimeoutMsMin: 300,
+  electionTimeoutMsMax: 600,
+  heartbeatMs: 100,
+  seed: 1,
+  clusterIsNew: true,
+  asksToLead: false,
+  readTimeoutMs: HOUR_MS,
+  trailingEntries: 1_000,
+  trailingBytes: 1 << 24,
+  leader: {
+    snapshot: { entriesMax: 100_000, bytesMax: 1 << 28, quietMs: HOUR_MS },
+    history: { revisions: 100_000, bytesMax: 1 << 28, sparedMs: 0 },
+    sessionTimeoutMs: HOUR_MS,
+  },
+  diskStallMs: HOUR_MS,
+  limits: {
+    keyBytesMax: 4_096,
+    valueBytesMax: 1 << 20,
+    requestBytesMax: 1.5 * (1 << 20),
+    txnOperationsMax: 128,
+  },
+};
+
+interface Connection {
+  readonly events: LinkEvents;
+  /** The ids of the requests whose replies are lost. */
+  readonly unanswered: Set<number>;
+}
 
 export class MemoryNode implements Transport {
   /** Writes are carried out, but not answered. */
@@ -34,281 +79,113 @@ export class MemoryNode implements Transport {
   deaf = false;
   /** All connections are refused. */
   down = false;
-  /** Plants a fault: how often the write with this sequence number is applied. It is acknowledged in any case. */
+  /** Plants a fault: how often the put with this sequence number is applied. It is acknowledged in any case. */
   timesApplied: (sequence: number) => number = () => 1;
   /** All requests, in the order of their arrival. */
   readonly requests: Request[] = [];
-  /** The states by revision. A store begins at revision 1. */
-  readonly #states: State[] = [new Map(), new Map()];
-  /** By `session:sequence`. */
-  readonly #answers = new Map<string, Reply>();
-  #sessions = 0;
-  /** The open watches, which get each new state. */
-  readonly #watching = new Set<() => void>();
-  /** Sends the progress of a watch, by its id. */
-  readonly #progress = new Map<number, () => void>();
-  /** Seconds to live by id. They never expire. */
-  readonly #leases = new Map<number, number>();
+  readonly #replica: Replica;
+  readonly #connections = new Map<number, Connection>();
+  readonly #completions: DiskCompletion[] = [];
+  #lastConnection = NO_CONNECTION;
+  #now = 0;
 
-  dial(_endpoint: string, events: LinkEvents): { send(requests: Request[]): void; close(): void } {
-    const later = (work: () => void): void => {
-      setImmediate(work);
-    };
-    if (this.down) {
-      later(() => {
-        events.lost('connection refused', false);
-      });
-      return { send: () => undefined, close: () => undefined };
-    }
-    later(() => {
-      events.connected({
-        protocol: 1,
-        clusterId: 'memory',
-        name: 'memory',
-        nodeId: 1,
-        requestsMax: 1_000,
-        bytesMax: 1_000_000,
-        sessionTimeoutMs: 60_000,
-        release: '0.1.0',
-      });
-    });
-    return {
-      send: (requests) => {
-        this.requests.push(...requests);
-        later(() => {
-          for (const request of requests) {
-            if (request.kind === RequestKind.watch) this.#watch(request, events);
-          }
-          const replies = requests.map((request) => this.#answer(request));
-          events.replies(replies.filter((reply) => reply !== null));
-          for (const tell of this.#watching) tell();
-          for (const { kind, id, credit } of requests) {
-            if (kind === RequestKind.grant && credit === 0) this.#progress.get(id)?.();
-          }
-        });
+  constructor() {
+    const disk = new SimulatedDisk(
+      new Random(1),
+      { now: () => this.#now, complete: (completion) => this.#completions.push(completion) },
+      { latencyMs: { min: 0, max: 0 } },
+    );
+    const voters = [OWNER.nodeId];
+    const identity = { ...OWNER, format: 1, storeId: 'first', voters, askedToLead: false };
+    disk.runStart(Storage.initialise(identity, { term: term(0), votedFor: null }));
+    const recovered = disk.runStart(Replica.recover(OWNER));
+    if ('code' in recovered) throw new Error(recovered.message);
+    this.#replica = new Replica(CONFIG, recovered, {
+      disk,
+      network: {
+        send: () => false,
+        reply: (connection, replies) => this.#reply(connection, replies),
+        unread: () => 0,
+        publish: () => undefined,
       },
-      close: () => undefined,
-    };
+      digest: (token) => token,
+      report: (report) => {
+        if (report.type === 'request-error') throw report.error;
+      },
+    });
+    this.#handle({ type: 'campaign' });
   }
 
   get watches(): number {
-    return this.#watching.size;
+    return this.#replica.load.watches;
+  }
+
+  /** The request id of the last write that arrived. */
+  get lastRequestId(): string {
+    const write = this.requests.findLast(({ kind }) => kind === RequestKind.write);
+    return `${write?.session}:${write?.sequence}`;
   }
 
   get revision(): number {
-    return this.#states.length - 1;
+    return this.#replica.store.revision;
   }
 
-  #answer(request: Request): Reply | null {
-    const reply = { ...emptyReply(request.id, Outcome.ok), servedBy: 1 };
-    switch (request.kind) {
-      case RequestKind.openSession:
-        this.#sessions += 1;
-        return { ...reply, session: FIRST_SESSION + this.#sessions - 1 };
-      case RequestKind.write: {
-        const requestId = `${request.session}:${request.sequence}`;
-        const known = this.#answers.get(requestId);
-        if (known !== undefined) return { ...known, id: request.id };
-        const times = this.timesApplied(request.sequence);
-        for (let extra = 1; extra < times; extra += 1) this.#run(request.payload, true);
-        const answer = { ...reply, payload: this.#run(request.payload, times > 0) };
-        this.#answers.set(requestId, answer);
-        return this.mute ? null : answer;
-      }
-      case RequestKind.leaderRead:
-        return this.deaf ? null : this.#aboutLeases(reply, Operation.decode(request.payload));
-      case RequestKind.read:
-      case RequestKind.staleRead: {
-        const linearizable = request.kind === RequestKind.read;
-        return { ...reply, linearizable, payload: this.#run(request.payload, false) };
-      }
-      case RequestKind.watch:
-      case RequestKind.grant:
-      case RequestKind.cancel:
-        return null;
-      default:
-        return reply;
+  dial(_endpoint: string, events: LinkEvents): Link {
+    const connection = ++this.#lastConnection;
+    if (this.down) setImmediate(() => events.lost('connection refused', false));
+    else {
+      this.#connections.set(connection, { events, unanswered: new Set() });
+      setImmediate(() => events.connected(WELCOME));
     }
-  }
-
-  /** Sends the changes of each revision, in one message. */
-  #watch({ id, payload }: Request, events: LinkEvents): void {
-    const { kind } = Operation.decode(payload);
-    if (kind?.$case !== 'watch') throw new Error(`a watch of kind ${kind?.$case}`);
-    const { key, rangeEnd, from } = kind.value;
-    let next = from === 0 ? this.revision + 1 : from;
-    const send = (number: number, changes: Change[]): void => {
-      const value = { revision: next - 1, changes, partial: false, oldest: 0 };
-      const message = OperationResult.encode({ kind: { $case: 'watch', value } }).finish();
-      const reply = { ...emptyReply(id, Outcome.ok), more: true, number, payload: message };
-      events.replies([reply]);
-    };
-    const tell = (): void => {
-      for (; next <= this.revision; next += 1) {
-        const before = within(this.#states[next - 1] ?? new Map(), key, rangeEnd);
-        const after = within(this.#states[next] ?? new Map(), key, rangeEnd);
-        const puts = after.filter(({ modRevision }) => modRevision === next);
-        const names = new Set(after.map((pair) => nameOf(pair.key)));
-        const gone = before.filter((pair) => !names.has(nameOf(pair.key)));
-        const deletions = gone.map((pair) => ({ ...pair, modRevision: next, version: 0 }));
-        const changes = [...puts, ...deletions].map((pair) => ({ pair }));
-        next += 1;
-        if (changes.length > 0) send(1, changes);
-        next -= 1;
-      }
-    };
-    send(0, []);
-    this.#watching.add(tell);
-    this.#progress.set(id, () => send(1, []));
-  }
-
-  #aboutLeases(reply: Reply, { kind }: Operation): Reply {
-    const encoded = (result: OperationResult['kind']): Reply => ({
-      ...reply,
-      payload: OperationResult.encode({ kind: result }).finish(),
-    });
-    if (kind?.$case === 'leaseList') {
-      const leases = [...this.#leases].map(([lease, ttl]) => ({ lease, ttl, granted: lease }));
-      return encoded({ $case: 'leaseList', value: { leases, more: false } });
-    }
-    if (kind?.$case !== 'leaseKeepAlive' && kind?.$case !== 'leaseTimeToLive') {
-      throw new Error(`a request about leases of kind ${kind?.$case}`);
-    }
-    const { lease } = kind.value;
-    const ttl = this.#leases.get(lease);
-    if (ttl === undefined) {
-      return { ...reply, outcome: Outcome.refused, code: 'lease-not-found', message: 'it is gone' };
-    }
-    if (kind.$case === 'leaseKeepAlive')
-      return encoded({ $case: 'leaseKeepAlive', value: { ttl } });
-    const pairs = [...this.#state().values()].filter((pair) => pair.lease === lease);
-    const keys = kind.value.keys ? pairs.map(({ key }) => key) : [];
-    const value = { lease, ttl, grantedTtl: ttl, keys, keyCount: pairs.length };
-    return encoded({ $case: 'leaseTimeToLive', value });
-  }
-
-  #run(payload: Uint8Array, writes: boolean): Uint8Array {
-    const state = new Map(this.#state());
-    const revision = this.revision + 1;
-    const result = this.#apply(Operation.decode(payload), state, revision);
-    const changed = [...state.values()].some((pair) => pair.modRevision === revision);
-    if (writes && (changed || state.size !== this.#state().size)) this.#states.push(state);
-    return OperationResult.encode(result).finish();
-  }
-
-  #apply(operation: Operation, state: Map<string, KeyValue>, revision: number): OperationResult {
-    const { kind } = operation;
-    switch (kind?.$case) {
-      case 'put':
-        return put(kind.value, state, revision);
-      case 'delete':
-        return remove(kind.value, state, revision);
-      case 'range':
-        return this.#range(kind.value, state);
-      case 'txn':
-        return this.#txn(kind.value, state, revision);
-      case 'leaseGrant': {
-        const { ttl, lease: asked } = kind.value;
-        const lease = asked === 0 ? 100 + this.#leases.size : asked;
-        this.#leases.set(lease, ttl);
-        const value = { revision: this.revision, lease, ttl };
-        return { kind: { $case: 'leaseGrant', value } };
-      }
-      case 'leaseRevoke': {
-        const { lease } = kind.value;
-        this.#leases.delete(lease);
-        for (const [key, pair] of state) if (pair.lease === lease) state.delete(key);
-        return { kind: { $case: 'leaseRevoke', value: { revision } } };
-      }
-      default:
-        throw new Error(`an operation of kind ${kind?.$case}, which this node does not know`);
-    }
-  }
-
-  #range(request: RangeRequest, now: State): OperationResult {
-    const state = request.revision === 0 ? now : (this.#states[request.revision] ?? now);
-    const found = within(state, request.key, request.rangeEnd);
-    const limited = request.limit === 0 ? found : found.slice(0, request.limit);
-    const pairs = request.countOnly
-      ? []
-      : limited.map((pair) => (request.keysOnly ? { ...pair, value: new Uint8Array(0) } : pair));
-    const more = limited.length < found.length;
     return {
-      kind: {
-        $case: 'range',
-        value: { revision: this.revision, pairs, more, count: found.length, readGone: false },
+      send: (requests) => {
+        this.requests.push(...requests);
+        setImmediate(() => {
+          for (const request of requests) this.#receive(connection, request);
+        });
+      },
+      close: () => {
+        this.#connections.delete(connection);
+        setImmediate(() => this.#handle({ type: 'connection-closed', connection }));
       },
     };
   }
 
-  #txn(request: TxnRequest, state: Map<string, KeyValue>, revision: number): OperationResult {
-    const succeeded = request.compares.every((compare) => holds(compare, state));
-    const branch = succeeded ? request.success : request.failure;
-    const results = branch.map((operation) => this.#apply(operation, state, revision));
-    return { kind: { $case: 'txn', value: { revision, succeeded, results, readGone: false } } };
+  #receive(connection: number, request: Request): void {
+    const { id, kind, sequence } = request;
+    const isWrite = kind === RequestKind.write;
+    if (isWrite ? this.mute : this.deaf && kind === RequestKind.leaderRead) {
+      this.#connections.get(connection)?.unanswered.add(id);
+    }
+    const times = isWrite ? this.timesApplied(sequence) : 1;
+    for (let extra = 1; extra < times; extra += 1) {
+      const requests = [{ ...request, session: 0, sequence: 0, lowestAwaited: 0 }];
+      this.#handle({ type: 'requests', connection: NO_CONNECTION, requests });
+    }
+    if (times > 0) this.#handle({ type: 'requests', connection, requests: [request] });
+    else {
+      const payload = encode(PutResponse, { header: { revision: this.revision } });
+      this.#reply(connection, [{ ...emptyReply(id, Outcome.ok), payload }]);
+    }
   }
 
-  #state(): State {
-    return this.#states.at(-1) ?? new Map();
+  #reply(connection: number, replies: readonly Reply[]): void {
+    const to = this.#connections.get(connection);
+    to?.events.replies(replies.filter(({ id }) => !to.unanswered.delete(id)));
   }
-}
 
-function put(request: PutRequest, state: Map<string, KeyValue>, revision: number): OperationResult {
-  const name = nameOf(request.key);
-  const before = state.get(name);
-  state.set(name, {
-    key: request.key,
-    value: request.value,
-    createRevision: before?.createRevision ?? revision,
-    modRevision: revision,
-    version: (before?.version ?? 0) + 1,
-    lease: request.lease,
-  });
-  return { kind: { $case: 'put', value: { revision, readGone: false } } };
-}
-
-function remove(
-  request: DeleteRequest,
-  state: Map<string, KeyValue>,
-  revision: number,
-): OperationResult {
-  const found = within(state, request.key, request.rangeEnd);
-  for (const pair of found) state.delete(nameOf(pair.key));
-  return {
-    kind: {
-      $case: 'delete',
-      value: { revision, deleted: found.length, previous: [], readGone: false },
-    },
-  };
-}
-
-function within(state: State, key: Uint8Array, rangeEnd: Uint8Array): KeyValue[] {
-  const from = nameOf(key);
-  const end = nameOf(rangeEnd);
-  return [...state.entries()]
-    .filter(([name]) => {
-      if (end === '') return name === from;
-      return name >= from && (end === '\0' || name < end);
-    })
-    .sort(([one], [other]) => (one < other ? -1 : 1))
-    .map(([, pair]) => pair);
-}
-
-/** Only comparisons for equality, because the command line uses no others. */
-function holds(compare: Compare, state: State): boolean {
-  const pair = state.get(nameOf(compare.key));
-  switch (compare.target) {
-    case CompareTarget.COMPARE_TARGET_VALUE:
-      return pair !== undefined && nameOf(pair.value) === nameOf(compare.value);
-    case CompareTarget.COMPARE_TARGET_VERSION:
-      return (pair?.version ?? 0) === compare.number;
-    case CompareTarget.COMPARE_TARGET_MOD:
-      return (pair?.modRevision ?? 0) === compare.number;
-    default:
-      throw new Error(`the comparison of ${compare.target} is not known here`);
+  /** Handles the event, and all that follows from it within a moment. */
+  #handle(event: ReplicaEvent): void {
+    const replica = this.#replica;
+    const end = this.#now + MOMENT_MS;
+    replica.handle(event, this.#now);
+    while (this.#completions.length > 0 || replica.deadline() <= end) {
+      const completions = this.#completions.splice(0);
+      if (completions.length === 0) this.#now = Math.max(this.#now, replica.deadline());
+      replica.handle(
+        completions.length > 0 ? { type: 'disk', completions } : { type: 'tick' },
+        this.#now,
+      );
+    }
   }
-}
-
-function nameOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('latin1');
 }

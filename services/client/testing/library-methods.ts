@@ -1,0 +1,132 @@
+/**
+ * Finds all methods of the library, and calls them against a server that agrees to everything. It tries sample arguments
+ * until the library sends a request, so a new method is tested without an edit here.
+ */
+import { methodWithNumber, type Method } from '../../../core/api/methods.js';
+import {
+  emptyReply,
+  failure,
+  Outcome,
+  RequestKind,
+  type Reply,
+  type Request,
+} from '../../../core/call/frames.js';
+import { encode } from '../../../core/protobuf/index.js';
+import { Auth } from '../auth.js';
+import { Relevo, type Transport } from '../index.js';
+import { Leases } from '../leases.js';
+
+/** One for each type of argument. */
+const SAMPLES: readonly unknown[] = [
+  'read',
+  1,
+  { prefix: 'a', success: [{ kind: 'put', key: 'a', value: 'b' }] },
+];
+
+/** They take no options. */
+const WITHOUT_OPTIONS = new Set(['constructor', 'close', 'keepAlive']);
+
+export interface LibraryMethod {
+  /** Such as `put` or `lease.grant`. */
+  readonly name: string;
+  /** The number of its parameters before the first one with a default. */
+  readonly required: number;
+  readonly call: (client: Relevo, args: readonly unknown[]) => unknown;
+}
+
+export const LIBRARY_METHODS: readonly LibraryMethod[] = [
+  ...methodsOf('', Relevo.prototype, (client) => client),
+  ...methodsOf('lease.', Leases.prototype, (client) => client.lease),
+  ...methodsOf('auth.', Auth.prototype, (client) => client.auth),
+];
+
+function methodsOf(
+  prefix: string,
+  prototype: object,
+  ownerIn: (client: Relevo) => object,
+): LibraryMethod[] {
+  return Object.entries(Object.getOwnPropertyDescriptors(prototype)).flatMap(
+    ([name, { value }]) => {
+      if (typeof value !== 'function' || WITHOUT_OPTIONS.has(name)) return [];
+      const method = value as (...args: unknown[]) => unknown;
+      const call: LibraryMethod['call'] = (client, args) =>
+        method.apply(ownerIn(client), [...args]);
+      return [{ name: prefix + name, required: method.length, call }];
+    },
+  );
+}
+
+export interface Attempt {
+  /** The requests that name a method of the API. */
+  readonly sent: readonly Request[];
+  /** Undefined: the call succeeded. */
+  readonly error: unknown;
+}
+
+/** Calls the method on a new client. Of a watch, it waits for the first message. */
+export async function attempt(method: LibraryMethod, args: readonly unknown[]): Promise<Attempt> {
+  const server = new AgreeingServer();
+  const client = await Relevo.over(server, ['server']);
+  let error: unknown;
+  try {
+    const result = await method.call(client, args);
+    await (result as Partial<AsyncIterator<unknown>> | null | undefined)?.next?.();
+  } catch (thrown) {
+    error = thrown;
+  }
+  await client.close();
+  return { sent: server.sent, error };
+}
+
+/** All lists of sample arguments with which the method sends something. */
+export async function argumentsFor(method: LibraryMethod): Promise<(readonly unknown[])[]> {
+  let lists: (readonly unknown[])[] = [[]];
+  for (let left = method.required; left > 0; left -= 1) {
+    lists = lists.flatMap((list) => SAMPLES.map((sample) => [...list, sample]));
+  }
+  const attempts = await Promise.all(lists.map((args) => attempt(method, args)));
+  const found = lists.filter((_, at) => attempts[at]?.sent.length !== 0);
+  if (found.length === 0)
+    throw new Error(`${method.name} sends nothing; add to SAMPLES what it takes`);
+  return found;
+}
+
+/** The same arguments with `options` after them, in each place where it may belong: up to two parameters may have defaults. */
+export function withOptions(args: readonly unknown[], options: object): unknown[][] {
+  return [[], [undefined], [undefined, undefined]].map((skipped) => [...args, ...skipped, options]);
+}
+
+/** The response has only its header. A watch is refused, so that it ends. */
+function leastReplies({ id, kind }: Request, { response }: Method): Reply[] {
+  if (kind === RequestKind.watch) return [failure(id, Outcome.refused, 'unimplemented', '')];
+  return [
+    { ...emptyReply(id, Outcome.ok), payload: encode(response, { header: { revision: 1 } }) },
+  ];
+}
+
+/** Opens sessions, and answers each request that names a method with `repliesTo`. */
+export class AgreeingServer implements Transport {
+  readonly sent: Request[] = [];
+
+  constructor(private readonly repliesTo = leastReplies) {}
+
+  readonly dial: Transport['dial'] = (_, events) => {
+    const limits = { requestsMax: 0, bytesMax: 0, sessionTimeoutMs: 60_000 };
+    const welcome = { ...limits, protocol: 1, clusterId: '', name: '', nodeId: 0, release: '' };
+    setImmediate(() => events.connected(welcome));
+    return {
+      send: (requests) => {
+        const replies = requests.flatMap((request) => this.#replyTo(request));
+        setImmediate(() => events.replies(replies));
+      },
+      close: () => undefined,
+    };
+  };
+
+  #replyTo(request: Request): Reply[] {
+    const method = methodWithNumber(request.method);
+    if (method === undefined) return [{ ...emptyReply(request.id, Outcome.ok), session: 1 }];
+    this.sent.push(request);
+    return this.repliesTo(request, method);
+  }
+}

@@ -93,7 +93,7 @@ test('what a backup taken under load holds is there again, under a higher revisi
   expect((await again.put('before-1', 'new')).revision).toBe(after.revision + 1);
   expect(await again.lease.timeToLive(lease, { keys: true })).toMatchObject({
     grantedTtl: 3_600,
-    keyCount: 1,
+    keys: [new Uint8Array(Buffer.from('leased'))],
   });
   await again.lease.revoke(lease);
   expect(await again.get('leased')).toBeNull();
@@ -209,7 +209,7 @@ test('a second restore of one backup repeats no lease, session or revision, and 
       await watch.next();
       await expect(watch.next()).rejects.toMatchObject({ code: 'revision-compacted' });
     }
-    last = { lease, session, revision };
+    last = { lease: Number(lease), session, revision };
     await client.close();
     await running.stopAll();
     if (next === null) break;

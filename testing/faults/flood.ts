@@ -15,6 +15,7 @@ export function flood(address: string, ms: number): Promise<number> {
       Array.from({ length: count }, () => ({
         id: ++lastId,
         kind: RequestKind.openSession,
+        method: 0,
         session: 0,
         sequence: 0,
         lowestAwaited: 0,

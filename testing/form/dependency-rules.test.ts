@@ -126,9 +126,9 @@ const RESPECTABLE: Readonly<Record<string, string>> = {
   'services/client/core/session.ts': "import '../../../core/call/frames.js';",
   'services/client/cli/index.ts': "import '../index.js';\nimport '../../../core/storage/index.js';",
   'services/client/main.ts': "import './cli/index.js';",
-  'runtime/rpc/index.ts': "import '../../proto/generated/relevo/v1/kv.js';",
+  'runtime/rpc/index.ts': "import '../../proto/generated/relevo/v1/session.js';",
   'runtime/config/index.ts': "import 'zod';",
-  'proto/generated/relevo/v1/kv.ts': "import '@bufbuild/protobuf/wire';",
+  'proto/generated/relevo/v1/session.ts': "import '@bufbuild/protobuf/wire';",
   'tools/cluster/index.ts':
     "import '../../services/client/index.js';\nimport 'node:child_process';",
   'simulator/cluster/index.ts':

@@ -1,4 +1,5 @@
 /** What is fuzzed: each target makes inputs from a seed, and says what has to hold of whatever takes them. */
+import { isDeepStrictEqual } from 'node:util';
 import type { Random } from '../../simulator/cluster/random.js';
 
 /** An input as pieces of bytes; what each is, its target knows: messages, lines, files, arguments. */
@@ -69,15 +70,17 @@ export function checkText(words: string, lengthMax: number): void {
   holds(words.length <= lengthMax, () => `a message has ${words.length} characters`);
 }
 
-/** Equal as JSON tells: for plain data without bytes. */
+/** Equal as JSON, in any order of the members. */
 export function checkSame(one: unknown, other: unknown, what: string): void {
   const [first, second] = [plain(one), plain(other)];
-  holds(first === second, () => `${what}:\n  ${first.slice(0, 500)}\n  ${second.slice(0, 500)}`);
+  const isSame = first === second || isDeepStrictEqual(JSON.parse(first), JSON.parse(second));
+  holds(isSame, () => `${what}:\n  ${first.slice(0, 500)}\n  ${second.slice(0, 500)}`);
 }
 
 export function plain(value: unknown): string {
   return JSON.stringify(value, (_key, each: unknown) => {
     if (each instanceof Uint8Array) return `bytes:${Buffer.from(each).toString('hex')}`;
+    if (typeof each === 'bigint') return `bigint:${each}`;
     if (typeof each === 'number' && !Number.isFinite(each)) return `number:${String(each)}`;
     return each;
   });

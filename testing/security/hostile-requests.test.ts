@@ -4,9 +4,10 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
-import { emptyRequest, RequestKind } from '../../core/call/frames.js';
+import { emptyRequest } from '../../core/call/frames.js';
 import { closeAll, dial, repliesIn } from '../../runtime/rpc/session/testing/loopback.js';
 import { prefixed } from '../../runtime/rpc/http2/testing/memory-socket.js';
+import { encodeRequest } from '../../services/client/index.js';
 import { sharedCluster } from '../cluster/temporary.js';
 
 const shared = sharedCluster({ nodes: 1 });
@@ -50,10 +51,10 @@ test.each([
 });
 
 test('a refusal of 800 KB of input reaches its sender, and breaks no connection to a node', async () => {
-  const change = Buffer.concat([Buffer.from('6a84ea300a80ea30', 'hex'), Buffer.alloc(800_000, 1)]);
+  const request = encodeRequest('CheckRights', { purpose: '\x01'.repeat(800_000) });
   const address = `127.0.0.1:${proxy().port}`;
   const { journal, session } = dial(address);
-  session.send([{ ...emptyRequest(1, RequestKind.read), payload: change }]);
+  session.send([{ ...emptyRequest(1, request.kind), ...request }]);
   await journal.until((all) => repliesIn(all).length > 0);
   closeAll();
   expect(repliesIn(journal.entries)).toMatchObject([{ code: 'malformed' }]);

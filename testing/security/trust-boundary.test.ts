@@ -1,6 +1,7 @@
 /** Requests that our own client never sends, on the session streams of real processes with TLS and users. */
 import { join } from 'node:path';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
+import { METHODS } from '../../core/api/methods.js';
 import {
   emptyRequest,
   Outcome,
@@ -8,13 +9,13 @@ import {
   type Reply,
   type Request,
 } from '../../core/call/frames.js';
-import { Position } from '../../proto/generated/relevo/v1/kv.js';
+import { encode } from '../../core/protobuf/index.js';
+import { Position } from '../../proto/generated/messages.js';
 import { dialSession, PeerKind } from '../../runtime/rpc/session/index.js';
 import { GREETING } from '../../runtime/rpc/session/testing/loopback.js';
 import { CertificateFolder } from '../../runtime/tls/authority/index.js';
 import { identityIn, TERMS } from '../../runtime/tls/testing/certificates.js';
-import type { Relevo } from '../../services/client/index.js';
-import { encodeGet, encodePut, encodeRange } from '../../services/client/operations.js';
+import { encodeRequest, type Relevo } from '../../services/client/index.js';
 import { sharedCluster } from '../cluster/temporary.js';
 
 const shared = sharedCluster({ nodes: 3, tls: true });
@@ -81,9 +82,12 @@ describe.each(['proxy', 'node'] as const)('at a %s', (port) => {
     const ask = await streamOf('laptop', port);
     // A generated decoder leaves the inner message at a zero byte, and reads the rest as fields of the outer one.
     const end = Uint8Array.of(0);
-    const hidden = field(2, field(1, 'secret/a'), end, field(17, 'root'), end);
-    const claimed = { payload: encodeGet('secret/a'), caller: { certificate: 'root' } };
-    for (const request of [{ payload: hidden }, claimed]) {
+    const hidden = field(2, field(1, field(1, 'secret/a'), end), field(17, 'root'), end);
+    const claimed = {
+      ...encodeRequest('Range', { key: 'secret/a' }),
+      caller: { certificate: 'root' },
+    };
+    for (const request of [{ method: METHODS.Txn.number, payload: hidden }, claimed]) {
       const { outcome, payload } = await ask(RequestKind.read, request);
       expect([outcome, payload.length]).toEqual([Outcome.refused, 0]);
     }
@@ -95,19 +99,20 @@ describe.each(['proxy', 'node'] as const)('at a %s', (port) => {
     const ask = await streamOf('reader', port);
     const counted = Number.MAX_SAFE_INTEGER;
     const progress = { revision: 2, nextKey: Buffer.from('pub/a'), messages: 1, sent: 0, counted };
-    const position = Position.encode(progress).finish();
-    const payload = encodeRange({ prefix: 'pub/' }, {}, 0);
-    expect((await ask(RequestKind.staleRead, { payload, position })).code).toBe('invalid');
-    expect((await ask(RequestKind.read, { payload })).outcome).toBe(Outcome.ok);
+    const position = encode(Position, progress);
+    const { method, payload } = encodeRequest('Range', { key: 'pub/', rangeEnd: 'pub0' });
+    expect((await ask(RequestKind.staleRead, { method, payload, position })).code).toBe('invalid');
+    expect((await ask(RequestKind.read, { method, payload })).outcome).toBe(Outcome.ok);
   });
 
   test("a user who knows the id of root's session can not make root's next write vanish", async () => {
     const { requestId } = await root.put('secret/b', 'before');
     const [session = 0, sequence = 0] = requestId.split(':').map(Number);
     const ask = await streamOf('reader', port);
-    const emptyTxn = field(4);
-    for (const payload of [emptyTxn, encodePut('secret/b', 'after', 0, false, false)]) {
-      const next = { session, sequence: sequence + 1, lowestAwaited: 1, payload };
+    const emptyTxn = encodeRequest('Txn', {});
+    const put = encodeRequest('Put', { key: 'secret/b', value: 'after' });
+    for (const { method, payload } of [emptyTxn, put]) {
+      const next = { session, sequence: sequence + 1, lowestAwaited: 1, method, payload };
       expect((await ask(RequestKind.write, next)).code).toBe('session-expired');
     }
     expect((await ask(RequestKind.closeSession, { session })).code).toBe('session-expired');

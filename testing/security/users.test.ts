@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { RelevoError } from '../../services/client/index.js';
 import { sharedCluster } from '../cluster/temporary.js';
+import { everyMethod, FOR_ANYBODY, FOR_EVERY_USER } from './every-method.js';
 import { all, DASHBOARD, MAY_NOT, MAY_READ, OTHER, OWN, tried, type Caller } from './ways-in.js';
 
 /** All nodes write to it. */
@@ -59,6 +60,19 @@ test('a user who may only read a prefix is refused everything else, everywhere',
   expect(await refusedTo('ada')).toContain('delete "app/a"');
   expect(await refusedTo(undefined)).toContain('list files');
   const root = await callerFor('root', 'secret');
+  const { lease } = await root.proxy.lease.grant(600);
+  await root.proxy.put(OTHER, '1', { lease });
+  for (const at of ['proxy', 'node'] as const) {
+    const asks = everyMethod(at, lease);
+    const allowed = async (caller: Caller): Promise<string[]> =>
+      Object.entries(await tried(asks, caller)).flatMap(([name, outcome]) =>
+        outcome === 'done' ? [name] : [],
+      );
+    const among = (names: readonly string[]) =>
+      Object.keys(asks).filter((name) => names.includes(name));
+    expect(await allowed(nobody)).toEqual(among(FOR_ANYBODY));
+    expect(await allowed(ada)).toEqual(among([...FOR_ANYBODY, ...FOR_EVERY_USER]));
+  }
   expect(await tried(forbidden, root)).toEqual(all(forbidden, 'done'));
 
   const wrong = connect(undefined, { user: { name: 'ada', password: 'wrong' } });

@@ -6,7 +6,6 @@ import { NO_BYTES } from '../../core/call/frames.js';
 import { LockClient } from '../../proto/generated/etcd/lock.js';
 import { KVClient, PutRequest, RangeRequest } from '../../proto/generated/etcd/rpc.js';
 import { AdminClient } from '../../proto/generated/relevo/v1/admin.js';
-import { GetRequest, KvClient } from '../../proto/generated/relevo/v1/kv.js';
 import { ObserverClient } from '../../proto/generated/relevo/v1/observe.js';
 import { metadataOf } from '../../runtime/rpc/login.js';
 import { dialSecurity } from '../../runtime/rpc/transport/security.js';
@@ -32,8 +31,8 @@ export interface Caller {
   };
 }
 
-type Ask = (caller: Caller) => Promise<unknown>;
-type Asks = Readonly<Record<string, Ask>>;
+export type Ask = (caller: Caller) => Promise<unknown>;
+export type Asks = Readonly<Record<string, Ask>>;
 
 export const OWN = 'app/a';
 export const OTHER = 'secret/b';
@@ -93,10 +92,6 @@ function hashKeys(caller: Caller, to: 'proxy' | 'node'): Promise<void> {
 const range = (key: string): RangeRequest => {
   return { ...RangeRequest.decode(NO_BYTES), key: Buffer.from(key) };
 };
-const getOf = (key: string): GetRequest => ({
-  ...GetRequest.decode(NO_BYTES),
-  key: Buffer.from(key),
-});
 const putOf = (key: string): PutRequest => ({
   ...PutRequest.decode(NO_BYTES),
   key: Buffer.from(key),
@@ -145,8 +140,6 @@ export const MAY_READ: Asks = {
   'read what a node has': ({ node }) => node.get(OWN, { consistency: 'stale' }),
   watch: ({ proxy }) => firstOf(proxy, OWN),
   'read the history of a key': ({ proxy }) => proxy.history(OWN),
-  'relevo.v1.Kv': (caller) =>
-    call(caller, KvClient, (client, ...others) => client.get(getOf(OWN), ...others)),
   'etcd: Range': (caller) =>
     call(caller, KVClient, (client, ...others) => client.range(range(OWN), ...others)),
   'JSON gateway': (caller) => post(caller, OWN),
@@ -164,8 +157,6 @@ export const MAY_NOT: Asks = {
   'write at a node': ({ node }) => node.put(OWN, '2'),
   delete: ({ proxy }) => proxy.delete(OWN),
   'change users': ({ proxy, name }) => proxy.auth.addUser(`of ${name}`, null),
-  'relevo.v1.Kv': (caller) =>
-    call(caller, KvClient, (client, ...others) => client.get(getOf(OTHER), ...others)),
   'etcd: Range': (caller) =>
     call(caller, KVClient, (client, ...others) => client.range(range(OTHER), ...others)),
   'etcd: Put': (caller) =>

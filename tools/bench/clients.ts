@@ -85,7 +85,7 @@ function encodeKey(key: Uint8Array, value: Uint8Array, serializable: number): Bu
 }
 
 function encodeUpdate(key: Buffer, value: Buffer): Uint8Array {
-  const put = { key, value, lease: 0, prevKv: false, ignoreValue: false, ignoreLease: false };
+  const put = { key, value, lease: '0', prevKv: false, ignoreValue: false, ignoreLease: false };
   return TxnRequest.encode({
     compare: [
       {
@@ -130,7 +130,7 @@ function watchAll(
         progressNotify: false,
         filters: [],
         prevKv: false,
-        watchId: 0,
+        watchId: '0',
         fragment: false,
       };
       stream.write(

@@ -21,7 +21,7 @@ const KEYS = Array.from({ length: CALLERS }, (_, n) =>
 );
 const VALUE = Buffer.alloc(100, 'v');
 const BETWEEN_MS = 1_000;
-const LEASE = { ID: 7, TTL: 5 };
+const LEASE = { ID: '7', TTL: 5 };
 const APIS = [
   { name: 'own client', connect: relevoClient, gapMsMax: 150 },
   { name: 'etcd API', connect: etcdClient, gapMsMax: 250 },

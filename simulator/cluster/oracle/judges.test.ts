@@ -1,7 +1,7 @@
 /** Golden wrong histories: each of the oracle's judges has to object to what it is there for. */
-import { encodeCommand, type Operation } from '../../../core/kv/index.js';
+import { encodeCommand } from '../../../core/kv/index.js';
 import { logIndex, term } from '../../../core/raft/index.js';
-import { operationOf } from '../actions.js';
+import { operationOf } from '../testing/operations.js';
 import { exactlyOnceViolation } from './exactly-once.js';
 import type { Action, Answer, HistoryCall, Status } from './history.js';
 import { History, judge, ReferenceStore } from './index.js';
@@ -37,7 +37,7 @@ class Told {
 
   /** An entry of the committed log. Revisions begin at 1, so that the first change has 2. */
   logs(action: Action): this {
-    const operation: Operation = operationOf(action);
+    const operation = operationOf(action);
     const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
     const text = encodeCommand({ ...write, operation });
     this.entries += 1;

@@ -7,7 +7,7 @@ import {
 } from '../../../core/kv/index.js';
 import { compaction } from '../../../core/kv/command-encoding.js';
 import { logIndex, term } from '../../../core/raft/index.js';
-import { operationOf } from '../actions.js';
+import { operationOf } from '../testing/operations.js';
 import { ReferenceStore } from './reference-store.js';
 import { WatchedChanges } from './watched-changes.js';
 

@@ -1,6 +1,7 @@
 /** Well-formed frames with a content that no client of ours would send. */
 import { status } from '@grpc/grpc-js';
 import { encodeRequests } from '../../../runtime/rpc/session/codec.js';
+import { METHODS } from '../../../core/api/methods.js';
 import { RequestKind } from '../../../core/call/frames.js';
 import { message } from '../wire/frames.js';
 import { endsOf, GREETING, GrpcConnection, type CallEnd } from '../wire/grpc-connection.js';
@@ -128,6 +129,7 @@ function requestMessages(count: number, kind: number): readonly Buffer[] {
     ...template,
     id: id + 1,
     kind,
+    method: METHODS.Range.number,
     payload: new Uint8Array(0),
     credit: 0,
   }));

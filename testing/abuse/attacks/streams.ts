@@ -1,9 +1,10 @@
 /** Streams without number or without end: bodies that stall, answers that nobody reads, sessions left behind. */
 import { status } from '@grpc/grpc-js';
 import { setTimeout as pause } from 'node:timers/promises';
-import { endOfPrefix } from '../../../services/client/index.js';
-import { Operation, RangeRequest } from '../../../proto/generated/relevo/v1/kv.js';
-import { RequestKind, type Request } from '../../../core/call/frames.js';
+import { METHODS } from '../../../core/api/methods.js';
+import { emptyRequest, RequestKind, type Request } from '../../../core/call/frames.js';
+import { encodeRequest, type EncodedRequest } from '../../../services/client/index.js';
+import { keysOf } from '../../../services/client/requests.js';
 import { encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import { headers, message } from '../wire/frames.js';
 import { endsOf, GREETING, GrpcConnection, type GrpcCall } from '../wire/grpc-connection.js';
@@ -41,18 +42,6 @@ const FLOOD_RANGES = 8;
 const SESSIONS = 3_000;
 const SESSIONS_AT_A_TIME = 10;
 
-const EMPTY_REQUEST: Request = {
-  id: 0,
-  kind: RequestKind.read,
-  session: 0,
-  sequence: 0,
-  lowestAwaited: 0,
-  timeoutMs: 0,
-  minRevision: 0,
-  payload: new Uint8Array(0),
-  credit: 0,
-};
-
 const endless: Attack = {
   name: 'endless-streams',
   against: GRPC_FACES,
@@ -85,7 +74,7 @@ const stalledBodies: Attack = {
   against: ['proxy', 'node'],
   async play(target, face) {
     const connection = new GrpcConnection(target);
-    const path = face === 'proxy' ? '/relevo.v1.Kv/Put' : '/relevo.v1.Admin/Cluster';
+    const path = face === 'proxy' ? METHODS.Put.path : '/relevo.v1.Admin/Cluster';
     const calls = Array.from({ length: BODIES }, () => connection.call(path));
     for (const { stream } of calls) stream.write(message(Buffer.alloc(100), 1_000));
     const slow = connection.call(path);
@@ -134,30 +123,20 @@ const unread: Attack = {
   },
 };
 
-function rangeOf(prefix: string): RangeRequest {
-  const key = Buffer.from(prefix);
-  return {
-    key,
-    rangeEnd: endOfPrefix(key),
-    limit: 0,
-    revision: 0,
-    keysOnly: false,
-    countOnly: false,
-    stale: false,
-  };
-}
+const rangeOf = (prefix: string): EncodedRequest => encodeRequest('Range', keysOf({ prefix }));
 
 function largeRanges(count: number): readonly Request[] {
-  const payload = Operation.encode({
-    kind: { $case: 'range', value: rangeOf(LARGE_PREFIX) },
-  }).finish();
-  return Array.from({ length: count }, (_, id) => ({ ...EMPTY_REQUEST, id: id + 1, payload }));
+  const range = rangeOf(LARGE_PREFIX);
+  return Array.from({ length: count }, (_, id) => ({
+    ...emptyRequest(id + 1, range.kind),
+    ...range,
+  }));
 }
 
 function unaryRanges(connection: GrpcConnection): readonly GrpcCall[] {
-  const body = message(Buffer.from(RangeRequest.encode(rangeOf(LARGE_PREFIX)).finish()));
+  const body = message(Buffer.from(rangeOf(LARGE_PREFIX).payload));
   return Array.from({ length: UNARY_RANGES }, () => {
-    const call = connection.call('/relevo.v1.Kv/Range', { reads: false });
+    const call = connection.call(METHODS.Range.path, { reads: false });
     call.stream.end(body);
     return call;
   });
@@ -173,11 +152,9 @@ const abandoned: Attack = {
       const { stream } = connection.call('/relevo.v1.Session/Connect', { reads: false });
       const replies = new ReplyCount(stream);
       stream.write(GREETING);
-      const requests = Array.from({ length: SESSIONS_AT_A_TIME }, (_, id) => ({
-        ...EMPTY_REQUEST,
-        id: id + 1,
-        kind: RequestKind.openSession,
-      }));
+      const requests = Array.from({ length: SESSIONS_AT_A_TIME }, (_, id) =>
+        emptyRequest(id + 1, RequestKind.openSession),
+      );
       encodeRequests(requests, (bytes) => stream.write(message(bytes)));
       await replies.until(SESSIONS_AT_A_TIME, STALLED_MS_MAX);
       opened += replies.byCode.get('ok') ?? 0;
@@ -200,8 +177,8 @@ const unaryFlood: Attack = {
     const connections = Array.from({ length: READERS }, () => new GrpcConnection(target));
     const calls = connections.flatMap((connection) =>
       Array.from({ length: FLOOD_RANGES }, () => {
-        const call = connection.call('/relevo.v1.Kv/Range');
-        call.stream.end(message(Buffer.from(RangeRequest.encode(rangeOf(HUGE_PREFIX)).finish())));
+        const call = connection.call(METHODS.Range.path);
+        call.stream.end(message(Buffer.from(rangeOf(HUGE_PREFIX).payload)));
         return call;
       }),
     );

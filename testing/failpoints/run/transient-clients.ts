@@ -103,7 +103,9 @@ function leaveOrphan(address: string): Promise<void> {
         const { id } = emptyReply(1, Outcome.ok);
         const kind = RequestKind.openSession;
         const numbers = { session: 0, sequence: 0, lowestAwaited: 0, minRevision: 0, credit: 0 };
-        stream.send([{ id, kind, ...numbers, timeoutMs: ORPHAN_MS_MAX, payload: NO_BYTES }]);
+        stream.send([
+          { id, kind, method: 0, ...numbers, timeoutMs: ORPHAN_MS_MAX, payload: NO_BYTES },
+        ]);
       },
       lost: leave,
       state: () => undefined,

@@ -1,4 +1,5 @@
 /** Valid frames of the pipelined session. */
+import { Position } from '../../../proto/generated/messages.js';
 import { type Greeting, PeerKind } from '../../../proto/generated/relevo/v1/session.js';
 import {
   NodeRole,
@@ -12,7 +13,7 @@ import {
 } from '../../../core/call/frames.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { noise } from '../mutations/bytes.js';
-import { someOperationBytes, someResultBytes } from './operations.js';
+import { someBytes, someEncodedRequest, someResponseBytes } from './payloads.js';
 
 const CODES: readonly ErrorCode[] = [
   ...(['no-leader', 'not-leader', 'overloaded', 'timeout', 'stopping', 'leader-changed'] as const),
@@ -30,15 +31,17 @@ export const someCount = (random: Random): number =>
   ]);
 
 export function someRequest(random: Random, id = random.integer(1, 12)): Request {
+  const { kind, method, payload } = someEncodedRequest(random);
   return {
     id,
-    kind: random.chance(0.9) ? random.pick(Object.values(RequestKind)) : random.below(12),
+    kind: random.chance(0.5) ? kind : random.below(Object.keys(RequestKind).length + 2),
+    method: random.chance(0.9) ? method : random.below(100),
     session: random.pick([0, 3, 7, someCount(random)]),
     sequence: random.pick([0, 1, random.below(9), someCount(random)]),
     lowestAwaited: random.below(5),
     timeoutMs: random.pick([0, 0, 1, 500, 30_000]),
     minRevision: random.pick([0, 0, 0, 1, 5, someCount(random)]),
-    payload: random.chance(0.9) ? someOperationBytes(random) : noise(random, 30),
+    payload: random.chance(0.9) ? payload : noise(random, 30),
     credit: random.pick([0, 0, 1, 2, 2 ** 32 - 1]),
   };
 }
@@ -49,7 +52,7 @@ export function someReply(random: Random, id = random.integer(1, 12)): Reply {
   return {
     id,
     outcome,
-    payload: ok ? someResultBytes(random) : new Uint8Array(0),
+    payload: ok ? someResponseBytes(random) : new Uint8Array(0),
     code: ok ? '' : random.pick(CODES),
     message: ok ? '' : 'it could not be done; send it again',
     session: random.pick([0, 0, 7, someCount(random)]),
@@ -58,7 +61,7 @@ export function someReply(random: Random, id = random.integer(1, 12)): Reply {
     more: random.chance(0.1),
     leader: random.integer(0, 3),
     number: random.pick([0, 0, 1, random.below(9)]),
-    position: random.chance(0.9) ? new Uint8Array(0) : someOperationBytes(random),
+    position: random.chance(0.9) ? new Uint8Array(0) : someBytes(random, Position),
   };
 }
 

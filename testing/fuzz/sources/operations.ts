@@ -1,6 +1,5 @@
-/** Valid commands, operations and results, in each of their forms. */
+/** Valid commands and operations of the log. */
 import { encodeCommand, fromText, type Command, type Operation } from '../../../core/kv/index.js';
-import { protobufPayloads } from '../../../services/node/index.js';
 import {
   Choices,
   someCommand,
@@ -8,7 +7,6 @@ import {
   type CommandContext,
 } from '../../../core/kv/testing/commands.js';
 import type { Random } from '../../../simulator/cluster/random.js';
-import { wirePayloads } from '../../../simulator/cluster/wire-payloads.js';
 import { SECRET } from '../target.js';
 import { pooled } from './pool.js';
 
@@ -49,28 +47,4 @@ export const someCommandText = pooled((random): string => {
       }
     : someCommand(choicesOf(random), around(random));
   return encodeCommand(command);
-});
-
-export const someOperationBytes = pooled(
-  (random) => new Uint8Array(wirePayloads.encodeOperation(someOperationOf(random))),
-);
-
-export const someResultBytes = pooled((random): Uint8Array => {
-  const revision = random.integer(1, 40);
-  const pair = {
-    key: random.pick(['a', 'b\xff', 'c']),
-    value: random.pick(['', SECRET, '\xff']),
-    createRevision: 2,
-    modRevision: revision,
-    version: 1,
-    lease: 0,
-  };
-  const pairs = Array.from({ length: random.below(4) }, () => pair);
-  const put = { kind: 'put', revision, previous: random.chance(0.5) ? pair : null } as const;
-  const range = { kind: 'range', revision, pairs, more: false, count: pairs.length } as const;
-  const deletion = { kind: 'delete', revision, deleted: pairs.length, previous: pairs } as const;
-  const txn = { kind: 'txn', revision, succeeded: true, results: [put, range, deletion] } as const;
-  return new Uint8Array(
-    protobufPayloads.encodeResult(random.pick([put, range, deletion, txn, range])),
-  );
 });

@@ -1,45 +1,60 @@
 /** What a server answers with, read by the client library. */
+import {
+  DeleteRangeResponse,
+  PutResponse,
+  RangeResponse,
+  TxnResponse,
+} from '../../../proto/generated/messages.js';
 import { RelevoError } from '../../../services/client/error.js';
 import * as results from '../../../services/client/results.js';
-import type { Done } from '../../../services/client/results.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../mutations/wire.js';
-import { someResultBytes } from '../sources/operations.js';
-import { checkCounts, checkSame, textOf, bytesOf, unlessRefused, type Target } from '../target.js';
+import { someResponseBytes } from '../sources/payloads.js';
+import {
+  checkCounts,
+  checkSame,
+  holds,
+  textOf,
+  bytesOf,
+  unlessRefused,
+  type Target,
+} from '../target.js';
 
-const READERS: readonly ((done: Done) => unknown)[] = [
-  results.putResult,
-  results.getResult,
-  results.rangeResult,
-  results.deleteResult,
-  results.txnResult,
+const { decodeResponse } = results;
+
+const READERS: readonly ((payload: Uint8Array) => unknown)[] = [
+  (payload) => results.revisionOf(decodeResponse(PutResponse, payload)),
+  (payload) => results.rangePart(decodeResponse(RangeResponse, payload), true),
+  (payload) => results.deletionOf(decodeResponse(DeleteRangeResponse, payload)),
+  (payload) => results.branchOf(decodeResponse(TxnResponse, payload)),
 ];
+
+/** The numbers of etcd's messages have a sign. */
+function checkExact(value: unknown): void {
+  if (typeof value === 'number')
+    holds(Number.isSafeInteger(value), () => `a result holds the number ${value}`);
+  else if (typeof value === 'object' && value !== null && !(value instanceof Uint8Array)) {
+    for (const each of Object.values(value)) checkExact(each);
+  }
+}
 
 export const clientResults: Target = {
   name: 'client-results',
-  about: 'answers to the library: RelevoError `malformed`, or a result whose numbers are numbers',
+  about: 'answers to the library: RelevoError `malformed`, or a result whose numbers are exact',
   weight: 22,
   shows: 'hex',
   make(random) {
-    const bytes = someResultBytes(random);
-    if (random.chance(0.1)) return [splice(random, bytes, someResultBytes(random))];
+    const bytes = someResponseBytes(random);
+    if (random.chance(0.1)) return [splice(random, bytes, someResponseBytes(random))];
     return [random.chance(0.05) ? bytes : mutateWire(random, bytes)];
   },
   take([payload = new Uint8Array(0)]) {
-    const done: Done = {
-      outcome: 'ok',
-      payload,
-      messages: [],
-      servedBy: 1,
-      linearizable: true,
-      requestId: null,
-    };
     let accepted = 0;
     for (const read of READERS) {
-      const result = unlessRefused(() => read(done), RelevoError);
+      const result = unlessRefused(() => read(payload), RelevoError);
       if (result === null) continue;
       accepted += 1;
-      checkCounts(result, 'a result');
+      checkExact(result);
     }
     return accepted > 0 ? 'accepted' : 'refused';
   },

@@ -145,7 +145,7 @@ class Caller {
       case 'call': {
         this.#calls += 1;
         const { kind, timeoutMs } = said;
-        const common = { payload: new Uint8Array([1]), minRevision: 0, requestId: null };
+        const common = { method: 1, payload: new Uint8Array([1]), minRevision: 0, requestId: null };
         this.handle({
           type: 'calls',
           calls: [{ callId: this.#calls, kind, timeoutMs, ...common }],

@@ -1,21 +1,23 @@
-/** Operations as clients send them, through admission to the log's text, the state and the answer. */
+/** The requests of all methods, through admission to the log's text, the state and the response. */
+import { methodWithNumber } from '../../../core/api/methods.js';
 import {
+  answerQuery,
   decodeCommand,
   encodeCommand,
+  encodeResponse,
+  isQuery,
+  isWrite,
   Store,
-  problemOf,
-  type Applied,
+  type Refused,
+  type WriteOperation,
 } from '../../../core/kv/index.js';
-import { protobufPayloads } from '../../../services/node/index.js';
-import { OperationResult } from '../../../proto/generated/relevo/v1/kv.js';
-import { admitRead } from '../../../services/node/core/admission.js';
-import { MalformedPayload } from '../../../services/node/core/ports.js';
-import { decodeAny } from '../../../services/node/wire/payload-codec.js';
+import { decode, type MessageType } from '../../../core/protobuf/index.js';
+import { admit } from '../../../services/node/core/admission.js';
 import { valueBytesOf } from '../../../services/proxy/core/put-size.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../mutations/wire.js';
-import { someOperationBytes } from '../sources/operations.js';
-import { checkSame, checkMessage, holds, unlessRefused, type Target } from '../target.js';
+import { someEncodedRequest } from '../sources/payloads.js';
+import { checkSame, checkMessage, holds, type Target } from '../target.js';
 
 const LIMITS = {
   keyBytesMax: 64,
@@ -26,54 +28,63 @@ const LIMITS = {
 
 export const payload: Target = {
   name: 'payload',
-  about: 'operations of requests: MalformedPayload, or one text in the log, applied and answered',
+  about: 'requests of every method: refused, or one text in the log, applied and answered',
   weight: 16,
   shows: 'hex',
+  /** The kind of the request and the number of its method; then the payload. */
   make(random) {
-    if (random.chance(0.1)) {
-      return [splice(random, someOperationBytes(random), someOperationBytes(random))];
-    }
-    return [
-      random.chance(0.1)
-        ? someOperationBytes(random)
-        : mutateWire(random, someOperationBytes(random)),
-    ];
+    const { kind, method, payload: bytes } = someEncodedRequest(random);
+    const envelope = Uint8Array.of(kind, method);
+    if (random.chance(0.1))
+      return [envelope, splice(random, bytes, someEncodedRequest(random).payload)];
+    return [envelope, random.chance(0.1) ? bytes : mutateWire(random, bytes)];
   },
-  take([bytes = new Uint8Array(0)]) {
-    const operation = unlessRefused(
-      () => protobufPayloads.decodeOperation(bytes),
-      MalformedPayload,
-    );
-    const slow = unlessRefused(() => decodeAny(bytes), MalformedPayload);
-    checkSame(operation, slow, 'the two decoders differ');
+  take([envelope = new Uint8Array(0), bytes = new Uint8Array(0)]) {
+    const [kind = 0, method = 0] = envelope;
     const size = valueBytesOf(bytes);
     holds(
       size === null || size <= bytes.length,
       () => `a value of ${size} bytes in ${bytes.length}`,
     );
-    const admitted = admitRead(bytes, protobufPayloads, LIMITS);
-    if (admitted.kind === 'inadmissible') {
-      checkMessage(admitted.message);
+    const operation = admit({ kind, method, payload: bytes }, LIMITS);
+    if (operation.kind === 'refused') {
+      checkMessage(operation.message);
       return 'refused';
     }
-    if (admitted.kind === 'auth-view') return 'accepted';
-    holds(problemOf(admitted) === null, () => 'admitted, and not valid');
-    const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
-    const logged = { ...write, operation: admitted };
-    const text = encodeCommand(logged);
-    checkSame(decodeCommand(text), logged, 'the log would hold another');
-    checkAnswered(new Store().apply(1, text));
+    const type = methodWithNumber(method)?.response;
+    holds(type !== undefined, () => `the unknown method ${method} was admitted`);
+    if (isWrite(operation)) checkResponse(type, written(operation));
+    else if (isQuery(operation)) {
+      const context = {
+        store: new Store(),
+        user: undefined,
+        deadlines: null,
+        audit: () => undefined,
+      };
+      checkResponse(type, answerQuery(operation, context));
+    }
     return 'accepted';
   },
 };
 
-function checkAnswered(applied: Applied): void {
-  if (applied.kind === 'refused') checkMessage(applied.message);
-  else if (applied.kind !== 'done' && applied.kind !== 'session-opened') {
-    const { kind } = OperationResult.decode(protobufPayloads.encodeResult(applied));
-    holds(
-      kind?.$case === applied.kind,
-      () => `the answer to a ${applied.kind} is a ${kind?.$case}`,
-    );
+function written(operation: WriteOperation): Uint8Array | Refused {
+  const logged = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation } as const;
+  const text = encodeCommand(logged);
+  checkSame(decodeCommand(text), logged, 'the log would hold another');
+  const result = new Store().apply(1, text);
+  if (result.kind === 'refused') return result;
+  holds(
+    'revision' in result && result.kind !== 'logged-in',
+    () => `the result of a ${operation.kind} is a ${result.kind}`,
+  );
+  return encodeResponse(operation, result);
+}
+
+function checkResponse(type: MessageType, response: Uint8Array | Refused | null): void {
+  holds(response !== null, () => `an empty store has no ${type.name}`);
+  if (!(response instanceof Uint8Array)) checkMessage(response.message);
+  else {
+    const { header } = decode(type, response) as { header?: { revision: number } };
+    holds((header?.revision ?? 0) > 0, () => `a ${type.name} has no revision`);
   }
 }

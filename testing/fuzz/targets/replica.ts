@@ -1,6 +1,5 @@
 /** A whole replica, alive on a disk in memory, among peers and clients that send what they like. */
 import {
-  protobufPayloads,
   Replica,
   type Ports,
   type ReplicaConfig,
@@ -120,7 +119,7 @@ class ReplicaHarness {
   #ports(): Ports {
     return {
       disk: this.#disk,
-      codec: protobufPayloads,
+      digest: (token) => token,
       network: {
         send: () => true,
         reply: (connection, replies) => {

@@ -19,7 +19,7 @@ const ONLY_ROOT = new RegExp(
 );
 
 /** Methods that are chosen more often, because most callers may use them. */
-const USUAL = /\.(?:KV|Kv|Watch|Lease)\//;
+const USUAL = /\.(?:KV|Watch|Lease|Extensions)\//;
 
 const METADATA: Readonly<Record<string, readonly string[]>> = {
   'grpc-timeout': ['1n', '0S', '5m', '99999999H', '-1S', '1', 'S', '1e9S'],
@@ -29,6 +29,7 @@ const METADATA: Readonly<Record<string, readonly string[]>> = {
   ':path': ['/', '//', '/__proto__/constructor', '/v3/kv/range', '/metrics'],
   token: ['', 'root', '0'.repeat(64), 'a'.repeat(9_000), '\xff'],
   authorization: ['root', 'Bearer root', 'Basic cm9vdDpyb290'],
+  'relevo-request-id': ['1:1', '0:0', '7:9007199254740993', '1:', 'a'.repeat(9_000)],
   hasleader: ['true', ''],
   'relevo-origin': ['127.0.0.1', '"\\', 'a'.repeat(9_000)],
   'relevo-certificate-bin': ['cm9vdA==', 'cm9vdA', '!', 'cm9vdA==,cm9vdA=='],

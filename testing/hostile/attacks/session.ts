@@ -10,7 +10,7 @@ import { frame, openCall } from '../grpc.js';
 import type { Sender } from '../inputs/corpus.js';
 import { decode, describe, encode, isMessage, valueOf, withValues } from '../inputs/message.js';
 import type { Message, Value } from '../inputs/message.js';
-import { fieldOf, type Method } from '../inputs/schema.js';
+import { fieldOf, nodeMethodsOf, type Method } from '../inputs/schema.js';
 import { hostileFrame } from './calls.js';
 import { firstOf, type Arsenal, type Attack, type Input, type Round } from './round.js';
 
@@ -148,12 +148,13 @@ class SessionStream {
     const { corpus } = this.#arsenal;
     const message = decode(this.#method.response, bytes);
     const before = this.#round.violations.length;
-    for (const { name, value: reply } of message?.fields ?? []) {
-      if (!isMessage(reply)) continue;
+    for (const { name, value } of message?.fields ?? []) {
+      if (!isMessage(value)) continue;
+      const sent = name === 'replies' ? this.#sent.get(valueOf(value, 'id')) : undefined;
+      const reply = sent === undefined ? value : withResponse(value, sent.request);
       this.#round.learn(this.#arsenal, reply);
-      const sent = name === 'replies' ? this.#sent.get(valueOf(reply, 'id')) : undefined;
       if (sent === undefined) continue;
-      this.#round.received(sent.input, encode(reply, ''));
+      this.#round.received(sent.input, encode(value, ''));
       const [session, text] = [valueOf(reply, 'session'), valueOf(reply, 'message')];
       if (typeof session === 'bigint' && this.#session.id === 0n) this.#session.id = session;
       if (Number(valueOf(reply, 'outcome')) === Outcome.ok)
@@ -166,14 +167,21 @@ class SessionStream {
   }
 }
 
+/** Decodes the payload of a reply. Only the request says which method it belongs to. */
+function withResponse(reply: Message, request: Message): Message {
+  const number = valueOf(request, 'method');
+  const method = nodeMethodsOf(reply.type).find(({ row }) => BigInt(row.number) === number);
+  const bytes = valueOf(reply, 'payload');
+  const payload = method && Buffer.isBuffer(bytes) ? decode(method.response, bytes) : null;
+  return payload === null ? reply : withValues(reply, { payload });
+}
+
 /** An empty message for a field of this type. */
 function emptyIn(type: protobuf.Type, field: string): Message {
   return { type: fieldOf(type, field).resolvedType as protobuf.Type, fields: [] };
 }
 
-/** In a checkout whose requests have no caller, a session needs no login. */
 function withLogin(request: Message): Message {
-  if (!('caller' in request.type.fields)) return request;
   const caller = withValues(emptyIn(request.type, 'caller'), { token: 'own-token' });
   return withValues(request, { caller });
 }

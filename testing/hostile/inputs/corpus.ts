@@ -77,8 +77,10 @@ export class Corpus {
   /** A request that works is also sent with each limit in each of its numbers. */
   accepted(sender: Sender, request: Message, response: Message): void {
     const pool = this.#poolOf(request.type);
-    const parts = allFields(response).filter(({ value }) => isMessage(value));
-    const kind = [...new Set(parts.map(({ name }) => name))].slice(0, 4).join();
+    const parts = allFields(response).flatMap(({ value }) =>
+      isMessage(value) ? [value.type.name] : [],
+    );
+    const kind = [...new Set(parts)].slice(0, 4).join();
     if (!this.#keep(pool.accepted, kind, request)) return;
     const planned = pool.plannedFor(sender);
     if (planned.length < PLANNED_MAX && pool.isDue(`${String(sender.user)} ${kind}`)) {

@@ -25,22 +25,9 @@ export const WORDS: Readonly<Record<string, readonly string[]>> = {
   name: ['root', 'root', 'root', 'app', 'reader', 'guest', 'secret', 'pub'],
   password: ['', 'root', 'password'],
   address: ['127.0.0.1', '127.0.0.1:1', 'http://127.0.0.1:1', '[::1]:1'],
-  service: ['', 'relevo.v1.Kv', 'etcdserverpb.KV', 'grpc.health.v1.Health'],
+  service: ['', 'relevo.v1.Extensions', 'etcdserverpb.KV', 'grpc.health.v1.Health'],
   path: ['log', 'data', 'vote.json', '../tls/proxies/proxy/server.key', 'etcd/rpc.proto'],
-  change: [
-    'enable',
-    'disable',
-    'login',
-    'add-user',
-    'remove-user',
-    'set-password',
-    'add-role',
-    'remove-role',
-    'grant-role',
-    'revoke-role',
-    'grant-permission',
-    'revoke-permission',
-  ],
+  purpose: ['status', 'hash', 'dashboard', 'move leader'],
 };
 
 /** By topic. */

@@ -1,15 +1,23 @@
 /** Makes plausible messages from descriptors, with values from the dictionary and from earlier responses. */
 import protobuf from 'protobufjs';
+import { RequestKind } from '../../../core/call/frames.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { LIMITS, NUMBERS, ODD_STRINGS, topicOf, WORDS } from './dictionary.js';
-import { allFields, fieldWith, isMessage, type Field, type Message } from './message.js';
-import { isNumber, isString, messageTypeOf } from './schema.js';
+import {
+  allFields,
+  fieldWith,
+  isMessage,
+  withValues,
+  type Field,
+  type Message,
+} from './message.js';
+import { isNumber, isString, messageTypeOf, nodeMethodsOf } from './schema.js';
 
 const DEPTH_MAX = 5;
 const LEARNT_MAX = 16;
 const LEARNT_BYTES_MAX = 256;
 /** Few requests mean anything without these fields. */
-const ESSENTIAL = /^(?:key|name|kind|payload|change|ID|caller|token)$/;
+const ESSENTIAL = /^(?:key|name|kind|user|role|perm|purpose|ID|caller|token)$/;
 
 /** The last values of each topic. */
 class Recent<Item> {
@@ -80,7 +88,27 @@ export class Generator {
     const repeated = present.flatMap((field) =>
       Array.from({ length: field.repeated ? random.integer(1, 3) : 1 }, () => field),
     );
-    return { type, fields: repeated.map((field) => this.field(field, depth)) };
+    const message = { type, fields: repeated.map((field) => this.field(field, depth)) };
+    return type.fullName === '.relevo.v1.Request' ? this.#withPayload(message, depth) : message;
+  }
+
+  /** Gives an envelope the request of some method, and usually the kind that the table of methods names. */
+  #withPayload(envelope: Message, depth: number): Message {
+    const random = this.#random;
+    const methods = nodeMethodsOf(envelope.type);
+    // The first methods of the table are the usual ones.
+    const { row, request } = random.pick(
+      random.chance(0.5) ? methods.filter((each) => each.row.number < 10) : methods,
+    );
+    const route =
+      typeof row.route === 'string'
+        ? row.route
+        : random.pick(['write', 'read', 'staleRead'] as const);
+    return withValues(envelope, {
+      method: BigInt(row.number),
+      payload: this.message(request, depth + 1),
+      ...(route !== 'proxy' && random.chance(0.7) && { kind: BigInt(RequestKind[route]) }),
+    });
   }
 
   /** A message that a response had, or one with a plausible value in each number and string. */

@@ -2,6 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import protobuf from 'protobufjs';
+import { ALL_METHODS, type Method as Row } from '../../../core/api/methods.js';
 
 export interface Method {
   /** Such as `/etcdserverpb.KV/Put`. */
@@ -55,23 +56,30 @@ function methodsIn(namespace: protobuf.NamespaceBase): Method[] {
   }));
 }
 
-/** Fields of the type `bytes` that hold an encoded message. Descriptors do not say that. The first type that exists counts. */
-const ENCODED: Readonly<Record<string, readonly string[]>> = {
-  'Request.payload': ['Operation'],
-  'Reply.payload': ['OperationResult'],
-  'Request.position': ['Position', 'Operation'],
-  'Reply.position': ['Position', 'Operation'],
-};
+/** A method of the table that nodes answer, with the types of its messages. */
+export interface NodeMethod extends Method {
+  readonly row: Row;
+}
 
-/** The type of the message in this field; null if it holds none. */
+const nodeMethods = new WeakMap<protobuf.Root, readonly NodeMethod[]>();
+
+/** The methods whose messages can be the payload of a request or reply of the session stream. `type`: any type of the schema. */
+export function nodeMethodsOf({ root }: protobuf.Type): readonly NodeMethod[] {
+  const found =
+    nodeMethods.get(root) ??
+    methodsIn(root).flatMap((method) => {
+      const row = ALL_METHODS.find(({ path, route }) => path === method.path && route !== 'proxy');
+      return row === undefined ? [] : [{ ...method, row }];
+    });
+  nodeMethods.set(root, found);
+  return found;
+}
+
+/** The type of the message in this field; null if it holds none. Descriptors do not say that the bytes of a position are one. */
 export function messageTypeOf(field: protobuf.Field): protobuf.Type | null {
   if (field.resolvedType instanceof protobuf.Type) return field.resolvedType;
-  if (field.type !== 'bytes') return null;
-  for (const name of ENCODED[`${field.parent?.name ?? ''}.${field.name}`] ?? []) {
-    const type = field.parent?.parent?.get(name);
-    if (type instanceof protobuf.Type) return type;
-  }
-  return null;
+  const isPosition = field.type === 'bytes' && field.name === 'position';
+  return isPosition ? field.root.lookupType('relevo.v1.Position') : null;
 }
 
 export function isString(field: protobuf.Field): boolean {

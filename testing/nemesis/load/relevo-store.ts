@@ -107,10 +107,6 @@ export function statusOfPair(pair: Pair | null): Status {
 function statusOfHalves(pairs: readonly Pair[]): Status {
   return statusOf(
     {
-      kind: 'range',
-      revision: 0,
-      more: false,
-      count: pairs.length,
       pairs: pairs.map((pair) => ({
         key: pair.keyText ?? '',
         value: pair.text ?? '',

@@ -1,0 +1,19 @@
+/** For tests that write a log by hand. */
+import { isWrite, type WriteOperation } from '../../../core/kv/index.js';
+import { admit } from '../../../services/node/core/admission.js';
+import { requestOf } from '../actions.js';
+import type { Action } from '../oracle/history.js';
+
+const LIMITS = {
+  keyBytesMax: 99,
+  valueBytesMax: 99,
+  requestBytesMax: 9_999,
+  txnOperationsMax: 128,
+};
+
+/** What a leader puts into the log for this action. */
+export function operationOf(action: Action): WriteOperation {
+  const operation = admit(requestOf(action), LIMITS);
+  if (operation.kind !== 'refused' && isWrite(operation)) return operation;
+  throw new Error(`a ${action.kind} became a ${operation.kind}`);
+}

@@ -67,8 +67,8 @@ function someWords(random: Random): string[] {
   return words.map((word) => word.replaceAll('\0', ''));
 }
 
-export const describeCommand: Target = {
-  name: 'command-description',
+export const commandWords: Target = {
+  name: 'command-words',
   about: 'words of a command, run on a node in memory: an exit code, and words fit for a terminal',
   weight: 0.5,
   shows: 'text',

@@ -5,7 +5,7 @@ import { clientSession } from './client-session.js';
 import { snapshotFile, restore } from './snapshot.js';
 import { backups } from './backups.js';
 import { apply, command } from './command.js';
-import { describeCommand, promptLine } from './command-line.js';
+import { commandWords, promptLine } from './command-line.js';
 import { inspection, recovery } from './directories.js';
 import { http2Client, http2Server } from './http2.js';
 import { peerGreetings, peerMessages } from './peer-message.js';
@@ -42,7 +42,7 @@ export const TARGETS: readonly Target[] = [
   clientResults,
   requestIds,
   settings,
-  describeCommand,
+  commandWords,
   promptLine,
   backups,
   http2Server,

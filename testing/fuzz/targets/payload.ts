@@ -41,7 +41,7 @@ export const payload: Target = {
   },
   take([envelope = new Uint8Array(0), bytes = new Uint8Array(0)]) {
     const [kind = 0, method = 0] = envelope;
-    const size = valueBytesOf(bytes);
+    const size = valueBytesOf({ method, payload: bytes });
     holds(
       size === null || size <= bytes.length,
       () => `a value of ${size} bytes in ${bytes.length}`,

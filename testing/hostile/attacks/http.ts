@@ -1,5 +1,5 @@
 /** Raw HTTP/1.1: the JSON gateway, the dashboard, health and metrics, and ports that expect another protocol. */
-import { GATEWAY_PATHS } from '../../../services/proxy/etcd/gateway-paths.js';
+import { ALL_METHODS } from '../../../core/api/methods.js';
 import type { Attacker } from '../checks/inspector.js';
 import { openSocket } from '../grpc.js';
 import { httpBytes, jsonOf, mutateHttp, type HttpRequest } from '../inputs/http.js';
@@ -79,11 +79,12 @@ function gatewayCall(
   attacker: Attacker,
   { random, schema, corpus }: Arsenal,
 ): HttpRequest {
-  const all = Object.entries(GATEWAY_PATHS);
-  const streams = all.filter(([, name]) => schema.method(name).requestStream);
-  const keys = all.filter(([, name]) => name.startsWith('KV/'));
-  const [path, name] = random.pick(random.pick([streams, keys, keys, all, all]));
-  const { request, requestStream } = schema.method(name);
+  const all = ALL_METHODS.filter(({ http }) => http !== undefined);
+  const streams = all.filter(({ requestStream }) => requestStream);
+  const keys = all.filter(({ path }) => path.includes('.KV/'));
+  const method = random.pick(random.pick([streams, keys, keys, all, all]));
+  const path = random.pick(method.http ?? []);
+  const { request, requestStream } = schema.method(method.path.replace(/.*\./, ''));
   const objects = Array.from({ length: requestStream ? random.integer(1, 4) : 1 }, () =>
     jsonOf(random, corpus.next(round.senderOf(attacker), request), attacker.token),
   );

@@ -54,7 +54,7 @@ export const WRITES: readonly SourceBug[] = [
     ],
     test: {
       file: 'services/client/signals.test.ts',
-      name: 'put: nothing is sent, and it was not done',
+      name: 'nothing is sent, and it was not done',
     },
   },
   {

@@ -3,6 +3,7 @@ import { CONNECTIONS_OF_ADDRESS, OpenSessions, SessionOwner } from './open-sessi
 
 const request = (kind: number, id: number, session = 0): Request => ({
   kind,
+  method: 0,
   id,
   session,
   sequence: 0,

@@ -1,81 +1,89 @@
-import { encodeCommand, Store } from '../../../core/kv/index.js';
+import { METHODS, type NewRequest, type ResponseOf } from '../../../core/api/methods.js';
+import {
+  answerQuery,
+  encodeCommand,
+  isQuery,
+  parseRequest,
+  Store,
+} from '../../../core/kv/index.js';
+import { decode, encode, type MessageType } from '../../../core/protobuf/index.js';
 import { Expiry, leasesFor } from './expiry.js';
-import { answerLeaseQuery, type LeaseKeeping, type LeaseQuery } from './lease-queries.js';
+import { leaseDeadlines } from './lease-deadlines.js';
 
-const ASK_ALL: LeaseQuery = { kind: 'time-to-live', lease: 7, keys: true };
-const KEEP: LeaseQuery = { kind: 'keep-alive', lease: 7 };
+const WRITE = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
+const LIMITS = { keyBytesMax: 9, valueBytesMax: 9, requestBytesMax: 99, txnOperationsMax: 9 };
 
-function leaseWithKeys(): { store: Store; leases: LeaseKeeping['leases'] } {
+/** Lease 7 has 10 seconds, and two keys. */
+function leaderWithLease() {
   const store = new Store();
-  const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
   const put = { kind: 'put', value: 'x', lease: 7, prevKv: false } as const;
   const operations = [
     { kind: 'grant', lease: 7, ttl: 10 } as const,
     { ...put, key: 'b' },
     { ...put, key: 'a' },
   ];
-  for (const operation of operations) {
-    store.apply(store.appliedIndex + 1, encodeCommand({ ...write, operation }));
+  for (const operation of operations)
+    store.apply(store.appliedIndex + 1, encodeCommand({ ...WRITE, operation }));
+  const leases = new Expiry(leasesFor((ttlMs) => ttlMs));
+  /** Null: the request waits. */
+  function ask<Name extends 'LeaseKeepAlive' | 'LeaseTimeToLive' | 'ListLeases'>(
+    name: Name,
+    request: NewRequest<Name>,
+    now: number,
+  ): ResponseOf<Name> | null {
+    const method = METHODS[name];
+    const query = parseRequest(method, encode(method.request as MessageType, request), LIMITS);
+    if (query.kind === 'refused' || !isQuery(query)) throw new Error('it is no query');
+    const deadlines = leaseDeadlines(leases, (isEnding) => !isEnding, now);
+    const answer = answerQuery(query, {
+      store,
+      user: undefined,
+      deadlines,
+      audit: () => undefined,
+    });
+    return (
+      answer && (decode(method.response as MessageType, answer as Uint8Array) as ResponseOf<Name>)
+    );
   }
-  return { store, leases: new Expiry(leasesFor((ttlMs) => ttlMs)) };
+  return { store, leases, ask };
 }
 
-const keeping = (
-  leases: LeaseKeeping['leases'],
-  more: Partial<LeaseKeeping> = {},
-): LeaseKeeping => ({
-  leases,
-  caughtUp: true,
-  mayRenew: (isEnding) => !isEnding,
-  ...more,
-});
-
-test('a keep-alive gives a full term; the time that is left is told with the keys', () => {
-  const { store, leases } = leaseWithKeys();
-  const ask = (query: LeaseQuery, now: number) =>
-    answerLeaseQuery(query, store, keeping(leases), now);
-  const found = { kind: 'time-to-live', lease: 7, grantedTtl: 10, keys: ['a', 'b'], keyCount: 2 };
-  expect(ask(ASK_ALL, 0)).toEqual({ ...found, ttl: 10 });
+test('a keep-alive gives the full time; the time that is left comes with the keys', () => {
+  const { store, leases, ask } = leaderWithLease();
+  const found = { ID: 7, grantedTTL: 10, keys: ['a', 'b'] };
+  expect(ask('LeaseTimeToLive', { ID: 7, keys: true }, 0)).toMatchObject({ ...found, TTL: 10 });
   leases.due(store, 0);
-  expect(ask(ASK_ALL, 4_500)).toEqual({ ...found, ttl: 5 });
-  expect(ask(KEEP, 4_500)).toEqual({ kind: 'keep-alive', ttl: 10 });
-  expect(ask({ ...ASK_ALL, keys: false }, 4_500)).toMatchObject({ ttl: 10, keys: [], keyCount: 2 });
-  expect(ask({ kind: 'keep-alive', lease: 8 }, 0)).toMatchObject({ code: 'lease-not-found' });
+  expect(ask('LeaseTimeToLive', { ID: 7, keys: true }, 4_500)).toMatchObject({ ...found, TTL: 5 });
+  expect(ask('LeaseKeepAlive', { ID: 7 }, 4_500)).toMatchObject({ ID: 7, TTL: 10 });
+  expect(ask('LeaseTimeToLive', { ID: 7 }, 4_500)).toMatchObject({ TTL: 10, keys: [] });
 });
 
-test('a lease whose end is in the log is not kept alive: the answer waits for what happens', () => {
-  const { store, leases } = leaseWithKeys();
+test('a lease that does not exist is answered as in etcd', () => {
+  const { ask } = leaderWithLease();
+  expect(ask('LeaseKeepAlive', { ID: 8 }, 0)).toMatchObject({ ID: 8, TTL: 0 });
+  expect(ask('LeaseTimeToLive', { ID: 8 }, 0)).toMatchObject({ ID: 8, TTL: -1 });
+});
+
+test('a lease whose end is in the log is not kept alive: the response waits for what happens', () => {
+  const { store, leases, ask } = leaderWithLease();
   leases.due(store, 0);
   const [end] = leases.due(store, 10_000);
-  expect(answerLeaseQuery(KEEP, store, keeping(leases), 10_001)).toBeNull();
+  expect(ask('LeaseKeepAlive', { ID: 7 }, 10_001)).toBeNull();
   store.apply(store.appliedIndex + 1, encodeCommand(end ?? { kind: 'open-session' }));
-  expect(answerLeaseQuery(KEEP, store, keeping(leases), 10_002)).toMatchObject({
-    code: 'lease-not-found',
-  });
-});
-
-test('a new leader answers when it has applied what came before it', () => {
-  const { store, leases } = leaseWithKeys();
-  expect(answerLeaseQuery(KEEP, store, keeping(leases, { caughtUp: false }), 0)).toBeNull();
+  expect(ask('LeaseKeepAlive', { ID: 7 }, 10_002)).toMatchObject({ TTL: 0 });
 });
 
 test('a long list comes in parts', () => {
-  const store = new Store();
-  const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
-  for (let n = 1; n <= 2_500; n++) {
-    store.apply(n, '', { ...write, operation: { kind: 'grant', lease: 0, ttl: 10 } });
+  const { store, ask } = leaderWithLease();
+  for (let count = 1; count < 2_500; count++) {
+    store.apply(store.appliedIndex + 1, '', {
+      ...WRITE,
+      operation: { kind: 'grant', lease: 0, ttl: 10 },
+    });
   }
-  const { leases } = leaseWithKeys();
-  const sizes: number[] = [];
-  const ids = new Set<number>();
-  let query: LeaseQuery | null = { kind: 'list', after: null };
-  while (query !== null) {
-    const part = answerLeaseQuery(query, store, keeping(leases), 0);
-    if (part?.kind !== 'list') throw new Error('it is no list');
-    sizes.push(part.leases.length);
-    for (const { lease } of part.leases) ids.add(lease);
-    query = part.more ? { kind: 'list', after: part.leases.at(-1) ?? null } : null;
-  }
-  expect(sizes).toEqual([1_000, 1_000, 500]);
-  expect(ids.size).toBe(2_500);
+  const parts = [ask('ListLeases', {}, 0)];
+  while (parts.at(-1)?.more === true)
+    parts.push(ask('ListLeases', { after: parts.at(-1)?.leases.at(-1) }, 0));
+  expect(parts.map((part) => part?.leases.length)).toEqual([1_000, 1_000, 500]);
+  expect(new Set(parts.flatMap((part) => part?.leases.map(({ lease }) => lease))).size).toBe(2_500);
 });

@@ -1,67 +1,130 @@
-import { Operation } from '../../../proto/generated/relevo/v1/kv.js';
-import { admitRead, type Inadmissible } from './admission.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
+import { METHODS, type NewRequest } from '../../../core/api/methods.js';
+import { RequestKind } from '../../../core/call/frames.js';
+import { encode } from '../../../core/protobuf/index.js';
+import { TxnRequest } from '../../../proto/generated/messages.js';
+import { encodeRequest } from '../../client/core/encoded-request.js';
+import { admit } from './admission.js';
 
 const LIMITS = { keyBytesMax: 10, valueBytesMax: 100, requestBytesMax: 200, txnOperationsMax: 4 };
 
-type Kind = NonNullable<Operation['kind']>;
+const sized = (keyBytes: number, valueBytes: number) => ({
+  key: 'a'.repeat(keyBytes),
+  value: 'b'.repeat(valueBytes),
+});
+const put = (request: NewRequest<'Put'>) => encodeRequest('Put', request);
+const txn = (...puts: NewRequest<'Put'>[]) =>
+  encodeRequest('Txn', { success: puts.map((requestPut) => ({ requestPut })) });
+const bytesOfTxn = (payload: Uint8Array) => ({
+  kind: RequestKind.write,
+  method: METHODS.Txn.number,
+  payload,
+});
 
-function put(keyBytes: number, valueBytes: number): Kind {
-  const key = new Uint8Array(keyBytes).fill(97);
-  const value = new Uint8Array(valueBytes).fill(98);
-  return {
-    $case: 'put',
-    value: { key, value, lease: 0, prevKv: false, ignoreLease: false, ignoreValue: false },
-  };
-}
-
-function txn(...kinds: Kind[]): Kind {
-  const success = kinds.map((kind) => ({ kind }));
-  return { $case: 'txn', value: { compares: [], success, failure: [] } };
-}
-
-function refusalOf(kind: Kind): Inadmissible {
-  const admitted = admitRead(Operation.encode({ kind }).finish(), protobufPayloads, LIMITS);
-  if (admitted.kind !== 'inadmissible') throw new Error('it is let in');
-  return admitted;
-}
-
-describe('what is too large is named, with its size and its limit', () => {
-  test.each([
-    ['a value', put(1, 101), 'the value has 101 bytes, the limit is MAX_VALUE_BYTES 100'],
-    [
-      'a value that fills its request',
-      put(1, 900),
-      'the value has 900 bytes, the limit is MAX_VAL',
-    ],
-    ['a key', put(11, 1), 'the key has 11 bytes, the limit is MAX_KEY_BYTES 10'],
-    ['a value in a transaction', txn(put(1, 300)), 'the value has 300 bytes'],
-    [
-      'a request whose parts all are within their limits',
-      txn(put(1, 90), put(2, 90), put(3, 90)),
-      'the limit is MAX_REQUEST_BYTES 200. Split it.',
-    ],
-    [
-      'a transaction',
-      txn(...Array.from({ length: 5 }, (_, at) => put(at + 1, 1))),
-      'the transaction has 5 operations, the limit is MAX_TXN_OPS 4',
-    ],
-  ])('%s', (_what, kind, words) => {
-    const refusal = refusalOf(kind);
-    expect(refusal.code).toBe('too-large');
-    expect(refusal.message).toContain(words);
-  });
-
-  test('and what is at its limit is let in', () => {
-    for (const kind of [put(10, 100), txn(put(1, 40), put(2, 40))]) {
-      const admitted = admitRead(Operation.encode({ kind }).finish(), protobufPayloads, LIMITS);
-      expect(admitted.kind).not.toBe('inadmissible');
-    }
+test.each([
+  [
+    'a value',
+    put(sized(1, 101)),
+    'too-large',
+    'the value has 101 bytes, the limit is MAX_VALUE_BYTES 100',
+  ],
+  ['a value that fills its request', put(sized(1, 900)), 'too-large', 'the value has 900 bytes'],
+  ['a key', put(sized(11, 1)), 'too-large', 'the key has 11 bytes, the limit is MAX_KEY_BYTES 10'],
+  ['a value in a transaction', txn(sized(1, 300)), 'too-large', 'the value has 300 bytes'],
+  [
+    'the sum of the parts',
+    txn(sized(1, 90), sized(2, 90), sized(3, 90)),
+    'too-large',
+    'the limit is MAX_REQUEST_BYTES 200. Split it.',
+  ],
+  [
+    'the number of operations',
+    txn(...[1, 2, 3, 4, 5].map((size) => sized(size, 1))),
+    'too-many-operations',
+    'the transaction has 5 operations, the limit is MAX_TXN_OPS 4',
+  ],
+  ['an empty key', txn({ value: 'v' }), 'empty-key', 'empty key'],
+  [
+    'a value that is ignored',
+    put({ key: 'k', value: 'v', ignoreValue: true }),
+    'value-provided',
+    'choose one',
+  ],
+  [
+    'a lease that is ignored',
+    put({ key: 'k', lease: -1, ignoreLease: true }),
+    'lease-provided',
+    'choose one',
+  ],
+  [
+    'an unknown order',
+    encodeRequest('Range', { key: 'k', sortOrder: 3 }),
+    'invalid-sort-option',
+    'order 3',
+  ],
+  [
+    'an unknown compare',
+    encodeRequest('Txn', { compare: [{ key: 'k', target: 9 }] }),
+    'malformed',
+    'target 9',
+  ],
+  ['an empty operation', encodeRequest('Txn', { success: [{}] }), 'key-not-found', 'is empty'],
+  [
+    'a time to live',
+    encodeRequest('LeaseGrant', { TTL: 9e9 + 1 }),
+    'lease-ttl-too-large',
+    'at most 9000000000 s',
+  ],
+  [
+    'a missing permission',
+    encodeRequest('RoleGrantPermission', { name: 'r' }),
+    'permission-not-given',
+    'give one',
+  ],
+  ['an unknown method', { ...put(sized(1, 1)), method: 9_999 }, 'unimplemented', 'method 9999'],
+  [
+    'a method of the proxy',
+    { ...put({}), method: METHODS.Lock.number },
+    'unimplemented',
+    'only a proxy answers Lock',
+  ],
+  [
+    'a write that is sent as a read',
+    { ...put(sized(1, 1)), kind: RequestKind.staleRead },
+    'invalid',
+    'Put does not fit',
+  ],
+  [
+    'bytes that are no message',
+    bytesOfTxn(new Uint8Array(500).fill(0xff)),
+    'malformed',
+    'TxnRequest',
+  ],
+  ['very many parts', bytesOfTxn(Buffer.alloc(1_000_000, '\n\0')), 'malformed', 'too many parts'],
+])('the refusal names %s', (_, request, code, text) => {
+  expect(admit(request, LIMITS)).toEqual({
+    kind: 'refused',
+    code,
+    message: expect.stringContaining(text) as string,
   });
 });
 
-test('what is no operation is malformed, however large it is', () => {
-  const garbage = new Uint8Array(500).fill(0xff);
-  const admitted = admitRead(garbage, protobufPayloads, LIMITS);
-  expect(admitted).toMatchObject({ kind: 'inadmissible', code: 'malformed' });
+test('a request at its limits is admitted', () => {
+  expect(admit(put(sized(10, 100)), LIMITS).kind).toBe('put');
+  expect(admit(txn(sized(1, 40), sized(2, 40)), LIMITS).kind).toBe('txn');
+});
+
+test('transactions that are nested too deeply for the stack are refused', () => {
+  let payload = encode(TxnRequest, {});
+  for (let depth = 0; depth < 300; depth += 1)
+    payload = encode(TxnRequest, { success: [{ requestTxn: payload }] });
+  expect(admit(bytesOfTxn(payload), LIMITS)).toMatchObject({
+    message: expect.stringMatching(/more than 400 levels/) as string,
+  });
+});
+
+test('an error quotes only the beginning of what it does not know', () => {
+  const request = encodeRequest('CheckRights', { purpose: '\x01'.repeat(800_000) });
+  expect(admit(request, LIMITS)).toMatchObject({
+    message: expect.stringMatching(/^the purpose .{1,90} is not known/) as string,
+  });
 });

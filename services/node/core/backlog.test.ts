@@ -7,6 +7,7 @@ const requests = (from: number, count: number): Request[] =>
   Array.from({ length: count }, (_, at) => ({
     id: from + at,
     kind: RequestKind.read,
+    method: 0,
     session: 0,
     sequence: 0,
     lowestAwaited: 0,

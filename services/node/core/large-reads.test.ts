@@ -1,13 +1,13 @@
 /** Reads of much at once: their answers leave in slices, whatever the number of keys. */
 import { encodeCommand, Store } from '../../../core/kv/index.js';
 import { nodeId } from '../../../core/raft/index.js';
-import { Operation } from '../../../proto/generated/relevo/v1/kv.js';
-import { Outcome, RequestKind, type Reply } from '../../../core/call/frames.js';
+import { encodeRequest } from '../../client/core/encoded-request.js';
+import { emptyRequest, Outcome, RequestKind, type Reply } from '../../../core/call/frames.js';
 import type { Ports } from './ports.js';
 import { ReplicaCounters, type ReplicaConfig } from './replica-config.js';
 import { RequestHandler } from './request-handler.js';
 import type { RequestContext } from './request-context.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
+import { digest } from '../process/digest.js';
 
 const CLIENT = 7;
 const MEBIBYTE = 2 ** 20;
@@ -33,7 +33,7 @@ class Bench {
 
   constructor(store: Store) {
     const ports: Ports = {
-      codec: protobufPayloads,
+      digest,
       disk: { submit: () => undefined },
       network: {
         send: () => true,
@@ -77,27 +77,12 @@ class Bench {
     credit = 0,
     kind: number = RequestKind.staleRead,
   ): void {
-    const payload = Operation.encode({
-      kind: {
-        $case: 'range',
-        value: {
-          key: Buffer.from(key),
-          rangeEnd: Buffer.from(rangeEnd),
-          limit: 0,
-          revision: 0,
-          keysOnly: false,
-          countOnly: false,
-          stale: false,
-        },
-      },
-    }).finish();
-    const numbers = { session: 0, sequence: 0, lowestAwaited: 0, timeoutMs: 0, minRevision: 0 };
-    this.#handle({ id, kind, payload, ...numbers, credit });
+    const range = encodeRequest('Range', { key, rangeEnd });
+    this.#handle({ ...emptyRequest(id, kind), ...range, kind, credit });
   }
 
   say(id: number, kind: number, credit = 0): void {
-    const numbers = { session: 0, sequence: 0, lowestAwaited: 0, timeoutMs: 0, minRevision: 0 };
-    this.#handle({ id, kind, payload: new Uint8Array(0), ...numbers, credit });
+    this.#handle({ ...emptyRequest(id, kind), credit });
   }
 
   /** Whether there may be more to answer at once. */

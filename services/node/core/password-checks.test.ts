@@ -2,9 +2,12 @@
 import { encodeCommand, Store, type AuthChange } from '../../../core/kv/index.js';
 import { nodeId } from '../../../core/raft/index.js';
 import { emptyRequest, RequestKind, type Reply, type Request } from '../../../core/call/frames.js';
-import { Operation, OperationResult } from '../../../proto/generated/relevo/v1/kv.js';
+import { decode } from '../../../core/protobuf/index.js';
+import { AuthenticateResponse } from '../../../proto/generated/messages.js';
+import type { EncodedRequest } from '../../client/index.js';
+import { encodeRequest } from '../../client/core/encoded-request.js';
 import { LeaderDuties, type LeaderConfig } from '../../leader/core/index.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
+import { digest } from '../process/digest.js';
 import type { AuditRecord, PasswordJob, Ports } from './ports.js';
 import { acceptProposals } from './proposals.js';
 import { ReplicaCounters, type ReplicaConfig } from './replica-config.js';
@@ -17,9 +20,8 @@ const LIMITS = { keyBytesMax: 99, valueBytesMax: 99, requestBytesMax: 999, txnOp
 const ADDRESS = '10.0.0.7';
 const verifierOf = (salt: string, cost = '04'): string => `$2b$${cost}$${salt.padEnd(53, '.')}`;
 
-const encoded = (kind: Operation['kind']): Uint8Array => Operation.encode({ kind }).finish();
-const login = (user: string): Uint8Array =>
-  encoded({ $case: 'login', value: { user, password: 'SECRET' } });
+const login = (name: string): EncodedRequest =>
+  encodeRequest('Authenticate', { name, password: 'SECRET' });
 
 class Node {
   readonly jobs: PasswordJob[] = [];
@@ -37,7 +39,7 @@ class Node {
     role: 'leader' | 'follower' = 'leader',
   ) {
     const ports: Ports = {
-      codec: protobufPayloads,
+      digest,
       disk: { submit: () => undefined },
       passwords: {
         parallel: 1,
@@ -76,9 +78,15 @@ class Node {
     };
   }
 
-  ask(kind: number, payload: Uint8Array, token?: string, more: Partial<Request> = {}): void {
+  ask(
+    kind: number,
+    { method, payload }: EncodedRequest,
+    token?: string,
+    more: Partial<Request> = {},
+  ): void {
     const request = {
       ...emptyRequest(1, kind),
+      method,
       payload,
       caller: { address: ADDRESS, token },
       ...more,
@@ -114,8 +122,7 @@ class Node {
     this.ask(RequestKind.login, login(user));
     this.finish(verifierOf(user));
     this.commit();
-    const { kind } = OperationResult.decode(this.replies.pop()?.payload ?? new Uint8Array());
-    return kind?.$case === 'login' ? kind.value.token : '';
+    return decode(AuthenticateResponse, this.replies.pop()?.payload ?? new Uint8Array()).token;
   }
 
   get codes(): string[] {
@@ -157,13 +164,8 @@ test('the leader makes the token, and the log has neither it nor a password', ()
   const node = new Node();
   const token = node.logIn('root');
   expect(token).toBe('TOKEN1');
-  const value = {
-    change: 'set-password',
-    user: 'ada',
-    role: '',
-    secret: { $case: 'password', value: 'SECRET' } as const,
-  };
-  node.ask(RequestKind.write, encoded({ $case: 'authChange', value }), token);
+  const request = encodeRequest('UserChangePassword', { name: 'ada', password: 'SECRET' });
+  node.ask(RequestKind.write, request, token);
   expect(node.jobs).toMatchObject([{ kind: 'hash', password: 'SECRET' }]);
   node.finish(verifierOf('new'));
   node.commit();
@@ -226,10 +228,9 @@ test('a client can neither write a login, nor store a hash that is invalid or to
   const node = new Node();
   const token = node.logIn('root');
   const write = (details: object): void => {
-    const value = { change: 'set-password', user: 'ada', role: '', ...details };
-    node.ask(RequestKind.write, encoded({ $case: 'authChange', value }), token);
+    const request = encodeRequest('UserChangePassword', { name: 'ada', ...details });
+    node.ask(RequestKind.write, request, token);
   };
-  write({ change: 'login' });
   node.ask(RequestKind.write, login('root'), token);
   for (const hash of [
     btoa(verifierOf('a', '15')),
@@ -238,10 +239,10 @@ test('a client can neither write a login, nor store a hash that is invalid or to
     '!',
     verifierOf('a'),
   ]) {
-    write({ secret: { $case: 'hashedPassword', value: hash } });
+    write({ hashedPassword: hash });
   }
-  write({ secret: { $case: 'password', value: 'ü'.repeat(37) } });
-  expect(node.codes).toEqual(['malformed', ...Array<string>(7).fill('invalid')]);
+  write({ password: 'ü'.repeat(37) });
+  expect(node.codes).toEqual(Array<string>(7).fill('invalid'));
   expect([node.jobs, node.handler.proposals.bodies]).toEqual([[], []]);
 });
 
@@ -259,8 +260,7 @@ test('each waiting login gets one answer when its time is over, or the leadershi
 test('a deletion is audited if its leader does not learn the outcome', () => {
   const node = new Node();
   const token = node.logIn('root');
-  const value = { key: Buffer.from('a'), rangeEnd: Buffer.of(), prevKv: false };
-  node.ask(RequestKind.write, encoded({ $case: 'delete', value }), token);
+  node.ask(RequestKind.write, encodeRequest('DeleteRange', { key: 'a' }), token);
   acceptProposals(node.handler.proposals, 99);
   node.handler.leadershipLost();
   expect(node.audit.pop()).toMatchObject({
@@ -282,7 +282,7 @@ test('a login that is used only at a follower lives until the timeout after its 
     leader.now = follower.now = now;
     if (now >= follower.handler.logins.deadline)
       follower.handler.logins.tick(follower.context, now);
-    const read = encoded({ $case: 'authView', value: { secrets: false, purpose: '' } });
+    const read = encodeRequest('AuthStatus', {});
     if (now <= lastUse) follower.ask(RequestKind.staleRead, read, used);
     for (const report of follower.forwarded.splice(0))
       leader.handler.request(-3, report, context, now);
@@ -290,7 +290,7 @@ test('a login that is used only at a follower lives until the timeout after its 
       store.apply(store.appliedIndex + 1, encodeCommand(command));
     }
     for (const token of [used, idle]) {
-      if (store.auth.userOf(protobufPayloads.digest(token)) === 'ada') lastSeen.set(token, now);
+      if (store.auth.userOf(digest(token)) === 'ada') lastSeen.set(token, now);
     }
   }
   for (const idleMs of [lastSeen.get(idle) ?? 0, (lastSeen.get(used) ?? 0) - lastUse]) {
@@ -303,14 +303,9 @@ test('a busy leader hashes no password for a caller without the right to set it'
   const node = new Node();
   const token = node.logIn('ada');
   Object.assign(node.context, { unapplied: 1 });
-  const value = {
-    change: 'add-user',
-    user: 'eve',
-    role: '',
-    secret: { $case: 'password', value: 'SECRET' } as const,
-  };
+  const request = encodeRequest('UserAdd', { name: 'eve', password: 'SECRET' });
   for (const each of [undefined, token]) {
-    node.ask(RequestKind.write, encoded({ $case: 'authChange', value }), each);
+    node.ask(RequestKind.write, request, each);
   }
   expect([node.jobs, node.codes]).toEqual([[], ['not-authenticated', 'permission-denied']]);
 });

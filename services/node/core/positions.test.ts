@@ -1,7 +1,5 @@
-import type { Range, Watch } from '../../../core/kv/index.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
-import type { Payload, Position } from './ports.js';
-import { positionOfWatch, resume } from './positions.js';
+import type { AnyOperation, Range, Watch } from '../../../core/kv/index.js';
+import { encodePosition, positionOfWatch, resume, type Position } from './positions.js';
 
 const KEYS = { key: 'pub/', end: 'pub0' };
 const RANGE: Range = {
@@ -30,18 +28,22 @@ const HONEST: Position = {
   count: 9,
 };
 
-const resumed = (operation: Payload, position: Position): unknown =>
-  resume(operation, protobufPayloads.encodePosition(position), protobufPayloads);
+const resumed = (operation: AnyOperation, position: Position): unknown =>
+  resume(operation, encodePosition(position));
 
 test('a range and a watch continue at their position', () => {
   expect(resumed(RANGE, HONEST)).toEqual({ ...RANGE, progress: HONEST });
+  for (const count of [null, 0]) {
+    const progress = { ...HONEST, nextKey: 'pub/\xff', count };
+    expect(resumed(RANGE, progress)).toEqual({ ...RANGE, progress });
+  }
   const from = { revision: 7, key: 'pub/b' };
   expect(resumed(WATCH, positionOfWatch(from))).toEqual({ ...WATCH, from, isResumed: true });
 });
 
 const HUGE = Number.MAX_SAFE_INTEGER;
 
-test.each<[string, Payload, Partial<Position>]>([
+test.each<[string, AnyOperation, Partial<Position>]>([
   ['a count that the node could not count on from', RANGE, { counted: HUGE }],
   ['a number of messages that no reply can hold', RANGE, { messages: 2 ** 32 - 1 }],
   ['a total that no store has', RANGE, { count: HUGE }],
@@ -56,5 +58,5 @@ test.each<[string, Payload, Partial<Position>]>([
 });
 
 test('bytes that are no position are refused', () => {
-  expect(resume(RANGE, Uint8Array.of(8), protobufPayloads)).toMatchObject({ code: 'malformed' });
+  expect(resume(RANGE, Uint8Array.of(8))).toMatchObject({ code: 'malformed' });
 });

@@ -10,8 +10,8 @@ import {
 import { logIndex, nodeId, term, type EntryBody, type Message } from '../../../core/raft/index.js';
 import type { DiskRequest } from '../../../core/storage/index.js';
 import { commandBody, StorageHarness } from '../../../simulator/cluster/index.js';
-import { Operation, RangeRequest } from '../../../proto/generated/relevo/v1/kv.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
+import { encodeRequest } from '../../client/core/encoded-request.js';
+import { digest } from '../process/digest.js';
 import type { ReplicaEvent, Report } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { Replica } from './replica.js';
@@ -64,7 +64,7 @@ class Leader {
         unread: () => 0,
         publish: () => undefined,
       },
-      codec: protobufPayloads,
+      digest,
       report: (report) => this.reports.push(report),
     });
     this.replica.handle({ type: 'campaign' }, 0);
@@ -133,7 +133,7 @@ class Leader {
 
   openSession(now: number): void {
     const request = { id: 1, kind: RequestKind.openSession, ...NUMBERS, credit: 0 };
-    const requests = [{ ...request, payload: NO_BYTES }];
+    const requests = [{ ...request, method: 0, payload: NO_BYTES }];
     this.handle({ type: 'requests', connection: 7, isProxy: true, requests }, now);
   }
 
@@ -275,13 +275,8 @@ describe('a node whose disk has failed', () => {
     node.hear({ type: 'append-request', term: now, previous, entries, commitIndex }, 100);
     node.fillDisk(100);
     expect(node.replica.failure).not.toBeNull();
-    const value = {
-      ...RangeRequest.decode(NO_BYTES),
-      key: Buffer.from('k'),
-      rangeEnd: Buffer.from('l'),
-    };
-    const payload = Operation.encode({ kind: { $case: 'range', value } }).finish();
-    const requests = [{ ...emptyRequest(1, RequestKind.staleRead), payload, ...change }];
+    const range = encodeRequest('Range', { key: 'k', rangeEnd: 'l', serializable: true });
+    const requests = [{ ...emptyRequest(1, RequestKind.staleRead), ...range, ...change }];
     node.handle({ type: 'requests', connection: 7, requests }, 100);
     return node;
   }

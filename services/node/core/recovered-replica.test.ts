@@ -5,12 +5,12 @@ import { commands, StorageHarness } from '../../../simulator/cluster/index.js';
 import { Replica } from './replica.js';
 import type { Ports } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
+import { digest } from '../process/digest.js';
 
 const ports: Ports = {
   disk: { submit: () => undefined },
   network: { send: () => false, reply: () => undefined, unread: () => 0, publish: () => undefined },
-  codec: protobufPayloads,
+  digest,
   report: () => undefined,
 };
 

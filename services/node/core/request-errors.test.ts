@@ -1,63 +1,67 @@
 /** An unexpected error while a node reads or answers a request ends only that request. */
-import { Outcome, RequestKind } from '../../../core/call/frames.js';
-import { Operation, WatchRequest } from '../../../proto/generated/relevo/v1/kv.js';
-import { encodeGet, encodePut, encodeRange } from '../../client/operations.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
-import type { PayloadCodec } from './ports.js';
+import { Outcome, type Reply } from '../../../core/call/frames.js';
+import { copies, useCopies } from '../../../core/protobuf/index.js';
+import { encodeRequest } from '../../client/core/encoded-request.js';
+import type { EncodedRequest } from '../../client/index.js';
 import { LoneLeader } from './testing/leader.js';
 
-const { write, read, staleRead, watch } = RequestKind;
-const put = (key: string): Uint8Array => encodePut(key, '1', 0, false, false);
-const GET = encodeGet('a');
-const LONG_RANGE = encodeRange({ prefix: '' }, {}, 0);
-const WATCH = Operation.encode({
-  kind: { $case: 'watch', value: { ...WatchRequest.decode(Buffer.of()), key: Buffer.from('a') } },
-}).finish();
+const PUT = encodeRequest('Put', { key: 'a', value: '2', prevKv: true });
+const GET = encodeRequest('Range', { key: 'a' });
+const STALE_GET = encodeRequest('Range', { key: 'a', serializable: true });
+const LONG_RANGE = encodeRequest('Range', { key: '\0', rangeEnd: '\0' });
+/** Its messages have no keys, but their positions have. */
+const LONG_COUNT = encodeRequest('Range', {
+  key: '\0',
+  rangeEnd: '\0',
+  revision: 6,
+  countOnly: true,
+});
+const WATCH = encodeRequest('Watch', { createRequest: { key: 'a' } });
 
-/** A leader with five keys, whose codec throws in `step` while `bug.isActive`. */
-function leaderWithBug(step: keyof PayloadCodec) {
-  const bug = { isActive: false };
-  const sound = protobufPayloads[step].bind(protobufPayloads) as (input: unknown) => unknown;
-  const leader = new LoneLeader({
-    ...protobufPayloads,
-    [step]: (input: unknown) => {
-      if (bug.isActive) throw new RangeError('a bug that quotes a secret');
-      return sound(input);
-    },
-  });
-  for (const key of 'abcde') leader.ask(write, { payload: put(key) });
-  return { leader, bug };
+function leaderWithKeys(): LoneLeader {
+  const leader = new LoneLeader();
+  for (const key of 'abcde') leader.ask(PUT.kind, encodeRequest('Put', { key, value: '1' }));
+  return leader;
+}
+
+/** The codec throws when it decodes (`read`) or encodes (`write`) a key. */
+function askWithBug(leader: LoneLeader, request: EncodedRequest, step: 'read' | 'write'): Reply[] {
+  const sound = copies;
+  const bug = (): never => {
+    throw new RangeError('a bug that quotes a secret');
+  };
+  useCopies({ ...sound, [step]: bug });
+  try {
+    return leader.askAll(request.kind, request);
+  } finally {
+    useCopies(sound);
+  }
 }
 
 test.each([
-  ['a write', 'decodeOperation', write, put('f')],
-  ['a write', 'encodeResult', write, put('f')],
-  ['a read', 'decodeOperation', read, GET],
-  ['a read', 'encodeResult', read, GET],
-  ['a stale read', 'encodeResult', staleRead, GET],
-  ['a long range', 'encodeResult', read, LONG_RANGE],
-  ['a long range', 'encodePosition', read, LONG_RANGE],
-  ['a watch', 'encodeResult', watch, WATCH],
-] as const)('%s whose %s throws', (_, step, kind, payload) => {
-  const { leader, bug } = leaderWithBug(step);
-  bug.isActive = true;
-  const reply = leader.ask(kind, { payload });
-  expect(reply).toMatchObject({ outcome: Outcome.unknown, code: 'internal', more: false });
-  expect(reply.message).not.toContain('secret');
+  ['a write', 'read', PUT],
+  ['a write', 'write', PUT],
+  ['a read', 'read', GET],
+  ['a read', 'write', GET],
+  ['a stale read', 'write', STALE_GET],
+  ['a long range', 'write', LONG_RANGE],
+  ['the position of a long range', 'write', LONG_COUNT],
+  ['a watch', 'read', WATCH],
+] as const)('%s, if the codec fails to %s', (_, step, request) => {
+  const leader = leaderWithKeys();
+  const replies = askWithBug(leader, request, step);
+  expect(replies).toMatchObject([{ outcome: Outcome.unknown, code: 'internal', more: false }]);
+  expect(replies[0]?.message).not.toContain('secret');
   expect(leader.reports.filter(({ type }) => type === 'request-error')).toHaveLength(1);
-  bug.isActive = false;
-  expect(leader.ask(read, { payload: GET }).outcome).toBe(Outcome.ok);
+  expect(leader.ask(GET.kind, GET).outcome).toBe(Outcome.ok);
   const { waiting, reads } = leader.handler;
   expect([waiting, reads.openRanges, reads.watches.size]).toEqual([0, 0, 0]);
 });
 
 test('an open watch whose next message can not be encoded ends', () => {
-  const { leader, bug } = leaderWithBug('encodePosition');
-  const { id } = leader.ask(watch, { payload: WATCH });
-  bug.isActive = true;
-  expect(leader.askAll(write, { payload: put('a') })).toMatchObject([
-    { outcome: Outcome.ok },
-    { id, code: 'internal' },
-  ]);
+  const leader = leaderWithKeys();
+  const { id } = leader.ask(WATCH.kind, WATCH);
+  const replies = askWithBug(leader, encodeRequest('Put', { key: 'a' }), 'write');
+  expect(replies).toMatchObject([{ outcome: Outcome.ok }, { id, code: 'internal' }]);
   expect(leader.handler.reads.watches.size).toBe(0);
 });

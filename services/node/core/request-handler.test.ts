@@ -1,10 +1,12 @@
 /** The desk by itself: a test plays the leader, the peers and the clock. */
+import { jest } from '@jest/globals';
+import { writeDefinition } from '../../../core/kv/index.js';
 import { encodeCommand, Store } from '../../../core/kv/index.js';
 import { nodeId } from '../../../core/raft/index.js';
-import { Operation, WatchRequest } from '../../../proto/generated/relevo/v1/kv.js';
+import { encodeRequest } from '../../client/core/encoded-request.js';
 import {
   Outcome,
-  NO_BYTES,
+  emptyRequest,
   RequestKind,
   emptyReply,
   type Reply,
@@ -20,25 +22,19 @@ import { LeaderDuties, type LeaderConfig } from '../../leader/core/index.js';
 import type { PeerMessage, Ports, Report } from './ports.js';
 import { RequestHandler } from './request-handler.js';
 import type { RequestContext } from './request-context.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
+import { digest } from '../process/digest.js';
 
 const CLIENT = 7;
 const LEADER = { sessionTimeoutMs: 1_000 } as LeaderConfig;
 const LIMITS = { keyBytesMax: 9, valueBytesMax: 9, requestBytesMax: 999, txnOperationsMax: 9 };
-const READ = Operation.encode({
-  kind: {
-    $case: 'range',
-    value: {
-      key: Buffer.from('a'),
-      rangeEnd: Buffer.from(''),
-      limit: 0,
-      revision: 0,
-      keysOnly: false,
-      countOnly: false,
-      stale: false,
-    },
-  },
-}).finish();
+/** A request without its kind. */
+const messageOf: (
+  ...call: Parameters<typeof encodeRequest>
+) => Pick<Request, 'method' | 'payload'> = (name, request) => {
+  const { method, payload } = encodeRequest(name, request);
+  return { method, payload };
+};
+const READ = messageOf('Range', { key: 'a' });
 
 class Bench {
   readonly sent: { readonly to: number; readonly message: PeerMessage }[] = [];
@@ -62,7 +58,7 @@ class Bench {
   constructor(bounds: Partial<ClientBounds> = {}, standing: Partial<RequestContext> = {}) {
     this.standing = { ...this.standing, ...standing };
     const ports: Ports = {
-      codec: protobufPayloads,
+      digest,
       disk: { submit: () => undefined },
       secret: () => this.secret,
       network: {
@@ -96,6 +92,7 @@ class Bench {
     const request: Request = {
       id,
       kind: RequestKind.write,
+      method: 0,
       payload: new Uint8Array(0),
       session: 3,
       sequence: id,
@@ -109,8 +106,7 @@ class Bench {
   }
 
   ask(kind: number, id: number, more: Partial<Request> = {}, isProxy = false, now = 0): void {
-    const numbers = { session: 0, sequence: 0, lowestAwaited: 0, timeoutMs: 0, minRevision: 0 };
-    const request = { id, kind, ...numbers, payload: NO_BYTES, credit: 0, ...more };
+    const request = { ...emptyRequest(id, kind), ...more };
     this.desk.clientRequest({ connection: CLIENT, isProxy }, request, this.standing, now);
   }
 
@@ -193,10 +189,8 @@ test('in a cluster with users, nobody can guess the id of a session', () => {
   const text = `"open-session":{"session":${2 ** 52 + 5},"owner":"user:root"}`;
   expect(opening).toEqual({ kind: 'command', text });
   // Session 1 is older than the users.
-  const payload = Operation.encode({
-    kind: { $case: 'compact', value: { revision: 1 } },
-  }).finish();
-  bench.ask(RequestKind.write, 2, { payload, caller, session: 1, sequence: 1 });
+  const message = messageOf('Compact', { revision: 1 });
+  bench.ask(RequestKind.write, 2, { ...message, caller, session: 1, sequence: 1 });
   bench.settle(0);
   expect(bench.refused).toEqual([[2, 'session-expired']]);
 });
@@ -238,12 +232,12 @@ describe('what clients make a node hold is bounded, and one more is told which b
 
   test.each([
     [{ requestsPerConnection: 2 }, 'REQUESTS_PER_CONNECTION 2'],
-    [{ bytesPerConnection: 2 * READ.length }, 'BYTES_PER_CONNECTION'],
+    [{ bytesPerConnection: 2 * READ.payload.length }, 'BYTES_PER_CONNECTION'],
     [{ waitingReadsMax: 2 }, 'MAX_WAITING_READS 2'],
-    [{ waitingReadBytesMax: 2 * READ.length }, 'MAX_WAITING_READ_BYTES'],
+    [{ waitingReadBytesMax: 2 * READ.payload.length }, 'MAX_WAITING_READ_BYTES'],
   ])('reads that wait: %j', (bounds, told) => {
     const bench = new Bench(bounds, { store: begun() });
-    const far = { payload: READ, minRevision: 1e12 };
+    const far = { ...READ, minRevision: 1e12 };
     for (const id of [1, 2, 3]) bench.ask(RequestKind.staleRead, id, far);
     bench.settle(0);
     expect(bench.refused).toEqual([[3, 'overloaded']]);
@@ -256,9 +250,8 @@ describe('what clients make a node hold is bounded, and one more is told which b
 
   test('watches, also if many arrive at once', () => {
     const bench = new Bench({ watchesMax: 4 }, { ...leads, store: begun() });
-    const value = { ...WatchRequest.decode(new Uint8Array()), key: Buffer.from('a') };
-    const payload = Operation.encode({ kind: { $case: 'watch', value } }).finish();
-    for (const id of [1, 2, 3]) bench.ask(RequestKind.watch, id, { payload });
+    const message = messageOf('Watch', { createRequest: { key: 'a' } });
+    for (const id of [1, 2, 3]) bench.ask(RequestKind.watch, id, message);
     bench.desk.reads.confirmed(bench.desk.reads.question() ?? 0, 1);
     bench.settle(0);
     expect(bench.refused).toEqual([[3, 'overloaded']]);
@@ -267,7 +260,7 @@ describe('what clients make a node hold is bounded, and one more is told which b
 
   test('no read waits for longer than ten minutes', () => {
     const bench = new Bench({}, { store: begun() });
-    bench.ask(RequestKind.staleRead, 1, { payload: READ, minRevision: 9, timeoutMs: 2 ** 32 - 1 });
+    bench.ask(RequestKind.staleRead, 1, { ...READ, minRevision: 9, timeoutMs: 2 ** 32 - 1 });
     bench.settle(0);
     bench.desk.tick(599_999);
     bench.settle(599_999);
@@ -279,8 +272,6 @@ describe('what clients make a node hold is bounded, and one more is told which b
 });
 
 describe('leases', () => {
-  const payloadOf = (kind: NonNullable<Operation['kind']>): Uint8Array =>
-    Operation.encode({ kind }).finish();
   const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
 
   function leader(store: Store): Bench {
@@ -293,8 +284,8 @@ describe('leases', () => {
     const operation = { kind: 'grant', lease: 7, ttl: 9 } as const;
     store.apply(1, encodeCommand({ ...write, operation }));
     const bench = leader(store);
-    const payload = payloadOf({ $case: 'leaseKeepAlive', value: { lease: 7 } });
-    bench.ask(RequestKind.leaderRead, 1, { payload });
+    const message = messageOf('LeaseKeepAlive', { ID: 7 });
+    bench.ask(RequestKind.leaderRead, 1, message);
     const question = bench.desk.reads.question() ?? 0;
     bench.settle(0);
     expect(bench.replies).toEqual([]);
@@ -303,10 +294,19 @@ describe('leases', () => {
     expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.ok }]);
   });
 
+  test('a new leader answers when it has applied the entries of earlier terms', () => {
+    const duties = new LeaderDuties(LEADER, 0);
+    const bench = new Bench({}, { role: 'leader', duties, caughtUp: false });
+    bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
+    bench.desk.reads.confirmed(bench.desk.reads.question() ?? 0, 0);
+    bench.settle(0);
+    expect([bench.replies, bench.desk.waiting]).toEqual([[], 1]);
+  });
+
   test('a node that leads no more sends its callers on', () => {
     const bench = leader(new Store());
-    const payload = payloadOf({ $case: 'leaseList', value: {} });
-    bench.ask(RequestKind.leaderRead, 1, { payload });
+    const message = messageOf('ListLeases', {});
+    bench.ask(RequestKind.leaderRead, 1, message);
     const question = bench.desk.reads.question() ?? 0;
     bench.desk.reads.confirmed(question, 0);
     bench.desk.reads.answer({ store: new Store(), duties: null, caughtUp: true }, 1);
@@ -316,31 +316,29 @@ describe('leases', () => {
 
   test('a lease outlives an election, and a new cluster grants it at once', () => {
     const bench = leader(new Store());
-    const payload = payloadOf({ $case: 'leaseGrant', value: { lease: 0, ttl: 1 } });
-    bench.ask(RequestKind.write, 1, { payload });
+    const message = messageOf('LeaseGrant', { TTL: 1 });
+    bench.ask(RequestKind.write, 1, message);
     expect(bench.desk.proposals.bodies).toEqual([{ kind: 'command', text: '"grant":{"ttl":3}' }]);
   });
 
   test('a request of the wrong kind is refused', () => {
     const bench = leader(new Store());
-    const payload = payloadOf({ $case: 'leaseKeepAlive', value: { lease: 7 } });
-    bench.ask(RequestKind.write, 1, { payload });
-    bench.ask(RequestKind.read, 2, { payload });
-    bench.ask(RequestKind.leaderRead, 3, { payload: READ });
+    const message = messageOf('LeaseKeepAlive', { ID: 7 });
+    bench.ask(RequestKind.write, 1, message);
+    bench.ask(RequestKind.read, 2, message);
+    bench.ask(RequestKind.leaderRead, 3, READ);
     bench.settle(0);
     expect(bench.refused).toEqual([1, 2, 3].map((id) => [id, 'invalid']));
   });
 });
 
 describe('a new leader that does not know yet who is logged in', () => {
-  const put = { key: Buffer.from('k'), value: Buffer.from('v'), lease: 0, prevKv: false };
-  const value = { ...put, ignoreLease: false, ignoreValue: false };
   const caller = { token: 'token' };
-  const payload = Operation.encode({ kind: { $case: 'put', value } }).finish();
+  const message = messageOf('Put', { key: 'k', value: 'v' });
 
   function newLeader(): Bench {
     const bench = new Bench({}, { role: 'leader', caughtUp: false, unapplied: 1 });
-    for (const id of [1, 2]) bench.ask(RequestKind.write, id, { payload, caller });
+    for (const id of [1, 2]) bench.ask(RequestKind.write, id, { ...message, caller });
     bench.settle(0);
     expect([bench.replies, bench.desk.proposals.bodies, bench.desk.waiting]).toEqual([[], [], 2]);
     return bench;
@@ -362,7 +360,7 @@ describe('a new leader that does not know yet who is logged in', () => {
 
   test('keeps only so many, and has the others sent again', () => {
     const bench = newLeader();
-    for (let id = 3; id <= 4_096; id += 1) bench.ask(RequestKind.write, id, { payload, caller });
+    for (let id = 3; id <= 4_096; id += 1) bench.ask(RequestKind.write, id, { ...message, caller });
     bench.settle(0);
     expect(bench.refused.at(-1)).toEqual([4_096, 'leader-changed']);
     expect(bench.desk.waiting + bench.replies.length).toBe(4_096);
@@ -372,25 +370,13 @@ describe('a new leader that does not know yet who is logged in', () => {
 
 test('what the leader applies is what its entry says, whatever numbers a client sends', () => {
   const bench = new Bench({}, { role: 'leader' });
-  const payload = Operation.encode({
-    kind: {
-      $case: 'put',
-      value: {
-        key: Buffer.from('k'),
-        value: Buffer.from('v'),
-        lease: 0,
-        prevKv: false,
-        ignoreLease: false,
-        ignoreValue: false,
-      },
-    },
-  }).finish();
+  const message = messageOf('Put', { key: 'k', value: 'v' });
   const numbers = [0, 1, 2 ** 53 - 1];
   let id = 0;
   for (const session of numbers) {
     for (const sequence of numbers) {
       for (const lowestAwaited of numbers) {
-        bench.ask(RequestKind.write, ++id, { payload, session, sequence, lowestAwaited });
+        bench.ask(RequestKind.write, ++id, { ...message, session, sequence, lowestAwaited });
       }
     }
   }
@@ -419,4 +405,21 @@ test('a command whose text does not read back is refused, reported and counted, 
   expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.refused, code: 'invalid' }]);
   expect(bench.reports.map(({ type }) => type)).toEqual(['command-refused', 'command-refused']);
   expect(bench.counters.commandsRefused).toBe(2);
+});
+
+test('a write of a newer format level is refused until all nodes can read it', () => {
+  const level = jest.replaceProperty(
+    writeDefinition({ kind: 'compact', revision: 1 }),
+    'formatLevel',
+    3,
+  );
+  const store = new Store();
+  const bench = new Bench({}, { role: 'leader', store });
+  const message = messageOf('Compact', { revision: 1 });
+  bench.ask(RequestKind.write, 1, message);
+  store.apply(1, encodeCommand({ kind: 'raise-format', level: 3 }));
+  bench.ask(RequestKind.write, 2, message);
+  level.restore();
+  bench.settle(0);
+  expect([bench.refused, bench.desk.proposals.bodies.length]).toEqual([[[1, 'unimplemented']], 1]);
 });

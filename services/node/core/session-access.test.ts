@@ -1,7 +1,6 @@
 import { Outcome, RequestKind, type Request } from '../../../core/call/frames.js';
 import { loggedRequestId } from '../../../core/call/request-log.js';
-import { encodeDelete, encodePut } from '../../client/operations.js';
-import { protobufPayloads } from '../wire/payload-codec.js';
+import { encodeRequest } from '../../client/core/encoded-request.js';
 import { LoneLeader } from './testing/leader.js';
 
 const { write, keepAlive, closeSession, openSession } = RequestKind;
@@ -10,13 +9,13 @@ const EVE = { caller: { certificate: 'eve' } };
 const PROXY = { inProxySession: true };
 
 function leaderWithUsers(sessionsMax?: number): LoneLeader {
-  const leader = new LoneLeader(protobufPayloads, sessionsMax);
+  const leader = new LoneLeader(sessionsMax);
   leader.addUsers('ada', 'eve');
   return leader;
 }
 
 function put(session: number, sequence: number, value: string): Partial<Request> {
-  return { session, sequence, lowestAwaited: 1, payload: encodePut('key', value, 0, false, false) };
+  return { session, sequence, lowestAwaited: 1, ...encodeRequest('Put', { key: 'key', value }) };
 }
 
 describe.each([
@@ -54,8 +53,8 @@ describe.each([
     const first = leader.ask(write, { ...put(session, 1, 'a'), ...owner });
     const again = leader.ask(write, { ...put(session, 1, 'a'), ...owner });
     expect([again.outcome, again.payload]).toEqual([Outcome.ok, first.payload]);
-    const payload = encodeDelete({ key: 'key' });
-    for (const other of [put(session, 1, 'b'), { ...put(session, 1, ''), payload }]) {
+    const deletion = encodeRequest('DeleteRange', { key: 'key' });
+    for (const other of [put(session, 1, 'b'), { ...put(session, 1, ''), ...deletion }]) {
       const { outcome, message } = leader.ask(write, { ...other, ...owner });
       expect([outcome, message]).toEqual([Outcome.refused, expect.stringContaining('another')]);
       expect(message).not.toContain(String(session));
@@ -66,8 +65,8 @@ describe.each([
 
 test('the audit log does not say that a repeated write was done', () => {
   const leader = leaderWithUsers();
-  const payload = encodeDelete({ key: 'key' });
-  const request = { ...put(leader.open(ADA), 1, ''), payload, ...ADA };
+  const deletion = encodeRequest('DeleteRange', { key: 'key' });
+  const request = { ...put(leader.open(ADA), 1, ''), ...deletion, ...ADA };
   leader.ask(write, request);
   leader.ask(write, request);
   expect(leader.audited.map(({ act, isRepeat }) => [act, isRepeat])).toEqual([
@@ -84,7 +83,7 @@ test('a proxy gets the answer to a write whose user has lost its login since', (
 });
 
 test('without users, only a proxy uses the session of a proxy', () => {
-  const leader = new LoneLeader(protobufPayloads);
+  const leader = new LoneLeader();
   const session = leader.open(PROXY);
   expect(leader.ask(write, put(session, 1, 'a')).code).toBe('session-expired');
   expect(leader.ask(write, { ...put(session, 1, 'a'), ...PROXY }).outcome).toBe(Outcome.ok);
@@ -103,7 +102,7 @@ test('no user can take the sessions that others and proxies need', () => {
   const taken = Array.from({ length: 9 }, () => leader.open(EVE)).filter((id) => id !== 0);
   expect(taken).toHaveLength(4);
   expect(leader.open(ADA)).not.toBe(0);
-  const full = new LoneLeader(protobufPayloads, 1);
+  const full = new LoneLeader(1);
   expect([full.open() > 0, full.open() > 0, full.open(PROXY) > 0]).toEqual([true, false, true]);
 });
 
@@ -111,4 +110,25 @@ test('a log does not show the id of a secret session', () => {
   const session = leaderWithUsers().open(ADA);
   expect(loggedRequestId(session, 7)).toMatch(/^\.\.\.\d{4}:7$/);
   expect(loggedRequestId(12, 7)).toBe('12:7');
+});
+
+test('a request of another method with the same bytes is not a repeat', () => {
+  const leader = new LoneLeader();
+  const id = { session: leader.open(), sequence: 1, lowestAwaited: 1 };
+  const [put, deletion] = [
+    encodeRequest('Put', { key: 'a' }),
+    encodeRequest('DeleteRange', { key: 'a' }),
+  ];
+  const [compaction, revoke] = [
+    encodeRequest('Compact', { revision: 1 }),
+    encodeRequest('LeaseRevoke', { ID: 1 }),
+  ];
+  expect([put.payload, compaction.payload]).toEqual([deletion.payload, revoke.payload]);
+  for (const [sequence, first, second] of [
+    [1, put, deletion],
+    [2, compaction, revoke],
+  ] as const) {
+    expect(leader.ask(first.kind, { ...id, sequence, ...first }).code).toBe('');
+    expect(leader.ask(second.kind, { ...id, sequence, ...second }).code).toBe('invalid');
+  }
 });

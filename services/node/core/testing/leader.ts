@@ -8,7 +8,7 @@ import {
 import { encodeCommand, Store, type AuthChange } from '../../../../core/kv/index.js';
 import { nodeId } from '../../../../core/raft/index.js';
 import { LeaderDuties, type LeaderConfig } from '../../../leader/core/index.js';
-import type { AuditRecord, PayloadCodec, Ports, Report } from '../ports.js';
+import type { AuditRecord, Ports, Report } from '../ports.js';
 import { acceptProposals } from '../proposals.js';
 import { CLIENT_BOUNDS, ReplicaCounters, type ReplicaConfig } from '../replica-config.js';
 import type { RequestContext } from '../request-context.js';
@@ -29,9 +29,9 @@ export class LoneLeader {
   #lastId = 0;
   #now = 0;
 
-  constructor(codec: PayloadCodec, sessionsMax = 100) {
+  constructor(sessionsMax = 100) {
     const ports: Ports = {
-      codec,
+      digest: (token) => token,
       disk: { submit: () => undefined },
       secret: () => 1_000_000 + this.#lastId,
       network: {

@@ -66,8 +66,7 @@ export class Store {
   /** By node id. */
   readonly #members: Map<number, Member>;
   readonly #cursors = new Set<SnapshotCursor | RangeCursor>();
-  /** The index of the last entry that was applied or skipped. Only this class changes it. */
-  appliedIndex: number;
+  #appliedIndex: number;
   #formatLevel: number;
   #underway: EntryInProgress | null = null;
   /** False: `work` has nothing to do before the next compaction, or before a cursor is closed. */
@@ -90,7 +89,7 @@ export class Store {
     const epoch = restored === undefined ? 0 : restored.epoch;
     this.#state = { rules, keyspace, leases, sessions, auth, epoch, quota: quotaOf(this.#members) };
     this.#formatLevel = restored?.formatLevel ?? FIRST_FORMAT;
-    this.appliedIndex = appliedIndex;
+    this.#appliedIndex = appliedIndex;
   }
 
   /** Restores the state from lines that `restorer` has already received. Throws `SnapshotMalformed`. */
@@ -102,6 +101,11 @@ export class Store {
     const restored = restorer.end();
     const sessions = rules.restoresSessions() ? restored.sessions : new SessionTable();
     return new Store(rules, { ...restored, sessions }, rules.appliedBySnapshot(appliedIndex));
+  }
+
+  /** The index of the last entry that was applied or skipped. */
+  get appliedIndex(): number {
+    return this.#appliedIndex;
   }
 
   /** 1 for a new store. Each write that changes something increases it by one. */
@@ -187,11 +191,11 @@ export class Store {
     const command = known ?? decodeCommand(text);
     this.isRepeat = command.kind === 'write' && this.#wasAnswered(command);
     if (command.kind !== 'write' && command.kind !== 'expire-lease') {
-      this.appliedIndex = index;
+      this.#appliedIndex = index;
       return this.#carryOut(command, index);
     }
     if (command.kind === 'write' && command.operation.kind === 'put') {
-      this.appliedIndex = index;
+      this.#appliedIndex = index;
       return applyPut(this.#state, command, command.operation, index);
     }
     const steps =
@@ -210,7 +214,7 @@ export class Store {
     const step = underway.steps.next();
     if (step.done !== true) return null;
     this.#underway = null;
-    this.appliedIndex = underway.index;
+    this.#appliedIndex = underway.index;
     if (step.value.kind === 'compact') this.hasWork = true;
     return step.value;
   }
@@ -223,7 +227,7 @@ export class Store {
   /** Entry `index` contains no command. */
   skip(index: number): void {
     this.#checkNext(index);
-    this.appliedIndex = index;
+    this.#appliedIndex = index;
   }
 
   /** Entry `index` sets the members of the cluster. Forgets the others. */
@@ -235,8 +239,8 @@ export class Store {
   }
 
   #checkNext(index: number): void {
-    if (index === this.appliedIndex + 1 && this.#underway === null) return;
-    throw new Error(`entry ${index} was to be applied after entry ${this.appliedIndex}.`);
+    if (index === this.#appliedIndex + 1 && this.#underway === null) return;
+    throw new Error(`entry ${index} was to be applied after entry ${this.#appliedIndex}.`);
   }
 
   #carryOut(command: Exclude<Command, Write | LeaseExpiry>, index: number): Applied {

@@ -9,18 +9,17 @@ import type { SessionConfig, SessionPorts } from './session-types.js';
 export type Phase = 'idle' | 'dialing' | 'up' | 'pausing' | 'closed';
 
 /** Longer than an election. */
-export const PATIENCE_MS_MIN = 2_500;
+const PATIENCE_MS_MIN = 2_500;
 const PATIENCE_MS_MAX = 40_000;
 
 export class Dialer {
   readonly #config: SessionConfig;
   readonly #ports: SessionPorts;
-  phase: Phase = 'idle';
+  #phase: Phase = 'idle';
   #redialAt = 0;
   #nodeId = 0;
   #lastFailure = '';
-  /** How long a peer may answer nothing. Doubled for each peer that does so, because some calls take long everywhere. */
-  patienceMs = PATIENCE_MS_MIN;
+  #patienceMs = PATIENCE_MS_MIN;
   #endpoint = 0;
   /** Attempts that failed since the last connection. */
   #failures = 0;
@@ -33,53 +32,72 @@ export class Dialer {
     this.#random = config.seed >>> 0 || 1;
   }
 
+  get phase(): Phase {
+    return this.#phase;
+  }
+
+  /** How long a peer may answer nothing. Doubled for each peer that does so, because some calls take long everywhere. */
+  get patienceMs(): number {
+    return this.#patienceMs;
+  }
+
   get peerIsNode(): boolean {
     return this.#nodeId !== 0;
   }
 
   /** When to dial again; Infinity: no dial is due. */
   get redialAt(): number {
-    return this.phase === 'pausing' ? this.#redialAt : Infinity;
+    return this.#phase === 'pausing' ? this.#redialAt : Infinity;
   }
 
   /** The state of the connection, as the end of an error message. */
   get status(): string {
-    if (this.phase === 'up') return 'The connection is open.';
+    if (this.#phase === 'up') return 'The connection is open.';
     return this.#lastFailure === ''
       ? 'There is no connection yet.'
       : `There is no connection: ${this.#lastFailure}.`;
   }
 
   giveUp(): void {
-    this.patienceMs = Math.min(PATIENCE_MS_MAX, 2 * this.patienceMs);
+    this.#patienceMs = Math.min(PATIENCE_MS_MAX, 2 * this.#patienceMs);
+  }
+
+  /** The peer has answered, so the next silence gets the normal time again. */
+  heard(): void {
+    this.#patienceMs = PATIENCE_MS_MIN;
+  }
+
+  /** Cancels the redial. The next call dials again. */
+  rest(): void {
+    this.#phase = 'idle';
   }
 
   dial(): void {
-    this.phase = 'dialing';
+    this.#phase = 'dialing';
     this.#ports.dial(this.#endpoint);
   }
 
   connected({ nodeId }: Welcome): void {
-    this.phase = 'up';
+    this.#phase = 'up';
     this.#nodeId = nodeId;
     this.#failures = 0;
   }
 
   /** The next endpoint is dialled at `redialAt`, after at least `pauseMs`. */
   lost(reason: string, now: number, pauseMs: number): void {
-    const pause = this.#next(this.phase === 'up');
+    const pause = this.#next(this.#phase === 'up');
     this.#lastFailure = reason;
-    this.phase = 'pausing';
+    this.#phase = 'pausing';
     this.#redialAt = now + Math.max(pause, pauseMs);
   }
 
   hangUp(): void {
-    if (this.phase === 'up' || this.phase === 'dialing') this.#ports.hangUp();
+    if (this.#phase === 'up' || this.#phase === 'dialing') this.#ports.hangUp();
   }
 
   close(): void {
     this.hangUp();
-    this.phase = 'closed';
+    this.#phase = 'closed';
   }
 
   /** Moves to the next endpoint, and returns the pause before the next dial, in milliseconds. */

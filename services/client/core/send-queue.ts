@@ -13,15 +13,15 @@ export class SendQueue {
   readonly #isProxy: boolean;
   readonly #outgoing: OutgoingCalls<PendingCall>;
   readonly #session: WriteSession;
-  lastOrder = 0;
+  #lastOrder = 0;
   /** Calls that were sent before, or whose number the caller gave; in order of arrival. */
-  again: PendingCall[] = [];
+  #again: PendingCall[] = [];
   /** Writes that wait for a session and a number. */
-  writes: PendingCall[] = [];
+  #writes: PendingCall[] = [];
   /** Reads, which wait only for room. */
-  reads: PendingCall[] = [];
+  #reads: PendingCall[] = [];
   /** Calls that must not be sent before their `retryAt`. */
-  later: PendingCall[] = [];
+  #later: PendingCall[] = [];
 
   constructor(
     { timeoutMs, isProxy = false }: SessionConfig,
@@ -34,67 +34,71 @@ export class SendQueue {
     this.#session = session;
   }
 
+  /** Writes that wait for a session and a number. */
+  get writes(): readonly PendingCall[] {
+    return this.#writes;
+  }
+
   nextOrder(): number {
-    this.lastOrder += 1;
-    return this.lastOrder;
+    this.#lastOrder += 1;
+    return this.#lastOrder;
   }
 
   add(call: PendingCall): void {
-    if (call.repeats) this.again.push(call);
-    else if (call.kind === RequestKind.write) this.writes.push(call);
-    else this.reads.push(call);
+    if (call.repeats) this.#again.push(call);
+    else if (call.kind === RequestKind.write) this.#writes.push(call);
+    else this.#reads.push(call);
   }
 
   resend(calls: readonly PendingCall[]): void {
     if (calls.length === 0) return;
-    this.again.push(...calls);
-    this.again.sort(byArrival);
+    this.#again.push(...calls);
+    this.#again.sort(byArrival);
   }
 
   /** Queues a write again, which then gets a new number. */
   renumber(call: PendingCall): void {
     call.session = 0;
     call.sequence = 0;
-    this.writes.push(call);
-    this.writes.sort(byArrival);
+    this.#writes.push(call);
+    this.#writes.sort(byArrival);
   }
 
   postpone(call: PendingCall, retryAt: number): void {
     call.retryAt = retryAt;
-    this.later.push(call);
+    this.#later.push(call);
   }
 
   /** Queues the postponed calls that are due. */
   recall(now: number): void {
-    const due = this.later.filter((call) => call.retryAt <= now);
+    const due = this.#later.filter((call) => call.retryAt <= now);
     if (due.length === 0) return;
-    this.later = this.later.filter((call) => call.retryAt > now);
+    this.#later = this.#later.filter((call) => call.retryAt > now);
     this.resend(due.filter((call) => !call.settled));
   }
 
   /** Sends as much as the limits allow. `keepsAlive`: keeps the session alive as well. */
   send(now: number, keepsAlive: boolean): void {
-    if (this.later.length > 0) this.recall(now);
+    if (this.#later.length > 0) this.recall(now);
     const send = (call: PendingCall): boolean => this.#send(call, now);
-    if (this.again.length > 0) this.again = drain(this.again, send);
-    if (this.again.length === 0) {
-      if (this.writes.length > 0) {
-        this.writes = drain(this.writes, (call) => this.#number(call, now) && send(call));
+    if (this.#again.length > 0) this.#again = drain(this.#again, send);
+    if (this.#again.length === 0) {
+      if (this.#writes.length > 0) {
+        this.#writes = drain(this.#writes, (call) => this.#number(call, now) && send(call));
       }
-      if (this.reads.length > 0) this.reads = drain(this.reads, send);
+      if (this.#reads.length > 0) this.#reads = drain(this.#reads, send);
     }
     const session = this.#session;
     if (!keepsAlive || now < session.keepAliveAt() || !this.#outgoing.hasRoom(0)) return;
-    session.keepAlive = this.housekeep('keep-alive', session.id, now);
-    session.lastActivity = now;
+    session.keepAliveSent(this.housekeep('keep-alive', session.id, now), now);
   }
 
   /** When something can be sent that has to wait now. */
   nextAt(now: number, keepsAlive: boolean): number {
     let next = Infinity;
-    for (const call of this.later) if (!call.settled) next = Math.min(next, call.retryAt);
+    for (const call of this.#later) if (!call.settled) next = Math.min(next, call.retryAt);
     if (!this.#outgoing.hasRoom(0)) return next;
-    if (this.writes.length > 0) next = Math.min(next, this.#session.openingAt(now));
+    if (this.#writes.length > 0) next = Math.min(next, this.#session.openingAt(now));
     return keepsAlive ? Math.min(next, this.#session.keepAliveAt()) : next;
   }
 
@@ -113,10 +117,10 @@ export class SendQueue {
   }
 
   dropSettled(): void {
-    this.again = this.again.filter(isPending);
-    this.writes = this.writes.filter(isPending);
-    this.reads = this.reads.filter(isPending);
-    this.later = this.later.filter(isPending);
+    this.#again = this.#again.filter(isPending);
+    this.#writes = this.#writes.filter(isPending);
+    this.#reads = this.#reads.filter(isPending);
+    this.#later = this.#later.filter(isPending);
   }
 
   /** Gives a new write its number in the open session. Without a session, requests one and returns false. */
@@ -126,7 +130,7 @@ export class SendQueue {
     if (this.#isProxy) call.inProxySession = true;
     if (session.id !== 0) return this.#outgoing.hasRoom(call.bytes) && session.number(call);
     if (session.needsOpening(now) && this.#outgoing.hasRoom(0)) {
-      session.opening = this.housekeep('open', 0, now);
+      session.openingSent(this.housekeep('open', 0, now));
     }
     return false;
   }
@@ -134,7 +138,7 @@ export class SendQueue {
   #send(call: PendingCall, now: number): boolean {
     if (!this.#outgoing.hasRoom(call.bytes)) return false;
     this.#start(call, this.#session.lowestAwaited(call), now);
-    if (call.kind === RequestKind.write) this.#session.lastActivity = now;
+    if (call.kind === RequestKind.write) this.#session.writeSent(now);
     return true;
   }
 

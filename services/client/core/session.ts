@@ -22,7 +22,7 @@ import {
   requestIdOf,
   takeMessage,
 } from './call.js';
-import { Dialer, PATIENCE_MS_MIN } from './dialer.js';
+import { Dialer } from './dialer.js';
 import {
   givenUp,
   isForAnotherPeer,
@@ -123,7 +123,7 @@ export class ClientSession {
         break;
       case 'replies':
         this.#outgoing.quietSince = now;
-        this.#dialer.patienceMs = PATIENCE_MS_MIN;
+        this.#dialer.heard();
         for (const reply of event.replies) this.#take(reply, now);
         if (this.#leaving !== null) this.#leave(now);
         break;
@@ -223,7 +223,7 @@ export class ClientSession {
     for (const call of this.#calls.values()) {
       this.#fail(call, mayHappen(call) ? 'unknown' : 'refused', 'wrong-cluster', reason);
     }
-    this.#dialer.phase = 'idle';
+    this.#dialer.rest();
   }
 
   #abort(): void {
@@ -397,13 +397,13 @@ export class ClientSession {
   }
 
   #takeSession(opening: PendingCall, reply: Reply, now: number): void {
-    this.#writes.opening = null;
     if (reply.outcome === Outcome.ok) {
       this.#writes.opened(reply.session, opening);
     } else if (isForLater(reply, this.#dialer.peerIsNode)) {
-      this.#writes.openAt = now + this.#config.retryMsMin;
+      this.#writes.notOpened(now + this.#config.retryMsMin);
       this.#considerLeaving(reply);
     } else {
+      this.#writes.notOpened();
       for (const call of this.#queue.writes) {
         if (call.settled || call.order > opening.order) continue;
         if (needsLogin(reply)) this.#fail(call, 'refused', reply.code, reply.message);

@@ -24,14 +24,14 @@ export class WriteSession {
   /** Who has written last. A session belongs to its user, so its own requests are sent for the same one. */
   caller: Caller | undefined = undefined;
   /** The session's own requests that are in flight. */
-  opening: PendingCall | null = null;
-  keepAlive: PendingCall | null = null;
+  #opening: PendingCall | null = null;
+  #keepAlive: PendingCall | null = null;
   /** No session is requested before this time; 0: at once. */
-  openAt = 0;
+  #openAt = 0;
   /** How long an idle session lives on the server. */
   #timeoutMs: number;
   /** When a write or a keep-alive was last sent. */
-  lastActivity = 0;
+  #lastActivity = 0;
   /** When the session was last known to be alive: the time at which its newest successful request was sent. */
   #aliveAt = 0;
 
@@ -52,21 +52,41 @@ export class WriteSession {
   }
 
   needsOpening(now: number): boolean {
-    return this.id === 0 && this.opening === null && now >= this.openAt;
+    return this.id === 0 && this.#opening === null && now >= this.#openAt;
   }
 
   /** When `needsOpening` may become true; Infinity if it is true now, or only after an answer. */
   openingAt(now: number): number {
-    return this.id === 0 && this.opening === null && now < this.openAt ? this.openAt : Infinity;
+    return this.id === 0 && this.#opening === null && now < this.#openAt ? this.#openAt : Infinity;
+  }
+
+  openingSent(call: PendingCall): void {
+    this.#opening = call;
+  }
+
+  keepAliveSent(call: PendingCall, now: number): void {
+    this.#keepAlive = call;
+    this.#lastActivity = now;
+  }
+
+  writeSent(now: number): void {
+    this.#lastActivity = now;
+  }
+
+  /** The server did not open a session. `retryAt`: no session is requested before this time, ms. */
+  notOpened(retryAt = this.#openAt): void {
+    this.#opening = null;
+    this.#openAt = retryAt;
   }
 
   opened(session: number, opening: PendingCall): void {
+    this.#opening = null;
     this.id = session;
     this.#next = 1;
     this.#lowest = 1;
     this.#awaited = new Set();
     this.#abandoned = new Set();
-    this.lastActivity = opening.sentAt;
+    this.#lastActivity = opening.sentAt;
     this.#aliveAt = opening.sentAt;
   }
 
@@ -79,22 +99,22 @@ export class WriteSession {
    * The connection of this request is lost. It does not matter whether it arrived: a session that nobody uses expires.
    */
   drop(call: PendingCall): void {
-    if (this.opening === call) this.opening = null;
-    if (this.keepAlive === call) this.keepAlive = null;
+    if (this.#opening === call) this.#opening = null;
+    if (this.#keepAlive === call) this.#keepAlive = null;
   }
 
   kept(call: PendingCall, reply: Reply, now: number): void {
-    this.keepAlive = null;
+    this.#keepAlive = null;
     if (reply.code === 'session-expired') this.forget(call.session);
     else if (reply.outcome === Outcome.ok) this.#proveAlive(call);
     // The next keep-alive follows soon.
-    else this.lastActivity = now - this.#timeoutMs / 4;
+    else this.#lastActivity = now - this.#timeoutMs / 4;
   }
 
   /** A third of the idle timeout after the last activity; Infinity if there is nothing to keep alive. */
   keepAliveAt(): number {
-    const keeps = this.id !== 0 && this.keepAlive === null;
-    return keeps ? this.lastActivity + this.#timeoutMs / 3 : Infinity;
+    const keeps = this.id !== 0 && this.#keepAlive === null;
+    return keeps ? this.#lastActivity + this.#timeoutMs / 3 : Infinity;
   }
 
   forget(session: number): void {

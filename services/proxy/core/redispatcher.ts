@@ -19,19 +19,21 @@ interface RouterDependencies {
 }
 
 export class Redispatcher {
-  readonly #of: RouterDependencies;
+  readonly #dependencies: RouterDependencies;
 
   constructor(dependencies: RouterDependencies) {
-    this.#of = dependencies;
+    this.#dependencies = dependencies;
   }
 
   mayGoAgain(pending: PendingRequest): boolean {
     const { kind, session } = pending.request;
-    return !pending.mayHaveHappened || this.#of.rules.resendsOnlyWithSession(kind, session);
+    return (
+      !pending.mayHaveHappened || this.#dependencies.rules.resendsOnlyWithSession(kind, session)
+    );
   }
 
   fromLost(node: NodeConnection, connection: LostConnection, now: number): void {
-    for (const [, pending] of this.#of.config.suspectsRequests ? node.calls.open : []) {
+    for (const [, pending] of this.#dependencies.config.suspectsRequests ? node.calls.open : []) {
       if (pending.isServed || pending.isSettled) continue;
       (pending.losses ??= []).push(connection);
     }
@@ -43,7 +45,7 @@ export class Redispatcher {
    * leader.
    */
   fromDoubtful(node: NodeConnection, now: number): void {
-    const { nodePool, rules, config } = this.#of;
+    const { nodePool, rules, config } = this.#dependencies;
     if (nodePool.isDeposed(node, now)) this.#fromDeposed(node, now);
     if (node.calls.open.size === node.writesInFlight) return;
     const unansweredMs = now - node.readsOwedSince;
@@ -58,7 +60,7 @@ export class Redispatcher {
    * sent only once and have no message yet.
    */
   #fromUnanswering(node: NodeConnection, now: number): void {
-    const { nodePool, config } = this.#of;
+    const { nodePool, config } = this.#dependencies;
     const isLate = (pending: PendingRequest): boolean =>
       isOverdue(pending, now, config.readPatienceMs);
     if (!node.calls.open.values().some(isLate)) return;
@@ -78,7 +80,7 @@ export class Redispatcher {
     now: number,
     which: (pending: PendingRequest) => boolean,
   ): number {
-    const { nodePool, config } = this.#of;
+    const { nodePool, config } = this.#dependencies;
     const { readers, staleReaders } = nodePool.routes;
     const isOther = (other: NodeConnection): boolean => other !== node;
     const hasOther = {
@@ -93,7 +95,7 @@ export class Redispatcher {
   }
 
   #fromDeposed(node: NodeConnection, now: number): void {
-    const { rules } = this.#of;
+    const { rules } = this.#dependencies;
     node.deposalSeen = true;
     if (node.writesInFlight === 0) return;
     this.#takeBack(node, 'deposed', now, ({ type, request: { kind, session } }) => {
@@ -107,7 +109,7 @@ export class Redispatcher {
     now: number,
     which: (pending: PendingRequest) => boolean,
   ): number {
-    const { clients } = this.#of;
+    const { clients } = this.#dependencies;
     let requests = 0;
     for (const [, pending] of node.calls.open) {
       if (!which(pending)) continue;
@@ -115,10 +117,11 @@ export class Redispatcher {
       if (!pending.client.open || pending.isSettled) continue;
       requests += 1;
       pending.mayHaveHappened = true;
-      if (this.mayGoAgain(pending)) this.#of.wait(pending, now);
+      if (this.mayGoAgain(pending)) this.#dependencies.wait(pending, now);
       else clients.settle(pending, lost(pending, node.id), now);
     }
-    if (requests > 0) this.#of.report({ type: 'taken-back', node: node.id, requests, reason });
+    if (requests > 0)
+      this.#dependencies.report({ type: 'taken-back', node: node.id, requests, reason });
     return requests;
   }
 }

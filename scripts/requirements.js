@@ -15,7 +15,7 @@ const fresh = page
   .join('\n');
 if (!process.argv.includes('--check')) writeFileSync(PAGE, fresh);
 else if (fresh !== page) {
-  console.error('docs/requirements.md names other tests than there are: npm run requirements');
+  console.error('docs/requirements.md names other tests than there are: npm run fix');
   process.exitCode = 1;
 }
 

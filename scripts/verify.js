@@ -54,10 +54,10 @@ const checks = [
     run: tool('@bufbuild/buf/bin/buf', 'lint'),
   },
   { name: 'generated code is up to date', mend: 'npm run generate', run: generatedCode },
-  { name: '.env.example is up to date', mend: 'npm run env-example', run: envExample },
+  { name: '.env.example is up to date', mend: 'npm run fix', run: envExample },
   {
     name: 'list of requirements is up to date',
-    mend: 'npm run requirements',
+    mend: 'npm run fix',
     run: { path: 'scripts/requirements.js', args: ['--check'] },
   },
   { name: 'no big files', mend: 'remove the file from the repository', run: bigFiles },

@@ -1,4 +1,4 @@
-/** `npm run model-check`: searches small worlds completely, and prints a counter-example if there is one. */
+/** `npm run proof -- model-check`: searches small worlds completely, and prints a counter-example if there is one. */
 import { boundText } from './bound.js';
 import type { Options } from './command/options.js';
 import { optionsOf, USAGE } from './command/options.js';

@@ -1,5 +1,5 @@
 /**
- * `npm run abuse`: three nodes and a proxy as real processes, a healthy client, and everything that a
+ * `npm run proof -- abuse`: three nodes and a proxy as real processes, a healthy client, and everything that a
  * stranger may do to their ports. One line an attack and one at the end; exit status 1 on any violation.
  */
 import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';

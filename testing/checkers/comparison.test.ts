@@ -1,4 +1,4 @@
-/** The linearizability checker, checked; `npm run checkers` compares 100,000 histories. */
+/** The linearizability checker, checked; `npm run proof -- checkers` compares 100,000 histories. */
 import { checkLinearizable } from '../../simulator/cluster/oracle/linearizability.js';
 import { registerModel } from '../../simulator/cluster/oracle/register.js';
 import { isLinearizableByDefinition, type KeyOperation } from './by-definition.js';

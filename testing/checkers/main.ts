@@ -1,5 +1,5 @@
 /**
- * `npm run checkers`: the linearizability checker beside the definition, on 100,000 small histories; one
+ * `npm run proof -- checkers`: the linearizability checker beside the definition, on 100,000 small histories; one
  * line of figures; exit status 1 if they differ or the histories were not a fair mixture. `--history N`
  * shows one.
  */
@@ -29,7 +29,7 @@ if (values.history === undefined) {
       `${illegal} illegal, ${withUnknown} with unknown outcomes, ${differences} judged differently; ${seconds} s`,
   );
   if (firstDifference !== null)
-    console.log(`replay: npm run checkers -- --history ${firstDifference}`);
+    console.log(`replay: npm run proof -- checkers --history ${firstDifference}`);
   if (!isFair(found)) console.log('this was no fair mixture, and proves too little');
   process.exitCode = differences === 0 && isFair(found) ? 0 : 1;
 } else {

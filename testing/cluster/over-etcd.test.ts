@@ -1,6 +1,6 @@
 /**
  * A proxy in front of an etcd cluster. Relevo itself plays etcd here, because it speaks the same API: so this test needs no other
- * program. `npm run etcd-check -- --over` and `npm run faults -- over-etcd` use a real etcd.
+ * program. `npm run proof -- etcd-check --over` and `npm run proof -- faults over-etcd` use a real etcd.
  */
 import { tmpdir } from 'node:os';
 import { credentials, Metadata, status } from '@grpc/grpc-js';

@@ -1,4 +1,4 @@
-/** `npm run page-check [-- NAME...]`: the page in a real browser, on a real cluster of this machine. */
+/** `npm run proof -- page-check [-- NAME...]`: the page in a real browser, on a real cluster of this machine. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

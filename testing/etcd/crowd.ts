@@ -1,5 +1,5 @@
 /**
- * `npm run etcd-crowd`: what many watches and leases cost, on Relevo and on a real etcd, through the same API. Ends with exit status 1
+ * `npm run proof -- etcd-crowd`: what many watches and leases cost, on Relevo and on a real etcd, through the same API. Ends with exit status 1
  * if an event or a lease is missing, and with 77 if there is no etcd.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * `npm run etcd-move`: moves a live cluster from etcd to Relevo and back with `etcdctl make-mirror`, as docs/etcd.md says. Ends with
+ * `npm run proof -- etcd-move`: moves a live cluster from etcd to Relevo and back with `etcdctl make-mirror`, as docs/etcd.md says. Ends with
  * exit status 1 if the data differ, and with 77 without etcd.
  */
 import { spawn, spawnSync } from 'node:child_process';
@@ -15,7 +15,7 @@ import { REPOSITORY } from '../nemesis/arena/repository.js';
 import { Connection } from './connection.js';
 import { EtcdMember } from './etcd-member.js';
 
-/** `npm run etcd-clients` builds the newest release here. */
+/** `npm run proof -- etcd-clients` builds the newest release here. */
 const BUILT = join(REPOSITORY, 'results', 'etcd-clients', 'go', 'bin');
 const ROOT = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 const KEYS = 2_000;

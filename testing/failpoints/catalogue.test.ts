@@ -89,7 +89,7 @@ describe('a run', () => {
     const point = { step: 'log-sync', side: 'after' } as const;
     const line = replayOf({ point, how: 'kill', as: 'leader', seed: 3 });
     expect(line).toBe(
-      'npm run failpoints -- --only log-sync:after --how kill --as leader --seed 3',
+      'npm run proof -- failpoints --only log-sync:after --how kill --as leader --seed 3',
     );
   });
 });

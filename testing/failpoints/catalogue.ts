@@ -1,6 +1,6 @@
 /**
  * Every step that a failpoint stands before or after, with one line on what dies with a process there. A
- * point is a step and a side of it; `npm run failpoints` reaches each of them, on each part that is named.
+ * point is a step and a side of it; `npm run proof -- failpoints` reaches each of them, on each part that is named.
  */
 
 /** `half`: within a write, when half of its bytes are in the file. */

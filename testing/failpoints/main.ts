@@ -1,5 +1,5 @@
 /**
- * `npm run failpoints`: real processes that die, or stand still, at each named step. Ends with one line of
+ * `npm run proof -- failpoints`: real processes that die, or stand still, at each named step. Ends with one line of
  * figures; exit status 1 if a point was not reached, or if anything was lost, doubled, failed or different.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';

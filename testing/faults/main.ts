@@ -1,5 +1,5 @@
 /**
- * `npm run faults -- series|kills|blackout|majority-lost|members|quota|deletion|full-disk|long-life|over-etcd|etcd-resets`: real processes on this machine, real signals,
+ * `npm run proof -- faults series|kills|blackout|majority-lost|members|quota|deletion|full-disk|long-life|over-etcd|etcd-resets`: real processes on this machine, real signals,
  * and a verdict. Ends with one line of figures; exit status 1 if anything was lost, doubled, failed or out of order.
  */
 import { availableParallelism } from 'node:os';

@@ -1,6 +1,7 @@
 /** Names that lead somewhere: scripts, and what the documents name. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { PROGRAMS } from '../proof/programs.js';
 import { packageJson, repositoryFiles, ROOT, textOf } from './tree.js';
 
 const { scripts, bin } = packageJson();
@@ -10,11 +11,16 @@ const sourceOf = (built: string): string =>
   built.replace(/^(\.\/)?dist\//, '').replace(/\.js$/, '.ts');
 
 describe('names', () => {
-  test.each(Object.entries(scripts))('npm run %s starts a file that is there', (_name, command) => {
-    const started = command.split('&&').map((part) => /^\s*node (?:--\S+ )*(\S+)/.exec(part)?.[1]);
-    const missing = started
-      .filter((file) => file !== undefined)
-      .filter((file) => !existsSync(join(ROOT, file.startsWith('dist/') ? sourceOf(file) : file)));
+  test('there are at most 20 npm scripts', () => {
+    expect(Object.keys(scripts).length).toBeLessThanOrEqual(20);
+  });
+
+  test('the files of the npm scripts and of the test programs exist', () => {
+    const started = Object.values(scripts).flatMap((command) => command.match(/\S+\.js\b/g) ?? []);
+    const missing = [...started, ...PROGRAMS.map(({ file }) => file)].filter(
+      (file) => !existsSync(join(ROOT, file.startsWith('dist/') ? sourceOf(file) : file)),
+    );
+    expect(started).toContain('dist/testing/proof/main.js');
     expect(missing).toEqual([]);
   });
 
@@ -24,11 +30,15 @@ describe('names', () => {
     expect(textOf(file)).toMatch(/^#!\/usr\/bin\/env node\n/);
   });
 
-  test('every npm command in the documents is a script', () => {
-    const documents = repositoryFiles().filter((file) => file.endsWith('.md'));
-    const commands = documents.flatMap((file) => commandsIn(textOf(file)));
-    expect(commands).toEqual(expect.arrayContaining(['start', 'test']));
-    expect(commands.filter((name) => !(name in scripts))).toEqual([]);
+  test('every npm script and test program that a file names exists', () => {
+    const known = [...Object.keys(scripts), ...PROGRAMS.map(({ name }) => `proof -- ${name}`)];
+    const commands = repositoryFiles().flatMap((file) =>
+      commandsIn(textOf(file)).map((name) => ({ file, name })),
+    );
+    expect(commands.map(({ name }) => name)).toEqual(
+      expect.arrayContaining(['start', 'test', 'proof -- fuzz']),
+    );
+    expect(commands.filter(({ name }) => !known.includes(name))).toEqual([]);
   });
 
   test('every file that a document links to is there', () => {
@@ -60,7 +70,9 @@ describe('names', () => {
 
 /** `npm start` and `npm test` are scripts too. */
 function commandsIn(text: string): string[] {
-  const commands = text.matchAll(/\bnpm (?:run (?:-s |--silent )?([a-z][\w-]*)|(start|test)\b)/g);
+  const commands = text.matchAll(
+    /\bnpm (?:run (?:-s |--silent )?((?:proof -- )?[a-z](?:[\w:-]*\w)?)|(start|test)\b)/g,
+  );
   return [...commands].map((match) => match[1] ?? match[2] ?? '');
 }
 

@@ -1,5 +1,5 @@
 /**
- * `npm run fuzz`: inputs by the million, made from valid ones, for everything that takes what others sent,
+ * `npm run proof -- fuzz`: inputs by the million, made from valid ones, for everything that takes what others sent,
  * wrote or typed. A table of the targets and one line of figures; exit status 1 if a property was broken,
  * 2 if the command can't be read.
  */
@@ -90,7 +90,7 @@ async function tell({ target: place, seed, reason }: Failure): Promise<void> {
   const target = TARGETS[place];
   if (target === undefined) return;
   console.log(`\n${target.name}, seed ${seed}: ${reason}`);
-  console.log(`replay: npm run fuzz -- --target ${target.name} --seed ${seed} --trace`);
+  console.log(`replay: npm run proof -- fuzz --target ${target.name} --seed ${seed} --trace`);
   const input = inputOf(target, seed);
   // What hangs here would hang us as well.
   if (isHang(reason)) console.log(shownInput(target, input));

@@ -1,8 +1,8 @@
-/** What the command line of `npm run fuzz` says. */
+/** What the command line of `npm run proof -- fuzz` says. */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 
-export const USAGE = `npm run fuzz -- [options]
+export const USAGE = `npm run proof -- fuzz [options]
   --inputs N      so many inputs in all (default 1,000,000)
   --minutes M     begins no further input once so many minutes have passed
   --nightly       50,000,000

@@ -45,7 +45,9 @@ test.each(FOUND)('a target that %s is found out, with the line that replays it',
   expect(out).toMatch(words);
   expect(out).toMatch(/fuzz: 1 targets, .* [1-9]\d* violations/);
   expect(status).toBe(1);
-  const replay = new RegExp(`npm run fuzz -- --target ${target} --seed (\\d+) --trace`).exec(out);
+  const replay = new RegExp(`npm run proof -- fuzz --target ${target} --seed (\\d+) --trace`).exec(
+    out,
+  );
   expect(replay).not.toBeNull();
 });
 

@@ -1,4 +1,4 @@
-/** `npm run hostile`: a structure-aware fuzzer against real processes. README.md describes it. */
+/** `npm run proof -- hostile`: a structure-aware fuzzer against real processes. README.md describes it. */
 import { randomInt } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
@@ -32,7 +32,7 @@ async function main({ seconds, seed = randomInt(2 ** 31), tree }: Options): Prom
     console.error('hostile: it needs the addresses 127.0.0.0/8, which only Linux has');
     return NOT_RUN;
   }
-  const command = `npm run hostile -- --seconds ${seconds} --seed ${seed}${tree === undefined ? '' : ` --tree ${tree}`}`;
+  const command = `npm run proof -- hostile --seconds ${seconds} --seed ${seed}${tree === undefined ? '' : ` --tree ${tree}`}`;
   console.log(command);
   const report = new Report(join('results', 'hostile', `seed-${seed}`), console.log);
   const options = { tree: resolve(tree ?? REPOSITORY), seed, patienceMs: PATIENCE_MS };

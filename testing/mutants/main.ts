@@ -1,4 +1,4 @@
-/** `npm run mutants`: every planted bug must be found, from what is kept of it and from fresh seeds. */
+/** `npm run proof -- mutants`: every planted bug must be found, from what is kept of it and from fresh seeds. */
 import { execFileSync } from 'node:child_process';
 import type { Mutant } from '../../simulator/mutants/bug.js';
 import { mutantNamed, MUTANTS } from '../../simulator/mutants/bugs/index.js';
@@ -19,7 +19,7 @@ const APART = 1_000_000;
 async function hunt(options: Options): Promise<number> {
   const start = options.start ?? freshStart();
   const again = options.ci ? '--ci --start' : '--start';
-  console.log(`fresh seeds from ${start} on; again: npm run mutants -- ${again} ${start}`);
+  console.log(`fresh seeds from ${start} on; again: npm run proof -- mutants ${again} ${start}`);
   const rows = rowsOf(options, start);
   const began = performance.now();
   await runHunts(

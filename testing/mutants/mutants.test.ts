@@ -1,6 +1,6 @@
 /**
  * What is kept of each bug still finds it, in the words that stand in its file, and is sound under
- * production's rules. What takes longer, searches of small worlds among it, is `npm run mutants`'s.
+ * production's rules. What takes longer, searches of small worlds among it, is `npm run proof -- mutants`'s.
  */
 import { readFileSync } from 'node:fs';
 import { mutantNamed, MUTANTS } from '../../simulator/mutants/bugs/index.js';
@@ -13,7 +13,7 @@ const kept = MUTANTS.flatMap((bug) => {
   return counterExample === null ? [] : [{ ...bug, bug, counterExample }];
 });
 const searched = kept.filter(({ hunt }) => hunt.by === 'small world');
-/** A few of them; `npm run mutants` replays all. */
+/** A few of them; `npm run proof -- mutants` replays all. */
 const replayed = kept
   .filter(
     ({ hunt, counterExample: { plan } }) =>
@@ -45,7 +45,7 @@ test('something is kept of every bug, and it was measured what it takes to find 
 test.each(replayed)('$name is found by what is kept of it', ({ bug, counterExample }) => {
   expect(replay(bug, counterExample, 'wrong')).not.toBeNull();
   expect(replay(bug, counterExample, 'sound')).toBeNull();
-  // Else: npm run mutants -- --keep, and read the difference.
+  // Else: npm run proof -- mutants --keep, and read the difference.
   expect(traceText(bug, counterExample)).toBe(readFileSync(traceFile(bug), 'utf8'));
 });
 

@@ -1,5 +1,5 @@
 /**
- * `npm run nemesis`: five nodes, two proxies and several clients, each on a host of its own; everything
+ * `npm run proof -- nemesis`: five nodes, two proxies and several clients, each on a host of its own; everything
  * that can go wrong does, by chance from a seed; then every call is judged. One line of figures at the
  * end; exit status 1 if anything was not as promised, 2 if this machine can't run it.
  */

@@ -61,10 +61,10 @@ test('the summary counts tests and other stages, and repeats the end of what fai
     await run('good', 'true'),
     await run('bad', 'echo "a write is lost"; exit 3'),
   ];
-  const summary = summaryOf(results, 2, 'npm run proof --');
+  const summary = summaryOf(results, 2, 'npm run proof -- --short');
   expect(summary).toContain('=== bad failed; its last lines:\na write is lost\n');
   expect(summary).toMatch(/ 12 {2}slow\.test\.ts\n/);
-  expect(summary).toMatch(/again: npm run proof -- tests bad\n11 passed, 4 failed$/);
+  expect(summary).toMatch(/again: npm run proof -- --short tests bad\n11 passed, 4 failed$/);
 });
 
 test('a stage that fails counts as a failure, even if all of its tests passed', async () => {

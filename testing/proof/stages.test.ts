@@ -1,11 +1,13 @@
 import { packageJson, repositoryFiles, textOf } from '../form/tree.js';
+import { PROGRAMS } from './programs.js';
 import { STAGES } from './stages.js';
 
 const shortForms = STAGES.map(({ short }) => short ?? '').join('\n');
 const longForms = STAGES.map(({ long }) => long).join('\n');
 
+/** The npm scripts and the test programs that a text names. */
 const scriptsIn = (text: string): string[] =>
-  [...text.matchAll(/npm run (?:-s )?([\w:-]+)/g)].map(([, name = '']) => name);
+  [...text.matchAll(/npm run (?:-s )?(?:proof -- )?([\w:-]+)/g)].map(([, name = '']) => name);
 
 test('the names of the stages differ', () => {
   expect(new Set(STAGES.map(({ name }) => name)).size).toBe(STAGES.length);
@@ -14,7 +16,8 @@ test('the names of the stages differ', () => {
 test('the scripts and the test files that the stages name exist', () => {
   const { scripts } = packageJson();
   const commands = `${shortForms}\n${longForms}`;
-  expect(Object.keys(scripts)).toEqual(expect.arrayContaining(scriptsIn(commands)));
+  const known = [...Object.keys(scripts), ...PROGRAMS.map(({ name }) => name)];
+  expect(known).toEqual(expect.arrayContaining(scriptsIn(commands)));
   const files = commands.match(/\S+\.test\.ts/g) ?? ['some test file'];
   expect(repositoryFiles()).toEqual(expect.arrayContaining(files));
 });

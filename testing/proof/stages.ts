@@ -4,6 +4,7 @@
  * Short forms have fixed seeds and a light load, so that they fail because of a change, and not because of the day or the
  * machine. Long forms use `$SEED`, so that each run tries something new. Within a lane, put long stages first.
  */
+import { PROGRAMS } from './programs.js';
 import type { Lane, Stage } from './stage.js';
 
 const ON_NODE_24 = 'testing/proof/on-node-24.sh';
@@ -21,17 +22,21 @@ const SOME_LONG_TESTS = [
   'testing/cluster/grpc-js',
 ].map((name) => `${name}.long.test.ts`);
 
-const run = (script: string, options = ''): string =>
-  options === '' ? `npm run -s ${script}` : `npm run -s ${script} -- ${options}`;
+/** The command for a test program or an npm script. */
+function run(called: string, options = ''): string {
+  if (PROGRAMS.some(({ name }) => name === called))
+    return run('proof', `${called} ${options}`.trim());
+  return options === '' ? `npm run -s ${called}` : `npm run -s ${called} -- ${options}`;
+}
 
 const all = (...commands: string[]): string => commands.join(' && ');
 
-/** A stage that is one npm script. `short` and `long` are its options. */
+/** A stage that is one test program or npm script. `short` and `long` are its options. */
 function script(name: string, lane: Lane, called: string, short: string | null, long = ''): Stage {
   return { name, lane, short: short === null ? null : run(called, short), long: run(called, long) };
 }
 
-/** A stage that is one command of `npm run faults`. */
+/** A stage that is one command of `npm run proof -- faults`. */
 function fault(name: string, lane: Lane, short: string | null, long = ''): Stage {
   const options = (own: string): string => `${name} ${own}`.trim();
   return script(name, lane, 'faults', short === null ? null : options(short), options(long));

@@ -1,5 +1,5 @@
 /**
- * Rules 19, 20, 32: states that a cut may leave of two histories, of which `npm run storage-proof -- states` takes
+ * Rules 19, 20, 32: states that a cut may leave of two histories, of which `npm run proof -- storage-proof states` takes
  * all; and that bugs are seen.
  */
 import { RULES, type StorageRules } from '../../core/storage/index.js';

@@ -1,5 +1,5 @@
 /**
- * `npm run storage-proof -- states|flips|cuts`: the storage under everything that a disk may do to it.
+ * `npm run proof -- storage-proof states|flips|cuts`: the storage under everything that a disk may do to it.
  * Each ends with one line of figures; exit status 1 if a promise was broken, 77 if `cuts` can't be run.
  */
 import { performance } from 'node:perf_hooks';

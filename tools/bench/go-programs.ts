@@ -1,4 +1,4 @@
-/** Programs that `npm run etcd-clients` builds from etcd's newest release. */
+/** Programs that `npm run proof -- etcd-clients` builds from etcd's newest release. */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
@@ -8,4 +8,4 @@ const built = (name: string): string =>
 export const GO_CALLERS = built('callers');
 /** The installed etcd, if no newer one was built. */
 export const NEWEST_ETCD = existsSync(built('etcd')) ? built('etcd') : 'etcd';
-export const HOW_TO_BUILD = 'npm run etcd-clients -- --only go builds it, if Go is installed';
+export const HOW_TO_BUILD = 'npm run proof -- etcd-clients --only go builds it, if Go is installed';

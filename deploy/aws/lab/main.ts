@@ -1,4 +1,4 @@
-/** `npm run lab` at the root: see USAGE. */
+/** `npm run proof -- lab` at the root: see USAGE. */
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { STEPS } from './course.js';
@@ -10,7 +10,7 @@ import { missing } from './machine/permitted.js';
 import { rootFileSystem } from './machine/rootfs.js';
 import { MUTATIONS } from './template/mutations.js';
 
-const USAGE = `Usage: npm run lab [-- OPTIONS]
+const USAGE = `Usage: npm run proof -- lab [-- OPTIONS]
 
 Boots all hosts of the template on this machine, as root, and runs the steps.
 

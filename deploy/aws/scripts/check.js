@@ -1,6 +1,6 @@
-// `npm run aws-check` at the root: everything quick about this package, from a clean checkout. Installs what is
+// `npm run proof -- aws-check` at the root: everything quick about this package, from a clean checkout. Installs what is
 // missing, checks types, lint and form, and runs the tests. Needs no network once it is installed. With names, it runs
-// only these tests: npm run aws-check -- templates volume
+// only these tests: npm run proof -- aws-check templates volume
 import { join } from 'node:path';
 import process from 'node:process';
 import { installIfLockChanged, PACKAGE, ROOT, run } from './install.js';

@@ -1,4 +1,4 @@
-// `npm run lab` at the root: see lab/main.ts, whose sources are TypeScript and run as they are.
+// `npm run proof -- lab` at the root: see lab/main.ts, whose sources are TypeScript and run as they are.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';

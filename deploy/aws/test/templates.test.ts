@@ -218,7 +218,7 @@ test('counts, profiles and names that can not be are refused', () => {
 
 describe('template/', () => {
   for (const [name, text] of generatedFiles()) {
-    test(`${name} is what the program gives: else run npm run template here`, () => {
+    test(`${name} is what the program gives: else run the npm script "template" here`, () => {
       assert.equal(readFileSync(join(PACKAGE, 'template', name), 'utf8'), text);
     });
   }

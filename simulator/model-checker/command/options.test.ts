@@ -1,7 +1,7 @@
 import { optionsOf } from './options.js';
 import { CI, NIGHTLY } from '../plan.js';
 
-describe('npm run model-check', () => {
+describe('npm run proof -- model-check', () => {
   test('searches the worlds of every run, or those of the night', () => {
     expect(optionsOf([]).plans).toBe(CI);
     expect(optionsOf(['--ci']).plans).toBe(CI);

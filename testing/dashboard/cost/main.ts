@@ -1,5 +1,5 @@
 /**
- * `npm run page-cost`: what open pages cost a cluster under full load. The ratio of two rates in one run is what
+ * `npm run proof -- page-cost`: what open pages cost a cluster under full load. The ratio of two rates in one run is what
  * counts. The pages' readers run in this process, on the same machine, and take their share of it too.
  *
  * - `--pairs N --seconds S`: stretches with and without pages take turns.

@@ -40,7 +40,7 @@ export function stageOf({ point, as }: Case): Stage {
 }
 
 export const replayOf = ({ point, how, as, seed }: Case): string =>
-  `npm run failpoints -- --only ${nameOf(point)} --how ${how} --as ${as} --seed ${String(seed)}`;
+  `npm run proof -- failpoints --only ${nameOf(point)} --how ${how} --as ${as} --seed ${String(seed)}`;
 
 export const nameOfCase = ({ point, how, as }: Case): string => `${nameOf(point)} ${how} ${as}`;
 

@@ -1,4 +1,4 @@
-/** `npm run faults -- over-etcd`: proxies in front of an etcd cluster, faults of both under load, and what clients saw. */
+/** `npm run proof -- faults over-etcd`: proxies in front of an etcd cluster, faults of both under load, and what clients saw. */
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { EtcdCluster } from '../../../tools/bench/etcd-cluster.js';

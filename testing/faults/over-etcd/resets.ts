@@ -1,5 +1,5 @@
 /**
- * `npm run faults -- etcd-resets`: etcd's host answers some of its packets with a TCP reset, so the connections of the proxies
+ * `npm run proof -- faults etcd-resets`: etcd's host answers some of its packets with a TCP reset, so the connections of the proxies
  * break at any moment. etcd's own history then shows whether each write was applied exactly once.
  */
 import { join } from 'node:path';

@@ -1,8 +1,8 @@
-/** What the command line of `npm run mutants` says. */
+/** What the command line of `npm run proof -- mutants` says. */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 
-export const USAGE = `npm run mutants -- [options]
+export const USAGE = `npm run proof -- mutants [options]
   --only A,B      these bugs alone
   --start S       the first seed of the fresh ones (default: drawn from the newest commit)
   --seconds N     a bug that is not found after so long is missed (default 10)

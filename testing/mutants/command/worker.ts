@@ -44,7 +44,7 @@ function perform(task: Task): Outcome {
 }
 
 const OLD_TRACE =
-  'its trace reads differently now: npm run mutants -- --keep, and read the difference';
+  'its trace reads differently now: npm run proof -- mutants --keep, and read the difference';
 
 /** A search takes too long to be repeated for its trace. */
 function isTraceOld(bug: Mutant, kept: Kept): boolean {

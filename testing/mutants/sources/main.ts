@@ -1,4 +1,4 @@
-/** `npm run source-mutants -- [NAME...]`: each edit brings a fixed bug back, and its test must then fail. */
+/** `npm run proof -- source-mutants [NAME...]`: each edit brings a fixed bug back, and its test must then fail. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,7 +28,7 @@ function isCaught(copy: string, bug: SourceBug, isVerbose: boolean): boolean {
   if (isVerbose || type !== 'failed') {
     console.log(`  bug: ${what}\n  test: ${test.name}\n${message}`);
   }
-  if (type !== 'failed') console.log(`again: npm run source-mutants -- ${name}`);
+  if (type !== 'failed') console.log(`again: npm run proof -- source-mutants ${name}`);
   return type === 'failed';
 }
 

@@ -44,7 +44,7 @@ export function statisticsPage(run: RunRecord): string {
     '',
     '![Timeline](timeline.svg)',
     '',
-    `- Again: \`npm run nemesis -- --minutes ${run.minutes} --seed ${run.seed} --faults ${run.kinds.join(',')}\` ` +
+    `- Again: \`npm run proof -- nemesis --minutes ${run.minutes} --seed ${run.seed} --faults ${run.kinds.join(',')}\` ` +
       '(the same faults in the same order; who leads when is up to the run)',
     `- Machine: ${run.machine}`,
     `- Snapshots equal on all nodes: ${run.sha256 === '' ? 'NO' : `sha256 ${run.sha256}`}`,

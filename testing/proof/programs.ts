@@ -1,0 +1,117 @@
+/** The test programs. `npm run proof -- NAME [OPTIONS]` runs one, and `stages.ts` gives each its options for CI. */
+
+export interface Program {
+  readonly name: string;
+  /** The JavaScript file, from the root of the repository. */
+  readonly file: string;
+  readonly checks: string;
+}
+
+export const PROGRAMS: readonly Program[] = [
+  {
+    name: 'model-check',
+    file: 'dist/simulator/model-checker/main.js',
+    checks: 'every order of events in small clusters',
+  },
+  {
+    name: 'mutants',
+    file: 'dist/testing/mutants/main.js',
+    checks: 'the tests find wrong rules that were planted',
+  },
+  {
+    name: 'source-mutants',
+    file: 'dist/testing/mutants/sources/main.js',
+    checks: 'the tests find fixed bugs that were planted again',
+  },
+  {
+    name: 'checkers',
+    file: 'dist/testing/checkers/main.js',
+    checks: 'the linearizability checker against the definition',
+  },
+  {
+    name: 'fuzz',
+    file: 'dist/testing/fuzz/main.js',
+    checks: 'random messages, settings and data directories',
+  },
+  {
+    name: 'storage-proof',
+    file: 'dist/testing/storage/main.js',
+    checks: 'crash states, damaged files and power failures',
+  },
+  {
+    name: 'faults',
+    file: 'dist/testing/faults/main.js',
+    checks: 'real processes under load and faults',
+  },
+  { name: 'nemesis', file: 'dist/testing/nemesis/main.js', checks: 'many faults at the same time' },
+  {
+    name: 'failpoints',
+    file: 'dist/testing/failpoints/main.js',
+    checks: 'processes are killed or delayed at named steps',
+  },
+  {
+    name: 'hostile',
+    file: 'dist/testing/hostile/main.js',
+    checks: 'generated requests to every port',
+  },
+  {
+    name: 'abuse',
+    file: 'dist/testing/abuse/main.js',
+    checks: 'floods and stalls, while a normal client continues',
+  },
+  {
+    name: 'backup-check',
+    file: 'dist/testing/backups/main.js',
+    checks: 'a large backup and its restore',
+  },
+  {
+    name: 'etcd-check',
+    file: 'dist/testing/etcd/main.js',
+    checks: 'etcd and Relevo give the same responses',
+  },
+  {
+    name: 'etcd-move',
+    file: 'dist/testing/etcd/move.js',
+    checks: 'data moves from etcd to Relevo and back',
+  },
+  {
+    name: 'etcd-crowd',
+    file: 'dist/testing/etcd/crowd.js',
+    checks: 'the cost of many watches and leases',
+  },
+  {
+    name: 'etcd-clients',
+    file: 'dist/testing/etcd/clients/main.js',
+    checks: 'real clients of etcd, while the leader is killed',
+  },
+  {
+    name: 'kubernetes',
+    file: 'dist/testing/etcd/kubernetes/main.js',
+    checks: 'two API servers, while the leader is killed',
+  },
+  {
+    name: 'patroni',
+    file: 'dist/testing/etcd/patroni/main.js',
+    checks: 'PostgreSQL with Patroni, while hosts die',
+  },
+  {
+    name: 'page-check',
+    file: 'dist/testing/dashboard/main.js',
+    checks: 'the dashboard and the playground in Chromium',
+  },
+  {
+    name: 'page-cost',
+    file: 'dist/testing/dashboard/cost/main.js',
+    checks: 'what an open dashboard costs the cluster',
+  },
+  {
+    name: 'aws-check',
+    file: 'deploy/aws/scripts/check.js',
+    checks: 'templates, scripts and systemd units, offline',
+  },
+  {
+    name: 'lab',
+    file: 'deploy/aws/scripts/lab.js',
+    checks: 'the hosts of the AWS stacks, booted on one machine',
+  },
+];

@@ -5,7 +5,7 @@ const { isPure, isNotPure } = require('./scripts/pure-files.cjs');
 
 const TEST = '\\.test\\.ts$|^testing/|/testing/';
 const MAIN = '(^|/)main\\.ts$';
-/** Messages of the protocol: plain shapes, which pure code uses as types. */
+/** The protocol's messages. Pure code uses them only as types. */
 const MESSAGES = 'proto/generated';
 
 /** What the files below each folder may import, besides the folder itself. The most specific folder counts. */
@@ -83,7 +83,7 @@ const layerRules = ALLOWED.map(([folder, allowed, comment]) => {
     },
     to: {
       path: '^(?!node_modules/)',
-      // The command of the client is no part of its library.
+      // The client's command line is not part of its library.
       pathNot: [folder, ...allowed].map((one) => `^${one}/(?!cli/)`).join('|'),
       dependencyTypesNot: ['core', 'npm', 'npm-dev', 'npm-optional', 'npm-peer', 'npm-no-pkg'],
       couldNotResolve: false,

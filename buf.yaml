@@ -5,8 +5,8 @@ lint:
   use:
     - STANDARD
   except:
-    # A stream's two sides are frames, not a request and its response, and `Kv` is the name that
-    # people type into grpcurl.
+    # The two directions of a stream carry frames, not a request and its response. `Kv` is the name that people type
+    # into grpcurl.
     - RPC_REQUEST_RESPONSE_UNIQUE
     - RPC_REQUEST_STANDARD_NAME
     - RPC_RESPONSE_STANDARD_NAME

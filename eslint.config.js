@@ -1,11 +1,11 @@
-// The lint rules, all enforced: there is no list of exempt files, and comments in a file can't turn a
-// rule off (`noInlineConfig`). Generated code is somebody else's style, so it is left to its generator.
+// The lint rules. All are enforced: there is no list of exempt files, and comments in a file can't turn a rule off
+// (`noInlineConfig`). Generated code is not linted.
 import { defineConfig } from 'eslint/config';
 import tseslint from 'typescript-eslint';
 import { files as pureFiles, ignores as notPure } from './scripts/pure-files.cjs';
 
-// Names that would let the outside world into pure code: a clock, chance, a timer, a promise, a
-// process, or an order that depends on the host's language.
+// Globals that would make pure code nondeterministic: clocks, random numbers, timers, promises, the process, and
+// sorting that depends on the host's locale.
 const BANNED_IN_PURE_CODE = {
   Date: 'Pure code has no clock: time comes in as `now`, in milliseconds.',
   performance: 'Pure code has no clock: time comes in as `now`, in milliseconds.',
@@ -70,7 +70,7 @@ const OURS = {
 };
 
 export default defineConfig(
-  // deploy/aws is a package of its own, checked by these rules once its own packages are installed.
+  // deploy/aws is a separate package. It is checked with these rules when its dependencies are installed.
   {
     ignores: [
       'deploy/',
@@ -85,7 +85,7 @@ export default defineConfig(
   { linterOptions: { noInlineConfig: true, reportUnusedDisableDirectives: 'error' } },
   {
     files: ['**/*.ts'],
-    // Ambient declarations of what pure code may use; there is nothing in it to lint.
+    // Ambient declarations for pure code. There is nothing to lint in them.
     ignores: ['pure.d.ts', 'dashboard/src/**'],
     extends: [tseslint.configs.strictTypeChecked],
     languageOptions: {
@@ -94,7 +94,7 @@ export default defineConfig(
     rules: OURS,
   },
   {
-    // The page runs in a browser, under its own types.
+    // The dashboard runs in a browser, and has its own types.
     files: ['dashboard/src/**/*.{ts,tsx}'],
     extends: [tseslint.configs.strictTypeChecked],
     languageOptions: {
@@ -103,7 +103,7 @@ export default defineConfig(
     rules: OURS,
   },
   {
-    // A `describe` holds a whole file's tests, and a test reads as a story.
+    // A `describe` may hold all tests of a file, and a test is easier to read in one piece.
     files: ['**/*.test.ts'],
     rules: { 'max-lines-per-function': 'off' },
   },

@@ -1,16 +1,16 @@
-/** Tests stand beside their sources; ES modules are transformed by swc, types are checked by `npm run verify`. */
+/** Tests are next to their sources. swc transforms the ES modules, and `npm run verify` checks the types. */
 export default {
   testEnvironment: './scripts/test-environment.js',
-  // Every core: the tests of processes mostly wait, so that the others fill the gaps.
+  // Use all cores. Tests of processes mostly wait, and other tests run meanwhile.
   maxWorkers: '100%',
-  // Generous, because a machine may be busy: a limit on what hangs, not on what is slow.
+  // The limit is high because the machine may be busy. It should catch tests that hang, not slow ones.
   testTimeout: 120_000,
   // Node keeps the modules of every test file in memory, and a worker with such a heap needs more than Jest's default of
   // 500 ms to exit. A worker that a socket or an interval keeps alive is still reported.
   workerGracefulExitTimeout: 10_000,
-  // deploy/ holds a package of its own, with its own tests.
+  // deploy/ is a separate package with its own tests.
   testMatch: ['<rootDir>/**/*.test.ts', '!<rootDir>/deploy/**'],
-  // Tests that take long have a command of their own: npm run test:long.
+  // `npm run test:long` runs the long tests.
   testPathIgnorePatterns: ['/node_modules/', '/dist/', '\\.long\\.test\\.ts$'],
   modulePathIgnorePatterns: [
     '<rootDir>/dist/',
@@ -25,6 +25,6 @@ export default {
       { jsc: { parser: { syntax: 'typescript' }, target: 'es2022' }, module: { type: 'es6' } },
     ],
   },
-  // Imports name the built file.
+  // Imports use the name of the built .js file.
   moduleNameMapper: { '^(\\.{1,2}/.*)\\.js$': '$1' },
 };

@@ -16,7 +16,7 @@ const [, script] = /src="\/(main-\w+\.js)"/.exec(html);
 const files = readdirSync(site).filter((name) => ![style, script, 'index.html'].includes(name));
 const texts = Object.fromEntries(files.map((name) => [`/${name}`, read(name)]));
 
-// A function as the second argument, because `$` has a meaning in a text.
+// The second argument is a function, because `$` is special in a replacement string.
 const whole = html
   .replace(/<link rel="stylesheet"[^>]*>/, () => `<style>${read(style)}</style>`)
   .replace(/<script type="module"[^>]*><\/script>/, '')

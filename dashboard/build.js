@@ -1,5 +1,5 @@
-// Builds the page from dashboard/src into dist/site: a few files with a hash of their content in the name. The page
-// loads nothing from other hosts. The worker contains the production core and is a separate file.
+// Builds the dashboard from dashboard/src into dist/site: a few files with a hash of their content in the name. The
+// dashboard loads nothing from other hosts. The worker contains the production core and is a separate file.
 import { build } from 'esbuild';
 import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 const here = fileURLToPath(new URL('.', import.meta.url));
 const OUT = 'dist/site';
 const KEPT = 'testing/mutants/kept';
-/** Size limit for all JavaScript of the page, gzipped, in bytes. Most of it is the production core. */
+/** Size limit for all JavaScript of the dashboard, gzipped, in bytes. Most of it is the production core. */
 const SCRIPT_BYTES_MAX = 190_000;
 
 const COMMON = {

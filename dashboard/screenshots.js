@@ -1,4 +1,4 @@
-// `node scripts/run.js --dev dashboard/screenshots.js` makes the pictures of the README, docs/pictures/*.png. They show the page with a paused
+// `node scripts/run.js --dev dashboard/screenshots.js` makes the pictures of the README, docs/pictures/*.png. They show the dashboard with a paused
 // playground that ran from a fixed seed, in light and dark. Needs Debian's Chromium, or CHROMIUM_PATH.
 import { createServer } from 'node:http';
 import { mkdirSync, readFileSync } from 'node:fs';

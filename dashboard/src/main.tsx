@@ -1,4 +1,4 @@
-/** The entry point of the page. */
+/** The entry point of the dashboard. */
 import { render } from 'preact';
 import { listenToKeys } from './keyboard.js';
 import { startClock } from './state/clock.js';

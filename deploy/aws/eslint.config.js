@@ -1,9 +1,9 @@
-// The root's rules, for this package's files: run by the root's eslint, with this package's types.
+// The root's lint rules for this package. The root's eslint runs them with this package's types.
 import root from '../../eslint.config.js';
 
 const isIgnoreList = (entry) => entry.ignores !== undefined && Object.keys(entry).length === 1;
 
-/** What asks for types, asks this package's compiler settings. */
+/** Rules that need types use this package's compiler settings. */
 const withOwnTypes = (entry) =>
   entry.languageOptions?.parserOptions?.project === undefined
     ? entry
@@ -21,7 +21,7 @@ export default [
   {
     files: ['**/*.ts'],
     rules: {
-      // node:test's describe and test give promises that the runner itself waits for.
+      // `describe` and `test` of node:test return promises, which the test runner awaits itself.
       '@typescript-eslint/no-floating-promises': [
         'error',
         {

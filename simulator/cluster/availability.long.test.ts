@@ -1,4 +1,4 @@
-/** One fault, or links cut between proxies and nodes: nobody's call may fail, and nobody waits for long. */
+/** With one fault, or with cut links between proxies and nodes, no call may fail or wait for long. */
 import { measureFaultImpact, quietPlan } from './availability.js';
 import type { SimulatedNode } from './node/node.js';
 import { complaintOf, GAP_MS_MAX, ONE_FAULTS, oneWay, without } from './one-fault.js';
@@ -8,14 +8,14 @@ test.each(ONE_FAULTS)('%s', (fault) => {
   expect(complaintOf(fault, 1)).toBeNull();
 });
 
-/** Of the links between a proxy and three nodes: bits 2i and 2i + 1 cut the ways to and from node i. */
+/** A subset of the links between a proxy and three nodes. Bits 2i and 2i + 1 cut the directions to and from node i. */
 const SUBSETS = Array.from({ length: 64 }, (_, bits) => bits);
 const reachesSome = (bits: number): boolean => [0, 2, 4].some((at) => ((bits >> at) & 3) === 0);
 
-/** With nodes 1 and 2 exchanged. */
+/** The same subset with nodes 1 and 2 exchanged. */
 const mirrored = (bits: number): number => (bits & 3) | ((bits & 12) << 2) | ((bits & 48) >> 2);
 
-/** Subsets for two proxies, one of each that differ only in which proxy or which follower is which. */
+/** Subsets for two proxies. Subsets that differ only by exchanged proxies or followers count once. */
 const PAIRS = SUBSETS.flatMap((a) => SUBSETS.map((b): readonly [number, number] => [a, b])).filter(
   ([a, b]) => {
     const [c, d] = [mirrored(a), mirrored(b)];
@@ -39,10 +39,10 @@ function cutLinks(world: World, leader: SimulatedNode, subsets: readonly number[
 /** Few callers, so that many worlds take little time. */
 const FEW = { clients: 2, callersPerClient: 1, thinkMs: 100 };
 
-/** Dozens of worlds in one test, on a busy machine. */
+/** One test runs dozens of worlds, and the machine may be busy. */
 const PATIENCE_MS = 300_000;
 
-describe('whatever links are cut between proxies and nodes, one that is left will do', () => {
+describe('one working link between a proxy and a node is enough', () => {
   test(
     'one proxy: all 37 subsets, each direction by itself',
     () => {

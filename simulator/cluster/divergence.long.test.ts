@@ -1,4 +1,4 @@
-/** One node gets a wrong state: for a moment, it alone refuses the puts that it applies. */
+/** One node gets a wrong state: for a moment, only this node refuses the puts that it applies. */
 import { quietPlan } from './availability.js';
 import { capacityOf } from './node/config.js';
 import type { SimulatedNode } from './node/node.js';
@@ -33,7 +33,7 @@ const alarmsIn = (world: World): string[] =>
   });
 
 test.each(['follower', 'leader'] as const)(
-  'a %s that differs says so, answers no reads and does not lead, and the others go on',
+  'a %s that differs reports it, answers no reads and does not lead, and the others continue',
   (role) => {
     const { world, wrong } = withWrongNode(role);
     expect(alarmsIn(world)).toEqual([`${wrong.name} diverged`]);

@@ -1,7 +1,7 @@
 import { EventQueue } from './event-queue.js';
 import { Random } from './random.js';
 
-test('gives events by time, and in the order of scheduling among equals', () => {
+test('returns events by time, and events with the same time in the order of scheduling', () => {
   const random = new Random(3);
   const eventQueue = new EventQueue<number>();
   const expected: { time: number; event: number }[] = [];

@@ -1,4 +1,4 @@
-/** What nodes say of themselves when something is wrong, and when it is over. */
+/** The problems that nodes report, and when these end. */
 import { quietPlan } from './availability.js';
 import { oneWay, without } from './one-fault.js';
 import type { SimulatedNode } from './node/node.js';
@@ -27,11 +27,11 @@ const problemOf = ({ replica }: SimulatedNode): string => replica?.state().probl
 const problems = ({ leader, follower, other }: Trio): string[] =>
   [leader, follower, other].map(problemOf);
 
-test('nothing is wrong with a quiet cluster', () => {
+test('a quiet cluster reports no problem', () => {
   expect(problems(trio())).toEqual(['', '', '']);
 });
 
-test('a disk that hangs is named on a follower too, until it answers', () => {
+test('a follower also reports a hanging disk, until it answers', () => {
   const all = trio();
   const { world, follower } = all;
   follower.disk.hang();
@@ -42,7 +42,7 @@ test('a disk that hangs is named on a follower too, until it answers', () => {
   expect(problems(all)).toEqual(['', '', '']);
 });
 
-test('a follower that hears its leader and is not heard says so', () => {
+test('a follower whose messages do not reach its leader reports it', () => {
   const all = trio();
   const { world, leader, follower } = all;
   oneWay(world, follower, leader);
@@ -53,7 +53,7 @@ test('a follower that hears its leader and is not heard says so', () => {
   expect(problems(all)).toEqual(['', '', '']);
 });
 
-test('a leader without a majority says so, and so do those that miss it', () => {
+test('a leader without a majority reports it, and so do the nodes that lost it', () => {
   const all = trio();
   const { world, leader, follower, other } = all;
   for (const node of [follower, other]) {
@@ -66,7 +66,7 @@ test('a leader without a majority says so, and so do those that miss it', () => 
   expect(problems(all)).toEqual(['no-leader', '', '']);
 });
 
-test('who follows a new leader with a disk that hangs can’t vouch for reads', () => {
+test('a follower of a new leader with a hanging disk cannot confirm reads', () => {
   const all = trio();
   const { world, leader, follower } = all;
   follower.disk.hang();

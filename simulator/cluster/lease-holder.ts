@@ -17,7 +17,7 @@ interface Held {
 
 const TTL_MAX = 3;
 const KEEP_ALIVES_MAX = 6;
-/** How long before and after the end of its lease a late keep-alive may be sent, ms. The end takes a moment. */
+/** A late keep-alive is sent at most this long before or after the end of its lease, ms. The expiry takes a moment. */
 const BEFORE_MS = 30;
 const AFTER_MS = 100;
 

@@ -1,7 +1,7 @@
 import { productionRules } from '../../core/kv/index.js';
 import { grown, liveLong } from './long-life.js';
 
-test('what is larger late than early has grown', () => {
+test('a measurement that is larger late than early counts as growth', () => {
   const early = new Map([
     ['files', 5],
     ['sessions', 10],

@@ -22,7 +22,7 @@ const VALUE_BYTES = 2_000;
 /** A measurement may grow by this share, because each of them rises and falls between two snapshots or compactions. */
 const GROWTH_MAX = 0.2;
 
-/** The most of each measurement in a period, on any node. */
+/** The maximum of each measurement in a period, over all nodes. */
 export type Sizes = ReadonlyMap<string, number>;
 
 export interface LongLife {
@@ -61,7 +61,7 @@ class SteadyWorkload extends Workload {
   }
 }
 
-/** Simulates so many hours. */
+/** Simulates the given number of hours. */
 export function liveLong(hours: number, seed = 1, options: SimulationOptions = {}): LongLife {
   const end = hours * HOUR_MS;
   const quiet = quietPlan(seed, {

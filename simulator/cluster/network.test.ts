@@ -11,7 +11,7 @@ const CONDITIONS: NetworkConditions = {
   keepAliveMs: 1_000,
 };
 
-/** Two processes, 0 and 1, that write down what they are told. */
+/** Two processes, 0 and 1, that record what they receive. */
 class Pair {
   readonly told: string[] = [];
   readonly received: number[] = [];
@@ -59,7 +59,7 @@ test('a stream keeps its order, whatever the delays', () => {
   expect(pair.received).toEqual(numbers(500));
 });
 
-test('a break loses what was in flight from some point on, and never something in between', () => {
+test('a break loses the last messages in flight, and never one in the middle', () => {
   let lost = 0;
   for (let seed = 0; seed < 50; seed += 1) {
     const pair = new Pair(seed);
@@ -75,7 +75,7 @@ test('a break loses what was in flight from some point on, and never something i
   expect(lost).toBeGreaterThan(100);
 });
 
-test('nobody listening is a refusal; a link that is cut is not', () => {
+test('a dial is refused if no process listens, but not if the link is cut', () => {
   const refused = new Pair(3);
   refused.listening = false;
   refused.open();
@@ -86,7 +86,7 @@ test('nobody listening is a refusal; a link that is cut is not', () => {
   expect(cut.told).toEqual(['0 ended at length']);
 });
 
-test('a link that is cut delays, and delivers all in order when it is healed in time', () => {
+test('a cut link delays messages, and delivers all in order if it is restored in time', () => {
   const pair = new Pair(4);
   const stream = pair.open();
   pair.network.cut(0, 1);
@@ -123,7 +123,7 @@ test('the other side of a dead process learns at once, or by keep-alive where th
   expect(cut.told).toContain('1 ended at length');
 });
 
-test('a side that hangs up hears no more of it, and the other gets what was sent before', () => {
+test('a side that hangs up gets no more events, and the other gets what was sent before', () => {
   const pair = new Pair(7);
   const stream = pair.open();
   for (const n of numbers(5)) pair.network.send(stream, 0, n, pair.now);

@@ -1,6 +1,6 @@
 /**
- * The plan of a run: everything that is drawn from the seed before the start. It is plain data, so that the run can be
- * repeated with fewer faults or calls.
+ * The plan of a run: everything that is drawn from the seed before the start. It is serializable, so that the run can
+ * be repeated with fewer faults or calls.
  */
 import {
   FIRST_KINDS,
@@ -69,7 +69,7 @@ export interface Plan {
   /** Each initial node has an extra client with this many callers that only read, and their mean pause, ms. */
   readonly readersPerNode: number;
   readonly readerThinkMs: number;
-  /** How many unanswered requests a connection may have. Absent: so many that no run reaches it. */
+  /** How many unanswered requests a connection may have. Absent: a limit that no run reaches. */
   readonly requestsMax?: number;
   /** Clients that use leases. */
   readonly leaseHolders: number;

@@ -3,12 +3,12 @@ import { Random } from './random.js';
 const draw = (random: Random, count: number): number[] =>
   Array.from({ length: count }, () => random.bits());
 
-test('the same seed gives the same draws, another seed others', () => {
+test('the same seed gives the same draws, and another seed gives others', () => {
   expect(draw(new Random(1), 100)).toEqual(draw(new Random(1), 100));
   expect(draw(new Random(1), 5)).not.toEqual(draw(new Random(2), 5));
 });
 
-test('goes on from its dumped state', () => {
+test('continues from its dumped state', () => {
   const random = new Random(9);
   draw(random, 10);
   const copy = new Random(random.dump());
@@ -26,7 +26,7 @@ test('draws evenly enough, and within bounds', () => {
   for (const count of counts) expect(Math.abs(count - 1_000)).toBeLessThan(150);
 });
 
-test('what is drawn from a fork does not shift what follows', () => {
+test('draws from a fork do not change later draws', () => {
   const a = new Random(5);
   const b = new Random(5);
   draw(a.fork(), 50);

@@ -1,4 +1,4 @@
-/** Clusters of two releases under faults: each node comes back from its first crash as the later one. */
+/** Clusters with two releases under faults. After its first crash, each node restarts with the later release. */
 import type { NodeId } from '../../core/raft/index.js';
 import { PROGRAM, type Program } from '../../core/call/versions.js';
 import { NODE_RULES } from '../../services/node/core/replica.js';
@@ -13,7 +13,7 @@ const KINDS = ['crash-node', 'crash-leader', 'stop-node', 'partition', 'break-st
 
 const upgraded = (_node: NodeId, life: number): Program => (life === 1 ? OLD : NEW);
 
-/** The replicas of each node's newest life, and what came of the run. */
+/** The newest replica of each node, and the result of the run. */
 function watched(seed: number, options: RunOptions) {
   const newest = new Map<NodeId, Replica>();
   const result = run(seed, {
@@ -29,7 +29,7 @@ function watched(seed: number, options: RunOptions) {
   return { result, replicas: [...newest.values()] };
 }
 
-test('the level is raised in the end where all are new, and nowhere before', () => {
+test('the level is raised when all nodes have the new release, and never earlier', () => {
   const ends = { raised: 0, mixed: 0 };
   for (let seed = 1; seed <= 12; seed += 1) {
     const { result, replicas } = watched(seed, { programOf: upgraded });
@@ -46,7 +46,7 @@ test('the level is raised in the end where all are new, and nowhere before', () 
   expect(ends.mixed).toBeGreaterThan(1);
 }, 120_000);
 
-test('a leader that does not ask what the others read is found out', () => {
+test('a leader that ignores which levels the others can read is found', () => {
   const rules = { node: { ...NODE_RULES, formatToWrite: (written: number) => written } };
   const found = Array.from({ length: 12 }, (_, at) => at + 1).find((seed) => {
     const { failure } = watched(seed, { programOf: upgraded, rules }).result;
@@ -55,8 +55,8 @@ test('a leader that does not ask what the others read is found out', () => {
   expect(found).toBeDefined();
 }, 120_000);
 
-test('nodes that are taken back after the raise stay outside, and harm nobody', () => {
-  // One node alone goes back, and forth again: a majority that reads is always there.
+test('nodes that are downgraded after the raise stay out of the cluster, and cause no harm', () => {
+  // Only one node is downgraded and upgraded again, so a majority can always read the new level.
   const back = (node: NodeId, life: number): Program =>
     Number(node) === 6787 && life % 3 === 2 ? OLD : NEW;
   const counts = new Map<string, number>();
@@ -66,7 +66,7 @@ test('nodes that are taken back after the raise stay outside, and harm nobody', 
       nodes: 3,
       fixed: { spares: 0 },
     });
-    // If it is still the old release in the end, it can't get what the others have.
+    // If it still has the old release at the end, it cannot catch up.
     const isOutside = replicas.some((replica) => replica.state().release === 'old');
     const property = result.failure?.property;
     expect([seed, isOutside ? (property ?? 'NotConverged') : property]).toEqual([

@@ -1,6 +1,6 @@
 /**
- * Seeds that failed once, each with what it found. When plans are drawn in another way a seed is another
- * run; what it found has a test of its own where it was the product's.
+ * Seeds that failed once, each with the bug that it found. If the drawing of plans changes, a seed gives another run.
+ * So each bug in the product also has its own test.
  */
 import { run } from './index.js';
 import { productionWire } from './wire.js';

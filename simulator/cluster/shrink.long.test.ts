@@ -1,4 +1,7 @@
-/** A failing run is cut down. That wrong rules are found, on kept seeds and on fresh ones, is testing/mutants/'s. */
+/**
+ * Tests the shrinking of a failing run. testing/mutants/ tests that wrong rules are found, on kept seeds and on fresh
+ * ones.
+ */
 import { RULES } from '../../core/raft/index.js';
 import { drawPlan, run, runPlan, shrink, type WorldRules } from './index.js';
 import { productionWire } from './wire.js';
@@ -10,7 +13,7 @@ const rules: WorldRules = {
 const wire = productionWire;
 const SEED = 320;
 
-test('a failing run is cut down to a short one, which fails in the same way', () => {
+test('a failing run is shrunk to a short one, which fails in the same way', () => {
   const plan = drawPlan(SEED);
   const before = run(SEED, { wire, rules }).failure;
   expect(before?.property).toBe('elected by a majority');
@@ -19,6 +22,6 @@ test('a failing run is cut down to a short one, which fails in the same way', ()
   expect(again.failure?.property).toBe('elected by a majority');
   expect(shrunk?.plan.strikes.length).toBeLessThan(plan.strikes.length);
   expect(shrunk?.plan.calls?.length).toBeLessThanOrEqual(before?.calls.length ?? 0);
-  // Nothing else is in it that a file could not hold.
+  // The plan survives a round trip through a file.
   expect(JSON.parse(JSON.stringify(shrunk?.plan))).toEqual(shrunk?.plan);
 });

@@ -18,7 +18,7 @@ describe('ten clusters under faults', () => {
     }
   });
 
-  test('show what they are meant to', () => {
+  test('reach the events that they are meant to test', () => {
     const sometimes = [
       'peer-lost hint',
       'message lost',
@@ -38,7 +38,7 @@ describe('ten clusters under faults', () => {
     expect(tally.undecided).toBe(0);
   });
 
-  test('what never happened is named', () => {
+  test('events that never happened are named', () => {
     expect(new Tally().never()).toEqual([...SOMETIMES, 'enough calls that succeed']);
     expect(tally.never()).not.toContain('fault: crash-node');
   });

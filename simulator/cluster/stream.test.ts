@@ -4,6 +4,6 @@ test('messages reach a slow reader once and in order, while their senders are lo
   const record = streamToSlowReader(3_000, 250);
   expect(record).toMatchObject({ outcome: 'ok', received: 3_000, isExact: true });
   expect(record.losses).toBeGreaterThanOrEqual(10);
-  // The reader's pace holds the node back.
+  // The slow reader slows the node down.
   expect(record.unreadMax).toBeLessThanOrEqual(9);
 });

@@ -1,4 +1,4 @@
-/** Adds up the figures of many runs. */
+/** Adds up the counters of many runs. */
 import type { RunResult } from './run.js';
 import { ANSWERED_MIN, SOMETIMES } from './sometimes.js';
 
@@ -41,7 +41,7 @@ export class Tally {
     return enough ? never : [...never, 'enough calls that succeed'];
   }
 
-  /** Returns the figures as one line. `elapsedMs` is real time; 0: leave out the speed. */
+  /** Returns the counters as one line. `elapsedMs` is real time; 0: leave out the speed. */
   line(elapsedMs: number): string {
     const seconds = elapsedMs / 1_000;
     const counts = [...this.counts]

@@ -47,7 +47,7 @@ export class Watcher extends ClientProcess {
   /** While this is true, it ends watches and begins others. */
   calling = true;
   private watch: OpenWatch | null = null;
-  /** Up to this revision it knows the history. */
+  /** It knows the history up to this revision. */
   private known = 0;
   /** The node that sent the last message of the watch; 0: none. */
   private servedBy = 0;
@@ -73,7 +73,7 @@ export class Watcher extends ClientProcess {
     if (this.watch !== null && this.watch.unread > 0) this.readAfter(0, this.watch.callId);
   }
 
-  /** Ends the watch for good. */
+  /** Ends the watch, and begins no other. */
   leave(): void {
     this.calling = false;
     if (this.watch !== null) this.cancel(this.watch.callId);

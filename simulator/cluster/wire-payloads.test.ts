@@ -15,7 +15,7 @@ const RESULTS: readonly OperationResult[] = [
   },
 ];
 
-test.each(RESULTS)('%j arrives as it was sent, also when what was read is gone', (result) => {
+test.each(RESULTS)('%j arrives unchanged, with and without readGone', (result) => {
   const gone: OperationResult = { ...result, readGone: true };
   expect(wirePayloads.decodeResult(wirePayloads.encodeResult(result))).toEqual(result);
   expect(wirePayloads.decodeResult(wirePayloads.encodeResult(gone))).toEqual(gone);

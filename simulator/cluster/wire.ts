@@ -18,7 +18,7 @@ export const productionWire: Wire = {
   state: travelling<NodeState>(WireState),
 };
 
-/** The frames have the same shape as the generated messages, but their enums are plain numbers. */
+/** The frames have the same shape as the generated messages, but their enums are simple numbers. */
 interface Codec<Frame> {
   encode(frame: Frame): { finish(): Uint8Array };
   decode(bytes: Uint8Array): Frame;

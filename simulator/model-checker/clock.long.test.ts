@@ -6,7 +6,7 @@ import type { NodeState } from './node-state.js';
 import type { Case } from './testing/sample.js';
 import { casesOf } from './testing/sample.js';
 
-/** Numbers from 0 to `most`, the same each time. */
+/** Deterministic numbers from 0 to `most`. */
 class Numbers {
   private state = 1;
   below(most: number): number {
@@ -15,7 +15,7 @@ class Numbers {
   }
 }
 
-/** The same state with stamps as they may be in a life: up to four timeouts old. */
+/** The same state with realistic timestamps: up to four timeouts old. */
 function aged(core: RaftState, numbers: Numbers): RaftState {
   const before = (): number => core.now - numbers.below(4000);
   const { timers, readIndexRequests, leadership } = core;
@@ -64,7 +64,7 @@ function eventOf({ event }: Case): { readonly event: RaftEvent; readonly moments
   };
 }
 
-test('whatever time it is, a step is one of those that the search takes', () => {
+test('at any time, a step is one of those that the search takes', () => {
   const numbers = new Numbers();
   const strange: { readonly node: NodeState; readonly event: RaftEvent }[] = [];
   const seen = new Set<number>();

@@ -5,9 +5,9 @@ import { PERMUTATIONS } from './permutation.js';
 import type { Permutation } from './permutation.js';
 import { stepsOfSample } from './testing/sample.js';
 
-/** What is not hashed, each for a reason; README.md has them. */
+/** The fields that are not hashed. README.md has the reason for each. */
 const NOT_HASHED = [
-  // Time, and chance.
+  // Time and randomness.
   'core.now',
   'core.random',
   'core.timers.electionDue',
@@ -18,7 +18,7 @@ const NOT_HASHED = [
   'core.leadership.peers.#.lastHeard',
   'core.readIndexRequests.sentAt',
   'core.readIndexRequests.silentSince',
-  // Follows from the place.
+  // Follows from the position.
   'core.log.entries.#.index',
   'disk.entries.#.index',
   // The same in every small world.
@@ -48,7 +48,7 @@ function otherThan(value: unknown, key: string): unknown {
   return undefined;
 }
 
-/** The paths whose change leaves the hash as it is; and all that were tried. */
+/** The paths whose change does not change the hash, and all paths that were tried. */
 function unnoticed(node: NodeState, tried: Set<string>, missed: Set<string>): void {
   const copy = JSON.parse(JSON.stringify(node)) as Record<string, unknown>;
   const hash = hashOf(copy);
@@ -70,7 +70,7 @@ function unnoticed(node: NodeState, tried: Set<string>, missed: Set<string>): vo
   visit(copy, []);
 }
 
-/** A state that can't be encoded at all is noticed, too. */
+/** A state that can't be encoded also counts as noticed. */
 function isNoticed(node: unknown, hash: string): boolean {
   try {
     return hashOf(node) !== hash;
@@ -79,7 +79,7 @@ function isNoticed(node: unknown, hash: string): boolean {
   }
 }
 
-test('every field of a node is hashed, but for time and what follows from the rest', () => {
+test('every field of a node is hashed, except times and derived fields', () => {
   const tried = new Set<string>();
   const missed = new Set<string>();
   for (const steps of stepsOfSample()) {

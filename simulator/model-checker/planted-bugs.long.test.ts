@@ -12,7 +12,7 @@ interface Bug {
   readonly name: string;
   readonly broken: (node: number) => Partial<Rules>;
   readonly bound: Bound;
-  /** Not checked, so that a consequence shows. */
+  /** This property is not checked, so that the search finds one of its consequences. */
   readonly without?: readonly Property[];
   readonly property: Property;
 }
@@ -118,7 +118,7 @@ function searched(bug: Bug, rulesOf: (node: number) => Rules): { found: Found; t
   return { found, trace: traceOf(search.worlds, found) };
 }
 
-describe('planted bugs fall, each with a shortest counter-example', () => {
+describe('planted bugs are found, each with a shortest counter-example', () => {
   test.each(BUGS)('$name', (bug) => {
     const { found, trace } = searched(bug, (node) => ({ ...RULES, ...bug.broken(node) }));
     expect(found.violation?.property).toBe(bug.property);
@@ -127,7 +127,7 @@ describe('planted bugs fall, each with a shortest counter-example', () => {
   });
 });
 
-describe('the same worlds are sound under the rules as they are', () => {
+describe('the same worlds are safe with the production rules', () => {
   test.each(BUGS.filter(({ bound }) => bound.timeouts === 1 && bound.logs !== FIGURE_8))(
     '$name',
     (bug) => {

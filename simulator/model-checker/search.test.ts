@@ -16,7 +16,7 @@ interface Plain {
   readonly left: Readonly<Record<string, number>>;
 }
 
-/** The whole world as text, under the names that make it the least. */
+/** The whole world as text, with the permutation of the nodes that gives the smallest text. */
 function textOf({ nodes, letters, left }: Plain): string {
   const texts = PERMUTATIONS.map((order) => {
     const named = nodes.map((node) => JSON.stringify(nodeRenamed(node, order))).sort();
@@ -26,7 +26,7 @@ function textOf({ nodes, letters, left }: Plain): string {
   return texts.sort()[0] ?? '';
 }
 
-/** All worlds within a bound, the slow way: whole texts, each step taken anew. */
+/** Finds all worlds within a bound in the simple way: it compares whole texts, and computes each step again. */
 function count(steps: Steps, bound: Bound): number {
   const disk = blankDisk([], term(0));
   const nodes = [1, 2, 3].map((id) => started(steps.configOf(id), disk, 0));
@@ -76,7 +76,7 @@ function following(steps: Steps, bound: Bound, world: Plain): Plain[] {
 describe('a search', () => {
   const TINY = boundOf({ messages: 3 });
 
-  test('finds as many worlds as the slow way', () => {
+  test('finds as many worlds as the simple search', () => {
     const search = new Search({ bound: TINY, statesMax: 100_000 });
     const found = search.run();
     expect(found.exhausted).toBe(true);
@@ -85,19 +85,19 @@ describe('a search', () => {
     expect(found.states).toBe(count(search.worlds.steps, TINY));
   });
 
-  test('says so when its room is too small', () => {
+  test('reports when its memory is too small', () => {
     const found = new Search({ bound: TINY, statesMax: 100 }).run();
     expect(found.exhausted).toBe(false);
     expect(found.violation).toBe(null);
   });
 
-  test('says so when it may not go deep enough', () => {
+  test('reports when its depth limit is too low', () => {
     const found = new Search({ bound: TINY, statesMax: 100_000, depthMax: 5 }).run();
     expect(found.exhausted).toBe(false);
     expect(found.depth).toBe(5);
   });
 
-  test('goes the same way each time', () => {
+  test('is deterministic', () => {
     const [one, other] = [0, 1].map(() => new Search({ bound: TINY, statesMax: 100_000 }).run());
     expect(one).toEqual(other);
   });

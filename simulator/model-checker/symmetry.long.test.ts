@@ -15,7 +15,7 @@ const nameOf = (node: NodeState, order: Permutation): string => {
   return `${low} ${high}`;
 };
 
-/** What came of a step, under an order. */
+/** The result of a step, under a permutation of the nodes. */
 function outcome({ node, effects }: StepResult, order: Permutation): string[] {
   const sent = effects.flatMap((effect) => {
     if (effect.type !== 'send') return [];
@@ -38,21 +38,21 @@ function tried(run: () => StepResult): StepResult | null {
 
 const SAME = PERMUTATIONS[0] as Permutation;
 
-describe('the six names of a world', () => {
+describe('the six permutations of a world', () => {
   const cases = casesOf(41);
 
   test('there are enough cases', () => {
     expect(cases.length).toBeGreaterThan(1000);
   });
 
-  test('a hash under an order is that of the node that has its names', () => {
+  test('the hash under a permutation equals the hash of the renamed node', () => {
     const wrong = cases.filter(({ node }) =>
       PERMUTATIONS.some((order) => nameOf(node, order) !== nameOf(nodeRenamed(node, order), SAME)),
     );
     expect(wrong.slice(0, 3)).toEqual([]);
   });
 
-  test('the core does the same under other names', () => {
+  test('the core behaves the same when the nodes are renamed', () => {
     const wrong: unknown[] = [];
     for (const { steps, node, event } of cases) {
       const told = tried(() => steps.tell(node, event));

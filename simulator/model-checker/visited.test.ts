@@ -1,8 +1,8 @@
 import { Frontier } from './frontier.js';
 import { Visited } from './visited.js';
 
-describe('what was visited', () => {
-  test('a world is new once, also where others have its place', () => {
+describe('the visited worlds', () => {
+  test('a world is new only once, even if its place in the table is taken', () => {
     const visited = new Visited(100);
     const { capacity } = visited;
     const first = visited.add(7, 1, -1);
@@ -16,14 +16,14 @@ describe('what was visited', () => {
     expect(visited.is(second, 7, 1)).toBe(false);
   });
 
-  test('a world whose hash is zero is one as well', () => {
+  test('a world whose hash is zero is stored too', () => {
     const visited = new Visited(100);
     expect(visited.add(0, 0, -1)).toBe(0);
     expect(visited.add(0, 0, -1)).toBe(-1);
   });
 });
 
-test('what waits comes out in its order, over many blocks', () => {
+test('the frontier keeps its order across many blocks', () => {
   const frontier = new Frontier();
   const words = new Uint32Array(64);
   const wanted: number[] = [];

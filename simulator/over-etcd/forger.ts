@@ -1,4 +1,7 @@
-/** A user of etcd who may read and change the records, and nothing else. It wants a false answer, or a second application. */
+/**
+ * A user of etcd who may read and change only the records. It tries to cause a false answer, or a second application of
+ * a write.
+ */
 import type { Pair } from '../../core/kv/index.js';
 import type { Random } from '../cluster/random.js';
 import type { ModelEtcd } from './etcd.js';

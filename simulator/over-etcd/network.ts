@@ -1,4 +1,7 @@
-/** The way between the proxy and the members of etcd. Any call or answer may be lost, and a lost call may still arrive later. */
+/**
+ * The network between the proxy and the members of etcd. Any call or answer may be lost, and a lost call may still
+ * arrive later.
+ */
 import type { RefusalCode } from '../../core/kv/index.js';
 import type { CallResult, Member, Reason, Step } from '../../services/proxy/core/once/types.js';
 import type { Random } from '../cluster/random.js';

@@ -1,4 +1,4 @@
-/** Compares what etcd did for each write with what its client heard. */
+/** Compares what etcd did for each write with the answer that its client got. */
 import { isReadOnly, type OperationResult, type Txn } from '../../core/kv/index.js';
 import type { SessionResult } from '../../services/proxy/core/once/session.js';
 import type { EtcdRequest, EtcdResult, EtcdWire } from './codecs.js';
@@ -94,7 +94,7 @@ export class Oracle {
     changes: readonly EtcdResult[],
     executions: readonly EtcdResult[],
   ): string | null {
-    // These say only that the lease or the history is gone, which somebody else may have done.
+    // These errors say only that the lease or the history is gone. Another client may have caused that.
     if (kind === 'revoke' || kind === 'compact') return null;
     const heard = this.#wire.show(kind, response);
     const right = (changes.length > 0 ? changes : executions).map((result) =>

@@ -13,7 +13,7 @@ export const ENDED_LEASE = 102;
 export const CHOSEN_LEASE = 7;
 
 export interface Wanted {
-  /** No other write has it. A put has it as its value, and every other write as the login of its user. */
+  /** A unique name. A put uses it as its value, and every other write as the login of its user. */
   readonly name: string;
   readonly token: string;
   readonly write: EtcdWrite;

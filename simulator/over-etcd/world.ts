@@ -20,7 +20,7 @@ const WRITES = 30;
 /** When the faults have ended, all writes must have their answers within this many steps. */
 const CALM_STEPS_MAX = 5_000;
 
-/** A run of many seeds must have each of these, or it proves too little. */
+/** A run of many seeds must have each of these events. Otherwise it proves too little. */
 export const EVENTS = [
   'write',
   'response',
@@ -195,7 +195,7 @@ class World {
         this.#did('move', pending.wanted.name);
         this.#send(pending);
       } else if (dice < 9) {
-        // The router does not hear of it, and goes on.
+        // The router does not notice it, and continues.
         this.#awaited.delete(pending);
         this.#did('given up', pending.wanted.name);
       } else this.#steal(pending);
@@ -230,7 +230,7 @@ class World {
   }
 }
 
-/** Plays a keyed hash: the same text has the same tag, and one tag says nothing about another. */
+/** Simulates a keyed hash: the same text has the same tag, and one tag says nothing about another. */
 function secretTags(random: Random): (text: string) => string {
   const tags = new Map<string, string>();
   return (text) => {

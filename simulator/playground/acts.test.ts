@@ -45,7 +45,7 @@ describe('callers', () => {
     expect(lines[1]?.text).toMatch(/^call 2, get k: ü, answered by #678\d at revision \d$/);
   });
 
-  test('of a node that is not there: refused', () => {
+  test('through a node that does not exist: refused', () => {
     const playground = elected();
     expect(refusalOf(playground, { type: 'get', key: 'k', via: 1 })).toBe('there is no node 1');
     expect(playground.calls()).toEqual([]);
@@ -61,7 +61,7 @@ describe('callers', () => {
     expect(log.at(-1)).toMatchObject({ index: commitIndex + 1, text: 'put x = 1' });
   });
 
-  test('without a majority a write is pending, and its outcome unknown at last', () => {
+  test('without a majority a write is pending, and its outcome is unknown in the end', () => {
     const playground = elected();
     const leader = leaderOf(playground);
     for (const node of followersOf(playground)) done(playground, { type: 'kill', node });
@@ -75,7 +75,7 @@ describe('callers', () => {
 });
 
 describe('nodes', () => {
-  test('R63 killed, they are down; started, they catch up', () => {
+  test('R63 are down when killed, and catch up when started', () => {
     const playground = elected();
     const [node] = followersOf(playground) as [number];
     done(playground, { type: 'kill', node });
@@ -110,7 +110,7 @@ describe('nodes', () => {
     expect(leaderOf(playground)).not.toBe(0);
   });
 
-  test('what is not synced is lost with the power, and nothing else', () => {
+  test('a power failure loses only data that was not synced', () => {
     const playground = elected();
     done(playground, { type: 'set', key: 'k', value: 'v', via: 'proxy' });
     playground.advance(600);
@@ -122,7 +122,7 @@ describe('nodes', () => {
     expect(playground.broken()).toEqual([]);
   });
 
-  test('paused, they do nothing; resumed, they learn that others went on', () => {
+  test('do nothing while paused, and catch up when resumed', () => {
     const playground = elected();
     const node = leaderOf(playground);
     done(playground, { type: 'pause', node });
@@ -138,7 +138,7 @@ describe('nodes', () => {
     expect(memberOf(playground, node).status?.role).toBe('follower');
   });
 
-  test('wiped while it is down, it comes back as a stranger, and the others refuse it', () => {
+  test('a node that is wiped while it is down is refused by the others', () => {
     const playground = elected();
     const [node, other] = followersOf(playground) as [number, number];
     expect(refusalOf(playground, { type: 'wipe', node })).toMatch(/stop or kill it first/);
@@ -154,7 +154,7 @@ describe('nodes', () => {
     expect(playground.broken()).toEqual([]);
   });
 
-  test('an election timer that expires by hand: it campaigns, where it may', () => {
+  test('a manually expired election timer starts a campaign, if the node may campaign', () => {
     const playground = elected({ linkMs: 5 });
     const leader = leaderOf(playground);
     expect(refusalOf(playground, { type: 'expire', node: leader, timer: 'election' })).toMatch(
@@ -172,7 +172,7 @@ describe('nodes', () => {
     expect(leaderOf(playground)).not.toBe(leader);
   });
 
-  test('leadership is handed over to whom it is to go to', () => {
+  test('leadership is transferred to the requested node', () => {
     const playground = elected();
     const leader = leaderOf(playground);
     const [, to] = followersOf(playground) as [number, number];
@@ -206,7 +206,7 @@ describe('nodes', () => {
 });
 
 describe('links', () => {
-  test('R62 one direction is cut: nothing arrives until it is mended', () => {
+  test('R62 one direction is cut: nothing arrives until it is restored', () => {
     const playground = elected();
     const [from, to] = [leaderOf(playground), ...followersOf(playground)] as [number, number];
     done(playground, { type: 'cut', from, to });
@@ -247,7 +247,7 @@ describe('links', () => {
     expect(playground.broken()).toEqual([]);
   });
 
-  test('a message is dropped, and said again', () => {
+  test('a dropped message is sent again', () => {
     const playground = elected();
     done(playground, { type: 'set', key: 'k', value: 'v', via: leaderOf(playground) });
     const requests = () =>
@@ -266,7 +266,7 @@ describe('links', () => {
 });
 
 describe('disks', () => {
-  test("a follower's stalls: the others go on, and it catches up when it works", () => {
+  test('a follower\'s disk stalls: the others continue, and it catches up afterwards', () => {
     const playground = elected();
     const [node] = followersOf(playground) as [number];
     done(playground, { type: 'disk', node, how: 'stalls' });
@@ -283,7 +283,7 @@ describe('disks', () => {
   });
 
   test.each(['full', 'fails'] as const)(
-    'one that is %s stops its node, until it is mended',
+    'one that is %s stops its node, until it is repaired',
     (how) => {
       const playground = elected();
       const [node] = followersOf(playground) as [number];
@@ -326,7 +326,7 @@ describe('membership', () => {
     expect(playground.broken()).toEqual([]);
   });
 
-  test('neither more than seven, nor none', () => {
+  test('has at least one node, and at most seven', () => {
     const seven = elected({ nodes: 7 });
     expect(refusalOf(seven, { type: 'add-node' })).toMatch(/maximum is 7 nodes/);
     const one = elected({ nodes: 1 });
@@ -339,7 +339,7 @@ describe('membership', () => {
   }
 });
 
-test('a log that is too long is answered by a snapshot', () => {
+test('a follower that is too far behind gets a snapshot', () => {
   const playground = elected({ snapshotEntries: 10 });
   const [node] = followersOf(playground) as [number];
   done(playground, { type: 'kill', node });
@@ -401,7 +401,7 @@ describe('the network', () => {
     expect(playground.status(0).faults).toEqual([]);
   });
 
-  test('that loses everything has no leader for long', () => {
+  test('that loses every message soon has no leader', () => {
     const playground = elected();
     done(playground, { type: 'network', linkMs: 20, jitter: 0, loss: 1 });
     until(playground, () =>
@@ -410,7 +410,7 @@ describe('the network', () => {
     expect(playground.broken()).toEqual([]);
   });
 
-  test('a share that is no share is refused', () => {
+  test('an invalid share is refused', () => {
     const act = { type: 'network', linkMs: 20, jitter: 0, loss: 7 } as const;
     expect(refusalOf(elected(), act)).toContain('loss: give a number from 0 to 1');
   });

@@ -34,7 +34,7 @@ test.each<[string, CutLink[], string[]]>([
   expect(describeCuts(NODES, cuts)).toEqual(texts);
 });
 
-test('whatever is cut, the words give back exactly the links', () => {
+test('for any cut, the descriptions name exactly the cut links', () => {
   const all = NODES.flatMap((from) => NODES.flatMap((to) => (from === to ? [] : [{ from, to }])));
   fc.assert(
     fc.property(fc.subarray(all), (cuts) => {
@@ -46,7 +46,7 @@ test('whatever is cut, the words give back exactly the links', () => {
 
 const keyOf = ({ from, to }: CutLink): string => `${String(from)}>${String(to)}`;
 
-/** What a reader takes a text for. */
+/** The links that a reader would understand from a text. */
 function linksOf(text: string): CutLink[] {
   const [node = 0, ...named] = [...text.matchAll(/#(\d+)/g)].map(([, id]) => Number(id));
   const peers = named.length > 0 ? named : NODES.filter((peer) => peer !== node);

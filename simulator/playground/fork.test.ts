@@ -10,7 +10,7 @@ import {
   until,
 } from './testing/played.js';
 
-/** All of a cluster's directories, as production's storage wrote them. */
+/** The directories of all nodes, as the production storage wrote them. */
 function filesOf(playground: Playground): ForkedNode[] {
   const led = leaderOf(playground);
   return playground.status().members.map(({ node, name }) => {
@@ -25,7 +25,7 @@ function forked(files: readonly ForkedNode[]): Playground {
   return new Playground({ seed: 99, nodes: files.length, files });
 }
 
-/** A cluster with a snapshot, data behind it, and an isolated leader with an entry that nobody else has. */
+/** A cluster with a snapshot, later data, and an isolated leader with an entry that no other node has. */
 function lived(): Playground {
   const playground = elected({ nodes: 3, snapshotEntries: 12 });
   for (let i = 0; i < 20; i += 1) {
@@ -41,12 +41,12 @@ function lived(): Playground {
   return playground;
 }
 
-describe('a state that goes on elsewhere', () => {
+describe('a fork of a cluster', () => {
   const before = lived();
   const files = filesOf(before);
   const leader = leaderOf(before);
 
-  test('is recovered from the files: what was committed is there, and who led leads again', () => {
+  test('is recovered from the files: committed data is there, and the old leader leads again', () => {
     const fork = forked(files);
     expect(fork.status().members.map(({ node, name }) => [node, name])).toEqual(
       before.status().members.map(({ node, name }) => [node, name]),
@@ -58,7 +58,7 @@ describe('a state that goes on elsewhere', () => {
     for (const { node } of fork.status().members) {
       const keys = fork.keys(node).map(({ key }) => key);
       expect(keys).toEqual(expect.arrayContaining(['k0', 'k19']));
-      // Its longer log won, and what it had not committed yet is committed.
+      // Its longer log won, so its uncommitted entry is now committed.
       expect(keys).toContain('late');
     }
     expect(memberOf(fork, leader).status?.term).toBeGreaterThan(1);
@@ -66,7 +66,7 @@ describe('a state that goes on elsewhere', () => {
     expect(fork.status().broken).toBe('');
   });
 
-  test('is as controllable as any other, grows, and is the same whenever it is replayed', () => {
+  test('can be controlled and extended like any playground, and replays identically', () => {
     const fork = forked(files);
     fork.advance(2_000);
     done(fork, { type: 'kill', node: leader });
@@ -82,7 +82,7 @@ describe('a state that goes on elsewhere', () => {
     expect(Playground.replay(fork.script).hash()).toBe(fork.hash());
   });
 
-  test('a node of which nothing is known stays down, and counts as a voter', () => {
+  test('a node without known files stays down, and counts as a voter', () => {
     const some = files.map((one) => (one.node === leader ? { ...one, files: [] } : one));
     const fork = forked(some);
     fork.advance(4_000);
@@ -95,7 +95,7 @@ describe('a state that goes on elsewhere', () => {
     expect(leaderOf(fork)).toBe(0);
   });
 
-  test('a node that was down stays so until it is started, and catches up', () => {
+  test('a node that was down stays down until it is started, and then catches up', () => {
     const fork = forked(files.map((one) => (one.node === leader ? { ...one, down: true } : one)));
     fork.advance(4_000);
     expect(memberOf(fork, leader).state).toBe('down');
@@ -105,7 +105,7 @@ describe('a state that goes on elsewhere', () => {
     fork.advance(4_000);
     const keys = fork.keys(leader).map(({ key }) => key);
     expect(keys).toContain('meanwhile');
-    // Nobody else had it, and others lead.
+    // No other node had the entry, and another node leads.
     expect(keys).not.toContain('late');
     expect(fork.broken()).toEqual([]);
   });
@@ -144,7 +144,7 @@ describe('a state that goes on elsewhere', () => {
   });
 });
 
-test('a fork says that nothing led, where nothing did', () => {
+test('a fork of a cluster without a leader says so', () => {
   const playground = elected();
   for (const { node } of playground.status().members) done(playground, { type: 'kill', node });
   const fork = forked(filesOf(playground));

@@ -1,4 +1,4 @@
-/** A simulated cluster for the page, for scenarios and for lessons. It also runs in browsers. */
+/** A simulated cluster for the dashboard, for scenarios and for lessons. It also runs in browsers. */
 export { named } from '../cluster/state-machines.js';
 export { Playground, type DataFile, type Resolve } from './playground.js';
 export { describeCuts } from './cut-descriptions.js';

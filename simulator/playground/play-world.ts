@@ -82,7 +82,7 @@ export class PlayWorld extends Simulation<PlayEvent> {
     return this.conditions.loss;
   }
 
-  /** People see the message on its way. */
+  /** The message stays visible while it travels. */
   override lose(stream: number, message: PeerPayload): void {
     this.network.send(stream, 0, { type: 'peer', message }, this.now, true);
   }

@@ -9,7 +9,7 @@ import {
 } from './index.js';
 import { done, elected, leaderOf, until } from './testing/played.js';
 
-/** A story with some of everything, and how it stood at some moments. */
+/** A script with all kinds of actions, and the state at some moments. */
 function story(): { readonly playground: Playground; readonly moments: Seen[] } {
   const playground = elected();
   const moments: Seen[] = [];
@@ -62,7 +62,7 @@ describe('the same script', () => {
     expect(again.script).toEqual(playground.script);
   });
 
-  test('answers what was asked while the leader was down, and holds every property', () => {
+  test('answers the requests that were made while the leader was down, and keeps every property', () => {
     expect(playground.calls().map(({ outcome, value }) => [outcome, value])).toEqual([
       ['ok', null],
       ['ok', null],
@@ -73,7 +73,7 @@ describe('the same script', () => {
     expect(playground.status().examined).toBeGreaterThan(100);
   });
 
-  test('R61 replayed to an earlier event stands where it stood then', () => {
+  test('R61 replayed up to an earlier event gives the state of that time', () => {
     expect(new Set(moments.map(({ hash }) => hash)).size).toBe(moments.length);
     for (const { moment, script, hash, status } of moments) {
       const then = Playground.replay(script);
@@ -83,7 +83,7 @@ describe('the same script', () => {
     }
   });
 
-  test('R61 another act from there on: another history', () => {
+  test('R61 continued with another act gives another history', () => {
     const [, early] = moments as [Seen, Seen];
     const fork = Playground.replay(scriptUntil(playground.script, early.moment));
     done(fork, { type: 'set', key: 'x', value: 'otherwise', via: 'proxy' });
@@ -102,7 +102,7 @@ describe('the same script', () => {
 });
 
 describe('what is shown', () => {
-  test('messages are on their way for as long as a link takes, and arrive', () => {
+  test('messages are in flight for the delay of their link, and then arrive', () => {
     const playground = elected({ linkMs: 50 });
     until(playground, () =>
       playground.status().flights.some(({ kind }) => /^heartbeat-req/.test(kind)),
@@ -120,7 +120,7 @@ describe('what is shown', () => {
     expect(playground.status().flights.map(({ flight }) => flight)).not.toContain(sent?.flight);
   });
 
-  test('links between all members, the proxy, and who is down as it was last', () => {
+  test('the links between all members and the proxy, and the last status of nodes that are down', () => {
     const playground = elected();
     const leader = leaderOf(playground);
     const { links, proxies } = playground.status();
@@ -158,7 +158,7 @@ describe('what is shown', () => {
     expect(() => playground.readFile(leader, 'nothing')).toThrow(/has no file nothing/);
   });
 
-  test('the feed says why, and names nodes by their marks', () => {
+  test('the feed gives reasons, and names nodes by their marks', () => {
     const playground = elected();
     const text = playground
       .feed()
@@ -174,18 +174,18 @@ describe('what is shown', () => {
     expect(playground.feed(length - 1)).toEqual(playground.feed().slice(-1));
   });
 
-  test('a name that nobody knows stays a mark', () => {
+  test('an unknown node stays a mark', () => {
     expect(named('#6787 follows #6788', new Map([[6787, 'ada']]))).toBe('ada follows #6788');
   });
 
-  test('time goes on by finite steps alone', () => {
+  test('time advances only by finite steps', () => {
     const playground = elected();
     expect(() => playground.advance(-1)).toThrow(RangeError);
     expect(() => playground.advance(Infinity)).toThrow(RangeError);
   });
 });
 
-test('tells how long the messages on their way take', () => {
+test('reports how long the messages in flight take', () => {
   const playground = elected();
   until(playground, () => playground.travelMs === Infinity);
   until(playground, () => playground.travelMs < Infinity);

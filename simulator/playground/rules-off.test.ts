@@ -2,7 +2,7 @@ import { rulesOf, RULES_OFF } from '../mutants/rules.js';
 import { Playground } from './index.js';
 import { done, elected, leaderOf } from './testing/played.js';
 
-/** The leader is cut off, and answers a write if it may; the others go on without it. */
+/** Isolates the leader and sends it a write. The other nodes continue without it. */
 function cutOff(rulesOff: readonly string[]): Playground {
   const playground = elected({ rulesOff }, rulesOf);
   const node = leaderOf(playground);
@@ -21,7 +21,7 @@ test('R64 with the rule, a write that no majority has is not answered', () => {
   expect(sound.status().broken).toBe('');
 });
 
-test('R64 without it, it is answered and lost; the lamp says so, and the playground goes on', () => {
+test('R64 without it, the write is answered and lost; the violation is shown, and the playground continues', () => {
   const wrong = cutOff(['answered-before-quorum']);
   expect(wrong.calls().map(({ outcome }) => outcome)).toEqual(['ok', 'ok']);
   done(wrong, { type: 'heal' });
@@ -44,7 +44,7 @@ test.each(RULES_OFF.map(({ name }) => name))('%s can be switched off', (name) =>
   expect(playground.script.start.rulesOff).toEqual([name]);
 });
 
-test('names are looked up, and two of one rule are refused', () => {
+test('rules are found by name, and two mutants of one rule are refused', () => {
   expect(RULES_OFF.map(({ name }) => name)).toContain('figure-8');
   expect(() => rulesOf(['no-such-bug'])).toThrow(/there is no bug "no-such-bug"/);
   expect(() => rulesOf(['two-changes-at-once', 'change-before-own-commit'])).toThrow(

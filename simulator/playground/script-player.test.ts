@@ -6,7 +6,7 @@ interface Stretch {
   readonly hash: string;
 }
 
-/** Stretches that end where the next one's acts begin, one of them after no time at all. */
+/** Sections that end where the acts of the next one begin. One of them takes no time. */
 function story(): { readonly playground: Playground; readonly stretches: readonly Stretch[] } {
   const playground = elected();
   const stretches: Stretch[] = [];
@@ -26,7 +26,7 @@ function story(): { readonly playground: Playground; readonly stretches: readonl
   return { playground, stretches };
 }
 
-test.each([7, 400, 60_000])('R61 in pieces of %d ms each stretch ends as it did', (piece) => {
+test.each([7, 400, 60_000])('R61 played in pieces of %d ms, each section ends as it did originally', (piece) => {
   const { playground, stretches } = story();
   const player = new ScriptPlayer(playground.script);
   const again = new Playground(playground.script.start);

@@ -8,7 +8,7 @@ const SCRIPT = {
   atMs: 20,
 } as const;
 
-/** As a link that somebody tampered with. */
+/** Encodes any value as a link, as an attacker could. */
 const encoded = (script: unknown): string => encodeScript(script as typeof SCRIPT);
 
 test('a script survives the link', () => {
@@ -48,7 +48,7 @@ test.each<[string, unknown, RegExp]>([
   expect(() => decodeScript(encoded(script))).toThrow(reason);
 });
 
-test('refused: what is no script', () => {
+test('refused: a text that is not a script', () => {
   expect(() => decodeScript('')).toThrow(/another version/);
   expect(() => decodeScript('2.abc')).toThrow(/another version/);
   expect(() => decodeScript('1.!!!')).toThrow(/not base64url/);
@@ -69,7 +69,7 @@ test.each<[unknown, RegExp]>([
   [{ type: 'disk', node: 6787, how: 'melts' }, /how: give one of stalls, full, fails, works/],
   [{ type: 'drop', flight: -1 }, /flight/],
   [{ type: 'kill' }, /node: give a whole number/],
-])('an act that is none is refused with its reason: %j', (act, reason) => {
+])('an invalid act is refused with its reason: %j', (act, reason) => {
   const playground = new Playground({ seed: 1, nodes: 1 });
   expect(refusalOf(playground, act as Act)).toMatch(reason);
   expect(playground.script.acts).toEqual([]);

@@ -76,9 +76,9 @@ export interface NetworkAct {
   readonly type: 'network';
   /** The mean one-way delay of a message, ms. */
   readonly linkMs: number;
-  /** By which part of it delays vary, 0 to 1. */
+  /** The share by which delays vary, 0 to 1. */
   readonly jitter: number;
-  /** The part of Raft's messages that is lost, 0 to 1. Other messages use streams, which lose nothing. */
+  /** The share of Raft's messages that is lost, 0 to 1. Other messages use streams, which lose nothing. */
   readonly loss: number;
 }
 

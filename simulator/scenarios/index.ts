@@ -1,4 +1,4 @@
-/** The pure part of scenarios: the parser, runs in the playground, and reports. The page uses it too. */
+/** The pure part of scenarios: the parser, runs in the playground, and reports. The dashboard uses it too. */
 export * from './language/index.js';
 export { PlaygroundStage, type PlaygroundStageOptions } from './playground/playground-stage.js';
 export { Stepper } from './playground/stepper.js';

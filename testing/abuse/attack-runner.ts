@@ -1,4 +1,4 @@
-/** One attack after the other on one cluster, while a healthy client goes on; each is judged by itself. */
+/** Runs the attacks one after the other on one cluster, while a healthy client works. Each attack is judged separately. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Relevo } from '../../services/client/index.js';
 import type { Cluster } from '../../tools/cluster/index.js';
@@ -22,12 +22,12 @@ export interface Judged {
   readonly violations: readonly string[];
 }
 
-/** The healthy client's figures without any attack are taken anew before each, ms. */
+/** How long the healthy client's baseline is measured before each attack, ms. */
 const BEFORE_MS = 1_000;
 const DURING_MS_MIN = 1_500;
-/** After an attack what it left open has to be gone, ms: what was cut last is given its goAway. */
+/** How long the servers may take to close what an attack left open, ms. It includes the time for the last GOAWAY. */
 const FILES_MS_MAX = 6_000;
-/** Sockets of newcomers and monitors come and go: so many may be open at either moment. */
+/** New clients and monitors connect all the time, so the number of open sockets may differ by this much. */
 const FILES_SLACK = 12;
 const LARGE_KEYS = 16;
 const LARGE_VALUE = Buffer.alloc(64 * 1024, 0x61);
@@ -73,7 +73,7 @@ export class AttackRunner {
     const startMs = performance.now();
     const watch = new PeakWatch(this.#watched);
     const findings = await this.#attacker.play(name, this.#targets);
-    // A short attack is looked at for as long as a long one: a tail needs requests.
+    // Short attacks are observed for as long as long ones, because a p99 needs enough requests.
     await pause(Math.max(0, startMs + DURING_MS_MIN - performance.now()));
     const endMs = performance.now();
     const leftovers = await untilFilesAreBack(this.#watched, held, FILES_SLACK, FILES_MS_MAX);
@@ -114,7 +114,7 @@ function watchedOf(cluster: Cluster): readonly Watched[] {
   });
 }
 
-/** The leader's ports, for all that stands on it; its HTTP port as well. */
+/** The leader's ports, including its HTTP port, because all requests depend on the leader. */
 function targetsOf(cluster: Cluster, leader: string): Targets {
   const host = '127.0.0.1';
   const { port, peerPort, httpPort } = cluster.node(leader);

@@ -1,4 +1,4 @@
-/** The attacker's process, seen from here: one order at a time. */
+/** Starts and controls the attacker's process. It runs one attack at a time. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Finding, Targets } from './attacks/attack.js';

@@ -1,6 +1,6 @@
 /**
- * The attacker's process: plays what it is told over its channel, says what it found, and waits for more.
- * On its own, so that its work does not show as latency of the healthy client.
+ * The attacker's process: it receives an attack over its channel, runs it, and reports the result. It is a separate
+ * process, so that its work does not count as latency of the healthy client.
  */
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -16,7 +16,7 @@ export interface Played {
   readonly findings: readonly Finding[];
 }
 
-/** No attack takes longer. */
+/** The time limit of an attack. */
 const PLAY_MS_MAX = 40_000;
 
 process.on('message', (order: Order) => {

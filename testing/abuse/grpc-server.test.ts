@@ -1,4 +1,4 @@
-/** The door and the guard of a gRPC port, over real sockets, with times short enough for a test. */
+/** The connection limits and the abuse protection of a gRPC port, over real sockets, with short time limits. */
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
@@ -105,7 +105,7 @@ function polite({ target }: Served): GrpcConnection {
   return connection;
 }
 
-/** A client that does nothing wrong gets its welcome. */
+/** Checks that a well-behaved client gets its welcome. */
 async function expectServed({ target }: Served): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     const greeting = {
@@ -131,7 +131,7 @@ describe.each([
   test.each([
     ['nothing', [], /it sent 0 of the 24 bytes/],
     ['a preface alone', [PREFACE], /no SETTINGS came within 200 ms/],
-  ])('a connection that sends %s is told so, and cut', async (_, sent, why) => {
+  ])('a connection that sends %s gets an error, and is closed', async (_, sent, why) => {
     const served = await serve(isFast);
     const connection = raw(served, false);
     for (const bytes of sent) connection.send(bytes);
@@ -140,7 +140,7 @@ describe.each([
     await expectServed(served);
   });
 
-  test('a connection without a call is cut, one with a call stays', async () => {
+  test('a connection without a call is closed, and one with a call stays open', async () => {
     const served = await serve(isFast);
     const idle = raw(served).greet();
     const calling = polite(served);
@@ -152,7 +152,7 @@ describe.each([
     expect(calling.session.closed).toBe(false);
   });
 
-  test('one address is shut out at its limit, and told why; others are served', async () => {
+  test('an address at its limit is refused with the reason; other addresses are served', async () => {
     const served = await serve(isFast);
     const crowd = Array.from({ length: 6 }, () => raw(served).greet());
     await Promise.all(crowd.slice(4).map(({ closed }) => closed));
@@ -168,7 +168,7 @@ describe.each([
     await expectServed(served);
   });
 
-  test('a flood of PINGs is ended in the words that gRPC clients know', async () => {
+  test('a flood of PINGs is ended with the message that gRPC clients know', async () => {
     const served = await serve(isFast);
     const connection = raw(served).greet();
     connection.send(headers(1, SESSION), ...Array.from({ length: 2_000 }, ping));
@@ -201,7 +201,7 @@ describe.each([
     await expectServed(served);
   });
 
-  test('a call of an unknown method that is reset in the same packet harms nobody', async () => {
+  test('a call of an unknown method that is reset in the same packet causes no harm', async () => {
     const served = await serve(isFast);
     const connection = raw(served).greet();
     connection.send(Buffer.concat([headers(1, '/none/None'), reset(1)]));
@@ -211,7 +211,7 @@ describe.each([
     expect(connection.goAway?.text).toBe('too_many_pings');
   });
 
-  test('CONTINUATION frames without end end their connection', async () => {
+  test('endless CONTINUATION frames end their connection', async () => {
     const served = await serve(isFast);
     const connection = raw(served).greet();
     connection.send(frame(TYPE.headers, FLAG.none, 1, headerBlock(SESSION)));
@@ -227,7 +227,7 @@ describe.each([
     const served = await serve(isFast);
     const connection = polite(served);
     await new Promise((resolve) => connection.session.once('remoteSettings', resolve));
-    // The second SETTINGS carries the limit; an answered call shows that it was agreed on.
+    // The second SETTINGS frame carries the limit. An answered call shows that it was acknowledged.
     const call = connection.call('/relevo.v1.Admin/Cluster');
     call.stream.end(message(Buffer.alloc(0)));
     expect((await call.ended).code).toBe(status.OK);
@@ -248,7 +248,7 @@ describe.each([
     expect(ends[0]?.details).toMatch(/not complete after 200 ms; nothing was done/);
   });
 
-  test('a reader that takes nothing of what waits for it is ended', async () => {
+  test('a reader that reads none of its pending data is closed', async () => {
     const served = await serve(isFast);
     const connection = polite(served);
     const call = connection.call(SESSION, { reads: false });
@@ -260,7 +260,7 @@ describe.each([
     expect(call.stream.rstCode).toBe(11);
   });
 
-  test('more requests in a message than are granted end the stream, with both numbers', async () => {
+  test('a message with more requests than allowed ends the stream, and the error has both numbers', async () => {
     const served = await serve(isFast);
     const connection = polite(served);
     const call = connection.call(SESSION);
@@ -274,7 +274,7 @@ describe.each([
     expect(end.details).toMatch(/has 101 requests.*may have 100 in flight/);
   });
 
-  test('once shut down, nobody is let in, and those outside are gone', async () => {
+  test('after a shutdown, no connection is accepted, and waiting ones are closed', async () => {
     const served = await serve(isFast);
     const waiting = raw(served, false);
     while (served.server.connections === 0) await pause(5);

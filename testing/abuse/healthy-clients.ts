@@ -1,13 +1,13 @@
 /**
- * Those who do nothing wrong: callers over a connection that stands, newcomers who connect for one call,
- * and a monitor. What each of them was told, and how long it took, is kept with its time.
+ * The well-behaved clients: callers on a lasting connection, newcomers that connect for one call, and a monitor. Each
+ * result is recorded with its time and its latency.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Relevo } from '../../services/client/index.js';
 
 export interface HealthyClientsOptions {
   readonly endpoint: string;
-  /** `host:port` of every HTTP face. */
+  /** `host:port` of every HTTP port. */
   readonly monitored: readonly string[];
 }
 
@@ -17,17 +17,17 @@ export interface Window {
   readonly p99Ms: number;
   readonly worstMs: number;
   readonly newcomers: number;
-  /** Times that a monitor was told 503. */
+  /** How often a monitor got the status 503. */
   readonly notReady: number;
   readonly failures: readonly string[];
 }
 
 const CALLERS = 8;
-/** Of each; all together 400 requests a second, half of them writes. */
+/** For each caller. Together they make 400 requests a second, half of them writes. */
 const TURN_MS = 20;
 const NEWCOMER_EVERY_MS = 200;
 const MONITOR_EVERY_MS = 500;
-/** A request that takes so long has failed. */
+/** A request that takes this long counts as failed. */
 const TIMEOUT_MS = 5_000;
 const KEYS = 100;
 const VALUE = 'v'.repeat(100);
@@ -72,7 +72,7 @@ export class HealthyClients {
     await this.#client.close(1_000);
   }
 
-  /** Of what ended in [fromMs, toMs) on the clock of `performance.now()`. */
+  /** Summarises the requests that ended in [fromMs, toMs), on the clock of `performance.now()`. */
   window(fromMs: number, toMs: number): Window {
     const within = ({ atMs }: { readonly atMs: number }): boolean => atMs >= fromMs && atMs < toMs;
     const took = this.#calls.filter(within).map(({ tookMs }) => tookMs);
@@ -131,7 +131,7 @@ export class HealthyClients {
       headers: { connection: 'close' },
     });
     await answer.text();
-    // Not ready is an answer too: a node that was busy for a moment is taken out of the rotation.
+    // "Not ready" is a valid answer: a node that was busy for a moment is taken out of the rotation.
     if (answer.status !== 200) this.#notReady.push(performance.now());
   }
 }

@@ -1,4 +1,4 @@
-/** A trial as one line for people, and the words of its offenders on request. */
+/** Formats a trial as one line. On request, adds the messages that the attacker got. */
 import type { Judged } from './attack-runner.js';
 import { growths } from './verdict.js';
 

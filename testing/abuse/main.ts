@@ -1,6 +1,6 @@
 /**
- * `npm run proof -- abuse`: three nodes and a proxy as real processes, a healthy client, and everything that a
- * stranger may do to their ports. One line an attack and one at the end; exit status 1 on any violation.
+ * `npm run proof -- abuse`: runs all attacks on the ports of three nodes and a proxy, which are real processes, while a healthy
+ * client works. Prints one line for each attack, and a summary. Exits with status 1 on any violation.
  */
 import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,32 +17,32 @@ import { detailsOf, lineOf } from './line.js';
 import type { Holding } from './processes.js';
 
 /**
- * A file system in memory: the ports are attacked, not the disk, whose stalls (syncs of 0.9 s were seen on a shared
- * machine) the healthy client would be judged by.
+ * A file system in memory. The test is about the ports, and disk stalls would distort the healthy client's latency
+ * (syncs of 0.9 s were seen on a shared machine).
  */
 const MEMORY = '/dev/shm';
 const ROOT = existsSync(MEMORY) ? MEMORY : tmpdir();
 const KEPT = join('results', 'abuse');
 const NAMES = ATTACKS.map(({ name }) => name).join(', ');
-/** Neither passed nor failed: the machine lacks something. */
+/** The exit status for a run that neither passed nor failed, because the machine lacks something. */
 const NOT_RUN = 77;
-/** Long, so that a machine that stands still for a second elects nobody; an attack that changes the leader does. */
+/** Long, so that a machine that pauses for a second causes no election. Then only an attack can change the leader. */
 const ELECTION_TIMEOUT = '3000-5000ms';
-/** What many systems give a process, and fewer files than the default settings want connections. */
+/** A common limit for open files. It is lower than the default limit for connections. */
 const OPEN_FILES = 1_024;
 const LAUNCHER = ['/bin/sh', '-c', `ulimit -n ${OPEN_FILES}; exec "$0" "$@"`];
 const SETTINGS = {
-  /** Short, so that what is cut by them is cut within the course. */
+  /** Short, so that these time limits take effect during the run. */
   REQUEST_TIMEOUT: '5s',
   SESSION_TIMEOUT: '5s',
-  /** So few that one address could take all of them within that time, if only its connections were limited. */
+  /** Low enough that one address could take all of them in that time, if only its connections were limited. */
   MAX_SESSIONS: '2500',
   MAX_SESSIONS_PER_CONNECTION: '10',
 };
 /**
- * What a process may hold at the end beyond what it held at the start, MiB, and how long it is given. A heap that was
- * filled once stays large: never-reads leaves the proxy with some 110 MiB more, and four of it in a row with no more
- * than that. All attacks together left it with 171.
+ * How much more memory a process may hold at the end than at the start, MiB, and how long it has to get there. A heap
+ * that was full once stays large: never-reads leaves the proxy with about 110 MiB more, also after four runs in a row.
+ * All attacks together left it with 171.
  */
 const LEFT_MIB_MAX = 240;
 const REST_MS = 6_000;
@@ -87,7 +87,7 @@ async function main({ only = ATTACKS, details }: Options): Promise<number> {
   } finally {
     attacker.end();
     await cluster.stopAll();
-    // What went wrong is to be looked at.
+    // Keep the files of a failed run for inspection.
     if (status !== 0) {
       const kept = join(KEPT, basename(dataDirectory));
       cpSync(dataDirectory, kept, { recursive: true });

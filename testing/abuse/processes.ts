@@ -1,4 +1,4 @@
-/** What the servers' processes hold, read from /proc while they are attacked. */
+/** Reads the memory and the open files of the servers from /proc during an attack. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
@@ -20,7 +20,7 @@ export function holdingOf({ pid }: Watched): Holding {
   return { residentMiB: resident / 1024, files: readdirSync(`/proc/${pid}/fd`).length };
 }
 
-/** By name, the most of each that was seen between start and stop. */
+/** By process name: the maximum of each value between start and stop. */
 export class PeakWatch {
   readonly peaks = new Map<string, Holding>();
   readonly #watched: readonly Watched[];
@@ -51,7 +51,7 @@ export class PeakWatch {
   }
 }
 
-/** Until no process has more open files than before, but for `slack`; names those that still do. */
+/** Waits until no process has more open files than before, plus `slack`. Returns those that still have. */
 export async function untilFilesAreBack(
   watched: readonly Watched[],
   before: ReadonlyMap<string, Holding>,

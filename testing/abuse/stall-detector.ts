@@ -1,6 +1,6 @@
 /**
- * How long this process was kept from running: a machine that others use, or that is itself a guest, stands still now
- * and then. Nothing that is measured here can be quicker than that.
+ * Measures how long this process was kept from running. A shared or virtual machine pauses now and then, and no
+ * measured latency can be lower than such a pause.
  */
 
 const BEAT_MS = 10;

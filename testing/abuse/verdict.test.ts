@@ -50,13 +50,13 @@ test.each<[string, Partial<Trial>, RegExp]>([
   expect(found[0]).toMatch(text);
 });
 
-test('an attack may be allowed a tail of its own', () => {
+test('an attack may have its own limit for the p99', () => {
   const slow = { ...PASSED, during: { ...WINDOW, p99Ms: 500 } };
   expect(violationsOf({ ...slow, p99MsFloor: 500 })).toEqual([]);
   expect(violationsOf({ ...slow, p99MsFloor: 499 })).toHaveLength(1);
 });
 
-test('a slow base and a machine that stood still allow for more, and for no more than that', () => {
+test('a slow baseline and a paused machine raise the limit by that much, and no more', () => {
   const slow = { before: { ...WINDOW, p99Ms: 100 }, machineStallMs: 30 };
   expect(violationsOf({ ...PASSED, ...slow, during: { ...WINDOW, p99Ms: 530 } })).toEqual([]);
   expect(violationsOf({ ...PASSED, ...slow, during: { ...WINDOW, p99Ms: 531 } })).toHaveLength(1);

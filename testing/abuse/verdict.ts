@@ -1,4 +1,4 @@
-/** What must hold while a cluster is attacked, and whether it did. */
+/** The properties that must hold while a cluster is attacked, and their check. */
 import type { Finding } from './attacks/attack.js';
 import type { Window } from './healthy-clients.js';
 import type { Holding } from './processes.js';
@@ -11,22 +11,25 @@ export interface Trial {
   /** By process. */
   readonly held: ReadonlyMap<string, Holding>;
   readonly peaks: ReadonlyMap<string, Holding>;
-  /** What still has files open afterwards that it had not before. */
+  /** The processes that have more open files after the attack than before. */
   readonly leftovers: readonly string[];
   readonly leaderBefore: string;
   readonly leaderAfter: string;
   readonly findings: readonly Finding[];
-  /** Left out: `P99_MS_FLOOR`. */
+  /** Default: `P99_MS_FLOOR`. */
   readonly p99MsFloor?: number | undefined;
 }
 
-/** The healthy client's p99 may be so many times what it was, or so many ms, whichever is more; and what the machine itself stood still. */
+/**
+ * The healthy client's p99 may be this factor times its baseline, or this many ms, whichever is more. Pauses of the
+ * machine are added.
+ */
 export const P99_TIMES_MAX = 5;
 export const P99_MS_FLOOR = 250;
-/** A process may hold so much more at its worst than when the attack began, MiB. */
+/** How much the memory of a process may grow during an attack, MiB. */
 export const GROWTH_MIB_MAX = 320;
 
-/** Everything that was violated; none: passed. */
+/** Returns all violations. If there is none, the trial has passed. */
 export function violationsOf(trial: Trial): readonly string[] {
   const { before, during, leftovers, leaderBefore, leaderAfter, findings } = trial;
   const failures = [...before.failures, ...during.failures];
@@ -50,7 +53,7 @@ export function violationsOf(trial: Trial): readonly string[] {
   ];
 }
 
-/** How much more each process held at its worst, the most first. */
+/** The peak growth of each process's memory, the largest first. */
 export function growths(
   trial: Pick<Trial, 'held' | 'peaks'>,
 ): readonly { readonly name: string; readonly mib: number }[] {

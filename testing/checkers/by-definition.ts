@@ -1,8 +1,8 @@
 /**
- * Linearizability of a key's history, word by word as Herlihy and Wing (1990) define it, and nothing clever:
- * some of the operations whose outcome is unknown happened, and there is an order of what happened that
- * keeps real time and in which a plain variable gives every answer. All orders are tried, each to its end.
- * Shares no code with the checker that it judges, nor with that one's model of a key. Up to seven operations.
+ * Checks the linearizability of a key's history exactly as Herlihy and Wing (1990) define it, without optimisations.
+ * Some of the operations with an unknown outcome happened. There must be an order of all that happened that respects
+ * real time, and in which a simple variable gives every answer. All orders are tried. It shares no code with the
+ * checker that it tests, nor with that checker's model of a key. For up to seven operations.
  */
 import type { Operation } from '../../simulator/cluster/oracle/linearizability.js';
 import type { RegisterInput, RegisterOutput } from '../../simulator/cluster/oracle/register.js';
@@ -45,7 +45,7 @@ function isLegal(order: readonly KeyOperation[]): boolean {
   return keepsRealTime(order) && givesTheAnswers(order);
 }
 
-/** Nothing stands behind an operation that had returned before that one was called. */
+/** No operation may come before one that had returned before it was called. */
 function keepsRealTime(order: readonly KeyOperation[]): boolean {
   let latestCall = -Infinity;
   for (const { invoked, returned } of order) {

@@ -1,4 +1,4 @@
-/** The linearizability checker, checked; `npm run proof -- checkers` compares 100,000 histories. */
+/** Tests the linearizability checker. `npm run proof -- checkers` compares 100,000 histories. */
 import { checkLinearizable } from '../../simulator/cluster/oracle/linearizability.js';
 import { registerModel } from '../../simulator/cluster/oracle/register.js';
 import { isLinearizableByDefinition, type KeyOperation } from './by-definition.js';
@@ -7,7 +7,7 @@ import { compare, isFair, type Checker } from './comparison.js';
 const kindOf = (history: readonly KeyOperation[]): boolean =>
   checkLinearizable(registerModel, history).kind === 'linearizable';
 
-test('the checker says of 4,000 small histories what the definition says', () => {
+test('the checker agrees with the definition on 4,000 small histories', () => {
   const found = compare(1, 4_000);
   expect(found).toMatchObject({ compared: 4_000, differences: 0, firstDifference: null });
   expect(isFair(found)).toBe(true);
@@ -48,7 +48,7 @@ const WRONG: readonly (readonly [string, Checker])[] = [
   ['is content with everything', () => true],
 ];
 
-test.each(WRONG)('a checker that %s is told apart', (_what, checker) => {
+test.each(WRONG)('a checker that %s is found', (_what, checker) => {
   const found = compare(1, 1_500, checker);
   expect(found.differences).toBeGreaterThan(0);
   expect(found.firstDifference).not.toBeNull();

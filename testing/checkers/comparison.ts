@@ -1,19 +1,19 @@
-/** The checker beside the definition, on many small histories. */
+/** Compares the checker with the definition, on many small histories. */
 import { checkLinearizable } from '../../simulator/cluster/oracle/linearizability.js';
 import { registerModel } from '../../simulator/cluster/oracle/register.js';
 import { isLinearizableByDefinition, type KeyOperation } from './by-definition.js';
 import { historyOf } from './histories.js';
 
-/** What a checker says of a history: true, it is linearizable. */
+/** Returns true if the history is linearizable. */
 export type Checker = (history: readonly KeyOperation[]) => boolean;
 
 export interface Comparison {
   compared: number;
   legal: number;
   illegal: number;
-  /** With an outcome that is unknown. */
+  /** Histories with an unknown outcome. */
   withUnknown: number;
-  /** Of the first history on which the two differ. */
+  /** The first history on which the two differ. */
   firstDifference: number | null;
   differences: number;
 }
@@ -24,7 +24,7 @@ export const production: Checker = (history) => {
   return verdict.kind === 'linearizable';
 };
 
-/** Histories `first` and so many after it. */
+/** Compares this many histories, beginning with number `first`. */
 export function compare(first: number, count: number, checker: Checker = production): Comparison {
   const found: Comparison = {
     compared: 0,
@@ -47,7 +47,7 @@ export function compare(first: number, count: number, checker: Checker = product
   return found;
 }
 
-/** Of each kind a quarter at least, or the comparison says little. */
+/** At least a quarter must be legal, and a quarter illegal. Otherwise the comparison proves little. */
 export function isFair({ compared, legal, illegal, withUnknown }: Comparison): boolean {
   return Math.min(legal, illegal) > compared / 4 && withUnknown > compared / 5;
 }

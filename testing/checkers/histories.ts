@@ -1,7 +1,7 @@
 /**
- * Small random histories of one key, about half of them legal. Two to four clients call one after the
- * other, their calls overlap; a plain variable answers them at a moment of its own within each call, unless
- * it is a moment outside (which is what a stale read or a lost write is); then some answers are spoilt.
+ * Small random histories of one key, about half of them legal. Two to four clients make overlapping calls. A simple
+ * variable answers each call at some moment within the call. Sometimes the moment is outside it, which gives a stale
+ * read or a lost write. Then some answers are made wrong.
  */
 import { Random } from '../../simulator/cluster/random.js';
 import type { RegisterInput, RegisterOutput } from '../../simulator/cluster/oracle/register.js';
@@ -35,7 +35,7 @@ export function historyOf(number: number): readonly KeyOperation[] {
 
 function plan(random: Random): Planned[] {
   const clients = random.integer(2, 4);
-  // Seven take all orders of seven, forty times as many as five: they are the smaller part.
+  // Histories with seven operations are rare, because they have forty times as many orders as those with five.
   const size = random.pick([2, 3, 4, 4, 4, 4, 5, 5, 5, 5, 5, 5, 6, 6, OPERATIONS_MAX]);
   const unknownChance = random.pick([0, 0, 0.15, 0.4]);
   const straysChance = random.pick([0, 0, 0.2, 0.5]);

@@ -1,6 +1,6 @@
 /**
- * `npm run proof -- checkers`: the linearizability checker beside the definition, on 100,000 small histories; one
- * line of figures; exit status 1 if they differ or the histories were not a fair mixture. `--history N`
+ * `npm run proof -- checkers`: compares the linearizability checker with the definition, on 100,000 small histories, and prints
+ * one line of counts. Exits with status 1 if they differ, or if too few histories were legal or illegal. `--history N`
  * shows one.
  */
 import process from 'node:process';

@@ -1,4 +1,4 @@
-/** What operators ask of a proxy and of the nodes themselves: the cluster as they see it, and a hand-over. */
+/** The administrative calls to a proxy and to the nodes: their view of the cluster, and a transfer of the leadership. */
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Relevo } from '../../services/client/index.js';
 import type { Cluster } from '../../tools/cluster/index.js';
@@ -21,7 +21,7 @@ function knowsHowFar({ nodes, servedBy }: ClusterResponse): boolean {
 }
 
 describe('administration', () => {
-  test('R10 R49 every node answers with its own view: itself, who leads, and whom it reaches', async () => {
+  test('R10 R49 every node answers with its own view: itself, the leader, and the peers that it reaches', async () => {
     await withCluster({}, async ({ cluster }) => {
       let views: ClusterResponse[] = [];
       await until('all know the names of all, and name the same leader', async () => {
@@ -47,14 +47,14 @@ describe('administration', () => {
         const own = view.nodes.find(({ state }) => state?.nodeId === id);
         expect(own?.state?.incarnation).not.toBe('');
         const [leader] = leadersIn(view);
-        // How far the others are is what the leader alone knows.
+        // Only the leader knows the progress of the others.
         expect(knowsHowFar(view)).toBe(name === leader);
       }
     });
   }, 60_000);
 
-  test('R50 the leadership is handed over under load, by way of proxy, follower and leader: no request fails', async () => {
-    // As long as an transferee may take, whatever its disk is busy with.
+  test('R50 the leadership is transferred under load, through proxy, follower and leader: no request fails', async () => {
+    // Long enough for a transferee whose disk is busy.
     await withCluster({ electionTimeout: '2000-3000ms' }, async ({ cluster, connect }) => {
       const client = await connect();
       await client.put('count', '0');
@@ -85,8 +85,8 @@ describe('administration', () => {
     });
   }, 60_000);
 
-  test('what can not be handed over is said, and exits 1: no such node, nobody takes it; 3: nobody leads', async () => {
-    // Who leads is to change by what is asked alone, also on a machine that is busy.
+  test('a failed transfer is reported, with status 1 for an unknown or silent node, and 3 without a leader', async () => {
+    // Only the transfers may change the leader, even on a busy machine.
     await withCluster({ electionTimeout: '2000-3000ms' }, async ({ cluster }) => {
       const leader = await leaderOf(cluster);
       const proxy = proxyOf(cluster);
@@ -102,7 +102,7 @@ describe('administration', () => {
       cluster.pause(first);
       const frozen = await failureOf(proxy, cluster.node(first).id);
       expect(await leaderOf(cluster)).toBe(leader);
-      // What it was sent while it was frozen still makes it campaign.
+      // The message that it got while it was frozen still makes it campaign.
       cluster.resume(first);
       expect(String(frozen)).toMatch(
         new RegExp(`${leader} is still the leader: .* did not take over in time`),
@@ -117,7 +117,7 @@ describe('administration', () => {
   }, 60_000);
 });
 
-/** Writes and reads, a few at a time, until it is told to stop. */
+/** Writes and reads, a few at a time, until it is stopped. */
 class Load {
   readonly failures: unknown[] = [];
   done = 0;

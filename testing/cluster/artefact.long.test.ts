@@ -1,4 +1,4 @@
-/** What goes to a host: one file, unpacked where nothing else of the project is. */
+/** Tests the artefact for hosts: one file, unpacked outside the project. */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
@@ -34,7 +34,7 @@ function build(name: string): { readonly file: string; readonly sum: string } {
   return { file: join(out, tarball), sum: readFileSync(join(out, `${tarball}.sha256`), 'utf8') };
 }
 
-/** Nothing of the environment of this process but its PATH, and a folder that holds a `.env` alone. */
+/** The environment has only PATH, and the folder has only a `.env`. */
 function startProgram(program: string, settings: Environment): void {
   const folder = join(root, program);
   mkdirSync(folder);
@@ -97,7 +97,7 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
     expect(relevo('--version')).toContain(version);
   });
 
-  test('brings what boots a host, ready to be executed', () => {
+  test('contains the executable scripts that set up a host', () => {
     for (const script of ['install.sh', 'bootstrap.sh', 'upgrade.sh', 'relevo']) {
       expect(statSync(join(release, 'instance', script)).mode & 0o111).toBe(0o111);
     }
@@ -117,7 +117,7 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
     expect(ofProxy).toMatch(build);
   });
 
-  test('answers gRPC health, whose own .proto it has to find', async () => {
+  test('answers gRPC health, for which it must find a .proto file', async () => {
     const client = new Client(`127.0.0.1:${node.port}`, credentials.createInsecure());
     const answer = await new Promise((resolve, reject) => {
       client.makeUnaryRequest(
@@ -135,7 +135,7 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
     expect(answer).toEqual(SERVING);
   });
 
-  test('can not be broken by whoever watches it: that code is not there', async () => {
+  test('contains no code for fault injection', async () => {
     const client = new Client(`127.0.0.1:${node.port}`, credentials.createInsecure());
     const asked = InflictRequest.encode({ fault: { $case: 'heal', value: {} }, lastsMs: 0 });
     const refused = await new Promise<unknown>((resolve) => {
@@ -158,7 +158,7 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
     expect(holding).toEqual([]);
   });
 
-  test('answers gRPC reflection, whose own .proto it has to find', async () => {
+  test('answers gRPC reflection, for which it must find a .proto file', async () => {
     const client = new Client(`127.0.0.1:${node.port}`, credentials.createInsecure());
     const stream = client.makeBidiStreamRequest(
       '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo',
@@ -178,7 +178,7 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
   });
 });
 
-test('relevo-node recovers the directory of a node that is left', async () => {
+test('relevo-node recovers the directory of a surviving node', async () => {
   const running = services.shift();
   const ended = new Promise((resolve) => running?.once('close', resolve));
   running?.kill();
@@ -195,7 +195,7 @@ test('relevo-node recovers the directory of a node that is left', async () => {
   expect(usage).toContain('--node-id');
 });
 
-test('the same sources give the same bytes, and the sum beside them is theirs', () => {
+test('the same sources give the same bytes, and the checksum file matches them', () => {
   const [one, two] = [build('one'), build('two')];
   expect(one.sum).toBe(two.sum);
   const bytes = readFileSync(one.file);

@@ -1,4 +1,4 @@
-/** A backup under load, everything wiped, and a new cluster that has it all. */
+/** Takes a backup under load, wipes all nodes, and restores it into a new cluster. */
 import { Cluster, type ClusterOptions } from '../../tools/cluster/index.js';
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -38,7 +38,7 @@ async function relevo(...words: string[]): Promise<Record<string, unknown>> {
   return JSON.parse(stdout) as Record<string, unknown>;
 }
 
-test('what a backup taken under load holds is there again, under a higher revision, in a new cluster', async () => {
+test('a backup taken under load is restored completely into a new cluster, at a higher revision', async () => {
   const old = await started({ dataDirectory: join(directory, 'old'), clusterName: 'old' });
   await old.startAll();
   await old.waitUntilReady();

@@ -1,4 +1,4 @@
-/** The clock on the wall is for people: nothing that decides looks at it (rule 31). */
+/** The wall clock is only for display. No decision depends on it (rule 31). */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { leaderOf as leaderIn } from '../../services/client/cli/index.js';
 import type { Cluster } from '../../tools/cluster/index.js';
 import { leaderOf, until, withCluster } from './temporary.js';
 
-/** Loaded before anything else of a process: its wall clock is right, a day fast, right, a day slow... */
+/** A module that a process loads first. It makes the wall clock alternate: right, a day fast, right, a day slow... */
 const JUMPING_CLOCK = `
   const Wall = globalThis.Date;
   const DAY_MS = 86_400_000;
@@ -32,7 +32,7 @@ const JUMPING_CLOCK = `
 
 const FREEZE_MS = 5_000;
 
-/** The terms that the nodes are in, each once. */
+/** The distinct terms of the nodes. */
 async function terms({ nodes }: Cluster): Promise<string[]> {
   const pages = nodes.map(async ({ httpPort }) => {
     const page = await fetch(`http://127.0.0.1:${httpPort}/metrics`);
@@ -41,14 +41,14 @@ async function terms({ nodes }: Cluster): Promise<string[]> {
   return [...new Set(await Promise.all(pages))];
 }
 
-/** Who leads, and in which term, by one answer: on a busy machine another may lead by the next. */
+/** The leader and its term, from one answer. On a busy machine, the leader may change between two answers. */
 async function leaderState(cluster: Cluster): Promise<{ name: string; term: number }> {
   await leaderOf(cluster);
   const leader = leaderIn(await cluster.status());
   return leader ?? leaderState(cluster);
 }
 
-/** Ten callers, each with its own keys, for so long; every write must succeed. Returns the keys. */
+/** Ten callers write their own keys for the given time. Every write must succeed. Returns the keys. */
 async function writeFor(client: Relevo, name: string, ms: number): Promise<string[]> {
   const keys: string[] = [];
   const end = performance.now() + ms;
@@ -70,7 +70,7 @@ async function expectOnce(client: Relevo, keys: readonly string[]): Promise<void
   expect(pairs.filter((pair) => pair?.version !== 1)).toEqual([]);
 }
 
-test('rule 31: wall clocks that jump by a day, to and fro, change nothing', async () => {
+test('rule 31: wall clocks that jump back and forth by a day change nothing', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'relevo-clock-'));
   const preload = join(directory, 'jumping-clock.mjs');
   writeFileSync(preload, JUMPING_CLOCK);
@@ -84,7 +84,7 @@ test('rule 31: wall clocks that jump by a day, to and fro, change nothing', asyn
       await expectOnce(client, await writeFor(client, 'jumps', 2_500));
       expect(await leaderOf(cluster)).toBe(leader);
       expect(await terms(cluster)).toEqual(before);
-      // And they did jump: a follower that is asked to stop says so on one of three days.
+      // Check that the clocks did jump: a stopping follower logs its message with one of three dates.
       for (const { name } of cluster.nodes.filter((node) => node.name !== leader)) {
         await cluster.stop(name);
         await cluster.start(name);
@@ -104,7 +104,7 @@ function daysIn(logDirectory: string): Set<string> {
   return new Set(text.join('\n').match(/\b20\d\d-\d\d-\d\d(?=T)/g) ?? []);
 }
 
-test('rule 31: a leader whose monotonic clock leaps by 5 s, for it was frozen, is survived', async () => {
+test('rule 31: the cluster survives a frozen leader whose monotonic clock jumps by 5 s', async () => {
   await withCluster({}, async ({ cluster, connect }) => {
     const client = await connect();
     const { name: frozen, term: before } = await leaderState(cluster);
@@ -118,8 +118,8 @@ test('rule 31: a leader whose monotonic clock leaps by 5 s, for it was frozen, i
     await thawed;
     const keys = await writes;
     await expectOnce(client, keys);
-    // The one that slept answers with what was written meanwhile, and its old term is over: on a busy
-    // machine it may have been elected again, in a later one.
+    // The frozen node returns what was written meanwhile, and its old term is over. On a busy machine it may have been
+    // elected again in a later term.
     const newest = keys.at(-1) ?? '';
     const sleeper = await connect(frozen);
     expect((await sleeper.get(newest))?.text).toBe(newest);

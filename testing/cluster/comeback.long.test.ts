@@ -7,7 +7,7 @@ const NEVER = new AbortController().signal;
 const AT_ONCE_MS = 10_000;
 
 describe('a node that is started again', () => {
-  test('is back when it follows, and says how far it has come', async () => {
+  test('counts as back when it follows a leader, and its progress is reported', async () => {
     await withCluster({}, async ({ cluster }) => {
       const [name = ''] = await followersOf(cluster);
       await cluster.kill(name);
@@ -35,7 +35,7 @@ describe('a node that is started again', () => {
     });
   });
 
-  test('without a majority is told which others to start', async () => {
+  test('without a majority, the report names the other nodes to start', async () => {
     await withCluster({}, async ({ cluster }) => {
       for (const { name } of cluster.nodes) await cluster.kill(name);
       const comeback = await comeBack(cluster, 'bob', () => cluster.start('bob'), NEVER);
@@ -44,7 +44,7 @@ describe('a node that is started again', () => {
     });
   });
 
-  test('and ends by itself says why', async () => {
+  test('and exits by itself is reported with the reason', async () => {
     await withCluster({}, async ({ cluster }) => {
       const [name = '', other = ''] = await followersOf(cluster);
       await cluster.stop(name);
@@ -59,7 +59,7 @@ describe('a node that is started again', () => {
     });
   });
 
-  test('goes on by itself when nobody waits any more', async () => {
+  test('continues when the caller stops waiting', async () => {
     await withCluster({}, async ({ cluster }) => {
       const leader = await leaderOf(cluster);
       await cluster.kill(leader);

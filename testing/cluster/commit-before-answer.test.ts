@@ -1,4 +1,4 @@
-/** When a writer hears that it is done. */
+/** A write is acknowledged only after it is committed. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { followersOf, leaderOf, until, withCluster } from './temporary.js';
@@ -21,7 +21,7 @@ test('R27 a put is answered after its entry is committed and applied, never befo
     await until("it stands in the leader's log", () =>
       readdirSync(log).some((file) => readFileSync(join(log, file), 'utf8').includes('only-here')),
     );
-    // It gives up its term for want of answers: until then it could have acknowledged, and did not.
+    // The leader steps down because it gets no answers. Until then it could have acknowledged the write, and did not.
     await until('the leader has stepped down', async () => (await cluster.leader()) === null);
     expect(answered).toBe(false);
     const stale = await client.get('only-here', { consistency: 'stale' });

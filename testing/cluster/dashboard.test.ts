@@ -1,4 +1,4 @@
-/** The dashboard's half in the proxy: what it shows of a real cluster, what it does, and to whom it refuses both. */
+/** The proxy's side of the dashboard on a real cluster: what it shows, what it does, and which requests it refuses. */
 import { ControlSocket, type Cluster } from '../../tools/cluster/index.js';
 import { request } from 'node:http';
 import type { ClusterStatus, FeedLine } from '../../proto/generated/relevo/v1/status.js';
@@ -16,7 +16,7 @@ interface Answer {
   readonly headers: Readonly<Record<string, unknown>>;
 }
 
-/** fetch() lets nobody choose Host and Origin. */
+/** fetch() does not allow setting Host and Origin. */
 function ask(
   cluster: Cluster,
   path: string,
@@ -43,7 +43,7 @@ async function state(cluster: Cluster): Promise<LiveEvent> {
   return JSON.parse((await ask(cluster, '/api/state')).text) as LiveEvent;
 }
 
-/** The first events of a stream, until there are so many. */
+/** Reads the given number of events from a stream. */
 function events(
   cluster: Cluster,
   count: number,
@@ -70,8 +70,8 @@ function events(
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 
-describe('a page that may act', () => {
-  test('R58 R59 R60 R62 R63 sees every node, acts on keys, links, timers, disks and processes, and is told why', async () => {
+describe('a dashboard that may act', () => {
+  test('R58 R59 R60 R62 R63 sees every node, acts on keys, links, timers, disks and processes, and gets the reasons', async () => {
     const control = new ControlSocket();
     try {
       await withCluster({ control }, async ({ cluster }) => {
@@ -119,7 +119,7 @@ describe('a page that may act', () => {
         const keys = JSON.parse((await ask(cluster, '/api/keys?prefix=x')).text) as unknown;
         expect(keys).toMatchObject({ pairs: [{ key: 'x', value: '1', version: 1 }] });
 
-        // As a browser does whose connection ended before the answer.
+        // Repeat the request, as a browser does if its connection ended before the answer.
         const again = { 'idempotency-key': 'one' };
         const once = await act({ type: 'set', key: 'y', value: '1' }, again);
         expect(await act({ type: 'set', key: 'y', value: '1' }, again)).toEqual(once);
@@ -176,14 +176,14 @@ describe('a page that may act', () => {
   }, 60_000);
 });
 
-describe('a page of a deployment', () => {
-  test('R62 shows, goes on where its stream broke, and neither acts nor tells strangers anything', async () => {
+describe('a dashboard of a deployment', () => {
+  test('R62 shows the cluster, resumes a broken stream, does not act, and shows nothing to strangers', async () => {
     await withCluster({}, async ({ cluster }) => {
       const first = await events(cluster, 3);
       const [lastId = '', newest] = first.at(-1) ?? [];
       expect(newest?.status.members).toHaveLength(3);
       const [next] = await events(cluster, 1, lastId);
-      // From the line on that the first stream had not told yet.
+      // It resumes at the first line that the first stream had not sent.
       expect(next?.[1].from).toBeGreaterThanOrEqual(Number(lastId.split('.')[1]));
       const [anew] = await events(cluster, 1, 'other.5');
       expect(anew?.[1].from).toBe(0);

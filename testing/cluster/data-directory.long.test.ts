@@ -1,4 +1,4 @@
-/** A data directory belongs to one process, whatever path, container or host it is reached by. */
+/** Only one process may use a data directory, through any path, container or host. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -13,13 +13,13 @@ import { until, withCluster } from './temporary.js';
 const MISSING = elsewhereMissing();
 /** Listens on the same ports as the first, so that it needs no other settings. */
 const OTHER_HOST = '127.0.0.2';
-/** So that no other limit ends a request that outlasts the pause: the lock alone may stand in its way. */
+/** Long enough that no timeout ends a request during the pause. Only the lock may stop it. */
 const PATIENT = { DISK_STALL: '60s', REQUEST_TIMEOUT: '60s' };
 const WRITER = join(import.meta.dirname, '../../dist/testing/cluster/writer.js');
-/** More than it takes to be believed gone, and to be replaced. */
+/** Longer than it takes until the process counts as dead, and is replaced. */
 const TAKEOVER_MS_MAX = 40_000;
 
-/** Where namespaces can't be made there is no proof; where the proof counts, that is a failure. */
+/** Without namespaces this test proves nothing. If proofs are required, that is a failure. */
 async function withTwoPlaces(body: (cluster: Cluster) => Promise<void>): Promise<void> {
   if (MISSING === null) {
     await withCluster({ nodes: 1, environment: PATIENT }, ({ cluster }) => body(cluster));
@@ -29,7 +29,7 @@ async function withTwoPlaces(body: (cluster: Cluster) => Promise<void>): Promise
   expect(process.env['CI'] === 'true' ? MISSING : null).toBeNull();
 }
 
-/** The same node once more, in another place. */
+/** Starts the same node a second time, in another container or on another host. */
 function twinOf(cluster: Cluster, place: Elsewhere, environment: Record<string, string>) {
   const { settings } = cluster.node('ada').process;
   const twin = new ClusterProcess({
@@ -41,7 +41,7 @@ function twinOf(cluster: Cluster, place: Elsewhere, environment: Record<string, 
   return { twin, log: () => readFileSync(twin.settings.logFile, 'utf8') };
 }
 
-/** A process that writes to the node, and what was acknowledged to it. */
+/** A process that writes to the node, and its acknowledged keys. */
 function startWriter(address: string) {
   const child = spawn(process.execPath, [WRITER, address], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -58,7 +58,7 @@ function startWriter(address: string) {
   return { process: child, acknowledged, end };
 }
 
-/** Every key there, read from the one node that serves at the address. */
+/** Checks that all keys exist, on the one node that serves at the address. */
 async function keysAt(address: string): Promise<ReadonlySet<string>> {
   const client = await Relevo.connect(address);
   try {
@@ -95,7 +95,7 @@ describe('a data directory', () => {
   });
 
   test(
-    'is taken over from a host that stands still under load, and that ends when it goes on: nothing is lost',
+    'is taken over from a host that freezes under load and exits when it resumes: nothing is lost',
     async () => {
       await withTwoPlaces(async (cluster) => {
         const { process: ada, dataDirectory, address, port } = cluster.node('ada');
@@ -111,7 +111,7 @@ describe('a data directory', () => {
           await twin.start();
           await until('it is taken over', () => log().includes('"listening"'), TAKEOVER_MS_MAX);
           await keysAt(`${OTHER_HOST}:${port}`);
-          // What it had been asked for before the pause is still to be answered.
+          // The requests from before the pause are still pending.
           writer.process.kill('SIGCONT');
           ada.resume();
           await until('the old process has ended', () => ada.exit !== null);

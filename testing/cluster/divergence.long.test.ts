@@ -1,4 +1,4 @@
-/** Real nodes whose files were changed behind their checksums, as a bug would. */
+/** Real nodes whose files were changed and still have valid checksums, as after a bug. */
 import { execFile } from 'node:child_process';
 import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -59,7 +59,7 @@ async function etcdAlarms(cluster: Cluster): Promise<unknown> {
   return ((await response.json()) as { alarms?: unknown }).alarms ?? [];
 }
 
-test('a node with other data is an alarm everywhere and serves nobody, until it is replaced', async () => {
+test('a node with other data raises an alarm everywhere and serves no clients, until it is replaced', async () => {
   await withCluster(PATIENT, async ({ cluster, connect }) => {
     const client = await connect();
     await client.put('key', 'right');

@@ -1,4 +1,4 @@
-/** The doctor looks at a real cluster, well and unwell. */
+/** `relevo doctor` on a real cluster, with and without problems. */
 import { Cluster } from '../../tools/cluster/index.js';
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ afterAll(async () => {
 
 type Kind = 'node' | 'proxy' | 'client';
 
-/** What a host of each kind has, and no more. */
+/** Only the settings that a host of each kind has. */
 function settingsOf(kind: Kind): Record<string, string> {
   const [ada] = cluster.nodes;
   const nodes = cluster.nodes.map(
@@ -53,7 +53,7 @@ function settingsOf(kind: Kind): Record<string, string> {
   }
 }
 
-/** As on a host of this kind, whose settings are changed so. The doctor finds out which kind it is. */
+/** Runs the doctor as on a host of this kind, with changed settings. The doctor detects the kind itself. */
 function doctor(
   changed: Record<string, string> = {},
   kind: Kind = 'node',
@@ -72,7 +72,7 @@ function doctor(
 const named = (found: readonly Found[], what: string): Found | undefined =>
   found.find((each) => each.what === what);
 
-test('a cluster that is well has nothing to be put right', async () => {
+test('a healthy cluster has no findings', async () => {
   const { exit, found } = await doctor();
   expect(found.filter(({ grade }) => grade === 'bad')).toEqual([]);
   expect(exit).toBe(0);
@@ -105,7 +105,7 @@ test.each(['node', 'proxy', 'client'] as const)(
   },
 );
 
-test('what is wrong is named, with what to do', async () => {
+test('each problem is named, with what to do', async () => {
   await cluster.kill('cy');
   writeFileSync(join(directory, 'no-directory'), '');
   const [ada, bob] = cluster.nodes;

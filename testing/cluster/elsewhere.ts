@@ -1,14 +1,14 @@
 /**
- * Starts a process as another container or another host would: with a network of its own, with directories
- * mounted where it likes, and, for another host, with another kernel's boot id.
+ * Starts a process as if in another container or on another host: with its own network, its own mounts, and, for
+ * another host, another boot id.
  */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 
 export interface Elsewhere {
-  /** Bind mounts that it alone sees: what is mounted, and where. */
+  /** Bind mounts that only this process sees: source and target. */
   readonly mounts?: readonly (readonly [from: string, at: string])[];
-  /** A file that stands for the kernel's boot id. */
+  /** A file that replaces the kernel's boot id. */
   readonly bootId?: string;
   /** Default: the caller's. */
   readonly ownNetwork?: boolean;
@@ -18,14 +18,14 @@ const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 const LOOPBACK_UP = ['sh', '-c', 'ip link set lo up && exec "$0" "$@"'];
 const MOUNT = ['sh', '-c', 'mount --bind "$0" "$1" && shift && exec "$@"'];
 
-/** Without being root, inside a user namespace where the system allows one. */
+/** A user who is not root needs a user namespace. */
 const UNSHARE = [
   'unshare',
   ...(process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']),
   '--mount',
 ];
 
-/** What stands before the command of a process that is to run there. */
+/** The command prefix that runs a process there. */
 export function launcher({ mounts = [], bootId, ownNetwork = false }: Elsewhere): string[] {
   const all = bootId === undefined ? mounts : [...mounts, [bootId, BOOT_ID] as const];
   return [
@@ -35,7 +35,7 @@ export function launcher({ mounts = [], bootId, ownNetwork = false }: Elsewhere)
   ];
 }
 
-/** Why it can't be done on this machine; null: it can. */
+/** Why this machine cannot do it; null if it can. */
 export function elsewhereMissing(): string | null {
   const [command = '', ...words] = launcher({ bootId: '/dev/null', ownNetwork: true });
   const tried = spawnSync(command, [...words, 'true'], { encoding: 'utf8' });

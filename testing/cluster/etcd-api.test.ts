@@ -1,4 +1,4 @@
-/** etcd's API as a gRPC client sees it: what no command of `etcdctl` shows. */
+/** etcd's API as a gRPC client sees it: the behaviour that `etcdctl` does not show. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -201,7 +201,7 @@ describe('watches', () => {
     }
     end();
 
-    // What a client expects of the future does not become the revision of the cluster.
+    // A future revision that a client waits for must not become the revision of the cluster.
     const future = watching();
     future.ask(create({ key, startRevision: 1e15 }));
     future.ask({ $case: 'progressRequest', value: {} });
@@ -219,7 +219,7 @@ describe('watches', () => {
     future.end();
   });
 
-  test('what is refused, and what is compacted, is said as etcd does', async () => {
+  test('refusals and compactions are reported as etcd reports them', async () => {
     const client = await shared().connect();
     const { ask, next, end } = watching();
     const key = Buffer.from('c');
@@ -284,7 +284,7 @@ test('the hash of the data is that of a revision', async () => {
   expect(await hashAt(before.hashRevision)).toMatchObject({ hash: before.hash });
 });
 
-test('a login that is none does not end the proxy', async () => {
+test('an invalid login does not crash the proxy', async () => {
   const [endpoint = ''] = shared().cluster.endpoints;
   for (const path of ['kv/range', 'lease/keepalive']) {
     const { port, hostname: host } = new URL(`http://${endpoint}`);

@@ -44,7 +44,7 @@ test('exit code 4: the printed command repeats the very write, which happens onc
     const [endpoint = ''] = cluster.endpoints;
     const relevo = (...words: string[]): Promise<Answered> =>
       runRelevo(words, cluster.dataDirectory).answered;
-    // A session that lives on, since nobody can open one while the followers stand still.
+    // Reuse an open session, because no new one can be opened while the followers are frozen.
     const client = await connect();
     const [session = ''] = (await client.put('k', '0')).requestId.split(':');
     const followers = await followersOf(cluster);

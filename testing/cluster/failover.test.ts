@@ -18,7 +18,7 @@ const REPORT: EndReport = {
 };
 
 describe('the report', () => {
-  test('is in order of time, whichever order that is', () => {
+  test('is in order of time, for any order of the events', () => {
     expect(describeEnd(REPORT)).toBe(
       'ada killed (SIGKILL, pid 4121) · leader gone 3 ms · bob elected 62 ms, term 2 · ' +
         'first write acknowledged 64 ms',
@@ -46,7 +46,7 @@ describe('the report', () => {
 });
 
 describe('a takeover', () => {
-  test('R50 is measured by what the new leader says, after a kill and after a freeze', async () => {
+  test('R50 is measured by the reports of the new leader, after a kill and after a freeze', async () => {
     await withCluster({ electionTimeout: '1000-2000ms' }, async ({ cluster, connect }) => {
       const client = await connect();
       for (const how of ['SIGKILL', 'SIGSTOP'] as const) {
@@ -77,7 +77,7 @@ describe('a takeover', () => {
     });
   });
 
-  test('that nobody waits for any more is not reported, the end is', async () => {
+  test('is not reported if the caller has stopped waiting, but the end of the node is', async () => {
     await withCluster({ electionTimeout: '10s' }, async ({ cluster, connect }) => {
       const client = await connect();
       const leader = await leaderOf(cluster);

@@ -1,10 +1,13 @@
-/** What is said of a cluster's health, as scripts and people see it, on real processes. */
+/** How the health of a real cluster is reported to scripts and people. */
 import { rmSync } from 'node:fs';
 import { leaderOf, until, untilRecorded, withCluster } from './temporary.js';
 import { runRelevo, type Answered } from './service.js';
 import { describeEnd, endNode } from '../../tools/cluster/failover.js';
 
-/** Of `relevo cluster` and `relevo doctor`; a copy, because scripts have one too. */
+/**
+ * The exit codes of `relevo cluster` and `relevo doctor`. They are copied here, because users' scripts depend on them
+ * too.
+ */
 const HEALTHY = 0;
 const NONE_TO_SPARE = 6;
 
@@ -31,7 +34,7 @@ test('a node whose disk was wiped is not healthy: commands name it, and end with
   });
 }, 60_000);
 
-test('a leader that is killed is told of, however long the election takes', async () => {
+test('a killed leader is reported, however long the election takes', async () => {
   const slow = {
     electionTimeout: { ada: '500ms', bob: '5s', cy: '9s' },
     environment: { HEARTBEAT: '50ms', QUEUE_TIMEOUT: '1s' },

@@ -24,7 +24,7 @@ test('calls of operators wait for the next leader', async () => {
   });
 });
 
-test('a question of an operator to a frozen leader is answered by the next one', async () => {
+test('an operator\'s call to a frozen leader is answered by the next leader', async () => {
   await withCluster({}, async ({ cluster }) => {
     const frozen = await leaderOf(cluster);
     cluster.pause(frozen);
@@ -36,7 +36,7 @@ test('a question of an operator to a frozen leader is answered by the next one',
   });
 });
 
-test('without a majority, an operator hears before the deadline that nothing was done', async () => {
+test('without a majority, an operator learns before the deadline that nothing was done', async () => {
   await withCluster({}, async ({ cluster }) => {
     await Promise.all(cluster.nodes.map(({ name }) => cluster.kill(name)));
     await expect(cluster.admin.transfer(0, 3_000)).rejects.toMatchObject({

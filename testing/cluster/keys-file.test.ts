@@ -41,7 +41,7 @@ test('every node shows the current keys and values in the same file', async () =
   ]);
 });
 
-test('inspect shows the entries in words, and --follow shows new ones', async () => {
+test('inspect describes the entries, and --follow shows new ones', async () => {
   const { cluster, connect } = shared();
   const { dataDirectory } = cluster.node('ada');
   const client = await connect();

@@ -1,4 +1,4 @@
-/** What nodes and proxies write into their logs: whose line it is, the term, and the request it is about. */
+/** The log lines of nodes and proxies contain the process's name, the term, and the id of the request. */
 import { readFileSync } from 'node:fs';
 import type { Cluster } from '../../tools/cluster/index.js';
 import { followersOf, leaderOf, until, withCluster } from './temporary.js';
@@ -13,7 +13,7 @@ interface Line {
   readonly code?: string;
 }
 
-/** Said before a directory was read, or of the process alone. */
+/** Lines from before the directory was read, or about the process itself. */
 const WITHOUT_TERM = new Set(['starts as follower', 'stopping']);
 
 describe('log lines', () => {
@@ -22,7 +22,7 @@ describe('log lines', () => {
       const client = await connect();
       await client.put('a', '1');
       const victim = await leaderOf(cluster);
-      // A node that had not reached it yet has nothing to lose.
+      // A node that had not connected to it yet loses no connection.
       await until('every node has reached the others', () =>
         cluster.nodes.every(({ name }) => peersReached(cluster, name).size === 2),
       );
@@ -43,7 +43,7 @@ describe('log lines', () => {
     });
   }, 60_000);
 
-  test('a refused write stands by its id in the logs of proxy and leader, without key or value', async () => {
+  test('a refused write appears with its id in the logs of proxy and leader, without key or value', async () => {
     await withCluster({}, async ({ cluster, connect }) => {
       const client = await connect();
       await client.put('a', '1');
@@ -61,7 +61,7 @@ describe('log lines', () => {
     });
   }, 60_000);
 
-  test('a slow write stands by its id in the proxy’s log', async () => {
+  test('a slow write appears with its id in the proxy’s log', async () => {
     await withCluster({}, async ({ cluster, connect }) => {
       const client = await connect();
       await client.put('a', '1');

@@ -1,11 +1,11 @@
-/** A range of many keys is read in slices, and is one answer of one revision all the same. */
+/** A range of many keys is read in slices, but its answer shows a single revision. */
 import type { Relevo } from '../../services/client/index.js';
 import { withCluster } from './temporary.js';
 
 const KEYS = 5_000;
 const keyOf = (number: number): string => `k${String(number).padStart(5, '0')}`;
 
-/** Raises the counter of each key in turn, so that all of them tell how many changes there were. */
+/** Increments the counter of each key in turn, so that the sum of all counters is the number of changes. */
 async function fill(client: Relevo, round: number): Promise<void> {
   const puts = Array.from({ length: KEYS }, (_, at) => client.put(keyOf(at), String(round)));
   await Promise.all(puts);
@@ -28,7 +28,7 @@ describe('long ranges', () => {
           Array.from({ length: KEYS }, (_, at) => keyOf(at)),
         );
         expect({ count, more }).toEqual({ count: KEYS, more: false });
-        // Every put made one revision: what one revision shows sums up to it.
+        // Every put made one revision, so the sum of the counters must match the revision.
         const puts = pairs.reduce((sum, { version }) => sum + version, 0);
         expect(puts).toBe(revision - 1);
         expect(Math.max(...pairs.map(({ modRevision }) => modRevision))).toBe(revision);

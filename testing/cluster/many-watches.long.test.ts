@@ -3,7 +3,7 @@ import { etcdClient } from '../../tools/bench/clients.js';
 import { followersOf, leaderOf, until, withCluster } from './temporary.js';
 
 const WATCHES = 9_000;
-/** Of these keys, every so manieth is changed. */
+/** Only every n-th key is changed. */
 const STEP = 450;
 
 test('all watches go on when the only node that serves them dies', async () => {

@@ -49,12 +49,12 @@ function buildNetwork(): void {
   }
 }
 
-/** Replaces the rule of a host, as a security group drops packets. */
+/** Replaces the firewall rule of a host. It drops packets, as a security group does. */
 function drop(host: Host, match: string): void {
   nft(host, `flush chain inet group input; add rule inet group input iifname eth0 ${match} drop`);
 }
 
-/** Only the outsider is kept from the port for proxies. */
+/** Only the outsider is blocked from the port for proxies. */
 const allowPeers = (host: Host): void => drop(host, 'ip saddr 172.31.0.16 tcp dport 6787');
 
 function start(name: string, launcher: string[], settings: Environment): void {

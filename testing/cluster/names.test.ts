@@ -1,4 +1,4 @@
-/** Nodes and proxies that know each other by host names, and a name server that falls silent. */
+/** Nodes and proxies that use host names, and a name server that stops answering. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,7 +7,7 @@ import { followersOf, until, withIdleCluster } from './temporary.js';
 
 const HOOK = fileURLToPath(new URL('../../dist/testing/cluster/name-server.js', import.meta.url));
 
-describe('the name server falls silent', () => {
+describe('the name server stops answering', () => {
   test('two of three nodes restart, and find the others where they were', async () => {
     await withIdleCluster({ environment: { PLAINTEXT: 'all' } }, async ({ cluster, connect }) => {
       const nameServer = join(cluster.dataDirectory, 'address');
@@ -18,7 +18,7 @@ describe('the name server falls silent', () => {
       const client = await connect();
       await client.put('before', '1');
       const followers = await followersOf(cluster);
-      // Once it has formed, a cluster knows other settings for the next start of its nodes.
+      // Once the cluster has formed, its nodes get other settings at their next start.
       useNames(cluster, nameServer);
       await until('every node has reached both others', () => cluster.nodes.every(knowsPeers));
       rmSync(nameServer);
@@ -31,7 +31,7 @@ describe('the name server falls silent', () => {
   });
 });
 
-/** A majority is enough for writes: one of the nodes may still be on its way to another. */
+/** A majority is enough for writes, so one node may still be connecting to another. */
 function knowsPeers({ dataDirectory }: { readonly dataDirectory: string }): boolean {
   const file = join(dataDirectory, 'addresses.json');
   if (!existsSync(file)) return false;

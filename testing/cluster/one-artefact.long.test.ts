@@ -1,4 +1,4 @@
-/** The same build everywhere, told apart by nothing but a `.env` in each service's folder. */
+/** All services use the same build. Only the `.env` in each service's folder differs. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -47,7 +47,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-test('R4 two nodes, a proxy and a client of one build differ by their .env alone', async () => {
+test('R4 two nodes, a proxy and a client of one build differ only in their .env', async () => {
   expect(await relevo('set', '1', '1')).toMatchObject({ status: 0, err: '' });
   for (const { port } of ports) {
     const read = await relevo('--node', String(port), 'get', '1');

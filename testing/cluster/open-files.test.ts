@@ -1,4 +1,4 @@
-/** A process may open few files, and silent connections take all that they are given. */
+/** A process with a low limit for open files, and silent connections that try to use them all. */
 import { connect, type Socket } from 'node:net';
 import type { Cluster } from '../../tools/cluster/index.js';
 import { until, withIdleCluster } from './temporary.js';
@@ -6,7 +6,7 @@ import { until, withIdleCluster } from './temporary.js';
 const OPEN_FILES = 128;
 
 describe(`a node and a proxy that may open ${OPEN_FILES} files`, () => {
-  test('go on under more silent connections than that, and snapshots are written', async () => {
+  test('keep working with more silent connections than that, and write snapshots', async () => {
     const options = { nodes: 1, environment: { QUIET_SNAPSHOT: '100ms' } };
     await withIdleCluster(options, async ({ cluster, connect: client }) => {
       limitFiles(cluster, OPEN_FILES);
@@ -34,7 +34,7 @@ describe(`a node and a proxy that may open ${OPEN_FILES} files`, () => {
     });
   });
 
-  test('and fewer than they need: they say what to raise, and do not start', async () => {
+  test('and fewer than they need: they name the limit to raise, and do not start', async () => {
     await withIdleCluster({ nodes: 1 }, async ({ cluster }) => {
       limitFiles(cluster, 120);
       await cluster.startAll();
@@ -51,7 +51,7 @@ function limitFiles(cluster: Cluster, most: number): void {
 }
 
 function silentConnection(port: number): Socket {
-  // From another address than the honest client's: one address gets half of a port at the most.
+  // From another address than the honest client's. One address gets at most half of a port's connections.
   return connect({ port, host: '127.0.0.1', localAddress: '127.0.0.66' }).on(
     'error',
     () => undefined,

@@ -1,6 +1,6 @@
 /**
- * A proxy in front of an etcd cluster. Relevo itself plays etcd here, because it speaks the same API: so this test needs no other
- * program. `npm run proof -- etcd-check --over` and `npm run proof -- faults over-etcd` use a real etcd.
+ * A proxy in front of an etcd cluster. A Relevo cluster acts as etcd here, because it has the same API. So this test
+ * needs no other program. `npm run proof -- etcd-check --over` and `npm run proof -- faults over-etcd` use a real etcd.
  */
 import { tmpdir } from 'node:os';
 import { credentials, Metadata, status } from '@grpc/grpc-js';
@@ -30,7 +30,7 @@ import { sharedCluster, until } from './temporary.js';
 const shared = sharedCluster({ nodes: 1 });
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
-/** Directly to what plays etcd. */
+/** A direct connection to the cluster that acts as etcd. */
 let direct: EtcdConnection;
 beforeAll(async () => {
   direct = await EtcdConnection.open(shared().cluster.endpoints[0] ?? '');
@@ -264,7 +264,7 @@ describe('clients of the proxy', () => {
     expect(parts.at(-1)?.rangeResponse?.header?.revision).toBeGreaterThan(0);
   });
 
-  test('get the errors of etcd in its own words', async () => {
+  test('get the errors of etcd with their original text', async () => {
     const missing = PutRequest.encode({
       ...PutRequest.decode(put('k', 'v')),
       lease: 4711,

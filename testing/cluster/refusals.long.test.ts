@@ -1,4 +1,4 @@
-/** What must not start, and says why and what to do. */
+/** Processes that must refuse to start. Each must say why, and what to do. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { runService, type Environment } from './service.js';
@@ -108,7 +108,7 @@ describe('refusals', () => {
       );
       const ready = await fetch(`http://127.0.0.1:${cluster.node('cy').httpPort}/readyz`);
       expect(ready.status).toBe(503);
-      // For as long as it may take to be mistaken for a follower, it answers nobody, fresh or stale.
+      // While it could be mistaken for a follower, it must answer no read, neither linearizable nor stale.
       await client.put('still', 'works');
       const end = performance.now() + MISTAKEN_MS;
       for (let turn = 0; performance.now() < end; turn += 1) {
@@ -120,7 +120,7 @@ describe('refusals', () => {
     });
   });
 
-  test('a wiped disk that claims to be new is kept out by its peers, and elects nobody', async () => {
+  test('a wiped disk that claims to be new is refused by its peers, and its vote elects no leader', async () => {
     await withCluster({}, async ({ cluster, connect }) => {
       const client = await connect();
       await client.put('kept', 'yes');

@@ -1,4 +1,4 @@
-/** What was acknowledged is there after every kind of end. */
+/** Acknowledged writes survive every kind of stop and crash. */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -66,7 +66,7 @@ describe('restart', () => {
     });
   });
 
-  test('R38 when writes fall quiet, the data files of all nodes are the same text', async () => {
+  test('R38 when writes stop, the data files of all nodes are the same text', async () => {
     await withCluster(
       { environment: { QUIET_SNAPSHOT: '200ms' } },
       async ({ cluster, connect }) => {

@@ -1,4 +1,4 @@
-/** Every node is brought from one release to the next under load, one after the other, and no request fails. */
+/** A rolling upgrade of all nodes under load. No request may fail. */
 import { Cluster } from '../../tools/cluster/index.js';
 import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 }, 30_000);
 
-/** What a host's own service manager would do: stops and starts whoever is asked for. */
+/** Acts as the hosts' service manager: it restarts the node that the command names. */
 async function serve(broken: string | null, release: Program): Promise<void> {
   running = true;
   const isRunning = (): boolean => running;
@@ -54,7 +54,7 @@ async function serve(broken: string | null, release: Program): Promise<void> {
   }
 }
 
-/** Asks for it, and waits until it is done. */
+/** Requests the restart, and waits until it is done. */
 const ASK = `touch $D/ask-{name}; while [ ! -s $D/done-{name} ]; do sleep 0.02; done; s=$(cat $D/done-{name}); rm $D/done-{name}; exit $s`;
 
 function rolling(): Promise<{ stdout: string }> {
@@ -66,7 +66,7 @@ function rolling(): Promise<{ stdout: string }> {
 
 const OLDS = { release: '', protocolMax: 0, formatLevel: 1 };
 
-/** What the nodes say of themselves, in order. */
+/** What each node reports about itself, in order. */
 async function said(): Promise<object[]> {
   const { nodes } = await cluster.status();
   return nodes.map(({ state }) => ({
@@ -91,7 +91,7 @@ function logOf(dataDirectory: string): string {
     .join('');
 }
 
-/** The lines of a process's log with such a text. */
+/** The lines of a process's log that contain this text. */
 function told(name: string, text: RegExp): string[] {
   const log = readFileSync(join(cluster.logDirectory, `${name}.log`), 'utf8');
   return log.split('\n').filter((line) => text.test(line));
@@ -142,9 +142,9 @@ test('from one release to the next: followers first, the leader last, and nothin
   expect(stdout).toMatch(/done: 3 nodes, and all are healthy/);
   expect(stdout).not.toMatch(/was not restarted/);
   expect(acknowledged).toBeGreaterThan(200);
-  // Each write that was acknowledged was done, and done once.
+  // Each acknowledged write was applied exactly once.
   expect(versions.reduce((sum, version) => sum + version, 0)).toBe(acknowledged);
-  // Once all of them read the next format level, it is written; not before.
+  // The next format level is written only when all nodes can read it.
   const [fresh] = [{ release: '0.9.0', protocolMax: 2, formatLevel: LEVEL }];
   await until(async () => JSON.stringify(await said()) === JSON.stringify([fresh, fresh, fresh]));
   const logs = cluster.nodes.map(({ dataDirectory }) => logOf(dataDirectory));
@@ -152,7 +152,7 @@ test('from one release to the next: followers first, the leader last, and nothin
   await relevo.close();
 }, 60_000);
 
-test('a node that does not read what the cluster writes refuses to start, and rolling to it is refused', async () => {
+test('a node that cannot read the cluster\'s format refuses to start, and a rolling change to its release is refused', async () => {
   await cluster.stop('cy');
   becomes(cluster.process('cy'), OLD);
   await cluster.start('cy');

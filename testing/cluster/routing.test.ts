@@ -1,4 +1,4 @@
-/** Who answers what: through the proxy, and at the nodes themselves. */
+/** Which node answers a request, through the proxy and directly. */
 import { followersOf, leaderOf, sharedCluster, until, withCluster } from './temporary.js';
 import type { Cluster } from '../../tools/cluster/index.js';
 
@@ -7,7 +7,7 @@ describe('routing', () => {
 
   test('R47 R48 300 reads over two followers are 150 and 150, the leader none', async () => {
     const { cluster, connect } = temporary();
-    // The proxy's address is all that the client is given.
+    // The client knows only the proxy's address.
     const client = await connect();
     await client.put('1', '1');
     const burst = async () => {
@@ -21,7 +21,8 @@ describe('routing', () => {
       }));
       return { leader, answers, read };
     };
-    // On a busy machine a slow follower leaves the rotation, or its reads are sent again. Such a burst says nothing of the shares.
+    // On a busy machine a slow follower leaves the rotation, or its reads are sent again. Such a burst says nothing
+    // about the shares.
     let seen = await burst();
     await until('a burst that reaches several nodes, with each read sent once', async () => {
       const counts = seen.read.map(({ reads }) => reads);
@@ -42,7 +43,7 @@ describe('routing', () => {
     );
   });
 
-  test('R33 R46 R55 each node can be asked directly; a follower has a write carried out all the same', async () => {
+  test('R33 R46 R55 each node can be asked directly, and a follower forwards writes', async () => {
     const { cluster, connect } = temporary();
     for (const { name, id } of cluster.nodes) {
       const client = await connect(name);

@@ -1,4 +1,4 @@
-/** Scenarios on real processes: what is seen, kept and said of them. */
+/** Scenarios on real processes: their observations, their saved files and their reports. */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { perform as performance } from '../../simulator/scenarios/language/index
 import { ProcessStage } from '../../tools/scenarios/processes/process-stage.js';
 import { runOnProcesses } from '../../tools/scenarios/processes/run-on-processes.js';
 
-/** Of scenarios that are performed at the faster pace. */
+/** The factor for scenarios that run in their fast form. */
 const TWO_ELECTION_TIMEOUTS_MS = 2_400;
 
 let folder: string;
@@ -29,7 +29,7 @@ async function perform(text: string): Promise<ScenarioRunRecord> {
   });
 }
 
-/** With what was seen instead. */
+/** The failed statements, each with what was observed instead. */
 function notHeld({ steps }: ScenarioRunRecord): readonly string[] {
   return steps
     .flatMap(({ statements }) => statements)
@@ -80,7 +80,7 @@ describe('a scenario on real processes', () => {
     expect(standings.lastIndexOf('down')).toBeLessThan(standings.lastIndexOf('leader'));
   }, 90_000);
 
-  test('R62 R63 fails where it is wrong about the cluster, and ends its processes all the same', async () => {
+  test('R62 R63 fails if an expectation is wrong, and still ends its processes', async () => {
     const text =
       'cluster ada, bob, cy\nstep one\n until leader\n until converged\n transfer bob\n' +
       ' until leader is bob\n until leader as L1\n isolate L1\n' +

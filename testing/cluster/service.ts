@@ -1,4 +1,4 @@
-/** One service started by hand, as an operator would, and what became of it. */
+/** Starts one service manually, as an operator would, and reports how it ended. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ export interface Ended {
 
 export type Environment = Readonly<Record<string, string>>;
 
-/** Runs a service until it ends by itself. `environment` is all that it is told; there is no `.env`. */
+/** Runs a service until it exits. `environment` has all its settings; there is no `.env`. */
 export async function runService(
   service: 'leader' | 'follower' | 'proxy',
   environment: Environment,
@@ -51,7 +51,7 @@ function ended(child: ChildProcess): Promise<Ended> {
   });
 }
 
-/** A service that runs on, told by nothing but the `.env` in its directory. */
+/** A service that keeps running. Its only settings are those of the `.env` in its directory. */
 export interface Running {
   /** Standard output and errors so far. */
   readonly output: () => string;
@@ -59,7 +59,7 @@ export interface Running {
   readonly stop: () => Promise<number | null>;
 }
 
-/** `launcher`: words before the command, such as `ip netns exec ada`. */
+/** `launcher`: a prefix for the command, such as `ip netns exec ada`. */
 export function startService(
   service: 'leader' | 'follower' | 'proxy',
   directory: string,
@@ -99,7 +99,7 @@ export interface Answered {
   readonly err: string;
 }
 
-/** `relevo` as from a shell, in a directory. `child` is there at once, to be interrupted. */
+/** Runs `relevo` as from a shell, in a directory. `child` is available at once, so that a test can interrupt it. */
 export function runRelevo(
   words: readonly string[],
   directory: string,

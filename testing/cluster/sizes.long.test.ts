@@ -1,4 +1,4 @@
-/** One, three and five nodes: each works, and goes on as long as a majority is there. */
+/** Clusters of one, three and five nodes work as long as they have a majority. */
 import type { RelevoError } from '../../services/client/index.js';
 import type { Cluster } from '../../tools/cluster/index.js';
 import { followersOf, leaderOf, withCluster } from './temporary.js';
@@ -25,7 +25,7 @@ describe('cluster sizes', () => {
         await client.put('with a majority', '2');
         expect((await client.get('before'))?.text).toBe('1');
 
-        // One more, and no majority is left: nothing is accepted, and the answer says so.
+        // After one more loss there is no majority. No write is accepted, and the answer says so.
         await cluster.kill(followers[spare] ?? (await leaderOf(cluster)));
         const refused = outcomeOf(client.put('without a majority', '3', { timeoutMs: 1_500 }));
         expect(['not-done', 'unknown']).toContain(await refused);
@@ -34,7 +34,7 @@ describe('cluster sizes', () => {
     60_000,
   );
 
-  test('R18 R31 no majority: no acknowledgement, no linearizable read; one node returns, and there is', async () => {
+  test('R18 R31 without a majority there is no acknowledgement and no linearizable read, until a node returns', async () => {
     await withCluster({ nodes: 3 }, async ({ cluster, connect }) => {
       const client = await connect();
       await client.put('kept', 'yes');
@@ -51,7 +51,7 @@ describe('cluster sizes', () => {
     });
   }, 60_000);
 
-  test('R68 a single node: off, the service is down; on again, what was written is there', async () => {
+  test('R68 a single node is unavailable while it is off, and has its data after a restart', async () => {
     await withCluster({ nodes: 1 }, async ({ cluster, connect }) => {
       const client = await connect();
       await client.put('kept', 'yes');

@@ -1,11 +1,11 @@
-/** Whatever starts first, the system works in the end. */
+/** The system works for every order in which its processes start. */
 import { untilLive, withIdleCluster } from './temporary.js';
 
 const LANES = 3;
 const SERVICES = ['ada', 'bob', 'cy', 'proxy'];
 const ORDERS = permutations(SERVICES);
 
-/** What each order came to: the text that was read back, or why not. */
+/** The result of each order: the text that was read back, or the error. */
 const outcomes = new Map<string, string>();
 
 describe('R3 start orders', () => {
@@ -30,7 +30,7 @@ async function lane(waiting: string[][]): Promise<void> {
   }
 }
 
-/** Starts one after the other, each when the one before serves; then writes and reads through the proxy. */
+/** Starts each process when the previous one serves. Then writes and reads through the proxy. */
 async function outcomeOf(order: readonly string[]): Promise<string> {
   let read = 'nothing';
   await withIdleCluster({ electionTimeout: '150-300ms' }, async ({ cluster, connect }) => {

@@ -1,4 +1,4 @@
-/** SIGTERM is an order to finish, not to fall over. */
+/** SIGTERM causes a clean shutdown. */
 import { followersOf, leaderOf, withCluster } from './temporary.js';
 
 const STOP_MS_MAX = 5_000;

@@ -1,4 +1,4 @@
-/** Real clusters for one test, in temporary directories; whatever happens, nothing is left of them. */
+/** Real clusters for one test, in temporary directories. They are always removed afterwards. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,20 +17,20 @@ export type TemporaryOptions = Omit<ClusterOptions, 'dataDirectory' | 'ports'>;
 /** What a test works with. */
 export interface Temporary {
   readonly cluster: Cluster;
-  /** A client of the proxies, or of the node of this name; hung up when the test ends, however it ends. */
+  /** A client of the proxies, or of the node with this name. It is closed when the test ends. */
   readonly connect: (node?: string, options?: ConnectOptions) => Promise<Relevo>;
 }
 
-/** Short, so that a test waits for an election no longer than it must; long enough for a busy machine. */
+/** Short, so that tests do not wait long for elections, but long enough for a busy machine. */
 const QUICK: TemporaryOptions = {
   electionTimeout: '300-600ms',
   environment: { HEARTBEAT: '50ms' },
 };
 
 /**
- * Ports for one cluster. Tests run in several processes at a time, each of which may have several clusters: while
- * a process of theirs is down, its port looks free to whoever chooses one. So each test process has a range of
- * its own, and each cluster in it a part that no other has until all parts were given.
+ * Ports for one cluster. Tests run in several processes, and each may have several clusters. The port of a stopped node
+ * looks free to other tests. So each test process has its own range, and its clusters use the parts of that range in
+ * turn.
  */
 export function portsOfCluster(): PortRange {
   const worker = Number(process.env['JEST_WORKER_ID'] ?? 0) % WORKERS;
@@ -91,7 +91,7 @@ export async function withCluster(
   });
 }
 
-/** One cluster for all tests of a `describe` block, because to start one takes seconds. Call it within the block. */
+/** One cluster for all tests of a `describe` block, because a start takes seconds. Call it within the block. */
 export function sharedCluster(options: TemporaryOptions): () => Temporary {
   let shared: Temporary | null = null;
   let end = (): void => undefined;
@@ -116,7 +116,7 @@ export function sharedCluster(options: TemporaryOptions): () => Temporary {
   };
 }
 
-/** Not how a cluster is stopped, but the quickest way to be rid of it. */
+/** This is not a clean stop, but it is the fastest one. */
 async function endAll(cluster: Cluster): Promise<void> {
   const processes = [...cluster.nodes, ...cluster.proxies].map((one) => one.process);
   const running = processes.filter((process) => process.state !== 'stopped');
@@ -124,7 +124,7 @@ async function endAll(cluster: Cluster): Promise<void> {
   await cluster.stopAll();
 }
 
-/** The leader's name; waits for one. */
+/** Waits for a leader, and returns its name. */
 export async function leaderOf(cluster: Cluster): Promise<string> {
   const leaders: string[] = [];
   await until('there is a leader', async () => {
@@ -148,7 +148,7 @@ export function untilRecorded(cluster: Cluster): Promise<void> {
   });
 }
 
-/** Waits until a process answers on its HTTP port; it may well have no leader yet. Rejects if it ended. */
+/** Waits until a process answers on its HTTP port. It may have no leader yet. Rejects if it has exited. */
 export async function untilLive(cluster: Cluster, name: string): Promise<void> {
   const process = [...cluster.nodes, ...cluster.proxies].find((one) => one.name === name);
   if (process === undefined) throw new Error(`there is no process named ${name}`);
@@ -162,7 +162,7 @@ export async function untilLive(cluster: Cluster, name: string): Promise<void> {
 const lastLines = ({ settings }: ClusterProcess): string =>
   readFileSync(settings.logFile, 'utf8').slice(-2_000);
 
-/** Asks again and again, without assuming how long it takes; rejects after `limitMs`. */
+/** Polls until the condition holds. Rejects after `limitMs`. */
 export async function until(
   what: string,
   holds: () => Promise<boolean> | boolean,

@@ -1,11 +1,11 @@
 /**
- * Writes to the address that it is given for as long as it lives, and prints each key that was acknowledged. A process
- * of its own, so that it can be paused together with the node that it writes to.
+ * Writes to the given address until it is ended, and prints each acknowledged key. It is a separate process, so that it
+ * can be paused together with its node.
  */
 import process from 'node:process';
 import { Relevo } from '../../services/client/index.js';
 
-/** Several, which do not keep step: while the writes of one go to the disk, those of others wait. */
+/** Several independent writers, so that some writes wait while others go to the disk. */
 const CLIENTS = 8;
 const CALLERS = 10;
 

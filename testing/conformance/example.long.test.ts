@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { leaderOf, until, withCluster } from '../cluster/temporary.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-/** Debian's packages are for this one. */
+/** Debian's packages are installed for this interpreter. */
 const PYTHON = '/usr/bin/python3';
 
 let folder: string;
@@ -31,11 +31,11 @@ function missing(): string | null {
   }
 }
 
-test('each write of the example happens once, whatever dies', async () => {
+test('each write of the example happens once, whichever process dies', async () => {
   const remedy = missing();
   if (remedy !== null) {
     console.warn(`NOT RUN: the example in Python. ${remedy}`);
-    // Where the proof counts, a proof that was not made is a failure.
+    // If proofs are required, a test that could not run is a failure.
     expect(process.env['CI'] === 'true' ? remedy : null).toBeNull();
     return;
   }

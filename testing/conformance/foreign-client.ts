@@ -1,4 +1,4 @@
-/** Clients that are not ours: each makes calls of relevo.v1.Kv in another language. */
+/** Third-party clients. Each makes calls of relevo.v1.Kv in another language. */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** R6: the unary service, driven by clients in other languages that know nothing but the .proto files. */
+/** R6: the unary service, called by clients in other languages that know only the .proto files. */
 import process from 'node:process';
 import { withCluster } from '../cluster/temporary.js';
 import { goClient, pythonClient, type Answer, type ForeignCall } from './foreign-client.js';
@@ -51,7 +51,7 @@ describe('relevo.v1.Kv', () => {
     async ({ language, client }) => {
       if (client.missing !== null) {
         console.warn(`NOT RUN: the conformance test in ${language}. ${client.missing}`);
-        // Where the proof counts, a proof that was not made is a failure.
+        // If proofs are required, a test that could not run is a failure.
         expect({ language, missing: process.env['CI'] === 'true' ? client.missing : null }).toEqual(
           {
             language,
@@ -78,7 +78,7 @@ function check(answers: Answers): void {
   checkWrites(answers);
   checkReads(answers);
   checkErrors(answers);
-  // The errors before it did the service no harm.
+  // The service still works after the previous errors.
   expect(answers['after']?.response).toMatchObject({ pair: { value: bytes('yes') } });
 }
 
@@ -94,7 +94,7 @@ function checkWrites({ put, putAgain, txn, remove }: Answers): void {
 function checkReads({ get, getEmpty, getMissing, getBytes, range, getRemoved }: Answers): void {
   expect(get?.response).toMatchObject({ found: true, pair: { value: bytes('2'), version: '2' } });
   expect(get?.response?.['servedBy']).toMatch(/./);
-  // An empty value is there; JSON leaves out what is empty or false.
+  // The value exists and is empty. JSON leaves out empty and false fields.
   expect(getEmpty?.response).toMatchObject({ found: true, pair: { key: bytes('empty') } });
   expect(getMissing?.response).not.toHaveProperty('found');
   expect(getMissing?.response).not.toHaveProperty('pair');

@@ -1,11 +1,11 @@
-/** Debian's Chromium, without a screen, driven from here. */
+/** Starts Debian's Chromium in headless mode. */
 import { existsSync } from 'node:fs';
 import process from 'node:process';
 import { chromium, type Browser } from 'playwright-core';
 
 const PATHS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 
-/** It looks for nobody on the network. */
+/** The browser makes no network requests of its own. */
 const ARGUMENTS = [
   '--disable-gpu',
   '--disable-background-networking',

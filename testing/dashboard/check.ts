@@ -1,4 +1,4 @@
-/** What a check of the page is given, and what all of them do. */
+/** The environment of a dashboard check, and the steps that all checks share. */
 import assert from 'node:assert/strict';
 import type { Browser } from 'playwright-core';
 import { WatchedPage } from './watched-page.js';
@@ -20,7 +20,7 @@ export interface Place {
 
 export interface Check {
   readonly name: string;
-  /** Resolves with figures to be told, or nothing. */
+  /** Resolves with measurements to print, or with nothing. */
   run(place: Place): Promise<string | undefined>;
 }
 

@@ -1,4 +1,4 @@
-/** What the page has to do, one check after another, on a real cluster and in its playground. */
+/** All checks of the dashboard, on a real cluster and in the playground. */
 import assert from 'node:assert/strict';
 import { ended, type Check } from './check.js';
 import { ETCD_CHECKS } from './etcd-checks.js';

@@ -1,4 +1,4 @@
-/** The page of a proxy in front of a real etcd cluster. */
+/** The dashboard of a proxy in front of a real etcd cluster. */
 import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';

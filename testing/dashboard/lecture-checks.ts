@@ -1,4 +1,4 @@
-/** What a teacher shows: the presentation, elections step by step, and lessons of one's own. */
+/** What a teacher uses: the presentation mode, elections step by step, and custom lessons. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -79,7 +79,7 @@ const cutsALine: Check = {
     const { page } = watched;
     await watched.leader();
     const line = page.locator('.link-reach').first();
-    // Its middle is free of other things.
+    // No other element covers its middle.
     await line.click();
     await page.locator('.link.cut').nth(1).waitFor({ state: 'attached' });
     await line.click();

@@ -1,4 +1,4 @@
-/** Lessons and planted bugs in the page. */
+/** Lessons and planted bugs in the dashboard. */
 import assert from 'node:assert/strict';
 import { ended, live, type Check } from './check.js';
 

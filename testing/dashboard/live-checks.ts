@@ -1,4 +1,4 @@
-/** The page on a running cluster, and what is kept of it. */
+/** The dashboard on a running cluster, and its recordings. */
 import assert from 'node:assert/strict';
 import { Relevo } from '../../services/client/index.js';
 import { ended, live, type Check } from './check.js';
@@ -172,7 +172,7 @@ const tellsThatItIsLost: Check = {
         assert.equal(await page.getByText(text).count(), 0, text);
       }
     };
-    // It still takes connections, and says nothing.
+    // It still accepts connections, but sends nothing.
     place.proxy.pause();
     await isLost();
     place.proxy.resume();
@@ -210,7 +210,7 @@ const keepsARecording: Check = {
     const slider = other.page.getByLabel('shown moment');
     const first = Number(await slider.inputValue());
     await other.press('play');
-    // It may have come to its end before anybody looks.
+    // It may have ended before this check looks.
     const end = performance.now() + PLAYS_WITHIN_MS;
     while (Number(await slider.inputValue()) <= first) {
       assert.ok(performance.now() < end, 'it does not play');
@@ -238,7 +238,7 @@ const forksTheLiveCluster: Check = {
     await watched.page.getByText('all properties hold').waitFor();
     await watched.leader(60_000);
     await watched.sees(killed, 'down');
-    // It is selected still.
+    // It is still selected.
     await watched.press('start');
     await watched.sees(killed, 'follower', 60_000);
     await watched.press('Data');

@@ -1,4 +1,4 @@
-/** `npm run proof -- page-check [-- NAME...]`: the page in a real browser, on a real cluster of this machine. */
+/** `npm run proof -- page-check [NAME...]`: the dashboard in a real browser, on a real cluster on this machine. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { chromiumPath, launch } from './browser.js';
 import type { Place } from './check.js';
 import { CHECKS } from './checks.js';
 
-/** What a stage exits with that can't be run here. */
+/** The exit status of a stage that cannot run on this machine. */
 const NOT_HERE = 77;
 const SITE = fileURLToPath(new URL('../../site/', import.meta.url));
 

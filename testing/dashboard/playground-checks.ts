@@ -1,11 +1,11 @@
-/** The playground in the page. */
+/** The playground in the dashboard. */
 import assert from 'node:assert/strict';
 import { decodeScript, Playground } from '../../simulator/playground/index.js';
 import { rulesOf } from '../../simulator/mutants/rules.js';
 import { ended, live, playground, type Check } from './check.js';
 import { WatchedPage } from './watched-page.js';
 
-/** The hash that the page names with its link. */
+/** The hash that the dashboard shows with its link. */
 async function shared(
   watched: WatchedPage,
 ): Promise<{ readonly url: string; readonly hash: string }> {
@@ -78,7 +78,7 @@ const breaksThePlayground: Check = {
   },
 };
 
-/** Runs in the page: waits for the crowd, and counts pictures for two seconds. */
+/** Runs in the browser: waits until many messages are in flight, and counts frames for two seconds. */
 const CROWD = `new Promise((resolve) => {
   const flights = () => document.querySelectorAll('.flight').length;
   let frames = 0, most = 0, end = 0;
@@ -110,7 +110,7 @@ const drawsFast: Check = {
     }
     const { drawn, most } = await watched.page.evaluate<{ drawn: number; most: number }>(CROWD);
     assert.ok(most >= 40, `only ${String(most)} were in flight`);
-    // A figure for people: a machine that is busy with something else draws as it can.
+    // The frame rate is only printed, not asserted, because it depends on the load of the machine.
     assert.ok(drawn > 0);
     await ended(watched);
     return `${drawn.toFixed(0)} pictures a second with ${String(most)} messages in flight`;

@@ -1,4 +1,4 @@
-/** A page that may not complain, nor ask anybody but the proxy. */
+/** A browser page that must log no errors, and may send requests only to the proxy. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
@@ -57,18 +57,18 @@ export class WatchedPage {
       .click();
   }
 
-  /** Of the table, by the node's name. */
+  /** A row of the table, by the node's name. */
   row(node: string): Locator {
     const name = this.page.getByRole('rowheader', { name: node, exact: true });
     return this.page.locator('.states tbody tr').filter({ has: name });
   }
 
-  /** Everything in the playground as fast as it goes. */
+  /** Sets the playground to its highest speed. */
   async hurry(): Promise<void> {
     for (let i = 0; i < 8; i += 1) await this.page.keyboard.press(']');
   }
 
-  /** Waits until the row of this node says so. */
+  /** Waits until the row of this node contains the text. */
   async sees(node: string, words: string | RegExp, timeout = WAIT_MS_MAX): Promise<void> {
     const row = this.row(node);
     await row.filter({ hasText: words }).waitFor({ timeout });
@@ -81,9 +81,9 @@ export class WatchedPage {
     return (await row.first().locator('th').innerText()).trim();
   }
 
-  /** What axe finds wrong, in words. */
+  /** The accessibility violations that axe finds, as texts. */
   async violations(): Promise<readonly string[]> {
-    // Past the page's policy, which keeps scripts out that are not its own.
+    // Bypasses the Content Security Policy, which blocks foreign scripts.
     await this.page.evaluate(AXE);
     const { violations } = await this.page.evaluate(() =>
       (globalThis as unknown as { axe: { run(): Promise<AxeResults> } }).axe.run(),

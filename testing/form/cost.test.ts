@@ -1,4 +1,4 @@
-/** What `npm run cost` makes of V8's counts, on a small program instead of a cluster. */
+/** Tests how `npm run cost` evaluates V8's counts, on a small program instead of a cluster. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { spawnSync } from 'node:child_process';
 import { tmpdir } from 'node:os';

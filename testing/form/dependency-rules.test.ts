@@ -1,8 +1,8 @@
-/** The dependency rules are only worth their name if they catch what they forbid. */
+/** Each dependency rule must catch an import that it forbids. */
 import { rmSync } from 'node:fs';
 import { plantedTree, runNode } from './tree.js';
 
-/** A file that imports something it must not, and the rule that has to say so. */
+/** A file with a forbidden import, and the rule that must report it. */
 interface Plant {
   readonly file: string;
   readonly text: string;
@@ -101,7 +101,7 @@ const PLANTS: readonly Plant[] = [
   },
 ];
 
-/** Files that keep the rules. */
+/** Files that follow the rules. */
 const RESPECTABLE: Readonly<Record<string, string>> = {
   'core/raft/index.ts': "export * from './inside.js';",
   'core/raft/inside.ts': 'export const inside = 1;',
@@ -173,7 +173,7 @@ describe('dependency rules', () => {
     expect(caught).toContain(`${rule}: ${file}`);
   });
 
-  test('a file that keeps the rules is left alone', () => {
+  test('a file that follows the rules is not reported', () => {
     const planted = new Set(PLANTS.map(({ file }) => file));
     const accused = [...caught].filter((each) => !planted.has(each.replace(/^.*: /, '')));
     expect(accused).toEqual([]);

@@ -1,7 +1,7 @@
 /** What must not be left behind in any file of the repository. */
 import { repositoryFiles, textOf } from './tree.js';
 
-/** Written in parts, so that this file does not hold what it looks for. */
+/** Written in parts, so that this file does not contain the text that it searches for. */
 const word = (...parts: string[]): string => parts.join('');
 
 const LEFTOVERS: readonly (readonly [what: string, pattern: RegExp, where: RegExp])[] = [
@@ -35,12 +35,12 @@ function developersPath(): RegExp {
 }
 
 describe('leftovers', () => {
-  // Generated code is its generator's, and the bytes of a picture are no words.
+  // Generated code and pictures are not checked.
   const files = repositoryFiles().filter(
     (file) => !file.startsWith('proto/generated/') && !file.endsWith('.png'),
   );
 
-  test.each(LEFTOVERS)('%s is nowhere', (_what, pattern, where) => {
+  test.each(LEFTOVERS)('no file contains %s', (_what, pattern, where) => {
     const looked = files.filter((file) => where.test(file));
     const found = looked.filter((file) => pattern.test(textOf(file)));
     expect(looked.length).toBeGreaterThan(0);

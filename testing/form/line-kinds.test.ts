@@ -1,4 +1,4 @@
-/** Every kind of line that a node writes is explained: for users, for developers, and in the directory itself. */
+/** Every kind of line that a node writes is documented: for users, for developers, and in the data directory itself. */
 import { repositoryFiles, textOf } from './tree.js';
 
 const DOCUMENTS = ['docs/files.md', 'core/storage/FORMAT.md', 'core/storage/initialise.ts'];

@@ -99,7 +99,7 @@ describe('lint rules', () => {
     );
   });
 
-  test('what is allowed is left alone', () => {
+  test('allowed code is not reported', () => {
     expect(rulesByFile.get('tools/cluster/careless.ts')).toEqual([]);
     expect(rulesByFile.get('tools/cluster/clock.ts')).toEqual([]);
     expect(rulesByFile.get('core/raft/long.test.ts')).toEqual([]);

@@ -1,4 +1,4 @@
-/** Names that lead somewhere: scripts, and what the documents name. */
+/** The scripts, files and headings that package.json and the documents refer to must exist. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { PROGRAMS } from '../proof/programs.js';
@@ -24,7 +24,7 @@ describe('names', () => {
     expect(missing).toEqual([]);
   });
 
-  test.each(Object.entries(bin))('the command %s is there, and can be executed', (_name, file) => {
+  test.each(Object.entries(bin))('the command %s exists, and can be executed', (_name, file) => {
     const { mode } = statSync(join(ROOT, file));
     expect(mode & 0o111).not.toBe(0);
     expect(textOf(file)).toMatch(/^#!\/usr\/bin\/env node\n/);
@@ -41,7 +41,7 @@ describe('names', () => {
     expect(commands.filter(({ name }) => !known.includes(name))).toEqual([]);
   });
 
-  test('every file that a document links to is there', () => {
+  test('every file that a document links to exists', () => {
     const documents = repositoryFiles().filter((file) => file.endsWith('.md'));
     const broken = documents.flatMap((file) =>
       linksIn(textOf(file))
@@ -51,7 +51,7 @@ describe('names', () => {
     expect(broken).toEqual([]);
   });
 
-  test('every heading that a document links to is there', () => {
+  test('every heading that a document links to exists', () => {
     const documents = repositoryFiles().filter((file) => file.endsWith('.md'));
     const links = documents.flatMap((file) =>
       [...textOf(file).matchAll(/\]\(([\w./-]+\.md)?#([^)]+)\)/g)].map(([, path, anchor = '']) => ({

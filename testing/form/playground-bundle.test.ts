@@ -1,10 +1,10 @@
-/** The playground runs in browsers: nothing of Node, and not more than a page can load. */
+/** The playground runs in browsers, so its bundle must not use Node, and must be small. */
 import { build } from 'esbuild';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { ROOT } from './tree.js';
 
-/** The machines of production are two thirds of it. */
+/** The production state machines are two thirds of it. */
 const GZIPPED_BYTES_MAX = 128 * 1024;
 
 test('the playground is one bundle for browsers, without packages, of a bounded size', async () => {

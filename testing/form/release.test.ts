@@ -1,4 +1,4 @@
-/** What programs say of themselves is what the package says. */
+/** The programs report the version of package.json. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PROGRAM } from '../../core/call/versions.js';

@@ -1,6 +1,6 @@
 /**
- * The rules can be replaced in tests alone: what the services load holds no wrong one, nobody on the way
- * from a `main.ts` to a machine hands one in, and the tables that count then are frozen.
+ * Only tests can replace rules. The services load no wrong rule, no code between a `main.ts` and a state machine passes
+ * one in, and the production tables are frozen.
  */
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -32,7 +32,7 @@ function loadedFrom(start: readonly string[]): Set<string> {
   return loaded;
 }
 
-/** What it hands on from elsewhere, and what it says in words, is not what it does. */
+/** Ignore re-exports and comments. */
 function mentionsRules(text: string): boolean {
   const code = text
     .replace(/\/\*[^]*?\*\//g, '')
@@ -46,7 +46,7 @@ const loaded = loadedFrom(mains);
 const isPure = (file: string): boolean =>
   new RegExp(pureFiles.isPure).test(file) && !new RegExp(pureFiles.isNotPure).test(file);
 
-test('the services load neither the simulator, nor a tool, nor anything of a test', () => {
+test('the services load no code of the simulator, the tools or the tests', () => {
   expect(mains).toHaveLength(4);
   expect(loaded.size).toBeGreaterThan(150);
   expect(loaded).toContain('core/raft/rules.ts');
@@ -56,7 +56,7 @@ test('the services load neither the simulator, nor a tool, nor anything of a tes
   expect(foreign).toEqual([]);
 });
 
-test('whoever makes a machine of a service leaves its rules as they are', () => {
+test('code that creates a state machine of a service does not replace its rules', () => {
   const drivers = [...loaded].filter(
     (file) => !isPure(file) && !file.startsWith('proto/generated/'),
   );
@@ -70,13 +70,13 @@ test('whoever makes a machine of a service leaves its rules as they are', () => 
   expect(drivers.filter((file) => mentionsRules(textOf(file)))).toEqual([]);
 });
 
-test('a rule that is handed in would be noticed', () => {
+test('a rule that is passed in would be noticed', () => {
   expect(mentionsRules('new Replica({ ...config, rules }, recovered, ports);')).toBe(true);
   expect(mentionsRules('const { ROUTER_RULES } = table;')).toBe(true);
   expect(mentionsRules("// its rules\nexport { RULES } from './rules.js';")).toBe(false);
 });
 
-test('the tables that production takes are frozen', () => {
+test('the tables that production uses are frozen', () => {
   const tables = [RULES, STORAGE_RULES, productionRules, NODE_RULES, ROUTER_RULES, SESSION_RULES];
   for (const table of tables) {
     expect(Object.keys(table).length).toBeGreaterThan(3);

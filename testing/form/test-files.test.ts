@@ -4,7 +4,7 @@ import { repositoryFiles, textOf } from './tree.js';
 
 const ASSERTION = /\b(?:expect|assert)\w*\s*(?:\(|\.)/;
 
-/** The names of a file's tests whose text holds no assertion, nor a call of a function that does. */
+/** The names of a file's tests that contain no assertion, and call no function that has one. */
 function withoutAssertion(file: string, text: string): string[] {
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true);
   const asserting = functionsThatAssert(source);
@@ -29,7 +29,7 @@ function isTest(call: ts.CallExpression): boolean {
   );
 }
 
-/** Functions of the file, whose name or body says that they check something; imported ones by name. */
+/** The file's functions whose name or body shows that they check something. Imported functions count by their name. */
 function functionsThatAssert(source: ts.SourceFile): Set<string> {
   const names = new Set<string>();
   const visit = (node: ts.Node): void => {
@@ -55,7 +55,7 @@ function functionsThatAssert(source: ts.SourceFile): Set<string> {
 describe('test files', () => {
   const files = repositoryFiles().filter((file) => file.endsWith('.test.ts'));
 
-  test('every test holds an assertion', () => {
+  test('every test has an assertion', () => {
     const idle = files.flatMap((file) =>
       withoutAssertion(file, textOf(file)).map((name) => `${file}: ${name}`),
     );

@@ -1,4 +1,4 @@
-/** The repository's own files, and a small copy of its rules to plant mistakes in. */
+/** Lists the repository's files, and makes temporary projects with its rules, in which tests plant mistakes. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
   copyFileSync,
@@ -44,7 +44,7 @@ export interface Finished {
   readonly output: string;
 }
 
-/** Runs a script with this very Node; the output is both streams'. */
+/** Runs a script with the same Node as this process. The output has both streams. */
 export function runNode(directory: string, ...args: string[]): Finished {
   const result = spawnSync(process.execPath, args, { cwd: directory, encoding: 'utf8' });
   return { status: result.status, output: result.stdout + result.stderr };
@@ -60,7 +60,7 @@ const RULES = [
   'scripts/pure-files.cjs',
 ];
 
-/** A new temporary directory with the project's rules, its packages, and nothing but `files`. */
+/** Creates a temporary directory with the project's rules, its packages, and only these `files`. */
 export function plantedTree(files: Readonly<Record<string, string>>): string {
   const directory = mkdtempSync(join(tmpdir(), 'relevo-planted-'));
   for (const rule of RULES) {

@@ -1,4 +1,4 @@
-/** What `npm run verify` finds without compiling anything must be right in a clone's `npm test` too. */
+/** The checks of `npm run verify` that need no compilation must also pass in a fresh clone. */
 import { runNode, ROOT } from './tree.js';
 
 const QUICK = [
@@ -16,7 +16,7 @@ describe('verify', () => {
     expect(status).toBe(0);
   });
 
-  test('a check that does not exist is a usage error that names those that do', () => {
+  test('an unknown check is a usage error that lists the known ones', () => {
     const { status, output } = runNode(ROOT, 'scripts/verify.js', 'spelling');
     expect(status).toBe(2);
     expect(output).toContain('Unknown check spelling');

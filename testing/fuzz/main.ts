@@ -1,7 +1,6 @@
 /**
- * `npm run proof -- fuzz`: inputs by the million, made from valid ones, for everything that takes what others sent,
- * wrote or typed. A table of the targets and one line of figures; exit status 1 if a property was broken,
- * 2 if the command can't be read.
+ * `npm run proof -- fuzz`: mutates valid inputs millions of times, for all code that reads external input. Prints a table of the
+ * targets and a summary. Exits with status 1 if a property was violated, and 2 for wrong arguments.
  */
 import process from 'node:process';
 import { Progress } from '../../simulator/cluster/command/progress.js';
@@ -16,9 +15,9 @@ import type { Failure } from './run/worker.js';
 import type { Target } from './target.js';
 import { PLANTED, TARGETS } from './targets/index.js';
 
-/** A target that failed so often says nothing new. */
+/** Stop a target after this many failures. More would show nothing new. */
 const FAILURES_MAX = 5;
-/** With fewer, that all went one way shows nothing. */
+/** With fewer inputs, it means nothing if all were accepted or all refused. */
 const ONE_SIDED_FROM = 2_000;
 const MINUTE_MS = 60_000;
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
@@ -32,7 +31,7 @@ async function runMany(options: Options, chosen: readonly number[]): Promise<num
     failures.filter((failure) => failure.target === target).length;
   const began = performance.now();
   let endMs = began + options.minutes * MINUTE_MS;
-  // What was begun comes to its end; a second one ends it all.
+  // After the first signal the active tasks finish. A second signal ends the process.
   for (const signal of SIGNALS) process.once(signal, () => (endMs = performance.now()));
   const progress = new Progress();
   const pool = new WorkerPool({
@@ -92,7 +91,7 @@ async function tell({ target: place, seed, reason }: Failure): Promise<void> {
   console.log(`\n${target.name}, seed ${seed}: ${reason}`);
   console.log(`replay: npm run proof -- fuzz --target ${target.name} --seed ${seed} --trace`);
   const input = inputOf(target, seed);
-  // What hangs here would hang us as well.
+  // An input that hangs its target would hang this process too.
   if (isHang(reason)) console.log(shownInput(target, input));
   else await showShrunk(target, seed, reason);
 }

@@ -1,4 +1,4 @@
-/** What the command line of `npm run proof -- fuzz` says. */
+/** The command-line options of `npm run proof -- fuzz`. */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 
@@ -16,7 +16,7 @@ one input:
 
 export interface Options {
   readonly inputs: number;
-  /** Infinity: as long as it takes. */
+  /** Infinity: no time limit. */
   readonly minutes: number;
   readonly targets: readonly string[] | null;
   readonly start: number;

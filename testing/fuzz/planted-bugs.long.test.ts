@@ -1,4 +1,4 @@
-/** The fuzzer, fuzzed: targets with a bug in them fail, and the line that replays it says how. */
+/** Tests the fuzzer: each target with a planted bug must fail, and print the command that replays the failure. */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { PLANTED_TARGETS } from './targets/planted.js';
@@ -20,7 +20,7 @@ const FOUND: readonly (readonly [string, RegExp])[] = [
   ['pollutes', /Violation: every object has a member planted now/],
 ];
 
-/** What never ends need not be waited for; what does is not to be taken for it on a busy machine. */
+/** A short time limit for the target that hangs. The others get a long one, because the machine may be busy. */
 function hangMsOf(name: string): number {
   return name === 'hangs' || name === 'fills-heap' ? 1_000 : 3_000;
 }
@@ -29,7 +29,7 @@ test('there is a test of each planted bug', () => {
   expect(FOUND.map(([name]) => `planted-${name}`)).toEqual(PLANTED_TARGETS.map(({ name }) => name));
 });
 
-test.each(FOUND)('a target that %s is found out, with the line that replays it', (name, words) => {
+test.each(FOUND)('a target that %s is found, with the command that replays it', (name, words) => {
   const target = `planted-${name}`;
   const { status, out } = fuzz(
     '--target',
@@ -51,7 +51,7 @@ test.each(FOUND)('a target that %s is found out, with the line that replays it',
   expect(replay).not.toBeNull();
 });
 
-test('the line replays it, and the input is cut down to the one byte that it takes', () => {
+test('the command replays the failure, and the input is shrunk to the one byte that causes it', () => {
   const found = fuzz('--target', 'planted-throws', '--inputs', '400', '--workers', '1');
   const seed = /--seed (\d+) --trace/.exec(found.out)?.[1] ?? '';
 
@@ -60,7 +60,7 @@ test('the line replays it, and the input is cut down to the one byte that it tak
   expect(out).toMatch(/cut down in \d+ runs to:\n {2}0: 1 bytes {2}d1\n/);
 });
 
-test('planted bugs are no part of a run, nor is an unknown target passed over', () => {
+test('a normal run has no planted bugs, and an unknown target is an error', () => {
   expect(fuzz('--list').out).not.toContain('planted');
   expect(fuzz('--target', 'nobody').status).toBe(2);
 });

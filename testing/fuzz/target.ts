@@ -1,23 +1,23 @@
-/** What is fuzzed: each target makes inputs from a seed, and says what has to hold of whatever takes them. */
+/** A fuzz target makes inputs from a seed, and checks the properties of the code that reads them. */
 import type { Random } from '../../simulator/cluster/random.js';
 
-/** An input as pieces of bytes; what each is, its target knows: messages, lines, files, arguments. */
+/** An input as pieces of bytes. The target defines what a piece is: a message, a line, a file or an argument. */
 export type Input = readonly Uint8Array[];
 
-/** Taken as something that it may say, or refused in the documented way. */
+/** The input was accepted as a valid value, or refused in the documented way. */
 export type Verdict = 'accepted' | 'refused';
 
 export interface Target {
   readonly name: string;
-  /** What takes the input, and what has to hold. */
+  /** The code that reads the input, and the property that must hold. */
   readonly about: string;
-  /** Its share of all inputs, against the other targets': so many that each gets about the same time. */
+  /** Its share of all inputs, relative to the other targets. The shares give each target about the same time. */
   readonly weight: number;
   /** How its pieces are shown. */
   readonly shows: 'hex' | 'text';
   /** The same draws give the same input. */
   make(random: Random): Input;
-  /** Throws whatever it should not. */
+  /** Throws if a property is violated. */
   take(input: Input): Verdict | Promise<Verdict>;
 }
 
@@ -33,8 +33,8 @@ export function holds(condition: boolean, what: () => string): asserts condition
 type ErrorClass = abstract new (...given: never[]) => Error;
 
 /**
- * The result, or null if it was refused by an error of one of these classes, whose words are fit to be
- * shown. Any other error goes on.
+ * Returns the result, or null if it was refused with an error of one of these classes and a safe message. Other errors
+ * are passed on.
  */
 export function unlessRefused<Result>(work: () => Result, ...classes: ErrorClass[]): Result | null {
   try {
@@ -46,30 +46,30 @@ export function unlessRefused<Result>(work: () => Result, ...classes: ErrorClass
   }
 }
 
-/** Stands in the values of many inputs, and must never stand in what people are told. */
+/** A marker in the values of many inputs. It must never appear in a message for people. */
 export const SECRET = 'hush-4711';
 
-/** C0 but for the line feed, DEL, C1: what a terminal would obey. */
+/** The characters that control a terminal: C0 except the line feed, DEL, and C1. */
 const CONTROL = /[\0-\t\v-\x1f\x7f-\x9f]/;
 
-/** Keys, directories and clusters may be named, and what stands for a value may have come into their names. */
+/** Messages may name keys, directories and clusters, and a mutation may have moved the marker into such a name. */
 const NAMED = /\bkey(?: "(?:[^"\\]|\\.)*"(?:, not)?)+|\b(?:store|cluster) [\p{L}\p{N}._-]+/gu;
 
-/** Words for people: no control characters, no values, and of a length that a log bears. */
+/** Checks a message for people: no control characters, no values, and short enough for a log. */
 export function checkMessage(words: string): void {
   checkText(words, 2_000);
   const unnamed = words.replaceAll(NAMED, 'a name');
   holds(!unnamed.includes(SECRET), () => `a message holds a value: ${JSON.stringify(words)}`);
 }
 
-/** The same, of what holds no values. */
+/** The same check for inputs that have no values. */
 export function checkText(words: string, lengthMax: number): void {
   const found = CONTROL.exec(words);
   holds(found === null, () => `a message holds a control character: ${JSON.stringify(words)}`);
   holds(words.length <= lengthMax, () => `a message has ${words.length} characters`);
 }
 
-/** Equal as JSON tells: for plain data without bytes. */
+/** Compares as JSON. For data without bytes. */
 export function checkSame(one: unknown, other: unknown, what: string): void {
   const [first, second] = [plain(one), plain(other)];
   holds(first === second, () => `${what}:\n  ${first.slice(0, 500)}\n  ${second.slice(0, 500)}`);
@@ -83,7 +83,7 @@ export function plain(value: unknown): string {
   });
 }
 
-/** Every number in plain data is an integer from 0 to 2^53 - 1. */
+/** Checks that every number in the data is an integer from 0 to 2^53 - 1. */
 export function checkCounts(value: unknown, what: string): void {
   if (typeof value === 'number') {
     holds(Number.isSafeInteger(value) && value >= 0, () => `${what} holds the number ${value}`);

@@ -120,7 +120,7 @@ export class Campaign {
     const { random } = this.#arsenal;
     const { inspector, secrets, target } = this.#scene;
     const round = new Round(port, secrets);
-    // Limits for each address would soon keep an attacker with one address from reaching anything.
+    // Without these settings, the limits for each address would soon block an attacker that has one address.
     const attackers = inspector.attackers(`127.0.0.${random.integer(2, 200)}`, random.chance(0.3));
     let violation: Violation | null;
     try {

@@ -36,7 +36,10 @@ describe('the hostile client', () => {
   }, TEST_MS);
   afterAll(() => clearScene(scene));
 
-  /** Attacks with the certificate of `name`, which the checks take for that of no user, until a response shows a violation. */
+  /**
+   * Attacks with the certificate of `name`, which the checks treat as that of no user, until a response shows a
+   * violation.
+   */
   async function attackAs(
     name: 'reader' | 'root',
     attack: Attack,

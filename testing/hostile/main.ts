@@ -7,7 +7,7 @@ import { REPOSITORY } from '../nemesis/arena/repository.js';
 import { Campaign } from './campaign.js';
 import { Report } from './report.js';
 
-/** Neither passed nor failed: the machine lacks something. */
+/** The exit status for a run that neither passed nor failed, because the machine lacks something. */
 const NOT_RUN = 77;
 /** Long enough for a slow host and an election. */
 const PATIENCE_MS = 30_000;

@@ -16,7 +16,7 @@ export interface Port {
   readonly number: number;
 }
 
-/** The names of the client certificates. `stranger` is no user. */
+/** The names of the client certificates. `stranger` is not a user. */
 const CLIENTS = ['root', 'guest', 'reader', 'stranger'] as const;
 type ClientName = (typeof CLIENTS)[number];
 

@@ -1,4 +1,4 @@
-/** The counter-examples that are kept: for each bug what does it again, and the trace that a person reads. */
+/** The kept counter-examples. For each bug: the data that replays it, and a trace for people. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Mutant } from '../../simulator/mutants/bug.js';
 import { traceOfKept, type Kept } from './checkers/index.js';
@@ -8,7 +8,7 @@ const FOLDER = 'testing/mutants/kept';
 export const traceFile = ({ name }: Mutant): string => `${FOLDER}/${name}.txt`;
 const replayFile = ({ name }: Mutant): string => `${FOLDER}/${name}.json`;
 
-/** Null: nothing is kept of it. */
+/** Null: the bug has no kept counter-example. */
 export function readKept(bug: Mutant): Kept | null {
   const file = replayFile(bug);
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Kept) : null;
@@ -20,7 +20,7 @@ export function writeKept(bug: Mutant, kept: Kept): void {
   writeFileSync(traceFile(bug), traceText(bug, kept));
 }
 
-/** As it stands in the file. */
+/** The text in the file. */
 export function traceText(bug: Mutant, kept: Kept): string {
   const { name, what, rule, source, hunt } = bug;
   const seed = hunt.by === 'simulator' ? `, seed ${kept.number}, cut down` : '';

@@ -1,4 +1,4 @@
-/** `npm run proof -- mutants`: every planted bug must be found, from what is kept of it and from fresh seeds. */
+/** `npm run proof -- mutants`: every planted bug must be found, by its kept counter-example and by fresh seeds. */
 import { execFileSync } from 'node:child_process';
 import type { Mutant } from '../../simulator/mutants/bug.js';
 import { mutantNamed, MUTANTS } from '../../simulator/mutants/bugs/index.js';
@@ -13,7 +13,7 @@ import { judge, judgementText } from './command/verdict.js';
 import { readKept, traceText } from './kept.js';
 import { attemptsOwed, noteMedians, readMedians } from './medians.js';
 
-/** How far apart the starts of a bug are: no seed is tried from two of them. */
+/** The distance between the starting seeds of a bug's hunts, so that no two hunts try the same seed. */
 const APART = 1_000_000;
 
 async function hunt(options: Options): Promise<number> {
@@ -84,7 +84,7 @@ function bugsOf({ only }: Options): readonly Mutant[] {
   return only === null ? MUTANTS : only.split(',').map(mutantNamed);
 }
 
-/** The same for the same commit, so that a failure is not gone when it is looked at. */
+/** The same for the same commit, so that a failure can be reproduced. */
 function freshStart(): number {
   const day = Math.floor(Date.now() / 86_400_000);
   try {

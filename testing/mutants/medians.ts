@@ -1,8 +1,8 @@
-/** What was measured of each bug, and on which machine: how many attempts find it, in what time. */
+/** The measurements for each bug: how many attempts and how much time it takes to find it, and on which machine. */
 import { readFileSync, writeFileSync } from 'node:fs';
 
 export interface Median {
-  /** Fresh starts, from each of which it was hunted until it was found, or the time was up. */
+  /** The number of fresh hunts. Each ran until it found the bug, or its time was over. */
   readonly starts: number;
   readonly missed: number;
   readonly attempts: number;
@@ -23,27 +23,27 @@ export function readMedians(): Medians {
   return JSON.parse(readFileSync(FILE, 'utf8')) as Medians;
 }
 
-/** What was measured of other bugs stays. */
+/** The measurements of other bugs stay. */
 export function noteMedians(machine: string, bugs: Readonly<Record<string, Median>>): void {
   const all: Medians = { machine, bugs: { ...readMedians().bugs, ...bugs } };
   writeFileSync(FILE, `${JSON.stringify(all, null, 2)}\n`);
 }
 
-/** The lower of the two in the middle, if they are two; of nothing: 0. */
+/** The lower median; 0 for an empty list. */
 export function spread(values: readonly number[]): { median: number; most: number } {
   const sorted = [...values].sort((a, b) => a - b);
   return { median: sorted[Math.floor((sorted.length - 1) / 2)] ?? 0, most: sorted.at(-1) ?? 0 };
 }
 
-/** A bug whose median is longer has to fall to what is kept of it alone; fresh seeds are tried all the same. */
+/** A bug with a longer median must be found only by its kept counter-example. Fresh seeds are still tried. */
 const SECONDS_SWIFT = 2;
 /**
- * Where each attempt is as likely to find it as any other, and half of the hunts need no more than the median,
- * one of a million needs more than so many times that.
+ * If all attempts are equally likely to find the bug, one hunt in a million needs more than this factor times the
+ * median.
  */
 const MEDIANS = 20;
 
-/** Attempts until a fresh hunt is given up, however slow the machine is; null: it need not find anything. */
+/** The number of attempts before a fresh hunt gives up, however slow the machine is; null: it need not find the bug. */
 export function attemptsOwed(median: Median | undefined): number | null {
   if (median === undefined || median.missed > 0 || median.seconds > SECONDS_SWIFT) return null;
   return MEDIANS * median.attempts;

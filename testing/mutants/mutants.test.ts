@@ -1,6 +1,6 @@
 /**
- * What is kept of each bug still finds it, in the words that stand in its file, and is sound under
- * production's rules. What takes longer, searches of small worlds among it, is `npm run proof -- mutants`'s.
+ * Each kept counter-example still finds its bug with the message in its file, and passes with the production rules.
+ * `npm run proof -- mutants` runs the slower ones, including the searches of small worlds.
  */
 import { readFileSync } from 'node:fs';
 import { mutantNamed, MUTANTS } from '../../simulator/mutants/bugs/index.js';
@@ -21,7 +21,7 @@ const replayed = kept
   )
   .filter((_, at) => at % 10 === 0);
 
-test('there are 25 bugs at least, each under a name of its own, with its source', () => {
+test('there are at least 25 bugs, each with a unique name and its source', () => {
   expect(MUTANTS.length).toBeGreaterThanOrEqual(25);
   expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
   for (const { what, rule, source } of MUTANTS) {
@@ -32,24 +32,24 @@ test('there are 25 bugs at least, each under a name of its own, with its source'
   expect(() => mutantNamed('no-such-bug')).toThrow(/there are vote-before-disk/);
 });
 
-test('something is kept of every bug, and it was measured what it takes to find it', () => {
+test('every bug has a kept counter-example, and a measurement of the effort to find it', () => {
   expect(kept.map(({ name }) => name)).toEqual(MUTANTS.map(({ name }) => name));
   const { machine, bugs } = readMedians();
   expect(machine).toMatch(/workers on .* cores of .*Node/);
   expect(Object.keys(bugs).sort()).toEqual(MUTANTS.map(({ name }) => name).sort());
-  // One that takes longer may be missed by fresh seeds in CI: then README.md has to say so.
+  // Fresh seeds may miss a slower bug in CI. Then README.md must say so.
   const seeded = MUTANTS.filter(({ hunt }) => hunt.by !== 'small world');
   expect(seeded.filter(({ name }) => attemptsOwed(bugs[name]) === null)).toEqual([]);
 });
 
-test.each(replayed)('$name is found by what is kept of it', ({ bug, counterExample }) => {
+test.each(replayed)('$name is found by its kept counter-example', ({ bug, counterExample }) => {
   expect(replay(bug, counterExample, 'wrong')).not.toBeNull();
   expect(replay(bug, counterExample, 'sound')).toBeNull();
-  // Else: npm run proof -- mutants --keep, and read the difference.
+  // If this fails: run npm run proof -- mutants --keep, and read the difference.
   expect(traceText(bug, counterExample)).toBe(readFileSync(traceFile(bug), 'utf8'));
 });
 
-test('searches are kept as traces to read', () => {
+test('searches are kept as readable traces', () => {
   for (const { bug, counterExample } of searched) {
     expect(counterExample).toEqual({ number: 0 });
     expect(readFileSync(traceFile(bug), 'utf8')).toMatch(/\nbroken: (?!nothing)/);

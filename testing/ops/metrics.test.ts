@@ -1,4 +1,4 @@
-/** Whatever alerts and the dashboard name has to be there, in a live cluster's /metrics. */
+/** Every metric that the alerts and the Grafana dashboard use must exist in a live cluster's /metrics. */
 import { Cluster } from '../../tools/cluster/index.js';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ const ALERTS = readFileSync(join(ROOT, 'deploy/monitoring/prometheus/alerts.yml'
 const TESTS = readFileSync(join(ROOT, 'deploy/monitoring/prometheus/alerts_test.yml'), 'utf8');
 const DASHBOARD = readFileSync(join(ROOT, 'deploy/monitoring/grafana/relevo.json'), 'utf8');
 const AGENT = readFileSync(join(ROOT, 'deploy/aws/instance/amazon-cloudwatch-agent.json'), 'utf8');
-/** prom-client's own, of any process. */
+/** The default metrics of prom-client, which every process has. */
 const NAME = /\b(?:relevo|process)_[a-z_]+[a-z]\b/g;
 
 let directory = '';
@@ -38,11 +38,11 @@ async function liveNames(): Promise<ReadonlySet<string>> {
   const names = lines
     .filter((line) => /^[a-z]/.test(line))
     .map((line) => line.split(/[{ ]/, 1)[0] ?? '');
-  // A histogram is named as a whole, too.
+  // A histogram can also be named without its suffix.
   return new Set(names.flatMap((name) => [name, name.replace(/_(bucket|sum|count)$/, '')]));
 }
 
-test('every metric that an alert, a panel or the agent on AWS names is told by a live cluster', async () => {
+test('a live cluster has every metric that an alert, a panel or the agent on AWS names', async () => {
   const live = await liveNames();
   const named = new Set([...(ALERTS + DASHBOARD + AGENT).matchAll(NAME)].map(([name]) => name));
   expect(named.size).toBeGreaterThan(20);
@@ -58,7 +58,7 @@ test('every alert has a test, a sentence and an action', () => {
   expect(ALERTS.match(/ {10}action: /g)).toHaveLength(alerts.length);
 });
 
-test('the dashboard is one that Grafana takes: panels have ids of their own, titles, queries and room', () => {
+test('the dashboard is valid for Grafana: panels have unique ids, titles, queries and room', () => {
   const { panels } = JSON.parse(DASHBOARD) as {
     panels: {
       id?: number;

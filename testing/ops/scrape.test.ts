@@ -1,4 +1,7 @@
-/** The examples of deploy/monitoring/prometheus, tried on live services that listen beyond this machine: plain, and with TLS. */
+/**
+ * Tests the examples of deploy/monitoring/prometheus on live services that listen on external addresses, with and
+ * without TLS.
+ */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { request as plainRequest } from 'node:http';
 import { request as tlsRequest, type RequestOptions } from 'node:https';
@@ -21,7 +24,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** As Prometheus would ask by this example. `folder` has the files that it names. */
+/** Scrapes as Prometheus would with this example. `folder` has the files that it names. */
 function scrape(example: string, folder: string, port: number, path: string): Promise<string> {
   const text = readFileSync(join(EXAMPLES, example), 'utf8');
   const setting = (name: string): string | undefined =>

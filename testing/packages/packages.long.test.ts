@@ -92,7 +92,7 @@ test('the client installs into an empty, strict TypeScript project, and works th
     readFileSync(join(installed, 'package.json'), 'utf8'),
   ) as object & { readonly dependencies: object };
   expect(Object.keys(dependencies)).toEqual(['@grpc/grpc-js']);
-  // No server: neither consensus, nor the state, nor what writes a log.
+  // The package has no server code: no consensus, no state machine and no storage.
   const code = readdirSync(join(installed, 'lib')).map((name) =>
     readFileSync(join(installed, 'lib', name), 'utf8'),
   );

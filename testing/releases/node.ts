@@ -1,4 +1,4 @@
-/** Stands for services/follower/main.ts where a node is to be of another release: RELEASE_UNDER_TEST has it. */
+/** Replaces services/follower/main.ts for a node that must act as another release. RELEASE_UNDER_TEST names the release. */
 import process from 'node:process';
 import { runNode } from '../../services/node/index.js';
 import type { Program } from '../../core/call/versions.js';

@@ -1,9 +1,12 @@
-/** Releases that tests start nodes as: what they say, speak, read and write; the code is this one's. */
+/**
+ * The releases as which tests start nodes: their version, protocol range and format levels. The code is always that of
+ * this release.
+ */
 import { join } from 'node:path';
 import type { ClusterProcess } from '../../tools/cluster/index.js';
 import { PROGRAM, type Program } from '../../core/call/versions.js';
 
-/** As deployed before greetings had a range: on the wire, all but the one version is absent. */
+/** A release from before greetings had a range of versions. On the wire it sends only one version. */
 export const OLD: Program = {
   release: '',
   protocolMin: 1,
@@ -11,7 +14,7 @@ export const OLD: Program = {
   formatMax: 0,
   formatWritten: 1,
 };
-/** It writes what this release does not read. */
+/** It writes a format that this release cannot read. */
 export const NEW: Program = {
   release: '0.9.0',
   protocolMin: 1,
@@ -19,12 +22,12 @@ export const NEW: Program = {
   formatMax: PROGRAM.formatMax + 1,
   formatWritten: PROGRAM.formatMax + 1,
 };
-/** Shares nothing with the others. */
+/** It shares no protocol version with the others. */
 export const STRANGE: Program = { ...NEW, release: '5.0.0', protocolMin: 5, protocolMax: 6 };
 
 const NODE = join(import.meta.dirname, '../../dist/testing/releases/node.js');
 
-/** From its next start on. */
+/** Takes effect at the node's next start. */
 export function becomes(process: ClusterProcess, program: Program): void {
   const { settings } = process;
   const environment = { ...settings.environment, RELEASE_UNDER_TEST: JSON.stringify(program) };

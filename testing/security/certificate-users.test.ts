@@ -60,7 +60,7 @@ async function askAsRoot({ identity, addresses: { proxy } }: Caller): Promise<st
   return details;
 }
 
-test('the name in a certificate is that of a user, on every way in', async () => {
+test('the name in a certificate identifies a user, on every access path', async () => {
   const before = await callerFor('prompt');
   for (const key of [OWN, OTHER]) await before.proxy.put(key, '1');
   const { auth } = before.proxy;
@@ -82,7 +82,7 @@ test('the name in a certificate is that of a user, on every way in', async () =>
   const root = await callerFor('root');
   expect(await tried(MAY_NOT, root)).toEqual(all(MAY_NOT, 'done'));
 
-  // Who logs in has the rights of that login alone.
+  // A client that logs in has only the rights of that login.
   const both = await callerFor('root', { name: 'ada', password: 'pw' });
   expect(await tried(MAY_NOT, both)).toEqual(all(MAY_NOT, 'refused'));
 }, 60_000);

@@ -26,9 +26,9 @@ const NOBODY = 'etcdserver: user name is empty';
 
 interface Answer {
   readonly token?: string;
-  /** Of an error. */
+  /** The error's fields. */
   readonly message?: string;
-  /** Of a stream. */
+  /** For a stream. */
   readonly error?: { readonly message?: string };
 }
 
@@ -237,7 +237,8 @@ test('an idle login expires and its client logs in again; one with a watch at a 
   const watching = watcher.token;
   const idle = await connect(undefined, { user: ADA });
   const { token } = idle;
-  // Every question with a token would be a use. So each of these is asked for once, and all are younger than `token`.
+  // Each check with a token would count as a use. So each of these tokens is checked only once, and all are younger
+  // than `token`.
   const probes = await Promise.all(Array.from({ length: 4 }, () => logIn(ADA)));
   let askAt = performance.now();
   await until(

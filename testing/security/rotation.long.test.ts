@@ -1,4 +1,4 @@
-/** Certificates change under load, and then their authorities, process by process: nobody notices but the log. */
+/** Replaces the certificates and then their authorities under load, one process at a time. No request may fail. */
 import { Cluster } from '../../tools/cluster/index.js';
 import { Relevo } from '../../services/client/index.js';
 import { CertificateFolder } from '../../runtime/tls/authority/index.js';
@@ -33,7 +33,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 }, 30_000);
 
-/** The serial number of what a process shows to who connects now. */
+/** The serial number of the certificate that a process now shows to new connections. */
 function shownBy(port: number): Promise<string> {
   const { certificate: cert, key } = issuedIn(join(directory, 'tls/clients/prompt/client'));
   const ca = read(join(directory, 'tls/authorities/client-ca.pem'));
@@ -50,7 +50,7 @@ function shownBy(port: number): Promise<string> {
 const written = (path: string): string =>
   new X509Certificate(read(join(directory, 'tls', path))).serialNumber;
 
-/** How many certificates each process has taken up since its start. */
+/** How many certificates each process has loaded since its start. */
 const renewed = (): number[] =>
   NAMES.map(
     (name) =>
@@ -67,7 +67,7 @@ async function untilRenewed(since: readonly number[]): Promise<void> {
   expect(renewed()).toEqual(wanted);
 }
 
-/** Callers who put all the time; a request that fails fails `end`, which says how many were done. */
+/** Callers that put continuously. `end` returns the number of puts, and rejects if one failed. */
 function load(relevo: Relevo): { end(): Promise<number> } {
   let puts = 0;
   let running = true;
@@ -105,7 +105,7 @@ test('all certificates are renewed under load: no request fails, new connections
   expect(await shownBy(bob.port)).toBe(written('nodes/bob/server.pem'));
   expect(await shownBy(cluster.proxies[0]?.port ?? 0)).toBe(written('proxies/proxy/server.pem'));
 
-  // What dials after the change shows the new ones as well: a node that comes back, and a new client.
+  // New outgoing connections use the new certificates too: those of a restarted node, and of a new client.
   await cluster.kill('bob');
   await cluster.start('bob');
   await cluster.waitUntilReady();
@@ -120,7 +120,7 @@ test('all certificates are renewed under load: no request fails, new connections
 const rotate = (step: string): Promise<{ stdout: string }> =>
   run(process.execPath, [COMMAND, 'certs', join(directory, 'tls'), '--rotate-authority', step]);
 
-test('both authorities are replaced under load in three steps: no request fails, the old ones count no more', async () => {
+test('both authorities are replaced under load in three steps: no request fails, and the old ones are no longer trusted', async () => {
   const before = join(directory, 'before');
   cpSync(join(directory, 'tls/clients/prompt'), before, { recursive: true });
   const relevo = await cluster.connect();
@@ -135,14 +135,14 @@ test('both authorities are replaced under load in three steps: no request fails,
     const { stdout } = await rotate(step);
     expect(stdout).toMatch(/copy each folder to its host/);
     await untilRenewed(since);
-    // Whoever comes now is let in, and finds the others: a node that starts anew, and a new client.
+    // A restarted node and a new client are accepted, and reach the others.
     await cluster.stop('bob');
     await cluster.start('bob');
     await cluster.waitUntilReady();
     const other = await cluster.connect();
     expect(await other.get('key-0-0')).not.toBeNull();
     await other.close();
-    // Until the last step, a client whose files were not exchanged is let in as well.
+    // Until the last step, a client with the old files is accepted too.
     if (step === 'drop') continue;
     const late = await Relevo.connect(cluster.endpoints, { tls: { directory: before } });
     expect(await late.get('key-0-0')).not.toBeNull();

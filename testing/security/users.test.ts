@@ -13,7 +13,7 @@ afterAll(() => rm(AUDIT_LOG));
 
 const shared = sharedCluster({ nodes: 3, environment: { AUDIT_LOG } });
 
-/** What the audit log says was refused to this user; undefined: to nobody. */
+/** The refusals for this user in the audit log; undefined: those for anonymous callers. */
 async function refusedTo(name: string | undefined): Promise<string[]> {
   const lines = (await readFile(AUDIT_LOG, 'utf8')).trimEnd().split('\n');
   return lines
@@ -67,7 +67,7 @@ test('a user who may only read a prefix is refused everything else, everywhere',
   // After a change of the password, the client can't log in again.
   await root.proxy.auth.setPassword('ada', 'new');
   await expect(ada.proxy.get(OWN)).rejects.toMatchObject({ code: 'login-failed' });
-  // Who watches loses the right with the next change.
+  // A watcher loses the right at the next change.
   await root.proxy.auth.setPassword('ada', 'pw');
   await ada.proxy.get(OWN);
   const watch = ada.proxy.watch(OWN);

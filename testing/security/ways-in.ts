@@ -1,4 +1,4 @@
-/** All ways to ask a cluster for something, to compare who may do what. */
+/** All access paths to a cluster, to compare the rights on each. */
 import { request as requestPlain } from 'node:http';
 import { request as requestTls } from 'node:https';
 import { status, type Client, type Metadata, type ServiceError } from '@grpc/grpc-js';
@@ -198,7 +198,7 @@ export const DASHBOARD: Asks = {
   'see the history of a key on the dashboard': (caller) => dashboard(caller, `key=${OWN}`),
 };
 
-/** For each way, `done` or `refused`. Rejects with every other error. */
+/** For each access path, `done` or `refused`. Rejects with every other error. */
 export async function tried(asks: Asks, caller: Caller): Promise<Record<string, string>> {
   const outcomes: [string, string][] = [];
   for (const [name, ask] of Object.entries(asks)) outcomes.push([name, await told(ask, caller)]);
@@ -211,7 +211,7 @@ async function told(ask: Ask, caller: Caller): Promise<string> {
     return 'done';
   } catch (error) {
     const { code, details } = error as Partial<ServiceError>;
-    // In etcd's words.
+    // The error texts of etcd.
     if (REFUSALS.has(code) || details === 'etcdserver: user name is empty') return 'refused';
     throw error;
   }

@@ -1,4 +1,4 @@
-/** The table of runtime/tls/README.md, row by row: who is let in, and what whoever is not gets to see. */
+/** Tests each row of the table in runtime/tls/README.md: which peers are accepted, and what the others see. */
 import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -64,7 +64,7 @@ interface Port {
   readonly address: string;
   readonly path: string;
   readonly greeting: Buffer;
-  /** Whoever was let in, and why others were not. */
+  /** The accepted peers, and why the others were refused. */
   readonly opened: string[];
   readonly refused: string[];
 }
@@ -158,7 +158,7 @@ interface Outcome {
 function call(port: Port, shown: Issued | null | undefined): Promise<Outcome> {
   const ca = [read(ours('authorities/client-ca.pem')), read(ours('authorities/peer-ca.pem'))];
   const trust = Buffer.from(ca.join(''));
-  // Whom we call is not what is tested here.
+  // This test does not verify the server's certificate.
   const verify = { checkServerIdentity: () => undefined };
   const channel =
     shown === undefined
@@ -191,7 +191,7 @@ function call(port: Port, shown: Issued | null | undefined): Promise<Outcome> {
   });
 }
 
-/** Until the port has said why; it may hear of an end later than the caller. */
+/** Waits until the port has reported the reason. It may notice the end later than the caller. */
 async function saidBy({ refused }: Port): Promise<string> {
   for (let tries = 0; refused.length === 0 && tries < 3_000; tries++) await sleep(10);
   return refused.join('\n');
@@ -213,7 +213,7 @@ describe.each([
     await expectRefused(await open(), undefined, /gRPC without TLS/);
   });
 
-  test('refuses HTTP/1.1 and noise, each in words', async () => {
+  test('refuses HTTP/1.1 and noise, each with a message', async () => {
     const port = await open();
     const [host = '', number = ''] = port.address.split(':');
     const answer = await new Promise<string>((resolve) => {
@@ -248,13 +248,13 @@ describe.each([
     await expectRefused(await open(), foreign, /does not trust the authority/);
   });
 
-  test('refuses a certificate that is for listening alone', async () => {
+  test('refuses a certificate that is only for servers', async () => {
     const listening = await forged(ours('.'), authority, { purposes: ['server'], hosts: HOSTS });
     await expectRefused(await open(), listening, /certificate for servers/);
   });
 });
 
-describe('who belongs to the one port is a stranger at the other', () => {
+describe('a certificate for one port is refused at the other', () => {
   test('a client at the port for peers', async () => {
     await expectRefused(
       await peerPort(),
@@ -263,7 +263,7 @@ describe('who belongs to the one port is a stranger at the other', () => {
     );
   });
 
-  test('a node among nodes at the port for clients', async () => {
+  test('a node\'s peer certificate at the port for clients', async () => {
     await expectRefused(
       await clientPort(),
       issuedIn(ours('nodes/ada/peer')),
@@ -272,7 +272,7 @@ describe('who belongs to the one port is a stranger at the other', () => {
   });
 });
 
-test('only the certificate of a proxy is one of a proxy', async () => {
+test('only the certificate of a proxy counts as a proxy', async () => {
   const port = await clientPort(PeerKind.PEER_KIND_PROXY);
   const { error, bytes } = await call(port, issuedIn(ours('clients/me/client')));
   expect(error).toMatch(/the certificate "me" is not that of a proxy; make one with/);
@@ -281,7 +281,7 @@ test('only the certificate of a proxy is one of a proxy', async () => {
 });
 
 describe('peers are pinned to their ids', () => {
-  test('a node that says it is another is refused, and both ids are named', async () => {
+  test('a node that claims another id is refused, and both ids are named', async () => {
     const port = await peerPort();
     const { bytes, error } = await call(port, issuedIn(ours('nodes/bob/peer')));
     expect(error).toMatch(/says that it is node 1, and its certificate is node 2's/);
@@ -289,14 +289,14 @@ describe('peers are pinned to their ids', () => {
     expect(port.opened).toEqual([]);
   });
 
-  test('a certificate of the right authority that is no node’s is refused', async () => {
+  test('a certificate of the right authority that names no node is refused', async () => {
     const nobody = await forged(ours('.'), 'peer', {});
     const { error } = await call(await peerPort(), nobody);
     expect(error).toMatch(/says that it is node 1, and its certificate is of no node/);
   });
 });
 
-describe('who belongs is let in', () => {
+describe('valid certificates are accepted', () => {
   test('a client and a proxy at the port for clients', async () => {
     const port = await clientPort();
     for (const path of ['clients/me/client', 'proxies/p1/client']) {
@@ -391,7 +391,7 @@ describe('the HTTP port', () => {
     ['who is not valid yet', early],
     ['who is of another authority', foreign],
     ['a node among nodes', nodes],
-  ])('tells %s whether the process is well, and nothing else', async (_who, issue) => {
+  ])('shows %s only whether the process is healthy', async (_who, issue) => {
     const shown = await issue();
     for (const path of ['/livez', '/healthz', '/readyz']) {
       expect(await get(path, shown)).toBe('200 ok\n');
@@ -403,7 +403,7 @@ describe('the HTTP port', () => {
     }
   });
 
-  test('tells a client everything', async () => {
+  test('shows a client everything', async () => {
     const shown = issuedIn(ours('clients/me/client'));
     expect(await get('/metrics', shown)).toMatch(/^200 [^]*process_cpu/);
     expect(await get('/', shown)).toBe(`200 ${SECRET}`);

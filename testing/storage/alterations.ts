@@ -1,10 +1,10 @@
-/** What may happen to one file of a directory: bits that turn, ends that go, lines that move. */
+/** The possible damage to one file of a directory: flipped bits, lost ends, and moved lines. */
 
 const LINE_FEED = 10;
-/** What a byte becomes besides each of its bits turned: common fillers, and what ends a line or a text. */
+/** The values that replace a byte, besides its flipped bits: common fill bytes, and the ends of lines and strings. */
 const FILLERS = [0x00, 0xff, LINE_FEED, 0x20, 0x22, 0x30, 0x7d];
 
-/** How many values each byte gets: two, each of its bits turned and some fillers, or all. */
+/** How many values each byte gets: two, all single bit flips and some fill bytes, or all. */
 export type Thoroughness = 'a look' | 'every bit' | 'every value';
 
 export interface Alteration {
@@ -15,7 +15,7 @@ export interface Alteration {
   readonly bytes: Uint8Array | null;
 }
 
-/** `others`: what the directory's other files hold. */
+/** `others`: the contents of the directory's other files. */
 export function* alterations(
   bytes: Uint8Array,
   others: readonly Uint8Array[],

@@ -1,6 +1,6 @@
 /**
- * One history of a storage, from a blank directory on: at each step of each of its file operations, every
- * state that a cut may leave is recovered from, and compared with what was promised by then.
+ * Runs one history of a storage, from a blank directory. At each step of each file operation, it recovers every state
+ * that a power cut may leave, and compares it with what was acknowledged by then.
  */
 import { nodeId, term } from '../../core/raft/index.js';
 import { Random } from '../../simulator/cluster/random.js';
@@ -12,7 +12,7 @@ import { describe, PromiseBroken, Recoveries } from './recoveries.js';
 import { StorageUser, type Action } from './storage-user.js';
 import { Volume } from './volume.js';
 
-/** Besides the user's actions: requests go on, and the process or the machine ends and starts again. */
+/** The steps besides the user's actions: disk requests advance, and the process or the machine restarts. */
 export type Step = Action | 'steps' | 'settle' | 'kill' | 'cut';
 
 export interface CrashRunOptions {
@@ -20,20 +20,20 @@ export interface CrashRunOptions {
   readonly script: readonly Step[];
   readonly bounds?: Bounds;
   readonly rules?: StorageRules;
-  /** After so many points, a start on what a killed process leaves is followed through as well. */
+  /** After this many points, a start on the files of a killed process is checked too. */
   readonly killEvery?: number;
 }
 
 export interface CrashTally {
-  /** Steps of file operations at which the power may have gone. */
+  /** The steps of file operations at which the power may have failed. */
   points: number;
-  /** Different states that were recovered from. */
+  /** The distinct states that were recovered. */
   states: number;
-  /** Starts that changed something, cut at each of their steps as well. */
+  /** Starts that changed something. The power was also cut at each of their steps. */
   recoveriesCut: number;
-  /** Starts on what a killed process left, cut at each of their steps. */
+  /** Starts on the files of a killed process. The power was cut at each of their steps. */
   kills: number;
-  /** Sets of names of which not every combination of contents was made. */
+  /** Sets of names for which not every combination of contents was tried. */
   capped: number;
   /** File operations by kind. */
   readonly operations: Map<string, number>;
@@ -44,7 +44,7 @@ export const BOUNDS: Bounds = Object.freeze({ contentsMax: 1024, combinationsMax
 const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };
 const IDENTITY = { ...EXPECT, format: 1, storeId: '00112233', voters: [], askedToLead: false };
 const BLANK_VOTE = { term: term(0), votedFor: null };
-/** Small, so that a few entries fill several; or large enough for notes far behind an entry. */
+/** Segments are small, so that a few entries fill several, or large enough for notes far behind an entry. */
 const SEGMENT_BYTES = [700, 1600, 6000];
 
 export function crashRun(options: CrashRunOptions): CrashTally {
@@ -69,7 +69,7 @@ class CrashRun {
   #user: StorageUser | null = null;
   #points = 0;
   #kills = 0;
-  /** What was checked last: the same volume under the same promises needs no second look. */
+  /** The last check. The same volume with the same promises needs no second check. */
   #checkedVersion = -1;
 
   constructor({ seed, rules = RULES, bounds = BOUNDS, killEvery = 8 }: CrashRunOptions) {
@@ -148,7 +148,7 @@ class CrashRun {
     this.#look(false);
   }
 
-  /** All states of this moment. A request that ended leaves fewer of them, under more promises. */
+  /** Checks all states of this moment. A completed request leaves fewer states, and adds promises. */
   #look(mayHaveMore: boolean): void {
     this.#points++;
     if (!mayHaveMore && this.#promises.version === this.#checkedVersion) return;
@@ -163,7 +163,7 @@ class CrashRun {
     if (fault !== null) throw new PromiseBroken(fault, state);
   }
 
-  /** Killed, started again, and cut while it starts, or right behind. */
+  /** Kills and restarts the process, and cuts the power during or right after the start. */
   #checkKill(): void {
     this.#kills++;
     const { outcome, met } = this.#recoveries.run(this.#disk.volume.copy());
@@ -175,7 +175,7 @@ class CrashRun {
     }
   }
 
-  /** One of the states of this moment becomes what the next process finds. */
+  /** The next process starts from one of the states of this moment. */
   #cut(): Volume {
     const states = [...this.#states.of(this.#disk.volume)];
     return Volume.holding(this.#random.pick(states).files());

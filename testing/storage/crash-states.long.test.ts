@@ -1,6 +1,6 @@
 /**
- * Rules 19, 20, 32: states that a cut may leave of two histories, of which `npm run proof -- storage-proof states` takes
- * all; and that bugs are seen.
+ * Rules 19, 20, 32: checks the states that a power cut may leave of two histories, and that planted bugs are found.
+ * `npm run proof -- storage-proof states` checks all histories.
  */
 import { RULES, type StorageRules } from '../../core/storage/index.js';
 import { crashRun } from './crash-run.js';
@@ -10,7 +10,7 @@ import { PromiseBroken } from './recoveries.js';
 const SHORT = [0, SCRIPTED - 1].map(historyOf);
 
 test.each(SHORT)(
-  'rules 19, 20, 32, R32: whatever a cut leaves of “$name” is recovered',
+  'rules 19, 20, 32, R32: every state that a power cut leaves of “$name” is recovered',
   (history) => {
     const tally = crashRun({ ...history, killEvery: 64 });
 
@@ -34,7 +34,7 @@ const BROKEN: readonly (readonly [string, Partial<StorageRules>, string])[] = [
   ['a cut that is not synced', { syncsTruncation: () => false }, 'truncate'],
 ];
 
-test.each(BROKEN)('a planted bug is seen: %s', (_what, broken, name) => {
+test.each(BROKEN)('a planted bug is found: %s', (_what, broken, name) => {
   const rules = { ...RULES, ...broken };
   const faults: string[] = [];
   for (let number = 0; number < 300 && faults.length === 0; number++) {

@@ -1,9 +1,9 @@
-/** Every state that a power cut may leave of a volume, as far as a start will read it. */
+/** Enumerates every state that a power cut may leave of a volume, as far as a start reads it. */
 import { Interner, type Contents, type Inode, type Possible } from './inode.js';
 import type { Volume } from './volume.js';
 
 export interface CrashState {
-  /** Equal keys, equal files: of those that a start reads, contents and names, and of others nothing. */
+  /** Equal keys mean equal names and contents of the files that a start reads. Other files do not count. */
   readonly key: string;
   files(): Map<string, Uint8Array>;
 }
@@ -15,9 +15,9 @@ export interface Bounds {
   readonly combinationsMax: number;
 }
 
-/** What a start lists and removes without reading it. */
+/** The files that a start lists and removes without reading them. */
 const isUnread = (path: string): boolean => path.endsWith('.tmp') || path.endsWith('.part');
-/** What a start neither reads nor counts. */
+/** The files that a start ignores. */
 const isUnknown = (path: string): boolean =>
   path === 'README.txt' ||
   (path.startsWith('quarantine/') && path !== 'quarantine/') ||
@@ -32,14 +32,14 @@ export class CrashStates {
   readonly #interner = new Interner();
   readonly #paths = new Map<string, number>();
   readonly #bounds: Bounds;
-  /** Sets of names for which a bound was met. */
+  /** The sets of names for which a limit was reached. */
   capped = 0;
 
   constructor(bounds: Bounds) {
     this.#bounds = bounds;
   }
 
-  /** What a process that was killed leaves to the next one. */
+  /** The state that a killed process leaves to the next one. */
   seen(volume: Volume): CrashState {
     const known = this.#known(volume.seen());
     return this.#state(
@@ -60,13 +60,13 @@ export class CrashStates {
         isUnread(path) ? UNREAD : this.#possible(volume.inode(number)),
       ]);
       yield* this.#combinations(files);
-      // Torn anywhere is tried with everything else as programs saw it.
+      // Torn writes are tried at every byte, with all other files complete.
       if (isFirst) yield* this.#torn(files);
       isFirst = false;
     }
   }
 
-  /** In an order of their own, so that equal states have equal keys. */
+  /** Sorted, so that equal states have equal keys. */
   #known(names: ReadonlyMap<string, number>): [string, number][] {
     const known = [...names].filter(([path]) => !isUnknown(path));
     return known.sort(([one], [other]) => this.#numberOf(one) - this.#numberOf(other));
@@ -100,7 +100,7 @@ export class CrashStates {
     }
   }
 
-  /** Beyond the bound: each file's every state, with the others as seen, and with the others lost. */
+  /** Above the limit: try every state of each file, once with the other files complete, and once with them lost. */
   *#oneByOne(files: readonly (readonly [string, Possible])[]): Generator<CrashState> {
     for (const [at, [, { whole }]] of files.entries()) {
       for (const contents of whole) {

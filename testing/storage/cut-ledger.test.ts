@@ -59,11 +59,11 @@ test.each([
   expect(verdict(...APPENDED, report)).toContain(words);
 });
 
-test('entries that were to be cut need not be there', () => {
+test('entries whose truncation was requested may be missing', () => {
   expect(verdict(...APPENDED, { type: 'truncate', from: 2 }, found([[1, 1]], 2))).toBeNull();
 });
 
-test('what is promised while the power goes does not count, what is asked for does', () => {
+test('promises during the power cut do not count, but requests do', () => {
   const ledger = new CutLedger();
   for (const report of APPENDED) ledger.hear(report);
   ledger.isDeaf = true;

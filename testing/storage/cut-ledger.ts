@@ -1,4 +1,4 @@
-/** What a writer was promised so far, over all its lives; and whether a start found it. */
+/** Records what the storage has promised a writer over all its restarts, and checks that a start finds it. */
 import type { CutReport } from './cut-report.js';
 
 const PROMISES: ReadonlySet<CutReport['type']> = new Set([
@@ -10,15 +10,15 @@ const PROMISES: ReadonlySet<CutReport['type']> = new Set([
 type Recovered = CutReport & { readonly type: 'recovered' };
 
 export class CutLedger {
-  /** The term of each entry as asked for, index 1 at 0. */
+  /** The term of each requested entry. Index 1 is at position 0. */
   #terms: number[] = [];
   #durable = 0;
   #voteAsked = 0;
   #voteDurable = 0;
   #snapshot = 0;
   /**
-   * The power is going: what is reported from here on was asked for, and what is promised does not count,
-   * because nobody saw it before the cut.
+   * The power cut begins. Requests that are reported from now on count. Promises do not, because nobody saw them before
+   * the cut.
    */
   isDeaf = false;
   /** Promises that were compared with what a start found. */
@@ -27,10 +27,10 @@ export class CutLedger {
   truncations = 0;
   snapshots = 0;
   votes = 0;
-  /** Starts that cut a tail, or set something aside. */
+  /** Starts that truncated a tail, or moved a file aside. */
   mended = 0;
 
-  /** The sentence that says which promise was broken; null if none was. */
+  /** Describes the broken promise; null if none was broken. */
   hear(report: CutReport): string | null {
     if (this.isDeaf && PROMISES.has(report.type)) return null;
     switch (report.type) {

@@ -1,4 +1,4 @@
-/** What a writer tells, a line each, before or after the fact; and what it writes, by index and term. */
+/** The lines that a writer prints before or after each operation, and the entries that it writes, by index and term. */
 import { logIndex, nodeId, term, type Entry, type Vote } from '../../core/raft/index.js';
 
 export type CutReport =
@@ -9,12 +9,12 @@ export type CutReport =
       readonly terms: readonly (readonly [number, number])[];
       readonly vote: number;
       readonly snapshot: number;
-      /** What is not as it was written; null if all is. */
+      /** Describes what differs from what was written; null if nothing does. */
       readonly fault: string | null;
       readonly remarks: number;
     }
   | { readonly type: 'refused'; readonly message: string }
-  /** About to be asked of the storage. */
+  /** The writer is about to request this from the storage. */
   | {
       readonly type: 'append';
       readonly first: number;
@@ -28,7 +28,7 @@ export type CutReport =
   | { readonly type: 'vote-durable'; readonly term: number }
   | { readonly type: 'snapshot-saved'; readonly index: number };
 
-/** Rules that a writer may break, to see that a cut shows it. */
+/** Rules that a writer can break on purpose, to prove that a power cut reveals it. */
 export const PLANTED = ['syncsBeforeReporting', 'syncsDirectory'] as const;
 export type Planted = (typeof PLANTED)[number];
 

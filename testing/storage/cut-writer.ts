@@ -1,6 +1,6 @@
 /**
- * A process that uses the production storage on the production disk until it is killed, and tells what
- * it asks for and what it was promised: cut-writer DIRECTORY SEED [PLANTED].
+ * cut-writer DIRECTORY SEED [PLANTED]: a process that uses the production storage on the production disk until it is
+ * killed. It prints its requests, and what the storage has promised.
  */
 import { writeSync } from 'node:fs';
 import process from 'node:process';
@@ -25,14 +25,14 @@ import { entryOf, MARKER_EVERY, PLANTED, stateOf, voteOf, type CutReport } from 
 const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };
 const IDENTITY = { ...EXPECT, format: 1, storeId: '5566', voters: [], askedToLead: false };
 const MEMBERSHIP = { voters: [nodeId(1)], learners: [] };
-/** In bytes: a second of writing fills several. */
+/** The size of a segment in bytes. One second of writing fills several. */
 const SEGMENT_BYTES = 96 * 1024;
 /** Entries on their way to the disk. */
 const UNDER_WAY_MAX = 60;
 
 const PAUSE = new Int32Array(new SharedArrayBuffer(4));
 
-/** Nothing goes on before it is told; who hears it may be slow. */
+/** A synchronous write: the writer must not continue before the line is out, even if the reader is slow. */
 const tell = (report: CutReport): void => {
   let left = Buffer.from(`${JSON.stringify(report)}\n`);
   while (left.length > 0) {
@@ -211,7 +211,7 @@ function recoveredReport(found: RecoveredWithLines): CutReport {
   };
 }
 
-/** Everything that is there has to be as it was once written. */
+/** All recovered data must equal what was written. */
 function faultOf({ base, entries, vote, snapshot, stateLines }: RecoveredWithLines): string | null {
   for (const [at, entry] of entries.entries()) {
     const expected = entryOf(base.index + 1 + at, entry.term);

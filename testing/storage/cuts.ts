@@ -1,8 +1,8 @@
 /**
- * `cuts`: a writer writes on ext4 until the file system loses its power, killed just before or alive, and
- * the next writer has to find everything that was acknowledged. In a third of the cycles it was killed,
- * started and acknowledged again before. Storages with planted bugs go first, and have to lose something:
- * else this machine's cuts would prove nothing.
+ * `cuts`: a writer writes on ext4 until the power of the file system is cut. The writer is killed just before, or still
+ * runs. The next writer must find everything that was acknowledged. In a third of the cycles, the writer was also
+ * killed and restarted before. Storages with planted bugs run first, and must lose something. Otherwise the cuts on
+ * this machine would prove nothing.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -19,11 +19,11 @@ import { hasOwnMounts, runWithOwnMounts } from './mount-namespace.js';
 import { PoweredDisk, PowerFailed, whyNoPower } from './power.js';
 
 const WRITER_SOURCE = fileURLToPath(new URL('./cut-writer.js', import.meta.url));
-/** What came into it of older modules asks for it. */
+/** The bundle contains CommonJS modules, which need `require`. */
 const REQUIRE = "import { createRequire } from 'node:module'; const require = createRequire('/');";
-/** A new file system and a first start after so many cycles. */
+/** After this many cycles, a new file system is made, with a first start. */
 const CYCLES_PER_DISK = 10;
-/** A planted bug has to be seen by then. */
+/** A planted bug must be found within this many cuts. */
 const CONTROL_CYCLES_MAX = 100;
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
@@ -32,7 +32,7 @@ export interface CutOptions {
   readonly seed: number;
 }
 
-/** The exit status: 0 if nothing was lost, 1 if a promise was broken, 77 where the machine can't do it. */
+/** Returns the exit status: 0 if nothing was lost, 1 if a promise was broken, 77 if the machine can't run the test. */
 export async function powerCuts(options: CutOptions): Promise<number> {
   const missing = whyNoPower();
   if (missing !== null) return notRun(missing);
@@ -53,7 +53,7 @@ export async function powerCuts(options: CutOptions): Promise<number> {
   }
 }
 
-/** In one file it starts sooner, and its start is most of what a cut takes. */
+/** The writer starts faster as a single bundle, and its start is most of the time of a cut. */
 async function writerIn(root: string): Promise<string> {
   const outfile = join(root, 'writer.mjs');
   await build({
@@ -122,7 +122,7 @@ class Cuts {
     return 0;
   }
 
-  /** After how many cuts a planted bug was seen; null if it was not. */
+  /** Returns the number of cuts until the planted bug was found; null if it was not. */
   async #control(planted: Planted): Promise<number | null> {
     this.#planted = planted;
     for (let cycle = 0; cycle < CONTROL_CYCLES_MAX; cycle++) {
@@ -168,7 +168,7 @@ class Cuts {
     return fault;
   }
 
-  /** What the last cut left. */
+  /** Check what the last cut left. */
   async #read(): Promise<string | null> {
     this.#disk.on();
     const fault = await this.#live(false, 1);
@@ -176,7 +176,7 @@ class Cuts {
     return fault;
   }
 
-  /** One writer, which ends after an arbitrary number of reports: killed, or its disk dead under it. */
+  /** Runs one writer for a random number of reports. Then it is killed, or its disk fails. */
   async #live(
     cutsAlive: boolean,
     reports = this.#random.chance(0.1) ? 1 : this.#random.integer(1, 150),
@@ -186,7 +186,7 @@ class Cuts {
     const directory = join(this.#disk.folder, 'relevo', 'data', 'ada');
     const seed = String(this.#random.bits());
     const writer = spawn(process.execPath, [this.#writer, directory, seed, this.#planted ?? ''], {
-      // What it says when its disk dies is no news.
+      // Its errors are expected when its disk fails.
       stdio: ['ignore', 'pipe', cutsAlive ? 'ignore' : 'inherit'],
     });
     let left = reports;

@@ -1,7 +1,7 @@
 import { tryAlterations } from './flips.js';
 
 test.each(['withSnapshot', 'being cut'])(
-  'R38, rule 41: in a directory that is %s, what is altered is refused with a remedy, or harmless',
+  'R38, rule 41: in a directory that is %s, damage is refused with a remedy, or is harmless',
   (name) => {
     const tally = tryAlterations('a look', [name]);
 

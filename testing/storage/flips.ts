@@ -1,6 +1,6 @@
 /**
- * `flips`: each alteration of each file of small directories is detected with a message, or harmless. It
- * never gives a value that was not written, nor a vote out of a damaged file.
+ * `flips`: each damage to each file of small directories is either detected with a message, or harmless. Recovery never
+ * returns a value that was not written, or a vote from a damaged file.
  */
 import { entryText } from '../../core/raft/testing/entry-text.js';
 import type { RecoveredWithLines } from '../../simulator/cluster/storage-harness.js';
@@ -19,16 +19,16 @@ export interface FlipTally {
   tried: number;
   refused: number;
   harmless: number;
-  /** Taken for a tail that was never synced, which is all that the directory's notes say. */
+  /** The damage was treated as a tail that was never synced, which agrees with the notes in the directory. */
   cut: number;
   readonly kinds: Map<string, number>;
-  /** The first ones that are neither. */
+  /** The first cases that are neither detected nor harmless. */
   readonly wrong: string[];
 }
 
 const WRONG_MAX = 20;
 
-/** `only`: the directories to take; all of them if it is not given. */
+/** `only`: the directories to check. Default: all. */
 export function tryAlterations(
   thoroughness: Thoroughness,
   only: readonly string[] | null = null,
@@ -50,7 +50,7 @@ export function tryAlterations(
       const others = [...files].filter(([other]) => other !== path && !other.endsWith('/'));
       const contents = others.map(([, other]) => other);
       for (const one of alterations(bytes, contents, thoroughness)) {
-        // Without its announcement a cut has not begun: that is another directory, and a sound one.
+        // Without its announcement, a truncation has not begun. That is another valid directory.
         if (path === CUT && one.bytes === null) continue;
         judge(tally, found, files, path, one, name);
       }
@@ -86,7 +86,7 @@ function judge(
   else tally.cut++;
 }
 
-/** The message has to name a file and say what to do, and nothing may be changed. */
+/** The message must name a file and say what to do, and no file may be changed. */
 function faultOfRefusal(
   code: string,
   message: string,
@@ -122,7 +122,7 @@ function faultOf(
   return faultOfSnapshot(found, whole);
 }
 
-/** A snapshot that is gone is no loss while the log holds all that it stood for. */
+/** A missing snapshot is not a loss while the log has all its entries. */
 function faultOfSnapshot(found: RecoveredWithLines, whole: RecoveredWithLines): string | null {
   if (found.base.index > (found.snapshot?.index ?? 0)) return 'the log begins behind nothing';
   if (found.snapshot === null) return null;
@@ -135,8 +135,8 @@ function faultOfSnapshot(found: RecoveredWithLines, whole: RecoveredWithLines): 
 const plain = (value: unknown): string => JSON.stringify(value);
 
 /**
- * The simple version of what recovery does: the largest index that a whole line of the log confirms,
- * wherever it stands; a cut that was announced takes it down.
+ * A simple version of recovery: the largest index that any complete line of the log confirms. An announced truncation
+ * lowers it.
  */
 function confirmedBy(files: Files): number {
   let confirmed = 0;

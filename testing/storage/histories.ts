@@ -1,4 +1,4 @@
-/** What the enumeration goes through: each history has a number, which replays it. */
+/** The histories that are enumerated. Each has a number, which replays it. */
 import { Random } from '../../simulator/cluster/random.js';
 import type { Step } from './crash-run.js';
 
@@ -8,7 +8,7 @@ export interface History {
   readonly script: readonly Step[];
 }
 
-/** One for each thing that a storage does; the order of the lanes' steps differs by seed. */
+/** One script for each operation of a storage. The seed decides the order of the lanes' steps. */
 const SCRIPTS: Readonly<Record<string, string>> = {
   initialise: 'kill cut kill',
   append: 'append steps append steps append wait steps append settle append steps',
@@ -29,7 +29,7 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     'append steps kill append steps kill vote marker steps kill batch steps kill cut append steps',
 };
 
-/** Each script with so many orders of the lanes. */
+/** Each script runs with this many orders of the lanes. */
 const ORDERS = 3;
 const STEPS: readonly Step[] = [
   ...(['append', 'append', 'append', 'batch', 'marker', 'truncate', 'commit', 'commit'] as const),
@@ -41,7 +41,7 @@ const RANDOM_STEPS = 40;
 const scripted = Object.entries(SCRIPTS);
 export const SCRIPTED = scripted.length * ORDERS;
 
-/** The scripted ones come first, then random ones without end. */
+/** The scripted histories come first. All later numbers give random ones. */
 export function historyOf(number: number): History {
   const [name, text] = scripted[number % scripted.length] ?? ['', ''];
   if (number < SCRIPTED) return { name, seed: number, script: text.split(' ').filter(isStep) };

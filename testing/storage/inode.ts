@@ -1,21 +1,23 @@
 /**
- * A file on a disk that may lose power: what is durable, what was written since, and all contents that a
- * cut may leave. Of each sector that was written since the last sync, any version may be there; the
- * length may be any that the file had, or a sector's end between; and everything may have been written
- * up to some byte and no further.
+ * A file on a disk that may lose power: its durable content, the writes since, and all contents that a power cut may
+ * leave. Each sector that was written since the last sync may have any of its versions. The length may be any that the
+ * file had, or a sector boundary in between. A write may also be torn at any byte.
  */
 import { createHash } from 'node:crypto';
 
-/** A disk writes so much at once, in bytes. */
+/** The size of an atomic write, in bytes. */
 export const SECTOR_BYTES = 512;
-/** A file system clears the rest of a block that it cuts, in bytes, and may do so before it cuts. */
+/**
+ * The block size in bytes. A file system clears the rest of a block that it truncates, and may do so before the
+ * truncation.
+ */
 const BLOCK_BYTES = 4096;
 
 type Change =
   | { readonly kind: 'write'; readonly at: number; readonly data: Uint8Array }
   | { readonly kind: 'truncate'; readonly size: number };
 
-/** Contents with a number that stands for them: equal numbers, equal bytes. */
+/** A content with its number. Equal numbers mean equal bytes. */
 export interface Contents {
   readonly id: number;
   readonly bytes: Uint8Array;
@@ -39,9 +41,9 @@ export class Interner {
 export interface Possible {
   /** Each combination of sectors and length. The first is what programs see. */
   readonly whole: readonly Contents[];
-  /** Written up to some byte, for those that are not in `whole`. */
+  /** Torn writes that are not already in `whole`. */
   readonly torn: readonly Contents[];
-  /** There are more combinations than were made. */
+  /** Not all combinations were generated. */
   readonly isCapped: boolean;
 }
 
@@ -127,7 +129,7 @@ export class Inode {
     return { whole, torn: [...found.values()], isCapped };
   }
 
-  /** The file after each change, as far as the disk may hold it. */
+  /** The content after each change that the disk may hold. */
   #stages(): Uint8Array[] {
     const stages = [this.#durable];
     let size = this.#durable.length;

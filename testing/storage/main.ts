@@ -1,6 +1,6 @@
 /**
- * `npm run proof -- storage-proof states|flips|cuts`: the storage under everything that a disk may do to it.
- * Each ends with one line of figures; exit status 1 if a promise was broken, 77 if `cuts` can't be run.
+ * `npm run proof -- storage-proof states|flips|cuts`: tests the storage under all faults of a disk. Each test prints a
+ * summary line. Exits with status 1 if a promise was broken, and 77 if `cuts` can't run.
  */
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
@@ -9,7 +9,7 @@ import { powerCuts } from './cuts.js';
 import { flipCounters, tryAlterations } from './flips.js';
 import { enumerateStates, replayHistory } from './states.js';
 
-/** What CI gives, in seconds, and a night. */
+/** The time limits for CI and for a nightly run, in seconds. */
 const SECONDS = 45;
 const NIGHTLY_SECONDS = 300;
 const CYCLES = 200;

@@ -1,6 +1,6 @@
 /**
- * An ext4 file system on a loop device whose power can be cut: it forgets what it had not written, as
- * after a reset of the machine. Runs in a mount namespace of its own, so that nothing stays behind.
+ * An ext4 file system on a loop device whose power can be cut. It then loses all unwritten data, as after a reset of
+ * the machine. It runs in its own mount namespace, so that nothing is left behind.
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, fsyncSync, mkdirSync, openSync } from 'node:fs';
@@ -14,7 +14,7 @@ const SHUTDOWN = [
   'ioctl(F, 0x8004587d, $flags) or die "$!\\n"',
 ].join('; ');
 
-/** Harsher than the default, each in its way; the last is the default. */
+/** Mount options that are harsher than the default in different ways. The last is the default. */
 const MOUNT_OPTIONS = [
   'noauto_da_alloc',
   'data=writeback,noauto_da_alloc',
@@ -25,7 +25,7 @@ const MOUNT_OPTIONS = [
 
 export class PowerFailed extends Error {}
 
-/** Runs a program, and says what was missing if it can't. */
+/** Runs a program. If it can't, the error says what is missing. */
 function must(what: string, program: string, ...args: string[]): void {
   const { error, status, stderr } = spawnSync(program, args, { encoding: 'utf8' });
   if (error === undefined && status === 0) return;
@@ -69,14 +69,14 @@ export class PoweredDisk {
     );
   }
 
-  /** What somebody else's sync does: it commits names and lengths whose contents are not written. */
+  /** Simulates the sync of another process, which commits names and lengths whose contents are not written yet. */
   commitNames(): void {
     const file = openSync(this.folder, 'r');
     fsyncSync(file);
     closeSync(file);
   }
 
-  /** From here on nothing reaches the disk any more, and everything that tries fails. */
+  /** From now on nothing reaches the disk, and all writes fail. */
   cut(): void {
     must('the file system can not be shut down', 'perl', '-e', SHUTDOWN, this.folder);
   }
@@ -86,7 +86,7 @@ export class PoweredDisk {
   }
 }
 
-/** Whether this process may do all that; the sentence that names what is missing if not. */
+/** Checks whether this process can do all that. If not, returns a message that names what is missing. */
 export function whyNoPower(): string | null {
   if (process.platform !== 'linux') return `Linux is needed, and this is ${process.platform}`;
   if (process.getuid?.() !== 0)

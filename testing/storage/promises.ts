@@ -1,4 +1,4 @@
-/** What a storage's user was told, and may therefore rely on after any cut. */
+/** What the storage has promised its user. It must hold after any power cut. */
 import type { Entry, Vote } from '../../core/raft/index.js';
 import { entryText, type Outcome } from './recoveries.js';
 
@@ -6,20 +6,20 @@ export class Promises {
   /** Changes with each promise and each thing written. */
   version = 0;
   #isInitialised = false;
-  /** The log as the user sees it; index 1 is at 0. Null: behind an installed snapshot. */
+  /** The log as the user sees it; index 1 is at position 0. Null: an installed snapshot covers the entry. */
   #log: (string | null)[] = [];
   #durable = 0;
   #committed = 0;
   #votes: string[] = [];
-  /** The place of the newest durable vote in `votes`. */
+  /** The position of the newest durable vote in `votes`. */
   #vote = 0;
   #asked = { submitted: false, durable: false };
   #snapshot = 0;
-  /** States that may stand in data/, by index. */
+  /** The states that data/ may contain, by index. */
   readonly #states = new Map<number, string>();
-  /** A received snapshot that may stand before its event came. */
+  /** A received snapshot that may be on disk before its event arrives. */
   #incoming = 0;
-  /** What was ever appended at an index, and may still stand there. */
+  /** All entries that were ever appended at an index, and may still be there. */
   readonly #written = new Map<number, Set<string>>();
   readonly #judged = new Map<Outcome, number>();
 
@@ -31,7 +31,7 @@ export class Promises {
     return this.#durable;
   }
 
-  /** All that a directory holds that was just made. */
+  /** The content of a new directory. */
   initialised(vote: Vote): void {
     this.#votes = [JSON.stringify(vote)];
     this.#isInitialised = true;
@@ -89,7 +89,7 @@ export class Promises {
     this.version++;
   }
 
-  /** All bytes of a received snapshot are handed in. */
+  /** The storage has got all bytes of a received snapshot. */
   snapshotReceived(index: number, state: string): void {
     this.#states.set(index, state);
     this.#incoming = index;
@@ -102,7 +102,7 @@ export class Promises {
     this.#log = Array<null>(index).fill(null);
     this.#durable = index;
     this.#committed = Math.max(this.#committed, index);
-    // What the log held behind it must never come back.
+    // The old entries after it must never return.
     for (const at of this.#written.keys()) if (at > index) this.#written.delete(at);
     this.version++;
   }
@@ -112,7 +112,7 @@ export class Promises {
     this.version++;
   }
 
-  /** The node went on with this: it is what holds now. */
+  /** The node has continued from this state, so it is the promised one now. */
   resumed(outcome: Outcome): void {
     this.#log.length = Math.min(this.#log.length, outcome.base);
     while (this.#log.length < outcome.base) this.#log.push(null);
@@ -127,7 +127,7 @@ export class Promises {
     this.version++;
   }
 
-  /** What was promised and is not so; null if all holds. */
+  /** Describes a broken promise; null if all hold. */
   broken(outcome: Outcome): string | null {
     if (this.#judged.get(outcome) === this.version) return null;
     const fault = this.#faultOf(outcome);

@@ -1,6 +1,6 @@
 /**
- * The disk of a storage whose requests are begun and finished one by one, in whatever order of the lanes
- * somebody chooses: between any two of these steps the power may go.
+ * A disk whose requests are begun and finished one by one, with the lanes in any order that the caller chooses. The
+ * power may fail between any two of these steps.
  */
 import type {
   Disk,
@@ -34,12 +34,12 @@ export class RecordingDisk implements Disk {
     lane.queue.push(request);
   }
 
-  /** Lanes on which something is to be done. */
+  /** The lanes that have pending work. */
   busy(): DiskLane[] {
     return [...this.#lanes].filter(([, { queue }]) => queue.length > 0).map(([name]) => name);
   }
 
-  /** Begins the lane's next request (null), or finishes the one that is begun. */
+  /** Begins the lane's next request and returns null, or finishes the active one. */
   step(name: DiskLane): DiskCompletion | null {
     const lane = this.#lanes.get(name);
     const request = lane?.queue[0];
@@ -54,7 +54,7 @@ export class RecordingDisk implements Disk {
     return { id: request.id, result: this.volume.finish(request) };
   }
 
-  /** Drives recovery or initialisation; `at` is called between each beginning and end, and after it. */
+  /** Runs recovery or initialisation. `at` is called after each request has begun, and after it has finished. */
   runStart<Result>(steps: Steps<Result>, at: () => void): Result {
     let step = steps.next();
     while (step.done !== true) {

@@ -1,6 +1,6 @@
 /**
- * What the production recovery makes of a state, for each state once. A recovery that changes something
- * is itself cut at each of its steps: what is left has to come to the same.
+ * Runs the production recovery once for each state. If a recovery changes something, the power is also cut at each of
+ * its steps. Each resulting state must recover to the same outcome.
  */
 import type { Entry } from '../../core/raft/index.js';
 import {
@@ -17,14 +17,14 @@ import {
 import { isReadAtStart, type CrashState, type CrashStates } from './crash-states.js';
 import { Volume } from './volume.js';
 
-/** What a start came to, without where it stood in which files. Equal outcomes are one object. */
+/** The result of a start, without file positions. Equal outcomes are one object. */
 export interface Outcome {
   readonly kind: 'recovered' | 'blank' | 'refused';
-  /** A refusal's words. */
+  /** The message of a refusal. */
   readonly message: string;
   readonly vote: string;
   readonly askedToLead: boolean;
-  /** The log begins behind it. */
+  /** The log begins after this index. */
   readonly base: number;
   readonly baseTerm: number;
   /** From base + 1 on. */
@@ -35,7 +35,7 @@ export interface Outcome {
   readonly state: string;
 }
 
-/** A promise that a state breaks, or a start that does not come to the same twice. */
+/** A state breaks a promise, or two recoveries of it give different outcomes. */
 export class PromiseBroken extends Error {
   constructor(
     readonly fault: string,
@@ -66,12 +66,15 @@ export class Recoveries {
     this.#states = states;
   }
 
-  /** Different states that were recovered from. */
+  /** The distinct states that were recovered. */
   get count(): number {
     return this.#known.size;
   }
 
-  /** Null only for a state that a recovery under way began with. Throws if cuts of it differ. */
+  /**
+   * Null only for the state from which an active recovery began. Throws if its interrupted recoveries give different
+   * outcomes.
+   */
   of(state: CrashState): Outcome | null {
     if (this.#known.has(state.key)) return this.#known.get(state.key) ?? null;
     this.#known.set(state.key, undefined);
@@ -87,7 +90,7 @@ export class Recoveries {
     return outcome;
   }
 
-  /** Recovers on a volume, and tells what cuts on the way would lead to. Its end has to be durable. */
+  /** Recovers on a volume, and returns the outcomes of power cuts during the recovery. Its result must be durable. */
   run(volume: Volume): {
     readonly outcome: Outcome;
     readonly met: ReadonlyMap<Outcome, CrashState>;
@@ -144,7 +147,7 @@ export class Recoveries {
 const isChange = ({ op }: DiskOperation): boolean =>
   !['read', 'list', 'sync', 'sync-directory', 'make-directory'].includes(op);
 
-/** What the states' keys leave out must not matter. */
+/** The files that the state's key leaves out must not matter. */
 function checkRead(operation: DiskOperation): void {
   if (operation.op !== 'read' || isReadAtStart(operation.path)) return;
   throw new Error(`recovery reads ${operation.path}, and the enumeration takes it for unread`);

@@ -16,7 +16,7 @@ export const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };
 const IDENTITY = { ...EXPECT, format: 1, storeId: '00112233', voters: [], askedToLead: true };
 const MEMBERSHIP = { voters: [nodeId(1), nodeId(2), nodeId(3)], learners: [] };
 const STATE = ['{"revision":9}', '{"key":"k1","value":"é"}', '{"key":"k2","value":"2"}'];
-/** Of the directory that is being cut. */
+/** For the directory with a truncation in progress. */
 export const CUT_FROM = 12;
 /** Two or three segments of a few entries each. */
 const SEGMENT_BYTES = 700;
@@ -35,7 +35,7 @@ class Maker {
     this.storage.saveVote({ term: term(3), votedFor: nodeId(2) });
   }
 
-  /** Everything asked for is done; notes are written where `isQuiet`. */
+  /** Completes all requests. Also writes the notes if `isQuiet`. */
   settle(isQuiet: boolean): void {
     for (let round = 0; round < 3; round++) {
       while (this.storage.work(10));
@@ -122,7 +122,7 @@ export const smallDirectories = (): ReadonlyMap<string, Files> =>
     ['being cut', beingCut()],
   ]);
 
-/** What a start makes of files, and whether it changed any. */
+/** The result of a start on these files, and whether it changed any. */
 export function startOn(files: Files): {
   readonly found: ReturnType<typeof resultOf>;
   readonly hasChanged: boolean;

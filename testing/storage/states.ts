@@ -1,4 +1,4 @@
-/** `states`: histories one after another until the time is over, and one line of figures. */
+/** `states`: runs histories until the time is over, and prints a summary line. */
 import { performance } from 'node:perf_hooks';
 import { crashRun, type CrashTally } from './crash-run.js';
 import { historyOf, SCRIPTED } from './histories.js';
@@ -11,13 +11,13 @@ export interface StatesOptions {
   readonly seconds: number;
 }
 
-/** Prints progress to stderr and the figures to stdout. True if every promise held. */
+/** Prints progress to stderr and the summary to stdout. Returns true if every promise held. */
 export function enumerateStates({ start, seconds }: StatesOptions): boolean {
   const begun = performance.now();
   const isOver = (): boolean => performance.now() - begun > seconds * 1000;
   const total = emptyTally();
   let histories = 0;
-  // What is to be proved every time, however slow the machine.
+  // These histories always run, however slow the machine is.
   for (; histories < SCRIPTED; histories++) {
     if (!add(total, histories)) return false;
   }
@@ -28,7 +28,7 @@ export function enumerateStates({ start, seconds }: StatesOptions): boolean {
   return true;
 }
 
-/** One history again, with the state that broke a promise. */
+/** Replays one history, and shows the state that broke a promise. */
 export function replayHistory(number: number): boolean {
   const total = emptyTally();
   if (!add(total, number)) return false;

@@ -1,4 +1,4 @@
-/** Uses a storage as a node does, one action at a time, and keeps what it may rely on. */
+/** Uses a storage as a node does, one action at a time, and records the storage's promises. */
 import {
   logIndex,
   nodeId,
@@ -41,7 +41,7 @@ interface Receiving {
   readonly file: Uint8Array;
   readonly state: string;
   sent: number;
-  /** Entries of the same history up to the snapshot, or none if it replaces what is here. */
+  /** The entries of the same history up to the snapshot; none if the snapshot replaces the log. */
   readonly isAhead: boolean;
 }
 
@@ -150,7 +150,7 @@ export class StorageUser {
 
   #append(entries: readonly Entry[]): void {
     const receiving = this.#receiving;
-    // The log must not reach what is being received: another node's entry stands there.
+    // The log must not grow to the index of the incoming snapshot, because another node's entry is there.
     const limit = receiving === null ? Infinity : receiving.meta.index - 1;
     if (this.#last + entries.length > limit) return;
     this.#log.push(...entries);
@@ -172,7 +172,7 @@ export class StorageUser {
     const below = this.#receiving === null ? Infinity : this.#receiving.meta.index - 1;
     const most = Math.min(this.#last, below);
     if (most <= this.#committed) return;
-    // A follower may hear that something is committed before its own disk has it.
+    // A follower may learn that an entry is committed before its own disk has it.
     this.#committed = this.#random.integer(this.#committed + 1, most);
     this.#promises.committed(this.#committed);
     this.#storage.noteCommit(logIndex(this.#committed));
@@ -200,7 +200,7 @@ export class StorageUser {
     while (this.#storage.work(2));
   }
 
-  /** Begins to receive another node's snapshot, or hands in its next part. */
+  /** Begins to receive another node's snapshot, or passes its next part to the storage. */
   #receive(): void {
     this.#receiving ??= this.#offered();
     const receiving = this.#receiving;
@@ -212,7 +212,10 @@ export class StorageUser {
     this.#storage.storeSnapshot(meta, sent, file.subarray(sent, end));
   }
 
-  /** Of an index that the log does not reach, in its own history; or in another, replacing its end. */
+  /**
+   * The snapshot is either ahead of the log in the same history, or from another history and replaces the end of the
+   * log.
+   */
   #offered(): Receiving {
     const isAhead = this.#last === this.#committed || this.#random.chance(0.5);
     const index = isAhead

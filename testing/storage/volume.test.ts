@@ -1,4 +1,4 @@
-/** The disk that the enumeration rests on: what it may lose, and what it must not. */
+/** Tests the disk model of the enumeration: what it may lose, and what it must keep. */
 import type { DiskOperation } from '../../core/storage/index.js';
 import { CrashStates } from './crash-states.js';
 import { Volume } from './volume.js';
@@ -16,7 +16,7 @@ function volumeAfter(...operations: DiskOperation[]): Volume {
   return volume;
 }
 
-/** Each state as `path=contents`, zeros as points. */
+/** Each state as `path=contents`. Zero bytes are shown as dots. */
 function statesOf(volume: Volume): string[] {
   const states = [...new CrashStates(BOUNDS).of(volume)].map((state) =>
     [...state.files()]
@@ -36,13 +36,13 @@ const append = (path: string, size: number, text: string): DiskOperation => ({
 const sync = (path: string): DiskOperation => ({ op: 'sync', path });
 const names: DiskOperation = { op: 'sync-directory', path: '.' };
 
-test('an un-synced write is there, or not, or up to some byte, or zeros', () => {
+test('a write that was not synced may survive, vanish, be torn, or become zeros', () => {
   const volume = volumeAfter(append('a', 0, 'xy'), sync('a'), names, append('a', 2, 'zw'));
 
   expect(statesOf(volume)).toEqual(['a=xy', 'a=xy..', 'a=xyz', 'a=xyzw']);
 });
 
-test('of two sectors either may be there without the other', () => {
+test('each of two sectors may survive without the other', () => {
   const volume = volumeAfter(append('a', 0, 'x'), sync('a'), names);
   volume.begin(append('a', 1, 'y'.repeat(600)));
 
@@ -54,20 +54,20 @@ test('of two sectors either may be there without the other', () => {
   expect(found).toContain('a=x');
 });
 
-test('what is cut may be cleared before the file is shorter', () => {
+test('truncated bytes may be cleared before the file becomes shorter', () => {
   const volume = volumeAfter(append('a', 0, 'xyz'), sync('a'), names);
   volume.begin({ op: 'truncate', path: 'a', size: 1 });
 
   expect(statesOf(volume)).toEqual(['a=x', 'a=x..', 'a=xyz']);
 });
 
-test('a name is lost without its directory, whatever was synced in the file', () => {
+test('a name may be lost unless its directory was synced, even if the file was', () => {
   const volume = volumeAfter(append('a', 0, 'x'), sync('a'));
 
   expect(statesOf(volume)).toEqual(['', 'a=x']);
 });
 
-test('a rename leaves the old file or the new one, and changes of names are kept in any set', () => {
+test('a rename leaves the old file or the new one, and any subset of the changes of names may survive', () => {
   const volume = volumeAfter(
     append('a', 0, 'old'),
     sync('a'),
@@ -90,7 +90,7 @@ test('a rename leaves the old file or the new one, and changes of names are kept
   ]);
 });
 
-test('what is synced, names included, is one state', () => {
+test('if contents and names are synced, there is only one state', () => {
   const volume = volumeAfter(append('a', 0, 'x'), sync('a'), names);
 
   expect(statesOf(volume)).toEqual(['a=x']);

@@ -1,12 +1,12 @@
 /**
- * A disk that may lose power, without any time of its own: operations take effect when they are told to,
- * and are durable when a sync says so. Names are durable by their directory's sync alone; of those
- * changes that are not synced yet, a cut may keep any and lose the others.
+ * A disk that may lose power. It has no clock: operations take effect when the caller says so, and are durable after a
+ * sync. Names become durable only by a sync of their directory. A power cut may keep any subset of the changes that are
+ * not synced.
  */
 import type { DiskOperation, DiskResult } from '../../core/storage/index.js';
 import { Inode } from './inode.js';
 
-/** Stands where a name is that of a directory. */
+/** The marker for a name that is a directory. */
 export const DIRECTORY = -1;
 export const ROOT = '.';
 
@@ -26,7 +26,7 @@ interface Directory {
   durable: Names;
   seen: Names;
   changes: NameChange[];
-  /** What a cut may leave, once somebody asked. */
+  /** The states that a power cut may leave. They are computed on demand. */
   possible: readonly Names[] | null;
 }
 
@@ -41,7 +41,7 @@ export class Volume {
     this.#directories.set(ROOT, emptyDirectory());
   }
 
-  /** A disk on which all of it is durable. */
+  /** Creates a disk on which all these files are durable. */
   static holding(files: ReadonlyMap<string, Uint8Array>): Volume {
     const volume = new Volume();
     for (const [path, bytes] of files) {
@@ -69,7 +69,7 @@ export class Volume {
     return copy;
   }
 
-  /** Does what can be seen at once; what `finish` makes durable is not yet. */
+  /** Applies the visible effect at once. It becomes durable only with `finish`. */
   begin(operation: DiskOperation): void {
     switch (operation.op) {
       case 'write-file': {
@@ -139,7 +139,7 @@ export class Volume {
     return this.#paths((directory) => directory.seen);
   }
 
-  /** Each set of names that a cut may leave, as paths and numbers of files; the first is what is seen. */
+  /** Each set of names that a power cut may leave, as paths and numbers of files. The first is the visible one. */
   *names(): Generator<Map<string, number>> {
     const paths = [...this.#directories.keys()];
     const choices = paths.map((path) => namesPossible(this.#directories.get(path)));

@@ -48,8 +48,8 @@ const CREATED_TAG = 3 << 3;
 const EVENT_TAG = (11 << 3) | 2;
 
 /**
- * A client of etcd's API that costs a few microseconds for a call, so that the figures show the server. It uses the
- * endpoints in turn, as etcd's own client does.
+ * A client of etcd's API that costs only a few microseconds for a call, so that the results measure the server. It uses
+ * the endpoints in turn, as etcd's own client does.
  */
 export function etcdClient(endpoints: readonly string[], callers: number): BenchClient {
   const length = Math.ceil(callers / CALLERS_PER_CONNECTION / endpoints.length);

@@ -15,7 +15,7 @@ export interface EtcdHost {
   /** `host:port` for clients, and for the other members. */
   readonly client: string;
   readonly peer: string;
-  /** A command that becomes the program that follows it, such as `nsenter`. */
+  /** A command prefix that replaces itself with the program, such as `nsenter`. */
   readonly launcher: readonly string[];
 }
 
@@ -23,14 +23,14 @@ export interface EtcdClusterOptions {
   readonly program?: string;
   /** Default: three free places on this host. */
   readonly hosts?: readonly EtcdHost[];
-  /** More arguments for each member, by its place from 0. */
+  /** More arguments for each member, by its index. */
   readonly flags?: (at: number) => readonly string[];
 }
 
 export class EtcdCluster {
   readonly version: string;
   readonly addresses: readonly string[];
-  /** What is in it: the data and the log of each member. */
+  /** Contains the data and the log of each member. */
   readonly directory: string;
   readonly #commands: readonly (readonly string[])[];
   readonly #members: EtcdProcess[] = [];
@@ -102,13 +102,13 @@ export class EtcdCluster {
     return member;
   }
 
-  /** Also again, with the data that it has. */
+  /** Starts a member, or restarts it with its data. */
   async startMember(at: number): Promise<void> {
     const logFile = join(this.directory, `m${at}.log`);
     this.#members[at] = await EtcdProcess.start(this.#commands[at] ?? [], { logFile });
   }
 
-  /** `keeps`: the data and the logs stay there. */
+  /** `keeps`: do not remove the data and the logs. */
   async stop(keeps = false): Promise<void> {
     await Promise.all(this.#members.map((member) => member.kill()));
     if (!keeps) rmSync(this.directory, { recursive: true, force: true });

@@ -12,7 +12,7 @@ import type { Readable, Writable } from 'node:stream';
 const SCRIPT = '"$@" >&2 & echo $!; cat > /dev/null; kill -9 $!; wait; test -z "$0" || rm -rf "$0"';
 
 export interface EtcdProcessOptions {
-  /** What etcd prints is added to it. */
+  /** The file to which etcd's output is appended. */
   readonly logFile: string;
   /** A folder to remove when etcd has ended. */
   readonly temporary?: string;

@@ -11,7 +11,7 @@ const PROGRAM = fileURLToPath(new URL('../../services/proxy/main.js', import.met
 /** Where it runs, if not in the network of this process. */
 export interface ProxyHost {
   readonly address: string;
-  /** A command that becomes the program that follows it, such as `nsenter`. */
+  /** A command prefix that replaces itself with the program, such as `nsenter`. */
   readonly launcher: readonly string[];
 }
 

@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- growth`: the costs of a million keys. Each figure comes from one run on one host. The rates of the
+ * `npm run bench -- growth`: the costs of a million keys. Each result comes from one run on one host. The rates of the
  * small and the large cluster are measured in turn, so that other load on the host affects both.
  */
 import { createHistogram, performance, type RecordableHistogram } from 'node:perf_hooks';

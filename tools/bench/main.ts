@@ -37,7 +37,7 @@ interface Options {
 }
 
 const WRONG_USAGE = 2;
-/** The exit status on a machine without what is to be measured. */
+/** The exit status if a program that should be measured is missing. */
 const NOT_RUN = 77;
 const KINDS = Object.keys(TITLES);
 

@@ -1,4 +1,4 @@
-/** Figures from the metrics of running processes. */
+/** Reads values from the metrics of running processes. */
 
 type Processes = readonly { readonly httpPort: number }[];
 

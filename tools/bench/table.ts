@@ -1,4 +1,7 @@
-/** The results of a comparison as a table. Each figure is the median of the rounds; brackets have the lowest and the highest. */
+/**
+ * The results of a comparison as a table. Each value is the median of the rounds; brackets have the lowest and the
+ * highest.
+ */
 import type { Row } from './comparison.js';
 
 const CLIENTS = { relevo: 'own client', etcd: 'etcd API', go: 'Go client' } as const;

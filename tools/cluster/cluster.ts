@@ -225,7 +225,7 @@ export class Cluster {
     if (this.nodes.every((node) => node.process.state === 'running')) this.#noteFormed();
   }
 
-  /** Chooses id, name and ports of a further node. It does not run yet, and is no member yet. */
+  /** Chooses id, name and ports of a further node. It does not run yet, and is not a member yet. */
   async addNode(): Promise<ClusterNode> {
     const { nodes } = this.#layout.record;
     const id = Math.max(...nodes.map((node) => node.id)) + 1;
@@ -235,7 +235,7 @@ export class Cluster {
     return node;
   }
 
-  /** Forgets a node that is no member any more, and has ended. Its data stays. */
+  /** Forgets a node that was removed and has ended. Its data stays. */
   forgetNode(name: string): void {
     this.#keep(this.nodes.filter((node) => node !== this.node(name)));
   }

@@ -1,6 +1,6 @@
 /** What the dashboard needs to control this cluster. */
 export interface Control {
-  /** The token that a page must present. Each run has a new one. */
+  /** The token that the dashboard must present. Each run has a new one. */
   readonly token: string;
   /** The socket of the process that owns the cluster. */
   readonly socketPath: string;

@@ -31,7 +31,7 @@ describe('the data files of all nodes', () => {
     expect(equal?.sha256).toMatch(/^[0-9a-f]{64}$/);
   });
 
-  test('differ by a byte, by a name, or by being absent, and it says who has what', async () => {
+  test('differ by a byte, by a name, or by being absent, and the result lists each node\'s file', async () => {
     write('ada', '0002.jsonl', 'a');
     expect(await compareFiles(nodes)).toMatchObject({
       equal: null,
@@ -44,7 +44,7 @@ describe('the data files of all nodes', () => {
     expect((await compareFiles(nodes)).equal).toBeNull();
   });
 
-  test('that are equal but without a key are not what was waited for', async () => {
+  test('that are equal but lack an expected key do not count', async () => {
     for (const node of ['ada', 'bob']) write(node, '0002.jsonl', '{"key":"a"}\n');
 
     expect((await waitForEqualFiles(nodes, ['a'], 0)).equal).not.toBeNull();

@@ -49,7 +49,7 @@ describe('a new data folder', () => {
     expect(readRecord(folder)).toEqual(layout.record);
   });
 
-  test('keeps its ports for later, also when others would be chosen now', async () => {
+  test('keeps its ports, even if others would be chosen now', async () => {
     const first = await plan({ ports: 'random' });
 
     const second = await plan({ ports: 'standard' });
@@ -59,7 +59,7 @@ describe('a new data folder', () => {
   });
 });
 
-describe('a data folder that is there', () => {
+describe('an existing data folder', () => {
   test('with a busy node port names the port, the node and its holder', async () => {
     await plan();
 
@@ -75,7 +75,7 @@ describe('a data folder that is there', () => {
     expect(await codeOf(plan())).toBeNull();
   });
 
-  test('of somebody else is never taken, nor wiped', async () => {
+  test('of another program is never used or wiped', async () => {
     writeFileSync(join(folder, 'thesis.txt'), 'mine');
 
     expect(await codeOf(plan())).toBe('foreign-folder');
@@ -93,7 +93,7 @@ describe('a data folder that is there', () => {
     },
   );
 
-  test('with a record whose node names lead elsewhere is refused', async () => {
+  test('with a record whose node names are paths is refused', async () => {
     const { record } = await plan();
     const nodes = record.nodes.map((node) => ({ ...node, name: '../elsewhere' }));
     writeRecord(folder, { ...record, nodes });
@@ -101,7 +101,7 @@ describe('a data folder that is there', () => {
     await expect(wipe(folder)).rejects.toThrow(ClusterError);
   });
 
-  test('is wiped of what the cluster made, and of nothing else', async () => {
+  test('loses only the cluster\'s own files when it is wiped', async () => {
     await plan({ ports: 'random' });
     for (const name of ['ada', 'logs', 'other']) mkdirSync(join(folder, name));
 
@@ -111,7 +111,7 @@ describe('a data folder that is there', () => {
     expect(await wipe(join(folder, 'not-there'))).toBe(false);
   });
 
-  test('is not wiped under a node that runs', async () => {
+  test('is not wiped while a node runs', async () => {
     const { record } = await plan({ ports: 'random' });
     mkdirSync(join(folder, 'ada'));
     const running = createServer().listen(record.nodes[0]?.port, record.host);
@@ -125,7 +125,7 @@ describe('a data folder that is there', () => {
 });
 
 describe('the settings of the processes', () => {
-  test('are ones that the nodes and the proxy accept, whatever the surroundings say', async () => {
+  test('are accepted by the nodes and the proxy, whatever the environment says', async () => {
     const layout = await plan({
       environment: { NODE_ID: '1', PORT: '3000', HOST: '10.0.0.1', LOG_LEVEL: 'warn' },
       electionTimeout: { 6787: '10s', 6788: '300-600ms' },
@@ -156,7 +156,7 @@ describe('the settings of the processes', () => {
     expect([proxyConfig.port, proxyConfig.httpPort]).toEqual([2379, 8080]);
   });
 
-  test('start the first node as leader-born, and all as new until the cluster has formed', async () => {
+  test('let the first node ask for the leadership, and start all as new until the cluster has formed', async () => {
     const layout = await plan();
     const before = layout.record.nodes.map((node) => nodeSettings(layout, node));
     const formed = { ...layout, record: { ...layout.record, formed: true } };

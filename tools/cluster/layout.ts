@@ -64,9 +64,9 @@ export interface LayoutOptions {
   readonly tls?: boolean;
   /** The first node campaigns once, on its first start. Default true; otherwise the election timers decide. */
   readonly leaderBorn?: boolean;
-  /** Lets the page control the cluster, and enables fault injection in the nodes. Default: neither. */
+  /** Lets the dashboard control the cluster, and enables fault injection in the nodes. Default: neither. */
   readonly control?: Control;
-  /** Enables fault injection in the nodes, without control by the page. */
+  /** Enables fault injection in the nodes, without control by the dashboard. */
   readonly breakable?: boolean;
 }
 

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogReader } from './log-reader.js';
 
-describe('a log that is read on', () => {
-  test('gives each whole line once, from the moment on, and passes over what is none of ours', () => {
+describe('a log reader', () => {
+  test('returns each new complete line once, and skips other text', () => {
     const folder = mkdtempSync(join(tmpdir(), 'relevo-log-'));
     const file = join(folder, 'ada.log');
     const add = (text: string): void => {

@@ -54,7 +54,7 @@ export async function removeMember(cluster: Cluster, name: string): Promise<void
   cluster.forgetNode(name);
 }
 
-/** Tries it again for `patienceMs`, unless it was done without an answer. Rejects with the last error. */
+/** Retries for `patienceMs`, unless the change was applied without an answer. Rejects with the last error. */
 async function change(
   { admin }: Cluster,
   type: MemberChangeType,

@@ -15,7 +15,7 @@ describe('the options of npm start', () => {
     });
   });
 
-  test('R7 --election takes one time for all, or one a node', () => {
+  test('R7 --election takes one time for all nodes, or one for each', () => {
     expect(parse('--election', '300-600ms').electionTimeout).toBe('300-600ms');
     expect(parse('--election', '6787=10s,6788=30s, 6789=40s').electionTimeout).toEqual({
       6787: '10s',
@@ -24,7 +24,7 @@ describe('the options of npm start', () => {
     });
   });
 
-  test('--election keeps what is no node=time, to be judged with all other settings', () => {
+  test('--election keeps parts that are not node=time, so that the check of all settings reports them', () => {
     expect(parse('--election', '6787=10s,oops,6787=20s,6788=').electionTimeout).toEqual({
       6787: '10s',
       oops: '',
@@ -44,7 +44,7 @@ describe('the options of npm start', () => {
     });
   });
 
-  test('--smoke keeps to a folder of its own unless told', () => {
+  test('--smoke uses its own folder by default', () => {
     expect(parse('--smoke').dataDirectory).toBeNull();
     expect(parse('--smoke', '--data', '/there').dataDirectory).toBe('/there');
   });

@@ -16,7 +16,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Ends when its parent is gone, as the nodes and the proxy do, and leaves a file that says so. */
+/** Exits when its parent is gone, as the nodes and the proxy do, and writes a file as proof. */
 const CHILD = `
 import { writeFileSync } from 'node:fs';
 process.stdin.on('end', () => { writeFileSync(process.env.ENDED, ''); process.exit(0); }).resume();
@@ -46,7 +46,7 @@ writeFileSync('ready', '');
 setInterval(() => {}, 1e6);
 `;
 
-/** jest's own time limit ends it if it never comes. */
+/** Jest's time limit ends the wait if the condition never holds. */
 async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await new Promise((resolve) => setImmediate(resolve));
 }

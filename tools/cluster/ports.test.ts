@@ -45,18 +45,18 @@ describe('ports of the nodes', () => {
     }
   });
 
-  test('without any free block there is an error that says so', async () => {
+  test('without a free block, the error says so', async () => {
     await expect(chooseNodePorts(3, 'standard', () => Promise.resolve(false))).rejects.toThrow(
       'found no 3 free ports in a row',
     );
   });
 
-  test("the proxy's moves to the next free one that nobody else was given", async () => {
+  test('the proxy\'s port moves to the next free one that is not assigned', async () => {
     expect(await choosePort(2379, 'standard', new Set(), none)).toBe(2379);
     expect(await choosePort(2379, 'standard', new Set([2380]), without(2379))).toBe(2381);
   });
 
-  test('no port that browsers, and fetch, refuse to talk to', async () => {
+  test('ports that browsers and fetch block are never chosen', async () => {
     expect(await choosePort(6_665, 'standard', new Set(), none)).toBe(6_670);
     await expect(fetch('http://127.0.0.1:6667/')).rejects.toMatchObject({
       cause: { message: 'bad port' },

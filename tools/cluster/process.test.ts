@@ -21,7 +21,7 @@ afterEach(async () => {
 
 const logFile = (): string => join(folder, 'logs', 'ada.log');
 
-/** A process that says `ready`, and does what `source` says. */
+/** A process that prints `ready`, and runs `source`. */
 async function run(source: string): Promise<void> {
   const program = join(folder, 'program.mjs');
   writeFileSync(program, `${source}\nconsole.log('ready', process.env.NODE_ID);`);
@@ -41,12 +41,12 @@ async function logShows(text: string): Promise<void> {
   await until(() => readFileSync(logFile(), 'utf8').includes(text));
 }
 
-/** jest's own time limit ends it if it never comes. */
+/** Jest's time limit ends the wait if the condition never holds. */
 async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** `T` stands still. */
+/** The state `T` means stopped. */
 function stateOf(pid: number | null): string {
   if (process.platform !== 'linux') {
     return execFileSync('ps', ['-o', 'state=', '-p', String(pid)], { encoding: 'utf8' }).charAt(0);
@@ -58,7 +58,7 @@ const WAIT = 'setInterval(() => {}, 1e6);';
 const ENDS_WITH_PIPE = `process.stdin.on('end', () => process.exit(0)).resume();`;
 
 describe('a process of the cluster', () => {
-  test('gets its settings, writes to its log, and ends with a signal that says so', async () => {
+  test('gets its settings, writes to its log, and reports the signal that ended it', async () => {
     await run(WAIT);
     expect(child.state).toBe('running');
     expect(child.pid).toBeGreaterThan(0);
@@ -69,7 +69,7 @@ describe('a process of the cluster', () => {
     expect([child.state, child.pid, child.died]).toEqual(['stopped', null, false]);
   });
 
-  test('that is stopped properly decides how it exits', async () => {
+  test('that is stopped cleanly chooses its exit status', async () => {
     await run(`${WAIT} process.on('SIGTERM', () => process.exit(0)); ${ENDS_WITH_PIPE}`);
     expect(await child.stop()).toMatchObject({ code: 0, signal: null });
   });
@@ -107,7 +107,7 @@ describe('a process of the cluster', () => {
     expect(child.state).toBe('running');
   });
 
-  test('stands still while it is paused, and goes on, or ends, from there', async () => {
+  test('does not run while it is paused, and can be resumed or ended', async () => {
     await run(`${WAIT} process.on('SIGTERM', () => process.exit(0));`);
     if (!POSIX) {
       expect(() => {

@@ -59,7 +59,7 @@ export function promptVerbs(cluster: Cluster): readonly Verb[] {
   ];
 }
 
-/** A paused or ended process is named as such, with the command that mends it. */
+/** For a paused or ended process, shows its state and the command that brings it back. */
 function withProcess({ nodes }: Cluster, view: NodeView): NodeView {
   const node = nodes.find(
     ({ name, address }) => name === view.state?.name || address === view.address,

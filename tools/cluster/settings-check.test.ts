@@ -16,7 +16,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** What `npm start` would say; empty if it would start. */
+/** The error that `npm start` would print; empty if it would start. */
 async function complaintOf(options: Partial<ClusterOptions>): Promise<string> {
   try {
     await Cluster.create({ dataDirectory: join(folder, 'data'), ports: 'random', ...options });
@@ -28,7 +28,7 @@ async function complaintOf(options: Partial<ClusterOptions>): Promise<string> {
 }
 
 describe('R11 wrong settings of a cluster', () => {
-  test('are named all at once, with the process whose they are, before anything is made', async () => {
+  test('are all listed at once, each with its process, before anything is created', async () => {
     const complaint = await complaintOf({
       electionTimeout: { 6787: 'soon', bob: '10x', oops: '', 7000: '10s', '6787=9s': '9s' },
       environment: { LOG_LEVEL: 'loud', QUORUM: '3', NODE_SILENCE: 'x' },
@@ -52,7 +52,7 @@ describe('R11 wrong settings of a cluster', () => {
     );
   });
 
-  test('leave the data there, even with --fresh', async () => {
+  test('leave the data untouched, even with --fresh', async () => {
     const data = join(folder, 'data');
     writeRecord(data, newRecord('relevo', '127.0.0.1', [{ id: 1, name: 'ada', ...portsFrom(1) }]));
     expect(await complaintOf({ fresh: true, electionTimeout: 'soon' })).toContain('--election');
@@ -64,7 +64,7 @@ describe('R11 wrong settings of a cluster', () => {
     expect(await complaintOf(options)).toMatch(/HEARTBEAT is "200ms" .* for ada: .*at most 100ms/);
   });
 
-  test('R7 right ones are taken, by id and by name', async () => {
+  test('R7 valid ones are accepted, by id and by name', async () => {
     expect(await complaintOf({ electionTimeout: { 6787: '10s', bob: '300-600ms' } })).toBe('');
     expect(await complaintOf({ electionTimeout: '' })).toContain('--election is empty');
   });

@@ -1,6 +1,6 @@
 /**
- * Every command reads every setting of its own from the same places, in the same order: flags, the environment
- * (with the prefix first), .env, defaults.
+ * Every command reads its settings from the same sources, in the same order: flags, the environment (with the prefix
+ * first), .env, defaults.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,7 +26,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** Two values of each setting that are not the default, and can stand alone. */
+/** Two values of each setting that are not the default, and are valid without other settings. */
 const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   NODES: ['6787=127.0.0.1:6001', '6787=127.0.0.1:6002'],
   CLUSTER_NAME: ['one', 'two'],

@@ -1,7 +1,7 @@
 import { LoadRecord } from './load-record.js';
 import { judge, type Replica } from './verdict.js';
 
-/** Three acknowledged puts, one each of the other ends, and a counter raised twice. */
+/** Three acknowledged puts, one put with each other outcome, and a counter that was incremented twice. */
 function record(): LoadRecord {
   const load = new LoadRecord('p/');
   for (const key of ['p/a', 'p/b', 'p/c']) load.putEnded(key, 'acknowledged');
@@ -59,7 +59,7 @@ describe('the verdict', () => {
     expect(above.doubled).toEqual(['p/counter on bob (3, acknowledged 2)']);
   });
 
-  test('finds what was reported as not done, or never sent, and is there', () => {
+  test('finds a write that exists, although it was reported as not done or never sent', () => {
     const found = judge(record(), [
       replica({
         'p/not-done': { text: 'p/not-done', version: 1 },

@@ -12,7 +12,7 @@ describe('a line for a terminal', () => {
     ]);
   });
 
-  test('is broken between words where a part alone is too long, and loses none', () => {
+  test('is broken between words if one part is too long, and loses no word', () => {
     const text =
       'no majority is left: writes wait for it; go on with: start bob · a long/path/of/a/file';
     const lines = wrapped(text, 24);

@@ -11,7 +11,7 @@ import {
   type ScenarioTexts,
 } from '../../simulator/scenarios/language/index.js';
 
-/** The unparsed files, as the build passes them to the page. */
+/** The unparsed files, as the build passes them to the dashboard. */
 export interface ScenarioSource {
   readonly name: string;
   readonly text: string;

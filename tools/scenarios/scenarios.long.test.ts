@@ -1,4 +1,4 @@
-/** Every scenario, in the simulator: with its wrong practice, where it has one, and with production's rules. */
+/** Runs every scenario in the simulator: with its wrong rule, if it has one, and with the production rules. */
 import { createHash } from 'node:crypto';
 import { RULES_OFF, rulesOf } from '../../simulator/mutants/rules.js';
 import { lessonOf, scenarioNames, scenarioSource } from './files.js';
@@ -17,7 +17,7 @@ const stage = {
 
 const lessons = scenarioNames().map((name) => lessonOf(scenarioSource(name)));
 
-/** What did not hold, with what was seen instead. */
+/** The failed statements, each with what was observed instead. */
 function failures({ steps }: ScenarioRunRecord): readonly string[] {
   return steps.flatMap(({ statements }) =>
     statements
@@ -53,7 +53,7 @@ describe('R65 the scenarios', () => {
     },
   );
 
-  test('the same scenario twice is the same to the last remark', () => {
+  test('the same scenario gives exactly the same record twice', () => {
     const { scenario } = lessonOf(scenarioSource('leader-off'));
     const run = (): ScenarioRunRecord =>
       runInPlayground(scenario, { ruleOff: false, fast: false }, stage);
@@ -61,11 +61,11 @@ describe('R65 the scenarios', () => {
   });
 });
 
-describe('R64 each wrong practice', () => {
+describe('R64 each wrong rule', () => {
   const wrong = lessons.filter(({ scenario }) => scenario.rule !== null);
 
   test.each(wrong.map(({ scenario }) => [scenario.name, scenario] as const))(
-    '%s: what the run with the rule off shows does not hold with it on, and the other way round',
+    '%s: the expectations with the rule off fail with it on, and the other way round',
     (_name, scenario) => {
       const { name, cluster, settings, rule } = scenario;
       expect(RULES_OFF.map((bug) => bug.name)).toContain(rule?.name);

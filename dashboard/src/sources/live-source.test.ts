@@ -2,7 +2,7 @@ import { LiveSource } from './live-source.js';
 
 const realFetch = globalThis.fetch;
 
-/** An assignment has no effect in the environment of the tests. */
+/** In Jest's environment, a simple assignment would have no effect. */
 function setFetch(value: typeof fetch): void {
   Object.defineProperty(globalThis, 'fetch', { value, configurable: true });
 }

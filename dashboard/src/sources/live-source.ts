@@ -32,7 +32,7 @@ export class LiveSource implements Source {
   #stream: LiveStream | null = null;
   #isClosed = false;
 
-  /** Rejects if the page's server has no cluster. */
+  /** Rejects if the dashboard's server has no cluster. */
   static async open(token: string | null): Promise<LiveSource> {
     const response = await fetch('/api/about', { cache: 'no-store' });
     if (!response.ok) throw new Error(await response.text());

@@ -25,7 +25,7 @@ export class LiveStream {
   #isRenewing = false;
   /** The time of the newest status, ms. */
   #atMs = 0;
-  /** The page's time minus the proxy's time, ms. It changes when the proxy restarts. */
+  /** The dashboard's time minus the proxy's time, ms. It changes when the proxy restarts. */
   #aheadMs = 0;
   /** Events up to this time are already shown. They came from the proxy before its restart. */
   #knownMs = -Infinity;
@@ -68,7 +68,7 @@ export class LiveStream {
     const now = performance.now();
     const epochOf = (id: string): string => id.split('.', 1)[0] ?? '';
     if (this.#lastId !== '' && epochOf(lastEventId) !== epochOf(this.#lastId)) {
-      // The proxy has restarted, and its clock began again. Continue the page's time without a jump.
+      // The proxy has restarted, and its clock began again. Continue the dashboard's time without a jump.
       this.#knownMs = this.#atMs;
       this.#aheadMs = this.#atMs + now - this.#heardAt - status.atMs;
     }

@@ -1,4 +1,4 @@
-/** The messages between the page and the worker that runs the playground. */
+/** The messages between the dashboard and the worker that runs the playground. */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { Act, CallStatus, Moment, Start } from '../../../simulator/playground/index.js';
 

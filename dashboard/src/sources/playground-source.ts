@@ -32,7 +32,7 @@ export class PlaygroundSource implements Playable {
   readonly kind = 'playground';
   readonly readOnly = null;
   readonly #worker = new Worker(urlOf(WORKER_FILE), {
-    // A page from a disk may not start a module.
+    // A page that was opened from a file may not start a worker as a module.
     type: isAlone ? 'classic' : 'module',
     name: 'playground',
   });

@@ -1,4 +1,4 @@
-/** Saved frames and events of a page, one JSON value in each line. A recording can only be viewed. */
+/** Saved frames and events of the dashboard, one JSON value in each line. A recording can only be viewed. */
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { Frame, Source, SourceEvents } from './source.js';
 
@@ -23,7 +23,7 @@ export function openRecording(text: string, events: SourceEvents): Source {
   if (!first.includes('"relevo":"recording"')) {
     throw new Error('this file is not a Relevo recording');
   }
-  // Parse everything before the page clears its current content.
+  // Parse everything before the dashboard clears its current content.
   const all = rest.map((line, at) => {
     const parsed = parsedLine(line);
     if (parsed === null) throw new Error(`line ${String(at + 2)} of the recording is damaged`);

@@ -1,4 +1,4 @@
-/** The sources of the page's data: a running cluster, the playground or a recording. All have the same interface. */
+/** The sources of the dashboard's data: a running cluster, the playground or a recording. All have the same interface. */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type {
   Act,

@@ -227,7 +227,7 @@ function bestNode(world: Playground): number {
   return best[0] ?? 0;
 }
 
-/** Restores the playground at this moment. The later history is discarded; the page already has the earlier one. */
+/** Restores the playground at this moment. The later history is discarded; the dashboard already has the earlier one. */
 function fork(world: Playground, moment: Moment): void {
   playground = Playground.replay(scriptUntil(world.script, moment), resolveRules);
   player = null;

@@ -1,10 +1,10 @@
-/** The time that the page shows, in ms of the source. It advances smoothly between two frames. */
+/** The time that the dashboard shows, in ms of the source. It advances smoothly between two frames. */
 import { effect, signal } from '@preact/signals';
 import { cursor, frame, isPlaying, replay } from './store.js';
 
-/** The time advances from one frame to the next within the time between the last two, but not more slowly than this. */
+/** The clock moves to a new frame in as much time as passed between the last two frames, but in at most this time. */
 const GAP_MS_MAX = 250;
-/** A frame that is further ahead begins another period. */
+/** If a frame is further ahead than this, the clock jumps to it. */
 const JUMP_MS = 2_000;
 
 export const drawnMs = signal(0);

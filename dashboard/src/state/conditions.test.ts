@@ -6,7 +6,7 @@ const FINE = { linkMs: 60, jitter: 0.1, loss: 0, heartbeatMs: 100, electionMs: 1
 const leads = (playground: Playground): boolean =>
   playground.status(0).members.some(({ status }) => status?.role === 'leader');
 
-test('what the page warns of happens, and what it does not warn of works', () => {
+test('settings with a warning have the predicted problem, and settings without one work', () => {
   const works = new Playground({ seed: 1, nodes: 3, linkMs: FINE.linkMs });
   works.advance(10_000);
   expect({ warning: warningOf(FINE), leads: leads(works) }).toEqual({ warning: null, leads: true });
@@ -18,7 +18,7 @@ test('what the page warns of happens, and what it does not warn of works', () =>
   expect(leads(fails)).toBe(false);
 });
 
-test('settings that the playground refuses are named as such', () => {
+test('settings that the playground refuses are marked as refused', () => {
   const tooShort = { ...FINE, electionMs: 250 };
   expect(warningOf(tooShort)).toMatchObject({ isRefused: true });
   expect(() => new Playground({ seed: 1, nodes: 3, electionMsMin: 250 })).toThrow(/electionMsMin/);

@@ -1,4 +1,4 @@
-/** Lessons that play by themselves, and lessons that the user brings. */
+/** The demo, in which lessons play automatically, and lessons that the user opens from a file. */
 import { effect } from '@preact/signals';
 import { addLesson, lessons, loadLessons, type LessonSource } from './lessons.js';
 import { packedText, unpackedText } from './link.js';
@@ -49,7 +49,7 @@ export function openLessonFile(name: string, file: string): void {
   }
 }
 
-/** The value of `#lesson=`: the name of a lesson of the page, or a whole lesson. */
+/** The value of `#lesson=`: the name of a built-in lesson, or the text of a whole lesson. */
 export async function openLessonLink(link: string): Promise<void> {
   await loadLessons();
   const known = lessons.value.find(({ name }) => name === link);

@@ -49,7 +49,7 @@ test('an election between two frames can be followed step by step', () => {
   expect(statusOf(BOB, 150)).toMatchObject({ role: 'leader', election: undefined });
 });
 
-test('of the answers to candidates, the newest of each voter is shown for a while', () => {
+test('the newest answer of each voter to a candidate is shown for a while', () => {
   expect(answersAt(lines, 130, 50)).toEqual([lines[2]]);
   expect(answersAt(lines, 145, 50)).toEqual([lines[4]]);
   expect(answersAt(lines, 500, 50)).toEqual([]);

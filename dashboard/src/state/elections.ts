@@ -1,6 +1,6 @@
 /**
- * Elections between two frames. A running cluster sends ten frames a second, and an election may take less than that. So
- * the page applies what the nodes reported since the frame.
+ * Elections between two frames. A running cluster sends ten frames a second, and an election may take less than one
+ * frame. So the dashboard applies the events that the nodes reported since the frame.
  */
 import type {
   ClusterStatus,

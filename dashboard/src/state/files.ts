@@ -1,10 +1,10 @@
-/** Loads files that the build put beside the page or into it, and keeps the error if one can't be read. */
+/** Loads files that the build put beside the dashboard or into it, and keeps the error if one can't be read. */
 import { signal } from '@preact/signals';
 
-/** True for the page that is one file, without a server. */
+/** True for the single-file dashboard, which has no server. */
 export const isAlone = document.getElementById('files') !== null;
 
-/** A browser lets a page that was opened from a disk load nothing, so that page contains its files. */
+/** A page that was opened from a file may not load other files, so the single-file dashboard contains them. */
 export function urlOf(file: string): string {
   const text = document.getElementById('files')?.textContent;
   if (text === undefined) return file;

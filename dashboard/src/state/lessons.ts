@@ -27,7 +27,7 @@ export interface LessonSource {
   /** The wrong rule that the lesson demonstrates; null: none. */
   readonly rule: { readonly name: string; readonly thenOn: boolean } | null;
   readonly texts: Readonly<Record<Language, LessonTexts>>;
-  /** The whole file of the user; absent: the lesson came with the page. */
+  /** The text of the user's file; absent for a built-in lesson. */
   readonly file?: string;
 }
 

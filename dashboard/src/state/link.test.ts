@@ -7,7 +7,7 @@ function scriptOf(text: string): Script {
   return { start, acts: [], events: 0, atMs: 0 };
 }
 
-test('a short story stays as it is, a long one is packed, and both are read again', async () => {
+test('a short script stays as it is, a long one is compressed, and both can be read back', async () => {
   const short = encodeScript(scriptOf('x'));
   expect(await packed(short)).toBe(short);
   expect(await unpacked(short)).toBe(short);
@@ -19,6 +19,6 @@ test('a short story stays as it is, a long one is packed, and both are read agai
   expect(decodeScript(await unpacked(link))).toEqual(script);
 });
 
-test.each(['2.', '2.AAAA', '2.%%%'])('%s is no story', async (link) => {
+test.each(['2.', '2.AAAA', '2.%%%'])('%s is not a script', async (link) => {
   await expect(unpacked(link).then(decodeScript)).rejects.toThrow();
 });

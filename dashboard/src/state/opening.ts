@@ -1,4 +1,4 @@
-/** What the page shows first. The part of the URL after `#` says it. */
+/** What the dashboard shows first. The part of the URL after `#` decides it. */
 import { openLessonLink, startDemo } from './demo.js';
 import { isAlone } from './files.js';
 import { unpacked } from './link.js';
@@ -13,8 +13,8 @@ import {
 } from './store.js';
 
 /**
- * `#s=`: a playground at a certain moment. `#lesson=`: a lesson. Otherwise the running cluster, or the playground if there
- * is none. The page that needs no server begins with the demo.
+ * `#s=`: a playground at a certain moment. `#lesson=`: a lesson. Otherwise the running cluster, or the playground if
+ * there is none. The single-file dashboard begins with the demo.
  */
 export async function open(): Promise<void> {
   const asked = new URLSearchParams(location.hash.slice(1));

@@ -2,7 +2,7 @@ import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js
 import { leadershipOf } from './timeline.js';
 import { unheard } from './silence.js';
 
-test('nothing in a picture looks alive once nobody vouches for it', () => {
+test('no node is shown as alive while the proxy is silent', () => {
   const member = {
     node: 1,
     name: 'ada',

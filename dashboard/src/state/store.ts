@@ -1,4 +1,4 @@
-/** The state of the page as signals, and the actions that change it. */
+/** The state of the dashboard as signals, and the actions that change it. */
 import { batch, computed, signal } from '@preact/signals';
 import type { FeedLine, SimulatedConditions } from '../../../proto/generated/relevo/v1/status.js';
 import type { Act, CallStatus, Start } from '../../../simulator/playground/index.js';
@@ -41,7 +41,7 @@ export const view = signal<View>('cluster');
 export const selected = signal<number>(0);
 export const calls = signal<readonly CallStatus[]>([]);
 export const isHelpOpen = signal(false);
-/** Fewer and larger things, for a lecture hall. */
+/** Presentation mode: shows fewer and larger elements, for a lecture hall. */
 export const isPresenting = signal(false);
 export const hasLive = signal(false);
 
@@ -61,7 +61,7 @@ export const hasStepEnded = signal(false);
 /** The lessons play one after another, until the user does something. */
 export const isDemo = signal(false);
 
-/** The token that allows the page to change a running cluster. This tab keeps it. */
+/** The token that allows the dashboard to change a running cluster. This tab keeps it. */
 export const TOKEN_KEY = 'relevo-token';
 
 /** `read` must return a new array each time. Signals compare arrays by identity, so they would miss changes. */
@@ -337,7 +337,10 @@ export function goLive(): void {
   tellPace();
 }
 
-/** Moves by frames, and by the events of elections between them. After the newest frame, the page follows the source again. */
+/**
+ * Moves by frames, and by the events of elections between them. After the newest frame, the dashboard follows the
+ * source again.
+ */
 export function shiftCursor(by: number): void {
   const all = timeline.moments();
   const at = cursor.value ?? Infinity;
@@ -375,7 +378,7 @@ export async function shareLink(): Promise<{ readonly url: string; readonly hash
   return { url: `${pageUrl()}#s=${await packed(link)}`, hash };
 }
 
-/** The address of this page, without what it shows. */
+/** The URL of the dashboard, without the part that selects what it shows. */
 export const pageUrl = (): string => location.href.replace(/#.*$/s, '');
 
 /** A new playground with these timers and this network. */

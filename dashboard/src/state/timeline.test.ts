@@ -17,19 +17,19 @@ function timelineOf(...frames: readonly Frame[]): Timeline {
   return timeline;
 }
 
-test('of several frames at one moment the last one stays', () => {
+test('if several frames have the same time, the last one stays', () => {
   const later = frameAt(10, memberOf(1, 'leader', 1));
   const timeline = timelineOf(frameAt(0), frameAt(10), later);
   expect(times(timeline)).toEqual([0, 10]);
   expect(timeline.frames.at(-1)).toBe(later);
 });
 
-test('a moment is in the frame before it; before the first one there is none', () => {
+test('a time maps to the frame before it; there is no frame before the first', () => {
   const timeline = timelineOf(frameAt(10), frameAt(20), frameAt(30));
   expect([0, 10, 19, 20, 99].map((ms) => timeline.at(ms))).toEqual([0, 0, 0, 1, 2]);
 });
 
-test('a reign begins with a term, or with who leads in it', () => {
+test('a reign begins when the term or the leader changes', () => {
   const timeline = timelineOf(
     frameAt(0, memberOf(1, 'follower', 0)),
     frameAt(10, memberOf(1, 'leader', 1), memberOf(2, 'follower', 1)),
@@ -43,7 +43,7 @@ test('a reign begins with a term, or with who leads in it', () => {
   ]);
 });
 
-test('another story keeps what came before it, and nothing of what came later', () => {
+test('a new history keeps the frames before it, and discards the later ones', () => {
   const timeline = timelineOf(frameAt(0), frameAt(10), frameAt(20), frameAt(30));
   const line = (atMs: number) => ({ atMs, node: 0, kind: 'act', text: String(atMs) });
   timeline.say([line(5), line(20), line(25)]);

@@ -1,4 +1,4 @@
-/** The history that the page has seen. Old frames are thinned out; lines are kept. */
+/** The history that the dashboard has seen. Old frames are thinned out; lines are kept. */
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { Frame } from '../sources/source.js';
 import { isElectionLine } from './elections.js';

@@ -51,7 +51,7 @@ function KeyForm({ via }: { via: 'proxy' | number }) {
   const [value, setValue] = useState('1');
   const [answer, setAnswer] = useState('');
   const newest = useRef(0);
-  // A session of its own would be the first entry, and an isolated leader cannot commit it.
+  // Without a session: opening one would be the first entry, and an isolated leader cannot commit it.
   const once = via !== 'proxy';
   const run = async (what: Act): Promise<void> => {
     newest.current += 1;

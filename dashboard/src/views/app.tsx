@@ -1,4 +1,4 @@
-/** The whole page. */
+/** The whole dashboard. */
 import {
   cursor,
   forkLive,
@@ -57,7 +57,7 @@ export function App() {
   );
 }
 
-/** The page does not read the keys and files of etcd. */
+/** The dashboard does not read the keys and files of etcd. */
 const isOffered = (name: View): boolean => name !== 'data' || !isOverEtcd.value;
 const shownView = (): View => (isOffered(view.value) ? view.value : 'cluster');
 

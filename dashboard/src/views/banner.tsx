@@ -79,7 +79,10 @@ export function Lost() {
   );
 }
 
-/** Whether a running cluster serves, and how many failures it tolerates. `relevo cluster` uses the same definition. */
+/**
+ * Whether a running cluster is available, and how many failures it tolerates. `relevo cluster` uses the same
+ * definition.
+ */
 export function Health() {
   const status = frame.value?.status;
   if (kind.value !== 'live' || status === undefined) return null;

@@ -29,7 +29,7 @@ const TIMERS: readonly Dial[] = [
 ];
 
 export function Conditions() {
-  /** What the user is moving. */
+  /** The values of the slider that the user is moving. */
   const [moved, setMoved] = useState<Partial<SimulatedConditions>>({});
   const now = frame.value?.status.conditions;
   if (now === undefined) return null;

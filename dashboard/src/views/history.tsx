@@ -53,7 +53,7 @@ function Version({ of: { modRevision, version, value } }: { of: ShownPair }) {
   );
 }
 
-/** The history, which follows the key, and why there is none. */
+/** The history of the key, kept up to date, or the reason why there is none. */
 function useHistory(key: string): readonly [ShownHistory | null, string | null] {
   const [history, setHistory] = useState<ShownHistory | null>(null);
   const [trouble, setTrouble] = useState<string | null>(null);

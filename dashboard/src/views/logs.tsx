@@ -9,7 +9,7 @@ import { standingOf, termClass } from './labels.js';
 import { translated } from './translations.js';
 
 const COLUMNS = 14;
-/** What the last row of a lecture hall can read. */
+/** Few enough to be readable from the back of a lecture hall. */
 const COLUMNS_PRESENTED = 6;
 const FOLDED = 30;
 

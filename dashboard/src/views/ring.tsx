@@ -137,7 +137,7 @@ function Link({ link, places }: { link: LinkStatus; places: Places }) {
   );
 }
 
-/** Of the messages that a running cluster has sent over a link, the kind that says most. */
+/** The most important kind among the messages that a running cluster has sent over a link. */
 function mostTelling({ sent }: LinkStatus): string | null {
   const rank = (kind: string): number => GROUPS.indexOf(flightClass(kind));
   const [first = null] = sent.map(({ kind }) => kind).sort((one, other) => rank(one) - rank(other));
@@ -369,7 +369,7 @@ function ProxyGlyph({
 /** Messages from clients begin at this point below the ring. */
 const OUTSIDE: Point = { x: CENTRE.x, y: HEIGHT - 6 };
 
-/** How far the way of a message leaves the straight line. */
+/** How far the path of a message bends away from the straight line. */
 const BEND = 12;
 
 /** The user prefers reduced motion: messages then stay in the middle until they arrive. */

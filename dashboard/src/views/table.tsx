@@ -1,4 +1,4 @@
-/** The state of each node in figures. Screen readers use this table instead of the ring. */
+/** The state of each node as a table. Screen readers use it instead of the ring. */
 import type { ComponentChild } from 'preact';
 import type {
   MemberStatus,

@@ -17,8 +17,8 @@ export function leftMs(
 }
 
 /**
- * In a running cluster, heartbeats are about as frequent as frames. Their remaining time would look random, so the page
- * shows only the interval.
+ * In a running cluster, heartbeats are about as frequent as frames. Their remaining time would look random, so the
+ * dashboard shows only the interval.
  */
 export function isSteady({ name }: TimerStatus): boolean {
   return name === 'heartbeat' && kind.value !== 'playground';

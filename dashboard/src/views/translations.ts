@@ -52,7 +52,7 @@ const TEXTS: Readonly<Record<string, Translated>> = {
   'continue here': { es: 'seguir desde aquí', fr: 'continuer d’ici' },
 };
 
-/** Follows the chosen language when it is read while something is drawn. */
+/** If a component calls it while rendering, the component updates when the language changes. */
 export function translated(text: string): string {
   const { value } = language;
   return value === 'en' ? text : (TEXTS[text]?.[value] ?? text);

@@ -114,5 +114,5 @@ const TEXTS: Readonly<Record<Language, UiTexts>> = {
   },
 };
 
-/** Follows the chosen language when it is read while something is drawn. */
+/** If a component calls it while rendering, the component updates when the language changes. */
 export const uiTexts = (): UiTexts => TEXTS[language.value];

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A backup of the whole cluster, through this proxy, to the bucket; by a timer, or by hand. A file that is there
-# is whole: it is written here first, and has a checksum of its own inside.
+# Writes a backup of the whole cluster to the bucket, through this proxy. A timer or a person starts it. A file in the
+# bucket is always complete: it is written locally first, and it contains its own checksum.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
@@ -15,7 +15,7 @@ read_configuration
 [[ -n $BACKUP_URL ]] || fail 2 'BACKUP_URL is not set; set it to s3://bucket/prefix'
 use_cloud
 
-# A cluster with users gives all keys only to root. The parameter has its name and password, as NAME:PASSWORD.
+# In a cluster with users, only root may read all keys. The parameter holds its name and password, as NAME:PASSWORD.
 if [[ -n $PARAMETERS ]]; then
   if user=$(aws ssm get-parameter --name "$PARAMETERS/backup-user" --with-decryption \
     --query Parameter.Value --output text); then

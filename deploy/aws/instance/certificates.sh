@@ -32,7 +32,8 @@ chown -R root:relevo "$TLS_DIR.new"
 chmod 0750 "$TLS_DIR.new"
 chmod 0640 "$TLS_DIR.new"/*
 sync "$TLS_DIR.new"/*
-# Each file by a rename, so that none is ever read half; a pair that does not match yet is looked at again.
+# Each file is replaced by a rename, so the service never reads half a file. If key and certificate do not match yet,
+# it tries again.
 mkdir -p "$TLS_DIR"
 chown root:relevo "$TLS_DIR"
 chmod 0750 "$TLS_DIR"

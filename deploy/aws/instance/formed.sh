@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Once this node takes part in a cluster that has a leader, it is new no more: from then on a blank volume under
-# its name is refused. Waits for that however long it takes, and notes it where the volume is not.
+# Waits, without a time limit, until this node is part of a cluster that has a leader. Then records outside the volume
+# that the node is no longer new. From then on, a blank volume for this node is refused.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
@@ -26,7 +26,7 @@ if [[ -n $PARAMETERS ]]; then
 fi
 sed 's/^CLUSTER_STATE=.*/CLUSTER_STATE=existing/' "$DOT_ENV" | write_file "$DOT_ENV"
 if [[ -z $PARAMETERS && -w $CONFIGURATION ]]; then
-  # By hand there is no other place: the host's own configuration remembers.
+  # A manual installation has no parameter store, so the host's own configuration records it.
   { sed '/^STATE=/d' "$CONFIGURATION" && echo 'STATE=existing'; } | write_file "$CONFIGURATION" 0644
 fi
 say "$NAME has joined $CLUSTER; its state is now existing"

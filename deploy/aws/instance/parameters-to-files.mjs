@@ -1,5 +1,5 @@
-// Reads what `aws ssm get-parameters-by-path --output json` prints, and writes each value to a file named as the
-// last part of its parameter: parameters-to-files.mjs FOLDER
+// parameters-to-files.mjs FOLDER: reads the output of `aws ssm get-parameters-by-path --output json`, and writes each
+// value to a file. The last part of the parameter's name is the file's name.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';

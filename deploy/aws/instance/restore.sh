@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Makes this node a member of a new cluster that begins with a backup's data: restore.sh URL CLUSTER_NAME
-# On every node and proxy, with the same words, while none of them runs. What was there before is kept beside
-# the new data. The new name makes a new cluster id, so that a node that was forgotten can not mix old data in.
+# restore.sh URL CLUSTER_NAME: makes this node a member of a new cluster that starts with the data of a backup.
+# Run it on every node and proxy with the same arguments, while none of them runs. The old data is kept beside the new
+# data. The new name gives a new cluster id, so a forgotten node cannot bring in old data.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
@@ -33,7 +33,7 @@ main() {
   say "$NAME now belongs to $new_name; start $unit after you have restored all hosts"
 }
 
-# Beside the data first, on the same file system, so that the new data gets its name in one step.
+# Restore into a folder on the same file system first, so that one rename activates the new data.
 replace_data() {
   local url=$1 new_name=$2 work
   work=$(mktemp -d "$DATA_ROOT/restore-XXXXXX")
@@ -41,7 +41,7 @@ replace_data() {
   trap "rm -rf '$work'" EXIT
   aws s3 cp --only-show-errors "$url" "$work/backup.jsonl.gz"
   gunzip "$work/backup.jsonl.gz"
-  # The folder's .env says which node this is; the environment comes before it.
+  # The folder's .env says which node this is. Environment variables override it.
   (
     cd "$SETTINGS/relevo-node"
     CLUSTER_NAME=$new_name "$COMMAND" \

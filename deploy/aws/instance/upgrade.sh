@@ -18,7 +18,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 
 readonly RELEASES=$HOME_OF_RELEASES/releases
 readonly PREVIOUS=$HOME_OF_RELEASES/previous
-# Names the old release until the new one has proved itself, so that an interrupted run can be finished or undone.
+# Points to the old release until the new one is ready, so that an interrupted run can be finished or undone.
 readonly LEAVING=$HOME_OF_RELEASES/leaving
 
 main() {
@@ -85,7 +85,7 @@ restart_and_wait() {
   done
 }
 
-# The two that are named, and no more: a root disk is small.
+# Keep only the current and the previous release, because the root disk is small.
 keep_newest() {
   local release current previous
   current=$(readlink -f "$HOME_OF_RELEASES/current")

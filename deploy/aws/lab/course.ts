@@ -1,4 +1,4 @@
-/** The steps in their order, each timed; the first that fails ends the course. */
+/** Runs the steps in order and times each. The first failure ends the run. */
 import { allReplaced } from './steps/all-replaced.js';
 import { authority } from './steps/authority.js';
 import { boot } from './steps/boot.js';
@@ -36,7 +36,7 @@ export const STEPS: readonly Step[] = [
 export interface Done {
   readonly name: string;
   readonly seconds: number;
-  /** Figures, or why it failed. */
+  /** The step's measurements, or why it failed. */
   readonly said: string;
   readonly isGood: boolean;
 }

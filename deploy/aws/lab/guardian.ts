@@ -1,6 +1,6 @@
 /**
- * Starts the lab in a process of its own, and takes it down whatever became of that: done, failed, interrupted or
- * killed. Afterwards it looks whether anything is left on the machine.
+ * Starts the lab in a separate process, and cleans up however that ends: done, failed, interrupted or killed. Then
+ * checks that nothing is left on the machine.
  */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -18,14 +18,14 @@ import type { Order } from './inner.js';
 
 const MAIN = fileURLToPath(new URL('main.ts', import.meta.url));
 
-/** Gives the exit status: that of the course, or 1 if something was left behind. */
+/** Returns the exit status of the lab, or 1 if something was left behind. */
 export async function guard(
   order: Omit<Order, 'id'>,
   say: (line: string) => void,
 ): Promise<number> {
   const names = namesOf(randomBytes(3).toString('hex'));
   mkdirSync(names.folder, { recursive: true });
-  // The lab's own network has no way out.
+  // The lab's network has no access to the internet.
   if (order.world === 'page') await packNode(downloadsOf(names));
   makeGroup(`${names.group}/course`);
   await must('ip', ['netns', 'add', names.group]);
@@ -41,7 +41,7 @@ export async function guard(
   return left.length === 0 ? status : 1;
 }
 
-/** Signals go to the course's whole group of processes from a terminal; from elsewhere they are handed on. */
+/** A terminal sends signals to the whole process group. Signals from elsewhere must be forwarded. */
 function course(names: LabNames, order: Order): Promise<number> {
   return new Promise((resolve, reject) => {
     const line = `${enterGroup(`${names.group}/course`)} && exec nsenter --net=/run/netns/${names.group} "$@"`;

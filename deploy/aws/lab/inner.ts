@@ -1,4 +1,4 @@
-/** The lab's own process, inside its network namespace and its control group: makes the lab, and runs the course. */
+/** The lab's process, inside its network namespace and its control group. It sets up the lab, and runs the steps. */
 import process from 'node:process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { changedArtefact, makeArtefact } from './template/artefacts.js';
 import { MUTATIONS } from './template/mutations.js';
 import type { Mutation } from './template/mutations.js';
 
-/** Handed over by guardian.ts. */
+/** The parameters that guardian.ts passes. */
 export interface Order {
   readonly id: string;
   readonly base: string;
@@ -29,7 +29,7 @@ export interface Order {
 
 const say = (line: string) => process.stdout.write(`${line}\n`);
 
-/** Gives the exit status. */
+/** Returns the exit status. */
 export async function runInside(order: Order): Promise<number> {
   if (order.world === 'page') return runPage(order);
   const mutation = MUTATIONS.find(({ name }) => name === order.mutation);

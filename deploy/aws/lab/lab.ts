@@ -1,4 +1,4 @@
-/** One lab: the template's hosts on this machine, and a stand-in for the parts of Amazon that they ask. */
+/** One lab: the template's hosts on this machine, and a simulation of the AWS services that they use. */
 import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -27,7 +27,7 @@ export interface LabSettings {
   readonly base: string;
 }
 
-/** As `relevo --output json cluster` says it. */
+/** The output of `relevo --output json cluster`. */
 interface NodeState {
   readonly connected: boolean;
   readonly state?: {
@@ -71,7 +71,7 @@ export class Lab {
     this.server = new AmazonServer(this.account);
   }
 
-  /** The network, the stand-in, blank volumes and certificates; no instance yet. */
+  /** Creates the network, the simulated AWS, blank volumes and certificates. Starts no instance. */
   static async open(settings: LabSettings): Promise<Lab> {
     const lab = new Lab(settings);
     const { account, deployment, network, volumes } = lab;
@@ -101,7 +101,7 @@ export class Lab {
     return this.host('client');
   }
 
-  /** A line of shell on the operator's machine, with the command aws. Rejects if it fails. */
+  /** Runs a shell command on the operator's machine, which has the aws command. Rejects if it fails. */
   async operator(line: string, env: Readonly<Record<string, string>> = {}): Promise<string> {
     const { status, output, error } = await this.tryOperator(line, env);
     if (status === 0) return output.trimEnd();
@@ -124,7 +124,7 @@ export class Lab {
     });
   }
 
-  /** The nodes that are connected, as a proxy says. */
+  /** The nodes that a proxy reports as connected. */
   async states(): Promise<readonly { name: string; role: string; appliedIndex: number }[]> {
     const { output } = await this.client.run('relevo --output json cluster');
     if (!output.startsWith('{')) return [];
@@ -134,7 +134,7 @@ export class Lab {
     );
   }
 
-  /** Until every node is connected, one leads, and nobody is further behind than `lagMax` entries. */
+  /** Waits until every node is connected, one leads, and none is more than `lagMax` entries behind. */
   async whole(lagMax = 0): Promise<void> {
     let seen = '';
     const look = async (): Promise<true | undefined> => {
@@ -154,12 +154,12 @@ export class Lab {
     });
   }
 
-  /** The sums of a node's data files, by their names. */
+  /** The checksums of a node's data files, by file name. */
   async sums(node: string): Promise<string> {
     return this.host(node).must('cd /var/lib/relevo/data/data && sha256sum -- *');
   }
 
-  /** Until every node's data files are the same; gives how many there are. */
+  /** Waits until all nodes have the same data files. Returns the number of files. */
   async equalFiles(limitMs = 60_000): Promise<number> {
     return until('data files are equal on all nodes', limitMs, async () => {
       const sums = await Promise.all(this.nodes.map((node) => this.sums(node)));

@@ -23,7 +23,7 @@ Boots all hosts of the template on this machine, as root, and runs the steps.
 
 Exit code 77: the lab cannot run on this machine; the output says what is missing.`;
 
-/** What a signal adds to its number, as an exit status. */
+/** The exit status after a signal is this plus the signal's number. */
 const INTERRUPTED = 128;
 
 const say = (line: string) => process.stdout.write(`${line}\n`);
@@ -81,7 +81,7 @@ async function main(): Promise<number> {
   return guard({ world, base: folder, steps, keeps: values.keep, mutation: null }, say);
 }
 
-/** A lab for each, with as many steps as it takes. */
+/** Runs one lab for each planted mistake, up to the step that must fail. */
 async function plant(name: string, base: string): Promise<number> {
   const chosen = MUTATIONS.filter((mutation) => name === 'all' || mutation.name === name);
   if (chosen.length === 0) {
@@ -100,5 +100,5 @@ async function plant(name: string, base: string): Promise<number> {
   return worst;
 }
 
-// Servers and instances are still there: the guardian ends them.
+// Servers and instances still run. The guardian ends them.
 process.exit(await main());

@@ -1,4 +1,4 @@
-/** Findings of cdk-nag that are accepted here, each with its reason: without one it is not accepted. */
+/** Accepts findings of cdk-nag. Each one needs a reason. */
 import { Validations } from 'aws-cdk-lib';
 import type { IConstruct } from 'constructs';
 

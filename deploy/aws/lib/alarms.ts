@@ -1,4 +1,4 @@
-/** What an operator is woken for. The metrics come from the agents on the hosts, and from Amazon itself. */
+/** The alarms for an operator. The metrics come from the agents on the hosts, and from AWS itself. */
 import { Aws, CfnCondition, Duration, Fn } from 'aws-cdk-lib';
 import { Alarm, ComparisonOperator, Metric, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch';
 import type { AlarmProps } from 'aws-cdk-lib/aws-cloudwatch';

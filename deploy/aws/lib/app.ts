@@ -1,4 +1,4 @@
-/** Both stacks of a cluster, with the checks that every synthesis makes. */
+/** Both stacks of a cluster, with the checks that run at every synthesis. */
 import { BootstraplessSynthesizer, Validations } from 'aws-cdk-lib';
 import type { App } from 'aws-cdk-lib';
 import { AwsSolutionsChecks } from 'cdk-nag';
@@ -12,11 +12,11 @@ export interface Stacks {
   readonly hosts: ClusterStack;
 }
 
-/** Neither account nor region: the templates are the same everywhere, and nothing has to be asked for. */
+/** No account and no region, so the templates are the same everywhere and need no lookups. */
 export function addStacks(app: App, plan: Plan): Stacks {
   const named = (stackName: string) => ({
     stackName,
-    // No bootstrap of the account: the templates are whole, and need nothing but their parameters.
+    // The account needs no CDK bootstrap: the templates are self-contained, and need only their parameters.
     synthesizer: new BootstraplessSynthesizer(),
     tags: { 'relevo:cluster': plan.cluster },
   });
@@ -26,7 +26,7 @@ export function addStacks(app: App, plan: Plan): Stacks {
   return { data, hosts };
 }
 
-/** cdk-nag's rules; Amazon's own validation is switched on in cdk.json. */
+/** The rules of cdk-nag. The validation of AWS is switched on in cdk.json. */
 export function addChecks(app: App): void {
   Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
 }

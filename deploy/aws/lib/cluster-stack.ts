@@ -1,4 +1,4 @@
-/** The hosts and all that they need: disposable, since what matters lies in the data stack. */
+/** The hosts and all that they need. This stack can be deleted, because the data is in the data stack. */
 import { CfnOutput, CfnParameter, Fn, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import type { StackProps } from 'aws-cdk-lib';
 import { LogGroup } from 'aws-cdk-lib/aws-logs';
@@ -145,7 +145,7 @@ export class ClusterStack extends Stack {
     alarms.watchBalancer(new ProxyBalancer(this, 'Balancer', this.#network, proxies));
   }
 
-  /** What every host is told and given, whatever it is. */
+  /** The configuration and resources that all kinds of host get. */
   #common(host: Host, own: Readonly<Record<string, string>>) {
     return {
       plan: this.#plan,

@@ -3,7 +3,7 @@ import { hostsOf, volumesOf } from './facts.js';
 import { ofType } from './resources.js';
 import type { Templates } from './resources.js';
 
-/** US dollars, list prices of us-east-1 as they were known in November 2026, on demand; other regions differ. */
+/** On-demand list prices of us-east-1 in November 2026, in US dollars. Other regions differ. */
 export const PRICES = {
   hour: {
     't4g.nano': 0.0042,
@@ -26,13 +26,13 @@ export const PRICES = {
   natHour: 0.045,
   gibMonth: 0.08,
   bucketGibMonth: 0.023,
-  /** Between two zones; each end pays half of it. */
+  /** For traffic between two zones. Each side pays half of it. */
   zoneGB: 0.02,
 } as const;
 
-/** With what surrounds it on the wire. */
+/** Including the protocol overhead. */
 const WRITE_BYTES = 1_400;
-/** Heartbeats and states between two hosts, without any request. */
+/** Heartbeats and states between two hosts, when there are no requests. */
 const IDLE_BYTES_A_SECOND = 4_000;
 
 export const HOURS_A_MONTH = 730;
@@ -40,13 +40,13 @@ export const HOURS_A_MONTH = 730;
 export interface CostLine {
   readonly what: string;
   readonly dollarsAnHour: number;
-  /** Whether it goes on when the hosts' stack is gone. */
+  /** Whether the cost continues after the hosts' stack is deleted. */
   readonly isKept: boolean;
 }
 
 /**
- * With so many writes of 1 KiB a second between the zones; without reads, logs, backups and requests, which depend on
- * use. Instances of a type that `PRICES` lacks are left out too.
+ * Estimates the cost for a given rate of 1 KiB writes. It leaves out reads, logs, backups and API requests, which
+ * depend on use, and instances of a type that `PRICES` lacks.
  */
 export function costOf(templates: Templates, writesASecond: number): readonly CostLine[] {
   const { hosts } = templates;

@@ -1,6 +1,6 @@
 /**
- * What outlives every instance, and the deployment itself: volumes, the bucket, and what is known about each
- * node. All of it is retained when the stack is deleted.
+ * The resources that outlive instances and the deployment: volumes, the bucket, and the state of each node. All are
+ * retained when the stack is deleted.
  */
 import { CfnOutput, CfnParameter, Duration, Fn, RemovalPolicy, Stack, Tags } from 'aws-cdk-lib';
 import type { StackProps } from 'aws-cdk-lib';
@@ -24,7 +24,8 @@ export class DataStack extends Stack {
   constructor(scope: Construct, id: string, plan: Plan, props: StackProps) {
     super(scope, id, { ...props, terminationProtection: true });
     this.#plan = plan;
-    // Given, not asked for: if Amazon's order of zones changed, volumes would be made anew elsewhere.
+    // The zones are a parameter, not a lookup: if AWS changed their order, the volumes would be created again in other
+    // zones.
     this.#zones = new CfnParameter(this, 'Zones', {
       type: 'List<AWS::EC2::AvailabilityZone::Name>',
       description: `${ZONES} availability zones, such as eu-south-1a,eu-south-1b,eu-south-1c; never change their order`,
@@ -66,7 +67,7 @@ export class DataStack extends Stack {
     }).applyRemovalPolicy(KEPT);
   }
 
-  /** `new` until the node has taken part in a cluster, which it says itself: see instance/formed.sh. */
+  /** `new` until the node reports that it has been part of a cluster: see instance/formed.sh. */
   #state(node: NodePlan): void {
     new StoredParameter(this, `State-${node.name}`, {
       type: 'String',

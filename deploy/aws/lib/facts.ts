@@ -1,4 +1,4 @@
-/** What a template says about hosts and connections, in plain data: for the picture, the tests and a firewall. */
+/** The hosts and connections of a template as simple data, for the picture, the tests and the lab's firewall. */
 import { decided, ofType } from './resources.js';
 import type { Resource, Template, Templates } from './resources.js';
 
@@ -18,7 +18,7 @@ export interface VolumeFact {
   readonly sizeGiB: number;
 }
 
-/** One way in: TCP, from one security group to another. */
+/** An ingress rule: TCP, from one security group to another. */
 export interface IngressFact {
   readonly from: string;
   readonly to: string;
@@ -40,7 +40,7 @@ export function referred(value: unknown): string {
   return word(ref ?? list(attribute)[0], 'none');
 }
 
-/** A text with what the template fills in shown as <NAME>. */
+/** Renders a value as text. What CloudFormation would fill in appears as <NAME>. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') return value;
   const {
@@ -95,7 +95,7 @@ export function volumesOf({ data }: Templates): readonly VolumeFact[] {
   }));
 }
 
-/** Throws if somebody is let in who is no security group, or by anything but one TCP port. */
+/** Throws if a rule's source is not a security group, or if it allows anything but one TCP port. */
 export function ingressOf({ hosts }: Templates): readonly IngressFact[] {
   const inline = ofType(hosts, 'AWS::EC2::SecurityGroup').flatMap(([id, group]) =>
     list(properties(group)['SecurityGroupIngress']).map((rule) => ({ to: id, rule: tree(rule) })),

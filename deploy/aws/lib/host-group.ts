@@ -1,8 +1,8 @@
 /**
- * One host: an Auto Scaling group that holds exactly one instance in one zone, so that a terminated one comes
- * back by itself. No update policy: a new artefact or image changes the launch template alone, and no running
- * instance; upgrades are made in place, one host after the other. The group also replaces an instance that is
- * stopped: it terminates the old one first, which frees the volume for the new one.
+ * One host: an Auto Scaling group with exactly one instance in one zone, so that a terminated instance is replaced. It
+ * has no update policy: a new artefact or image changes only the launch template. Upgrades happen in place, one host
+ * after the other. The group also replaces a stopped instance. It terminates the old one first, which frees the volume
+ * for the new one.
  */
 import { Tags } from 'aws-cdk-lib';
 import { AutoScalingGroup, HealthChecks } from 'aws-cdk-lib/aws-autoscaling';
@@ -55,7 +55,7 @@ export class HostGroup extends Construct {
       launchTemplate: this.#template(settings),
       minCapacity: 1,
       maxCapacity: 1,
-      // A service that fails is systemd's to restart; Amazon replaces instances that are broken themselves.
+      // systemd restarts a failed service. AWS replaces only broken instances.
       healthChecks: HealthChecks.ec2(),
     });
     // A host needs these when it boots. It must also be gone before the log group, or its agent may create that again.
@@ -65,7 +65,7 @@ export class HostGroup extends Construct {
       settings.logs,
     );
     const tags = Tags.of(this);
-    // The launch template names itself after its place in this program, unless somebody is more urgent.
+    // CDK tags the launch template with its construct path, unless another tag has a higher priority.
     tags.add('Name', `${plan.cluster} ${host.name}`, { priority: 300 });
     tags.add('relevo:cluster', plan.cluster);
     tags.add('relevo:host', host.name);
@@ -91,7 +91,7 @@ export class HostGroup extends Construct {
       userData: userData(configuration, artefact),
       httpTokens: LaunchTemplateHttpTokens.REQUIRED,
       httpPutResponseHopLimit: 1,
-      // In a network that was there before, its subnets decide.
+      // In an existing network, the subnets' own setting decides.
       ...(plan.place === null && { associatePublicIpAddress: plan.profile.natGateways === 0 }),
       blockDevices: [
         {

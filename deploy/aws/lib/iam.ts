@@ -1,4 +1,4 @@
-/** What a host may do: to itself, and to nothing that belongs to another host. */
+/** The permissions of a host. It may act only on its own resources. */
 import { Aws } from 'aws-cdk-lib';
 import { PolicyStatement, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
@@ -8,7 +8,7 @@ import type { Host, Plan } from './plan.js';
 
 export interface RoleDependencies {
   readonly bucketName: string;
-  /** The bucket's name as cdk-nag shows it: that of the export it comes from. */
+  /** The bucket's name as cdk-nag shows it: the name of the export that it comes from. */
   readonly shownBucket: string;
   /** Volume ids by the node's name. */
   readonly volumes: ReadonlyMap<string, string>;
@@ -30,12 +30,15 @@ const HERE = '<AWS::Region>:<AWS::AccountId>';
 const parametersOf = (plan: Plan, host: Host, rest: string): string =>
   `arn:<AWS::Partition>:ssm:${HERE}:parameter${parameterPath(plan, host.name)}/${rest}`;
 
-/** Of an encrypted volume that is attached, where the account's default key is one of its own. */
+/** Needed to attach an encrypted volume if the account's default key is customer-managed. */
 const ANY_KEY =
   'The account decides which key encrypts volumes; the condition allows its use only through EC2.';
 const THROUGH_EC2 = { StringEquals: { 'kms:ViaService': `ec2.${Aws.REGION}.amazonaws.com` } };
 
-/** Session Manager and Run Command. Not Amazon's own policy for it: that one reads every parameter of the account. */
+/**
+ * For Session Manager and Run Command. The managed policy of AWS is not used, because it can read every parameter of
+ * the account.
+ */
 const SESSION_MANAGER: Grant = {
   actions: [
     'ssm:UpdateInstanceInformation',
@@ -60,7 +63,10 @@ const SESSION_MANAGER: Grant = {
     'These actions of Session Manager and CloudWatch do not support resource-level permissions.',
 };
 
-/** What every host may: be managed, take the artefact, read its own parameters, set its own name, log. */
+/**
+ * Every host may be managed by Systems Manager, download the artefact, read its own parameters, set its own DNS name,
+ * and write logs.
+ */
 export function hostRole(
   scope: Construct,
   plan: Plan,
@@ -101,7 +107,7 @@ export function hostRole(
   return role;
 }
 
-/** Beyond that, a node may take its volume, say that it is new no more, and read backups to be restored. */
+/** A node may also attach its volume, record that it is no longer new, and read backups for a restore. */
 export function allowNode(
   role: Role,
   plan: Plan,
@@ -146,7 +152,7 @@ export function allowNode(
   ]);
 }
 
-/** Backups are added, never changed: the bucket keeps versions, and nobody here may delete one. */
+/** A proxy can only add backups: the bucket keeps versions, and no role here may delete one. */
 export function allowBackups(
   role: Role,
   plan: Plan,

@@ -1,4 +1,4 @@
-/** The network: subnets in three zones, a private zone of names, and who may speak to whom. */
+/** The network: subnets in three zones, a private DNS zone, and the security groups. */
 import { Duration, Fn } from 'aws-cdk-lib';
 import {
   FlowLogDestination,
@@ -34,11 +34,11 @@ export class Network extends Construct {
   readonly nodes: SecurityGroup;
   readonly proxies: SecurityGroup;
   readonly clients: SecurityGroup;
-  /** One a zone, in the order of the data stack's zones. */
+  /** One subnet for each zone, in the order of the data stack's zones. */
   readonly subnets: readonly ISubnet[];
   readonly #plan: Plan;
 
-  /** A network of its own writes the connections that it refuses to `logs`. */
+  /** If the stack creates the network, refused connections are logged to `logs`. */
   constructor(scope: Construct, id: string, plan: Plan, logs: ILogGroup) {
     super(scope, id);
     this.#plan = plan;
@@ -56,7 +56,7 @@ export class Network extends Construct {
     this.#allow();
   }
 
-  /** The whole of who may open a connection to whom; there is no other ingress, SSH included. */
+  /** All allowed connections. There is no other ingress, not even SSH. */
   #allow(): void {
     const { nodes, proxies, clients } = this;
     nodes.addIngressRule(nodes, Port.tcp(PORTS.peer), 'Raft, only between nodes');
@@ -65,7 +65,7 @@ export class Network extends Construct {
     proxies.addIngressRule(clients, Port.tcp(PORTS.proxyHttp), 'Health, metrics, dashboard');
   }
 
-  /** Lets clients reach `group`, which stands before the proxies, on the proxies' port. */
+  /** Lets clients reach `group`, which is in front of the proxies, on the proxies' port. */
   allowClients(group: SecurityGroup): void {
     group.addIngressRule(
       Peer.securityGroupId(this.clients.securityGroupId),
@@ -74,7 +74,7 @@ export class Network extends Construct {
     );
   }
 
-  /** A network that is there already stays as it is, but for the zone of names that is tied to it. */
+  /** An existing network is not changed, except that the private DNS zone is associated with it. */
   #given({ vpcId, subnetIds }: Place): [IVpc, readonly ISubnet[]] {
     const availabilityZones = this.#zones();
     const vpc = Vpc.fromVpcAttributes(this, 'Vpc', { vpcId, availabilityZones });

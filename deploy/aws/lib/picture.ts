@@ -1,4 +1,4 @@
-/** The picture of a deployment, drawn from its templates: what is not in them is not in it. */
+/** Draws the picture of a deployment. It shows only what is in the templates. */
 import { hostsOf, ingressOf, volumesOf } from './facts.js';
 import type { HostFact, IngressFact, VolumeFact } from './facts.js';
 import { ofType } from './resources.js';
@@ -18,7 +18,7 @@ const escaped = (text: string): string =>
 const text = (x: number, y: number, content: string, kind = ''): string =>
   `<text x="${x}" y="${y}"${kind === '' ? '' : ` class="${kind}"`}>${escaped(content)}</text>`;
 
-/** An SVG, for a page of either colour. */
+/** Returns an SVG that works on a light and on a dark background. */
 export function pictureOf(name: string, templates: Templates): string {
   const hosts = hostsOf(templates);
   const ways = ingressOf(templates);
@@ -53,7 +53,7 @@ function zone(number: number): string {
 const rowOf = ({ name }: HostFact): keyof typeof ROWS =>
   name === 'client' ? 'client' : name.startsWith('proxy-') ? 'proxy' : 'node';
 
-/** Two nodes of one zone, as five nodes in three zones have them, stand beside each other. */
+/** With five nodes in three zones, the two nodes of one zone are drawn side by side. */
 function stacked(hosts: readonly HostFact[]): { host: HostFact; at: number; of: number }[] {
   const beside = (one: HostFact): readonly HostFact[] =>
     hosts.filter((other) => other.zone === one.zone && rowOf(other) === rowOf(one));
@@ -79,7 +79,7 @@ function volumeBox({ node, zone: of, sizeGiB }: VolumeFact): string[] {
   ];
 }
 
-/** Every way in that a security group opens; there is no other. */
+/** All ingress rules of the security groups. */
 function legend(ways: readonly IngressFact[]): string[] {
   const named = (group: string): string =>
     /(Nodes|Proxies|Clients|Balancer)/.exec(group)?.[1]?.toLowerCase() ?? group;

@@ -1,9 +1,9 @@
-/** Who is who in a cluster: names, ports, zones. The stacks and the operator's tool read the same plan. */
+/** The hosts of a cluster: names, ports and zones. The stacks and the operator's tool use the same plan. */
 import type { Profile } from './profile.js';
 
 export const ZONES = 3;
 export const PORTS = {
-  /** Of a node, for proxies; the other two are derived from it, as everywhere in Relevo. */
+  /** The port of a node for proxies. Its other two ports are derived from it, as everywhere in Relevo. */
   session: 6787,
   peer: 16_787,
   nodeHttp: 26_787,
@@ -19,25 +19,25 @@ const NODE_COUNTS = [1, 3, 5];
 
 export interface Host {
   readonly name: string;
-  /** Its name in the private zone, by which peers, certificates and clients know it. */
+  /** Its name in the private zone. Peers, certificates and clients use this name. */
   readonly dnsName: string;
-  /** Which of the three zones it stands in: 0, 1 or 2. */
+  /** Its zone: 0, 1 or 2. */
   readonly zone: number;
 }
 
 export interface NodePlan extends Host {
   readonly id: number;
-  /** The first asks for the leadership when the cluster is born. */
+  /** The first node asks for the leadership when the cluster first starts. */
   readonly role: 'leader' | 'follower';
 }
 
-/** A network that is there already: one subnet a zone, from which hosts reach Amazon's services. */
+/** An existing network: one subnet in each zone, from which hosts can reach the AWS services. */
 export interface Place {
   readonly vpcId: string;
   readonly subnetIds: readonly string[];
 }
 
-/** What an account may demand. Empty: the types of the profile, and a new role for each host. */
+/** Restrictions of an account. If empty, hosts get the profile's instance types, and each gets a new role. */
 export interface Hosting {
   /** For all hosts, such as t3.small. */
   readonly instanceType: string;
@@ -47,13 +47,13 @@ export interface Hosting {
 
 export interface Plan extends Hosting {
   readonly cluster: string;
-  /** Null: the stack makes a network of its own. */
+  /** Null: the stack creates its own network. */
   readonly place: Place | null;
   readonly profile: Profile;
   readonly domain: string;
   readonly nodes: readonly NodePlan[];
   readonly proxies: readonly Host[];
-  /** The one name of all proxies, of the balancer before them; null: there is none. */
+  /** The name of the load balancer in front of the proxies; null if there is none. */
   readonly balancedName: string | null;
   readonly client: Host | null;
   /** The settings NODES and RELEVO_ENDPOINTS of every host. */
@@ -61,7 +61,10 @@ export interface Plan extends Hosting {
   readonly endpointsSetting: string;
 }
 
-/** `vpc` and `subnets` (with commas) as somebody gave them; both empty: null. Throws on what can not be. */
+/**
+ * Parses the options `vpc` and `subnets` (separated by commas). Returns null if both are empty. Throws if they are
+ * invalid.
+ */
 export function placeOf(vpc: string, subnets: string): Place | null {
   if (vpc === '' && subnets === '') return null;
   const subnetIds = subnets.split(',');
@@ -74,7 +77,7 @@ export function placeOf(vpc: string, subnets: string): Place | null {
   );
 }
 
-/** Throws on a count or a cluster's name that can not be. */
+/** Throws on an invalid number of nodes or cluster name. */
 export function planOf(
   cluster: string,
   profile: Profile,
@@ -139,11 +142,11 @@ export const logGroupName = ({ cluster }: Pick<Plan, 'cluster'>): string => `/re
 export const dataStackName = ({ cluster }: Pick<Plan, 'cluster'>): string => `${cluster}-data`;
 export const clusterStackName = ({ cluster }: Pick<Plan, 'cluster'>): string => `${cluster}-hosts`;
 
-/** What belongs to one host alone in the parameter store. */
+/** The path in the parameter store that only this host may read. */
 export const parameterPath = ({ cluster }: Pick<Plan, 'cluster'>, host: string): string =>
   `/relevo/${cluster}/${host}`;
 
-/** Where it stands which volume is the node's: a new one can take a lost one's place. */
+/** The parameter that holds the id of the node's volume, so that a new volume can replace a lost one. */
 export const volumePath = (plan: Pick<Plan, 'cluster'>, node: string): string =>
   `${parameterPath(plan, node)}/volume`;
 
@@ -151,6 +154,6 @@ export const volumePath = (plan: Pick<Plan, 'cluster'>, node: string): string =>
 export const restoredNamePath = ({ cluster }: Pick<Plan, 'cluster'>): string =>
   `/relevo/${cluster}/cluster-name`;
 
-/** Names under which the data stack gives its parts to the other one. */
+/** The names under which the data stack exports its resources to the hosts' stack. */
 export const exportName = ({ cluster }: Pick<Plan, 'cluster'>, part: string): string =>
   `${cluster}-data:${part}`;

@@ -3,7 +3,7 @@
 import { RetentionDays } from 'aws-cdk-lib/aws-logs';
 
 export interface Machine {
-  /** Graviton: Relevo is JavaScript alone, so nothing has to be built for it. */
+  /** Graviton: Relevo is pure JavaScript, so it needs no build for Arm. */
   readonly type: string;
   readonly rootGiB: number;
 }
@@ -14,14 +14,14 @@ export interface Profile {
   readonly dataGiB: number;
   readonly proxies: number;
   readonly proxy: Machine;
-  /** A host with the command `relevo`, which is all that it is for; null: none. */
+  /** A host that only runs the `relevo` command; null: none. */
   readonly client: Machine | null;
   /** Private subnets reach the outside through NAT gateways; with none, hosts have public addresses. */
   readonly natGateways: number;
-  /** One address for all proxies, for clients that know but one. */
+  /** One address for all proxies, for clients that take only one. */
   readonly hasLoadBalancer: boolean;
   readonly logsKept: RetentionDays;
-  /** Of 1 KiB, on average: what the estimate of costs takes for granted. */
+  /** The average rate of 1 KiB writes that the cost estimate assumes. */
   readonly writesASecond: number;
 }
 
@@ -54,7 +54,7 @@ const PRODUCTION: Profile = {
 
 export const PROFILES = { minimal: MINIMAL, production: PRODUCTION } as const;
 
-/** Throws on a name that is none. */
+/** Throws on an unknown name. */
 export function profileOf(name: string): Profile {
   if (name === 'minimal' || name === 'production') return PROFILES[name];
   throw new Error(`profile=${name}: expected ${Object.keys(PROFILES).join(' or ')}`);

@@ -1,4 +1,4 @@
-/** Templates as CloudFormation reads them: whoever looks into one needs no CDK. */
+/** Reads CloudFormation templates, without the CDK. */
 
 export interface Resource {
   readonly Type: string;

@@ -1,4 +1,4 @@
-/** Templates in memory, for whoever draws, checks or stores them. */
+/** Synthesizes the templates in memory, for the code that draws, checks or stores them. */
 import { App } from 'aws-cdk-lib';
 import { addStacks } from './app.js';
 import type { Plan } from './plan.js';

@@ -1,4 +1,7 @@
-/** What an instance does at its first boot: says who it is, takes the artefact, and runs its install.sh. */
+/**
+ * What an instance does at its first boot: it writes its configuration, downloads the artefact, and runs its
+ * install.sh.
+ */
 import { UserData } from 'aws-cdk-lib/aws-ec2';
 
 export interface Artefact {
@@ -8,9 +11,9 @@ export interface Artefact {
 }
 
 /**
- * A host that could not be set up is of no use, and looks healthy to Amazon: it switches itself off, and its group
- * starts another. Not after what another would meet as well (bootstrap.sh's statuses from 2 on): that is for a
- * person to look at, on this very host. Five minutes are for the logs to leave.
+ * A host whose setup failed is useless, but looks healthy to AWS. So it shuts down, and its group starts another. It
+ * stays up if another host would fail in the same way (statuses 2 and above of bootstrap.sh), so that a person can
+ * inspect it. The delay of five minutes lets the agent send the logs.
  */
 const GIVE_UP = `by_bootstrap=0
 give_up() {
@@ -21,7 +24,7 @@ give_up() {
   exit "$status"
 }`;
 
-/** `configuration` is as instance/lib/configuration.sh names it; tokens of the template may stand in it. */
+/** `configuration` has the names of instance/lib/configuration.sh. Its values may contain CDK tokens. */
 export function userData(
   configuration: Readonly<Record<string, string>>,
   { bucketName, key, sha256 }: Artefact,

@@ -1,4 +1,4 @@
-/** The artefact, made here and put where the hosts find it. */
+/** Builds the artefact locally, and uploads it for the hosts. */
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import process from 'node:process';
@@ -11,14 +11,14 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 export interface Artefact {
   readonly file: string;
   readonly sha256: string;
-  /** In the bucket. */
+  /** Its key in the bucket. */
   readonly key: string;
 }
 
-/** Makes it from the sources, or takes `given`, whose sum stands in the file of the same name and `.sha256`. */
+/** Builds it from the sources, or uses the file `given`. Its checksum must be in a file with the suffix `.sha256`. */
 export async function artefact(world: World, given: string | undefined): Promise<Artefact> {
   const file = given ?? (await make(world));
-  // The name becomes a word of shell lines on the hosts.
+  // The name is used in shell commands on the hosts.
   if (!/^[\w.-]+\.tgz$/.test(basename(file)))
     throw new Complaint(`${file}: invalid file name for an artefact`);
   const sum = readFileSync(`${file}.sha256`, 'utf8').split(' ')[0] ?? '';

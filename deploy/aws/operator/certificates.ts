@@ -1,4 +1,4 @@
-/** Certificates: made here by `relevo certs`, kept here with the authorities, and given to each host alone. */
+/** `relevo certs` creates the certificates locally, where the authorities stay too. Each host gets only its own. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -11,12 +11,12 @@ import type { World } from './world.js';
 const RELEVO = fileURLToPath(new URL('../../../services/client/bin/relevo.js', import.meta.url));
 
 /**
- * Makes what is missing in `folder`, and anew what expires soon or is for other names. Every host is named each time, so
- * that one whose folder was deleted gets another; who else has certificates there keeps them.
+ * Creates the missing certificates in `folder`, and renews those that expire soon or have other names. All hosts are
+ * listed each time, so a host whose folder was deleted gets a new one. Other certificates in the folder stay.
  */
 export async function makeCertificates(world: World, plan: Plan, folder: string): Promise<void> {
   const { nodes, proxies, client, balancedName } = plan;
-  // A client that dials the balancer is answered by one of the proxies, under the name that it dialled.
+  // A proxy answers a client that dials the load balancer, so its certificate needs that name too.
   const shared = balancedName === null ? '' : `+${balancedName}`;
   await world.program(process.execPath, [
     RELEVO,
@@ -31,7 +31,7 @@ export async function makeCertificates(world: World, plan: Plan, folder: string)
   ]);
 }
 
-/** Each host's own files, into the parameters that it alone may read. The authorities' keys stay here. */
+/** Uploads each host's files to the parameters that only this host may read. The keys of the authorities stay local. */
 export async function giveCertificates(world: World, plan: Plan, folder: string): Promise<number> {
   const owners = [
     ...plan.nodes.map(({ name }) => ({ name, own: join(folder, 'nodes', name) })),

@@ -1,4 +1,4 @@
-/** Upgrades, backups, restores: one host after the other, as each allows. */
+/** Upgrades, backups and restores. */
 import { restoredNamePath } from '../lib/plan.js';
 import { artefact, upload } from './artefact.js';
 import { leaderOf, RELEVO, untilWhole } from './cluster.js';
@@ -18,8 +18,8 @@ const running = async (world: World, cluster: string): Promise<readonly RunningH
 };
 
 /**
- * Followers, then the leader after it handed over, then proxies and the rest; before each the cluster is whole.
- * One that fails has rolled itself back, and nothing goes on.
+ * Upgrades the followers, then the leader after a transfer, then the proxies and the other hosts. Before each host, all
+ * nodes must be healthy. A host that fails rolls itself back, and the upgrade stops.
  */
 export async function upgrade(
   world: World,
@@ -65,7 +65,7 @@ export async function backup(world: World, cluster: string): Promise<void> {
   world.say((await runOn(world, proxy, `${INSTANCE}/backup.sh`, UPGRADE_MS_MAX)).trimEnd());
 }
 
-/** All hosts stop; each node takes the backup as the beginning of a cluster with a new name; all start. */
+/** Stops all hosts, restores the backup on each node under a new cluster name, and starts all hosts. */
 export async function restore(
   world: World,
   cluster: string,

@@ -1,4 +1,4 @@
-/** What the cluster says of itself, asked from a host inside. */
+/** Gets the status of the cluster from one of its hosts. */
 import { consoleOf, runOn } from './hosts.js';
 import type { RunningHost } from './hosts.js';
 import { Complaint } from './world.js';
@@ -8,7 +8,7 @@ export interface NodeView {
   readonly name: string;
   readonly role: string;
   readonly isHealthy: boolean;
-  /** Entries behind the furthest node. */
+  /** How many entries it is behind the most advanced node. */
   readonly lag: number;
 }
 
@@ -26,7 +26,7 @@ interface ClusterAnswer {
 
 export const RELEVO = '/usr/local/bin/relevo';
 
-/** `relevo cluster` ends with 5 to 7 if a node is not healthy or nobody leads: an answer, and no error here. */
+/** `relevo cluster` exits with 5 to 7 if a node is not healthy or there is no leader. Here that is not an error. */
 export const CLUSTER_ANSWERS = 'case $? in [567]) ;; *) false ;; esac';
 
 /** Every node that the proxies know. */
@@ -52,7 +52,7 @@ export async function leaderOf(world: World, cluster: string): Promise<string> {
 const LAG_MAX = 100;
 const POLL_MS = 5_000;
 
-/** Until every node is healthy, has caught up, and one leads. Rejects after `limitMs`. */
+/** Waits until every node is healthy and has caught up, and one leads. Rejects after `limitMs`. */
 export async function untilWhole(
   world: World,
   cluster: string,

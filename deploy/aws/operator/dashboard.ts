@@ -8,7 +8,7 @@ import type { World } from './world.js';
 
 export const PROXY_SETTINGS = '/etc/relevo/relevo-proxy/.env';
 
-/** Forwards `port` of this machine until the user ends it; gives the exit status of `aws`. */
+/** Forwards `port` of this machine until the user ends it. Returns the exit status of `aws`. */
 export async function dashboard(world: World, cluster: string, port: string): Promise<number> {
   if (!/^[1-9]\d*$/.test(port) || Number(port) > 65_535)
     throw new Complaint(`--port ${port}: expected a number from 1 to 65535`);

@@ -1,4 +1,4 @@
-/** From an account to a cluster; again, to change it. */
+/** Creates a cluster in an account, or updates it. */
 import { costOf, HOURS_A_MONTH, PRICES, total } from '../lib/cost.js';
 import { clusterStackName, dataStackName, imageOf, restoredNamePath, ZONES } from '../lib/plan.js';
 import type { Place, Plan } from '../lib/plan.js';
@@ -19,7 +19,7 @@ export interface DeployOptions {
   readonly isPlain: boolean;
   /** An existing role, whose instance profile all hosts get. */
   readonly role: string | undefined;
-  /** Gets the alarms. Undefined: as before. */
+  /** The address that gets the alarms. Undefined: it stays the same. */
   readonly email: string | undefined;
 }
 
@@ -191,7 +191,10 @@ async function deployHosts(
   }
 }
 
-/** Three zones that offer the instance types, with commas. `known` are those of the volumes, which never change. */
+/**
+ * Three zones that offer the instance types, separated by commas. `known` are the zones of the volumes, which never
+ * change.
+ */
 async function zonesFor(world: World, plan: Plan, known: string | undefined): Promise<string> {
   const { place, profile, instanceType } = plan;
   const fixed = place === null ? known : await zonesIn(world, place);
@@ -212,7 +215,7 @@ async function zonesFor(world: World, plan: Plan, known: string | undefined): Pr
   return zones.join(',');
 }
 
-/** Of the subnets, in their order. */
+/** The zones of the subnets, in the same order. */
 async function zonesIn(world: World, { vpcId, subnetIds }: Place): Promise<string> {
   const out = await world.aws([
     'ec2',
@@ -234,7 +237,7 @@ async function zonesIn(world: World, { vpcId, subnetIds }: Place): Promise<strin
   return zones.join(',');
 }
 
-/** In the order of their names. */
+/** Sorted by name. */
 async function zonesWith(world: World, type: string): Promise<readonly string[]> {
   const out = await world.aws([
     'ec2',

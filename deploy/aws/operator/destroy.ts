@@ -31,7 +31,7 @@ export async function destroyAll(world: World, cluster: string, yes: boolean): P
   try {
     await removeHosts(world, cluster);
     await removeDataStack(world, cluster);
-    // Asked again, because a host may have written a backup since.
+    // List them again, because a host may have written a backup since.
     for (const remainder of await remainsOf(world, cluster)) await remainder.delete();
   } finally {
     await sayWhatRemains(world, cluster);

@@ -1,4 +1,4 @@
-/** The hosts of a cluster as Amazon knows them, and commands that run on them. */
+/** Finds the hosts of a cluster in AWS, and runs commands on them. */
 import { Complaint } from './world.js';
 import type { World } from './world.js';
 
@@ -51,7 +51,7 @@ export async function hostNamed(world: World, cluster: string, name: string): Pr
   throw new Complaint(`${cluster} has no running host ${name}; its hosts are: ${names || 'none'}`);
 }
 
-/** Where the command relevo is: on the client's host, or else on a proxy's. */
+/** The host that runs the relevo command: the client's host, or else a proxy's. */
 export async function consoleOf(world: World, cluster: string): Promise<RunningHost> {
   const running = (await hostsOf(world, cluster)).filter(({ state }) => state === 'running');
   const found =
@@ -63,7 +63,7 @@ export async function consoleOf(world: World, cluster: string): Promise<RunningH
 
 export const isNode = ({ name }: RunningHost): boolean => !/^(?:client|proxy-\d+)$/.test(name);
 
-/** Begins a line of shell on a host, as root; gives the id to wait with. */
+/** Starts a shell command on a host, as root. Returns the id to wait for. */
 export async function begin(world: World, host: RunningHost, line: string): Promise<string> {
   const id = await world.aws([
     'ssm',
@@ -88,7 +88,7 @@ interface Invocation {
   readonly StandardErrorContent: string;
 }
 
-/** Gives what the line printed. Rejects with a Complaint when it failed, or runs on after the limit. */
+/** Returns the command's output. Rejects with a Complaint if it failed, or still runs after the limit. */
 export async function finish(
   world: World,
   host: RunningHost,
@@ -120,7 +120,7 @@ export async function runOn(
   return finish(world, host, await begin(world, host, line), limitMs);
 }
 
-/** Null: Amazon does not know it yet, which it says as an error for a moment. */
+/** Null: AWS does not know the command yet. It reports that as an error for a moment. */
 async function invocationOf(
   world: World,
   host: RunningHost,

@@ -1,11 +1,11 @@
-/** A volume in the place of one that is lost. */
+/** Replaces a lost volume. */
 import { volumePath } from '../lib/plan.js';
 import type { Plan } from '../lib/plan.js';
 import { changeHosts, zonesOf } from './stack.js';
 import { Complaint } from './world.js';
 import type { World } from './world.js';
 
-/** Makes it, blank, where the node stands, and names it to the hosts' stack; the next instance takes it. */
+/** Creates a blank volume in the node's zone, and updates the hosts' stack. The next instance attaches it. */
 export async function newVolume(
   world: World,
   plan: Plan,

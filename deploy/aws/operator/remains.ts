@@ -27,7 +27,7 @@ export async function remainsOf(world: World, cluster: string): Promise<readonly
   ];
 }
 
-/** One line for each, and one for the sum. */
+/** One line for each item, and one for the total. */
 export function listed(remains: readonly Remainder[]): string {
   const line = (dollars: number, text: string) => `  ${dollars.toFixed(2).padStart(6)}  ${text}`;
   const sum = remains.reduce((total, { dollarsAMonth }) => total + dollarsAMonth, 0);
@@ -66,7 +66,7 @@ async function volumesOf(world: World, cluster: string): Promise<readonly Remain
 interface Version {
   readonly Key: string;
   readonly VersionId: string;
-  /** A delete marker has none. */
+  /** A delete marker has no size. */
   readonly Size?: number;
 }
 

@@ -82,7 +82,7 @@ const isStuckRole = ({ ResourceType: type, ResourceStatus: status }: StackResour
 const shown = (resource: StackResource): string =>
   `${resource.ResourceType} ${resource.PhysicalResourceId ?? resource.LogicalResourceId}`;
 
-/** Those that are not deleted yet. Unlike outputs, a stack has these in every state. */
+/** The resources that are not deleted yet. Unlike outputs, a stack has these in every state. */
 async function resourcesOf(world: World, stack: string): Promise<readonly StackResource[]> {
   const { StackResourceSummaries: resources = [] } = await ask<{
     StackResourceSummaries: StackResource[];

@@ -1,4 +1,4 @@
-/** Which verb does what. Words that are wrong give a status of 2, and the usage. */
+/** Dispatches the verbs. Wrong arguments print the usage, and exit with status 2. */
 import { parseArgs } from 'node:util';
 import { placeOf, planOf } from '../lib/plan.js';
 import type { Plan } from '../lib/plan.js';
@@ -69,7 +69,7 @@ const OPTIONS = {
 const parse = (argv: readonly string[]) =>
   parseArgs({ args: [...argv], options: OPTIONS, allowPositionals: true });
 
-/** Throws a Complaint at an option that is wrong. */
+/** Throws a Complaint on an invalid option. */
 function planFrom(values: ReturnType<typeof parse>['values']): Plan {
   const { cluster, profile, nodes, vpc, subnets } = values;
   if (values.role !== undefined && values['instance-profile'] !== '')
@@ -84,7 +84,7 @@ function planFrom(values: ReturnType<typeof parse>['values']): Plan {
   }
 }
 
-/** `directory` is where certificates lie if nobody says otherwise. Gives the exit status. */
+/** `directory`: the default folder for certificates. Returns the exit status. */
 export async function runOperator(
   argv: readonly string[],
   world: World,
@@ -144,7 +144,7 @@ export async function runOperator(
     world.say(USAGE);
     return values.help ? 0 : 2;
   }
-  // Verbs that hand the terminal over give its status.
+  // Verbs that run an interactive command return its status.
   const result = await chosen.run();
   return typeof result === 'number' ? result : 0;
 }

@@ -39,7 +39,7 @@ export async function stackNamed(world: World, name: string): Promise<Stack | nu
   }
 }
 
-/** By the parameters, which a stack has in every state, unless it never got further than a change set. */
+/** Recognises the stack by its parameters. A stack has them in every state, unless it only has a change set. */
 function isOurs(stack: Stack): boolean {
   const keys = (stack.Parameters ?? []).map(({ ParameterKey }) => ParameterKey);
   if (keys.length === 0) return /^(?:REVIEW|DELETE)_IN_PROGRESS$/.test(stack.StackStatus);
@@ -75,7 +75,7 @@ export const parameterOf = (stack: Stack | null, key: string): string | undefine
 export const outputOf = (stack: Stack | null, key: string): string | undefined =>
   stack?.Outputs?.find(({ OutputKey }) => OutputKey === key)?.OutputValue;
 
-/** The zones that the data stack was made with, for ever; null before it is made. */
+/** The zones that the data stack was created with, which never change; null if it does not exist. */
 export async function zonesOf(world: World, cluster: string): Promise<string | null> {
   return parameterOf(await stackNamed(world, dataStackName({ cluster })), 'Zones') ?? null;
 }
@@ -158,7 +158,7 @@ export async function deployStack(
   }
 }
 
-/** Another value for a parameter of the hosts' stack: launch templates change, no running host does. */
+/** Changes a parameter of the hosts' stack. This changes launch templates, but no running host. */
 export async function changeHosts(
   world: World,
   cluster: string,

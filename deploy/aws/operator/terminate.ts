@@ -35,7 +35,7 @@ export async function terminateLeader(world: World, cluster: string, yes: boolea
   world.say(`${name} is back after ${seconds} s, with its volume and its name`);
 }
 
-/** Another instance under the old name. */
+/** Waits for a new instance with the same name. */
 async function untilBack(
   world: World,
   cluster: string,

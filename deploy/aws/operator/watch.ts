@@ -1,4 +1,4 @@
-/** Looking: status, the leader, files, logs, a shell. */
+/** The verbs that only observe: status, the leader, files, logs and a shell. */
 import { CLUSTER_ANSWERS, leaderOf, RELEVO } from './cluster.js';
 import { consoleOf, hostNamed, hostsOf, runOn } from './hosts.js';
 import type { World } from './world.js';

@@ -1,30 +1,30 @@
-/** What the tool reaches outside itself: the command `aws`, programs of the project, a person, the clock. */
+/** The tool's environment: the aws command, the project's programs, the user and the clock. */
 import { spawn } from 'node:child_process';
 import process from 'node:process';
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 
 export interface World {
-  /** Runs `aws`, and gives what it printed. Rejects with what it complained. */
+  /** Runs `aws`, and returns its output. Rejects with its error output. */
   aws(words: readonly string[]): Promise<string>;
-  /** Runs a program and gives what it printed. */
+  /** Runs a program, and returns its output. */
   program(command: string, words: readonly string[]): Promise<string>;
-  /** Runs `aws` on this very terminal; gives its exit status. */
+  /** Runs `aws` interactively on this terminal. Returns its exit status. */
   terminal(words: readonly string[]): Promise<number>;
-  /** Whether a person says yes; without a terminal, nobody does. */
+  /** Asks the user for confirmation. Returns false if there is no terminal. */
   agrees(question: string): Promise<boolean>;
   say(line: string): void;
   sleep(milliseconds: number): Promise<void>;
-  /** Milliseconds, from whenever. */
+  /** A clock in ms, with an arbitrary origin. */
   now(): number;
 }
 
-/** Something that the operator can mend: its words are all that is shown. */
+/** An error that the operator can fix. Only its message is shown. */
 export class Complaint extends Error {}
 
 /**
- * Runs `aws`, and gives the JSON that it printed. AWS leaves out empty lists, so every field is optional. An error whose
- * text contains `absent` counts as an empty response.
+ * Runs `aws`, and returns the JSON that it printed. AWS leaves out empty lists, so every field is optional. An error
+ * whose text contains `absent` counts as an empty response.
  */
 export async function ask<Response>(
   world: World,

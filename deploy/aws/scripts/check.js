@@ -1,5 +1,5 @@
-// `npm run proof -- aws-check` at the root: everything quick about this package, from a clean checkout. Installs what is
-// missing, checks types, lint and form, and runs the tests. Needs no network once it is installed. With names, it runs
+// `npm run proof -- aws-check` at the root: all quick checks of this package, from a clean checkout. Installs what is missing,
+// checks types, lint and formatting, and runs the tests. Needs no network once it is installed. With names, it runs
 // only these tests: npm run proof -- aws-check templates volume
 import { join } from 'node:path';
 import process from 'node:process';

@@ -17,7 +17,7 @@ export function installIfLockChanged() {
   writeFileSync(stamp, lock);
 }
 
-/** Says how long it took; ends this process if it fails. */
+/** Runs a command and prints how long it took. Exits this process if the command fails. */
 export function run(what, cwd, command, ...words) {
   const begun = performance.now();
   const { status, error } = spawnSync(command, words, {

@@ -8,6 +8,6 @@ run('the project is set up', ROOT, process.execPath, 'scripts/setup.js');
 installIfLockChanged();
 const words = ['--import', 'tsx', join(PACKAGE, 'lab/main.ts'), ...process.argv.slice(2)];
 const lab = spawn(process.execPath, words, { cwd: PACKAGE, stdio: 'inherit' });
-// Signals of a terminal reach the lab itself, which then has to tidy up: this process waits for it.
+// The terminal also sends signals to the lab, which then cleans up. This process waits for that.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => lab.kill(signal));
 lab.on('close', (status) => process.exit(status ?? 1));

@@ -1,4 +1,4 @@
-/** Amazon, as far as relevo-aws sees it: what it answers is made up, what it is asked is kept. */
+/** A fake AWS for relevo-aws. It gives prepared answers, and records the calls. */
 import { Complaint } from '../operator/world.js';
 import type { World } from '../operator/world.js';
 
@@ -19,20 +19,20 @@ export const STACK = {
   Outputs: [{ ExportName: 'relevo-data:bucket', OutputValue: 'the-bucket' }],
 };
 
-/** Amazon, as far as the tool sees it: a leader that changes when its instance is terminated. */
+/** A fake AWS with a cluster whose leader changes when its instance is terminated. */
 export class Amazon implements World {
   readonly calls: (readonly string[])[] = [];
   readonly programs: (readonly string[])[] = [];
   readonly lines: string[] = [];
   readonly sessions: (readonly string[])[] = [];
-  /** Lines of shell, with the host that ran them. */
+  /** The shell commands, each with the host that ran it. */
   readonly ran: string[] = [];
   answer = false;
   hasStacks = true;
   leader = 'bob';
   rows = ROWS.map((row) => [...row]);
   offered = ['eu-south-1c', 'eu-south-1a', 'eu-south-1b'];
-  /** Runs a line in place of a host, and gives what it printed. Null: the answers are made up. */
+  /** Runs a command instead of a host, and returns its output. Null: use the prepared answers. */
   shell: ((line: string) => string) | null = null;
   #now = 0;
   #outputs = new Map<string, string>();
@@ -118,7 +118,7 @@ export class Amazon implements World {
 
   #stack(name: string): Promise<string> {
     if (this.hasStacks) return Promise.resolve(JSON.stringify(STACK));
-    // The data stack is there once it was deployed.
+    // The data stack exists after it was deployed.
     if (this.of('deploy').length > 0) return Promise.resolve(JSON.stringify(STACK));
     return Promise.reject(new Complaint(`Stack with id ${name} does not exist`));
   }

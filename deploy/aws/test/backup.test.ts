@@ -18,7 +18,7 @@ beforeEach(() => {
     BACKUP_URL: 's3://bucket/backups',
   });
   host.replies.push({ when: /^aws ssm get-parameter .*\/state/, out: 'existing' });
-  // Writes who asks for the backup instead of the data.
+  // The fake command writes the name of its user instead of the data.
   host.command(
     'relevo',
     '#!/bin/sh\necho "${RELEVO_USER-nobody}" | tee "$2" >"$HOST_ROOT/asked"\n',

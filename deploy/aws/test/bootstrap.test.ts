@@ -22,8 +22,8 @@ const bootstrap = () => host.run('bootstrap.sh');
 
 const dotEnv = (service: string) => host.dotEnv(service);
 
-describe('a node by hand, without a cloud', () => {
-  test('R5 comes to be healthy, and the versions are printed', () => {
+describe('a node that is installed manually, without a cloud', () => {
+  test('R5 becomes healthy, and the versions are printed', () => {
     host.configure(ADA);
     const { status, output } = bootstrap();
     assert.equal(status, 0, output);
@@ -35,7 +35,7 @@ describe('a node by hand, without a cloud', () => {
     );
   });
 
-  test('R4 its .env is all that says who it is', () => {
+  test('R4 only its .env defines its identity', () => {
     host.configure(ADA);
     assert.equal(bootstrap().status, 0);
     assert.deepEqual(dotEnv('relevo-node'), {
@@ -78,7 +78,7 @@ describe('a node by hand, without a cloud', () => {
     assert.ok(!host.calls().some((call) => / (restart|stop) /.test(call)));
   });
 
-  test('once it takes part, it is existing, on the host and in its .env', () => {
+  test('once it is part of a cluster, its state is "existing", on the host and in its .env', () => {
     host.configure(ADA);
     assert.equal(bootstrap().status, 0);
     assert.equal(host.run('formed.sh').status, 0);
@@ -107,7 +107,7 @@ describe('a node by hand, without a cloud', () => {
 });
 
 describe('a wrong configuration', () => {
-  test('is refused with all that is wrong', () => {
+  test('is refused with a list of all problems', () => {
     host.configure({ ROLE: 'boss', NAME: 'Ada!', NODES: 'none', COLOUR: 'red' });
     const { status, output } = bootstrap();
     assert.equal(status, 2);
@@ -116,7 +116,7 @@ describe('a wrong configuration', () => {
     }
   });
 
-  test('a node that is none of NODES is refused', () => {
+  test('a node that is not in NODES is refused', () => {
     host.configure({ ...ADA, NODE_ID: '9' });
     const { status, output } = bootstrap();
     assert.equal(status, 2, output);
@@ -124,10 +124,10 @@ describe('a wrong configuration', () => {
   });
 });
 
-describe('a node on Amazon', () => {
+describe('a node on AWS', () => {
   const cloud = { ...ADA, TLS: 'on', ZONE_ID: 'Z1', DNS_NAME: 'ada.relevo.internal', PARAMETERS };
 
-  test('takes its state, certificates and name, and says when it is new no more', () => {
+  test('gets its state, certificates and name, and records when it is no longer new', () => {
     host.configure(cloud);
     const pem = { Name: `${PARAMETERS}/tls/peer.pem`, Value: 'CERTIFICATE' };
     host.replies.push(
@@ -161,7 +161,7 @@ describe('a node on Amazon', () => {
     assert.ok(!host.calls().some((call) => call.startsWith('systemctl start')));
   });
 
-  test('a state that nobody knows is refused', () => {
+  test('an unknown state is refused', () => {
     host.configure(cloud);
     host.replies.push({ when: /^aws ssm get-parameter --name/, out: 'None' });
     assert.equal(bootstrap().status, 2);
@@ -187,11 +187,11 @@ test('a proxy names all proxies to the clients of etcd', () => {
   assert.equal(dotEnv('relevo-proxy').PROXY_ENDPOINTS, ENDPOINTS);
 });
 
-describe('what is written for Relevo', () => {
+describe('the settings that are written for Relevo', () => {
   const example = readFileSync(join(PACKAGE, '../../.env.example'), 'utf8');
   const known = new Set([...example.matchAll(/^#? ?([A-Z_]+)=/gm)].map(([, name]) => name));
 
-  test('has only names that .env.example has', () => {
+  test('use only names from .env.example', () => {
     host.configure({ ...ADA, ENDPOINTS: 'proxy.relevo.internal:2379' });
     assert.equal(bootstrap().status, 0);
     const proxy = { ROLE: 'proxy', NAME: 'proxy-1', NODES, TLS: 'off' };

@@ -1,4 +1,4 @@
-/** The checkers of shell scripts and of systemd's units, and what they say of a file: nothing, if it is right. */
+/** Runs the checkers for shell scripts and systemd units. Their output is empty if a file is correct. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ export function shellcheck(file: string): string {
   return run('shellcheck', ['-x', basename(file)], dirname(file));
 }
 
-/** Unknown keys are warnings with a status of 0: so any output at all is a complaint. */
+/** Unknown keys give warnings with status 0, so any output counts as a failure. */
 export function verifyUnits(folder: string): string {
   return inPlace(folder, (units) =>
     run('systemd-analyze', ['verify', '--man=no', ...files(units)], units),
@@ -24,7 +24,7 @@ export function exposure(service: string): string {
   return status === 0 ? '' : `${stdout.trim().split('\n').at(-1) ?? ''}${stderr}`;
 }
 
-/** `verify` wants the programs that a unit starts to be there: they are named `true` in a copy. */
+/** `verify` requires that a unit's programs exist. So it checks a copy in which they are replaced by `true`. */
 function inPlace(folder: string, body: (units: string) => string): string {
   const copy = mkdtempSync(join(tmpdir(), 'relevo-units-'));
   try {

@@ -1,4 +1,4 @@
-/** Amazon with stacks that have states. They create, keep and delete what their templates say. */
+/** A fake CloudFormation with stack states. It creates, retains and deletes resources as the templates say. */
 import { readFileSync } from 'node:fs';
 import { Arguments } from '../lab/amazon/arguments.js';
 import { decided } from '../lib/resources.js';

@@ -1,4 +1,4 @@
-/** What it costs, as README.md says it, is what the templates say. */
+/** The costs in README.md match the templates. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** What the documents and the scripts refer to is there. */
+/** Everything that the documents and the scripts refer to exists. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -56,7 +56,7 @@ test('planted: no sudo, or a pattern, a redirection or cd that the shell of the 
   assert.deepEqual(failingCommands(`Run \`${[right, ...wrong].join('` or `')}\`.`), wrong);
 });
 
-test('every runbook that an alarm or a script names is there', () => {
+test('every runbook that an alarm or a script names exists', () => {
   const sources = [...files(join(INSTANCE, 'lib')), join(PACKAGE, 'lib/alarms.ts')];
   const named = sources.flatMap((file) => text(file).match(/docs\/runbooks\/[a-z-]+\.md/g) ?? []);
   assert.ok(named.length >= 4);
@@ -66,7 +66,7 @@ test('every runbook that an alarm or a script names is there', () => {
   );
 });
 
-test('relevo-aws starts as it is, and says what it can do', () => {
+test('relevo-aws starts without a build, and prints its usage', () => {
   const { status, stdout } = spawnSync(process.execPath, [join(PACKAGE, 'relevo-aws'), '--help'], {
     encoding: 'utf8',
   });

@@ -1,4 +1,4 @@
-/** The form of the scripts and the units; each checker is shown to find a planted mistake. */
+/** Static checks of the scripts and the units. Each checker must find a planted mistake. */
 import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -43,7 +43,7 @@ describe('units', () => {
     assert.equal(verifyUnits(UNITS), '');
   });
 
-  test('a wrong key is found, though the checker ends with 0', () => {
+  test('a wrong key is found, although the checker exits with 0', () => {
     cpSync(UNITS, planted, { recursive: true });
     const unit = join(planted, 'relevo-node.service');
     const text = readFileSync(unit, 'utf8');
@@ -58,7 +58,7 @@ describe('units', () => {
     for (const service of services) assert.equal(exposure(service), '', service);
   });
 
-  test('a service that is, is found', () => {
+  test('a more exposed service is found', () => {
     const unit = join(planted, 'relevo-node.service');
     const [node = ''] = services.filter((file) => file.endsWith('relevo-node.service'));
     const text = readFileSync(node, 'utf8').replaceAll(/^(?:Protect|Restrict|System).*\n/gm, '');
@@ -66,7 +66,7 @@ describe('units', () => {
     assert.match(exposure(unit), /exposure level/);
   });
 
-  test('node and proxy come back whatever happens, and hear when the system stops hearing them', () => {
+  test('node and proxy are always restarted, and have a watchdog', () => {
     for (const name of ['relevo-node', 'relevo-proxy']) {
       const text = readFileSync(join(UNITS, `${name}.service`), 'utf8');
       for (const line of ['Restart=always', 'Type=notify', 'WatchdogSec=20', 'NotifyAccess=all']) {

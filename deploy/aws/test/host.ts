@@ -1,6 +1,6 @@
 /**
- * A host for the scripts of instance/, in a temporary folder: their paths lead into it, and the commands that
- * would change the machine, or call the cloud, are one recorder under several names.
+ * A fake host for the scripts of instance/, in a temporary folder. The scripts' paths lead into that folder. Commands
+ * that would change the machine or call the cloud are replaced by one script that records its calls.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -48,14 +48,14 @@ export interface Outcome {
   readonly output: string;
 }
 
-/** The one line that a replaced command says, and its status, if its call matches. The first match counts. */
+/** The output line and exit status of a replaced command, if its call matches. The first match counts. */
 export interface Reply {
   readonly when: RegExp;
   readonly out?: string;
   readonly status?: number;
 }
 
-/** On Amazon's instances and by hand alike: metadata, and a service that is ready. */
+/** The default answers, on AWS and for a manual installation: metadata, and a service that is ready. */
 const USUAL: readonly Reply[] = [
   { when: /^id -u$/, out: '0' },
   { when: /^id relevo$/, status: 1 },
@@ -138,14 +138,14 @@ export class Host {
     return this.bash(join(release, 'instance', script), ...words);
   }
 
-  /** Lines of bash, with the scripts' own functions at hand. */
+  /** Runs lines of bash that can use the scripts' functions. */
   functions(lines: string): Outcome {
     const parts = ['say', 'configuration', 'cloud', 'software', 'volume', 'settings'];
     const sources = parts.map((part) => `. "${join(INSTANCE, 'lib', part)}.sh"`);
     return this.bash('-c', ['set -euo pipefail', ...sources, lines].join('\n'));
   }
 
-  /** Every call of a replaced command so far, one a line. */
+  /** All calls of replaced commands so far, one on each line. */
   calls(): readonly string[] {
     const file = this.path('calls');
     return existsSync(file) ? readFileSync(file, 'utf8').trim().split('\n') : [];
@@ -184,13 +184,13 @@ export class Host {
     return { status: result.status, output: result.stdout + result.stderr };
   }
 
-  /** A link as the scripts leave it, say opt/current. */
+  /** The target of a link that the scripts made, such as opt/current. */
   link(from: string, to: string): void {
     symlinkSync(to, this.path(from));
   }
 }
 
-/** As bash reads it, which has POSIX's extended expressions alone. */
+/** The pattern for bash, which has only POSIX extended regular expressions. */
 function extended({ source }: RegExp): string {
   return source.replaceAll('\\/', '/').replaceAll('\\S', '[^ ]');
 }

@@ -253,7 +253,7 @@ test('the command relevo gives passwords and values to root, but not to sudo, wh
   assert.match(host.read('log'), /^-- \S+ --caller=\d+\n$/);
 });
 
-test('the command relevo is the first to be ended when memory runs out', () => {
+test('the command relevo is killed first when memory runs out', () => {
   succeeds('client 172.31.0.14 --plaintext');
   writeFileSync(
     host.path('opt/current/lib/bin/client.mjs'),
@@ -262,7 +262,7 @@ test('the command relevo is the first to be ended when memory runs out', () => {
   assert.equal(host.functions('relevo inspect').output, '1000\n');
 });
 
-test('the service gets its files back, whoever owns them', () => {
+test('the service becomes the owner of its files again', () => {
   succeeds(`follower ${LIST} --plaintext`);
   assert.ok(host.calls().includes(`chown -fhR relevo:relevo ${host.path('data')}`));
 });

@@ -1,4 +1,4 @@
-/** The lab's own judgement: what it calls left behind, lost or doubled, and that every runbook is tried. */
+/** The lab's own checks: leftovers, lost or duplicate writes, and that every runbook is tested. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -36,7 +36,7 @@ test('a folder and a process that are left behind are named', async () => {
   assert.deepEqual(await leftovers(names), []);
 });
 
-test('a write that is missing is lost, one of a second version doubled', () => {
+test('a missing write counts as lost, and one with a second version as doubled', () => {
   const said = { acknowledged: [2, 1], failed: 0, wrong: 0, longestMs: 1, firstError: '' };
   const pairs = [
     { key: 'run/0/0', value: '0', version: 1 },
@@ -51,7 +51,7 @@ describe('runbooks', () => {
     .filter((name) => name.endsWith('.md'))
     .map((name) => readFileSync(join(RUNBOOKS, name), 'utf8'));
 
-  test('every marked block is taken by a step, and none that is not there', () => {
+  test('every marked block is used by a step, and every used block exists', () => {
     const marked = texts.flatMap(blocksOf).map(({ name }) => name);
     const steps = readdirSync(STEP_FILES).map((name) =>
       readFileSync(join(STEP_FILES, name), 'utf8'),
@@ -64,7 +64,7 @@ describe('runbooks', () => {
     assert.equal(new Set(marked).size, marked.length);
   });
 
-  test('a block within a list loses its indent alone', () => {
+  test('a block within a list loses only its indent', () => {
     const text = '1. So:\n\n   ```sh lab=there\n   if a; then\n     b\n   fi\n   ```\n';
     assert.deepEqual(blocksOf(text), [{ name: 'there', lines: 'if a; then\n  b\nfi' }]);
   });
@@ -93,7 +93,7 @@ describe('docs/ec2.md', () => {
   });
 });
 
-test('every mistake to plant is caught by a step that there is', () => {
+test('every planted mistake names an existing step', () => {
   const names = new Set(STEPS.map(({ name }) => name));
   assert.ok(MUTATIONS.length >= 6);
   assert.deepEqual(

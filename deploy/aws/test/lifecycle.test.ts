@@ -59,7 +59,10 @@ function seed(data: string, hosts: string, template: Template = TEMPLATES.hosts)
   if (hosts !== 'missing') amazon.seed('relevo-hosts', template, hosts);
 }
 
-/** What exists, but was not listed. Parameters are listed by their path; a bucket's policy is part of the bucket. */
+/**
+ * The resources that exist, but were not listed. Parameters are listed by their path; a bucket's policy is part of the
+ * bucket.
+ */
 const unlisted = (): string[] =>
   idsOf(/^(?!AWS::S3::BucketPolicy)/).filter(
     (id) => !said().includes(id.replace(/^\/relevo\/relevo\/.*/, 'under /relevo/relevo/')),

@@ -1,4 +1,4 @@
-/** What an operator relies on. Each question is shown to find a planted mistake. */
+/** What an operator relies on. Each check must find a planted mistake. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -207,7 +207,7 @@ describe('a volume that is encrypted with a key of the customer', () => {
 });
 
 describe('a host whose set-up fails', () => {
-  /** Whether it switches itself off, upon which its group starts another. */
+  /** Whether the host shuts down, so that its group starts another. */
   const endsItself = (bootstrapStatus: number | null, change = (text: string): string => text) => {
     const root = mkdtempSync(join(tmpdir(), 'relevo-first-boot-'));
     try {
@@ -219,7 +219,7 @@ describe('a host whose set-up fails', () => {
       };
       command('shutdown', `echo "$@" >>${join(root, 'shutdown')}`);
       command('sleep', ':');
-      // The artefact: an install.sh that ends as it is told; null: it can't be fetched.
+      // `install.sh` in the artefact exits with the given status; null: the download fails.
       command('aws', bootstrapStatus === null ? 'exit 1' : 'touch "$5"');
       command('sha256sum', `cat >/dev/null; test -e ${join(root, 'opt/relevo.tgz')}`);
       const script = `#!/bin/sh\nexit ${String(bootstrapStatus)}\n`;
@@ -234,7 +234,7 @@ describe('a host whose set-up fails', () => {
         ...process.env,
         PATH: `${join(root, 'commands')}:/usr/bin:/bin`,
       };
-      // Bash takes a socket as its input for a remote login, and would read this user's .bashrc, which may change PATH.
+      // If its input is a socket, bash assumes a remote login and reads this user's .bashrc, which may change PATH.
       const { status } = spawnSync('bash', ['--norc', '-c', text], { env });
       assert.equal(status, bootstrapStatus ?? 1);
       return (
@@ -247,20 +247,20 @@ describe('a host whose set-up fails', () => {
     }
   };
 
-  test('is replaced: its volume is not free, a package is missing, the artefact can not be had', () => {
+  test('is replaced if its volume is busy, a package is missing, or the download fails', () => {
     assert.equal(endsItself(1), true);
     assert.equal(endsItself(127), true);
     assert.equal(endsItself(null), true);
-    // Of tar, this status says nothing of a volume.
+    // If tar exits with this status, it does not mean a problem with the volume.
     const broken = (text: string): string => text.replace('tar -xz', 'exit 2; tar -xz');
     assert.equal(endsItself(2, broken), true);
   });
 
-  test('stays if all is well, if it only waits for others, and where a person has to look', () => {
+  test('stays up after a success, while it waits for others, and if a person has to inspect it', () => {
     for (const status of [0, 2, 3, 4, 5, 6]) assert.equal(endsItself(status), false, `${status}`);
   });
 
-  test('planted: without its trap it stays, dead, and looks healthy', () => {
+  test('planted: without its trap, a failed host stays up and looks healthy', () => {
     assert.equal(
       endsItself(1, (text) => text.replace('trap give_up EXIT', '')),
       false,
@@ -268,10 +268,10 @@ describe('a host whose set-up fails', () => {
   });
 });
 
-describe('a network that is there already', () => {
+describe('an existing network', () => {
   const SUBNETS = ['subnet-0a', 'subnet-0b', 'subnet-0c'];
   const place = placeOf('vpc-0abc', SUBNETS.join(','));
-  /** What the stack would add to somebody's network, and where its hosts stand. */
+  /** What the stack would add to the existing network, and the subnets of its hosts. */
   const network = ({ hosts }: Templates) => ({
     made: ['VPC', 'Subnet', 'NatGateway', 'InternetGateway', 'RouteTable', 'VPCEndpoint'].filter(
       (type) => ofType(hosts, `AWS::EC2::${type}`).length > 0,
@@ -289,7 +289,7 @@ describe('a network that is there already', () => {
     }
   });
 
-  test('planted: without it there is one of its own', () => {
+  test('planted: without it, the stack creates its own network', () => {
     assert.ok(network(minimal).made.includes('VPC'));
   });
 
@@ -308,13 +308,13 @@ describe('the estimate of costs', () => {
       .filter(({ what }) => what.startsWith('traffic between zones'))
       .reduce((sum, { dollarsAnHour }) => sum + dollarsAnHour, 0);
 
-  test('counts what goes from zone to zone', () => {
+  test('counts the traffic between zones', () => {
     // 100 writes a second of 1.4 kB to two followers, and half of them from a proxy elsewhere: 0.9 TB a month.
     assert.ok(between(made('production')) * 730 > 15);
     assert.ok(between(made('production')) * 730 < 25);
   });
 
-  test('planted: with all volumes in one zone there is next to none', () => {
+  test('planted: with all volumes in one zone there is almost no such traffic', () => {
     const text = JSON.stringify(minimal.data).replaceAll(
       /"Fn::Select":\[[12],/g,
       '"Fn::Select":[0,',

@@ -1,4 +1,4 @@
-/** What an operator relies on, as questions to the templates and scripts: each gives what is wrong with them. */
+/** Checks of the templates and scripts for what an operator relies on. Each returns the problems that it finds. */
 import { referred, shown } from '../lib/facts.js';
 import { decided, ofType } from '../lib/resources.js';
 import type { Template, Templates } from '../lib/resources.js';
@@ -99,7 +99,7 @@ function put({ backupScript }: MetricSources): readonly string[] {
   );
 }
 
-/** Alarms of the cluster `relevo` that would wait for ever: no node or script publishes what they watch. */
+/** Alarms of the cluster `relevo` that can never fire, because no node or script publishes their metric. */
 export function deafAlarms({ hosts }: Templates, sources: MetricSources): string[] {
   const published = [...scraped(sources), ...measured(sources), ...put(sources)].flatMap((each) =>
     ['ada', 'bob', 'cy'].map((name) => each.replace('@CLUSTER@', 'relevo').replace('@NAME@', name)),
@@ -175,7 +175,7 @@ export function earlyHosts({ hosts }: Templates): string[] {
     .map(([id]) => id);
 }
 
-/** What the runbooks make anew, by the command that makes it. */
+/** The resources that the runbooks replace, by the command that creates them. */
 const REPLACEABLE: readonly (readonly [RegExp, string])[] = [
   [/relevo-aws new-volume|aws ec2 create-volume/, 'AWS::EC2::Volume'],
   [/aws s3 mb/, 'AWS::S3::Bucket'],

@@ -1,4 +1,4 @@
-/** relevo-aws: exactly which calls of `aws` each verb makes, and that what destroys asks first. */
+/** relevo-aws: the exact calls of `aws` that each verb makes. Destructive verbs must ask first. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -29,8 +29,8 @@ const ARTEFACT = () => join(folder, 'relevo.tgz');
 const KEY = `artefacts/relevo-${SUM.slice(0, 12)}.tgz`;
 const run = (...words: string[]) => runOperator(words, amazon, join(folder, 'certificates'));
 
-describe('looking', () => {
-  test('leader asks a host inside', async () => {
+describe('verbs that observe', () => {
+  test('leader asks a host of the cluster', async () => {
     assert.equal(await run('leader'), 0);
     assert.deepEqual(amazon.lines, ['bob']);
     assert.deepEqual(amazon.of('send-command'), [
@@ -120,14 +120,14 @@ describe('looking', () => {
     ]);
   });
 
-  test('a host that is not there is named, with those that are', async () => {
+  test('the error for an unknown host lists the existing ones', async () => {
     await assert.rejects(
       run('shell', 'zoe'),
       /relevo has no running host zoe; its hosts are: ada \(running\)/,
     );
   });
 
-  test('wrong words are a usage error, and nothing is called', async () => {
+  test('wrong arguments are a usage error, and nothing is called', async () => {
     for (const words of [[], ['explode'], ['inspect'], ['leader', 'x'], ['leader', '--colour']]) {
       assert.equal(await run(...words), 2);
     }
@@ -135,7 +135,7 @@ describe('looking', () => {
   });
 });
 
-describe('what destroys', () => {
+describe('destructive verbs', () => {
   const changing = [
     'terminate-instances',
     'delete-stack',
@@ -175,7 +175,7 @@ describe('what destroys', () => {
     assert.match(said, /bob is back after .*, with its volume and its name/);
   });
 
-  test('restore stops everybody first, and starts nodes before proxies', async () => {
+  test('restore stops all hosts first, and starts nodes before proxies', async () => {
     assert.equal(await run('restore', 's3://b/x.jsonl.gz', 'relevo-2', '--yes'), 0);
     const steps = amazon.ran.filter((line) => /systemctl|restore\.sh/.test(line));
     const script = '/opt/relevo/current/instance/restore.sh s3://b/x.jsonl.gz relevo-2';
@@ -191,14 +191,14 @@ describe('what destroys', () => {
     assert.ok(update.includes('ParameterKey=ArtefactKey,UsePreviousValue=true'));
   });
 
-  test('restore takes no words that a shell would read otherwise', async () => {
+  test('restore refuses arguments with shell metacharacters', async () => {
     await assert.rejects(run('restore', 's3://b/x; reboot', 'relevo-2', '--yes'), Complaint);
     await assert.rejects(run('restore', 's3://b/x.jsonl.gz', '$(reboot)', '--yes'), Complaint);
     assert.deepEqual(amazon.calls, []);
   });
 });
 
-describe('changing', () => {
+describe('verbs that change the cluster', () => {
   test('upgrade goes through followers, the leader after a transfer, then the rest', async () => {
     assert.equal(await run('upgrade', '--artefact', ARTEFACT()), 0);
     assert.deepEqual(amazon.of('cp'), [
@@ -225,7 +225,7 @@ describe('changing', () => {
     assert.ok(update.includes('--use-previous-template'));
   });
 
-  test('a name that a shell would read otherwise is refused', async () => {
+  test('a name with shell metacharacters is refused', async () => {
     await assert.rejects(
       run('upgrade', '--artefact', join(folder, 'a;reboot.tgz')),
       /invalid file name for/,
@@ -240,7 +240,7 @@ describe('changing', () => {
 });
 
 describe('deploy', () => {
-  /** As `relevo certs` leaves them. */
+  /** The files as `relevo certs` creates them. */
   const certificates = () => {
     for (const own of ['nodes/ada', 'nodes/bob', 'nodes/cy', 'proxies/proxy-1', 'clients/client']) {
       mkdirSync(join(folder, 'certificates', own), { recursive: true });
@@ -248,7 +248,7 @@ describe('deploy', () => {
     }
   };
 
-  test('a first one: data, artefact, certificates, hosts, in this order', async () => {
+  test('the first deployment: data, artefact, certificates, hosts, in this order', async () => {
     amazon.hasStacks = false;
     certificates();
     assert.equal(await run('deploy', '--artefact', ARTEFACT(), '--yes'), 0);
@@ -274,7 +274,7 @@ describe('deploy', () => {
     }
   });
 
-  test('each host’s files go under its own name, as secrets, and never as words', async () => {
+  test('each host’s files are stored under its own name, as secrets, and are never passed as arguments', async () => {
     certificates();
     assert.equal(await run('deploy', '--artefact', ARTEFACT(), '--yes'), 0);
     const [first = []] = amazon.of('put-parameter');
@@ -291,7 +291,7 @@ describe('deploy', () => {
     ]);
   });
 
-  test('relevo certs is told every host by the name it is dialled by', async () => {
+  test('relevo certs gets every host with the name that others dial', async () => {
     await assert.rejects(
       run('deploy', '--artefact', ARTEFACT(), '--yes'),
       /did not create certificates for this host/,
@@ -308,7 +308,7 @@ describe('deploy', () => {
     ]);
   });
 
-  test('with a balancer, its name is one of each proxy’s', async () => {
+  test('with a load balancer, each proxy’s certificate has its name too', async () => {
     const words = ['deploy', '--profile', 'production', '--artefact', ARTEFACT(), '--yes'];
     await assert.rejects(run(...words), /did not create certificates for this host/);
     assert.equal(
@@ -318,7 +318,7 @@ describe('deploy', () => {
     );
   });
 
-  test('a host whose folder was deleted is named again, and so gets another', async () => {
+  test('a host whose folder was deleted is listed again, and so gets a new certificate', async () => {
     certificates();
     mkdirSync(join(folder, 'certificates', 'authorities'));
     rmSync(join(folder, 'certificates/nodes/bob'), { recursive: true });
@@ -326,13 +326,13 @@ describe('deploy', () => {
     assert.match(amazon.programs.at(-1)?.join(' ') ?? '', /2=bob@bob\.relevo\.internal/);
   });
 
-  test('--plain: no certificates, and hosts that ask for none', async () => {
+  test('--plain: no certificates are made, and the hosts need none', async () => {
     assert.equal(await run('deploy', '--plain', '--artefact', ARTEFACT(), '--yes'), 0);
     assert.equal(amazon.of('put-parameter').length, 0);
     assert.ok(amazon.of('deploy')[1]?.includes('Tls=off'));
   });
 
-  test('zones that a cluster has stay, whatever the region offers', async () => {
+  test('a cluster keeps its zones, whatever the region offers', async () => {
     STACK.Parameters.push({
       ParameterKey: 'Zones',
       ParameterValue: 'eu-south-1b,eu-south-1c,eu-south-1a',
@@ -352,7 +352,7 @@ describe('the real command', () => {
     process.env['PATH'] = path;
   });
 
-  /** Puts a command `aws` first on the path, which notes its words one a line. */
+  /** Puts a fake `aws` first on the path. It records its arguments, one on each line. */
   const shim = (rest: string): void => {
     const command = join(folder, 'bin/aws');
     mkdirSync(dirname(command));
@@ -364,14 +364,14 @@ describe('the real command', () => {
     process.env['PATH'] = `${dirname(command)}:${path}`;
   };
 
-  test('gets its words unchanged, and gives back what it printed', async () => {
+  test('gets its arguments unchanged, and its output is returned', async () => {
     shim('echo printed');
     const words = ['ec2', 'x', '--query', 'Tags[?Key==`a b`]|[0]', '{"commands":["[ $? = 1 ]"]}'];
     assert.equal(await realWorld().aws(words), 'printed\n');
     assert.deepEqual(readFileSync(join(folder, 'words'), 'utf8').trim().split('\n'), words);
   });
 
-  test('that fails is a complaint with its own words', async () => {
+  test('that fails gives a Complaint with its error output', async () => {
     shim('echo AccessDenied >&2; exit 254');
     await assert.rejects(
       realWorld().aws(['sts', 'get-caller-identity']),
@@ -384,12 +384,12 @@ describe('the real command', () => {
     assert.equal(await realWorld().terminal(['ssm', 'start-session']), 7);
   });
 
-  test('without a terminal nobody agrees', async () => {
+  test('without a terminal, a confirmation is denied', async () => {
     assert.equal(await realWorld().agrees('Really?'), false);
   });
 });
 
-test('new-volume makes one in the node’s zone, and names it to the hosts’ stack', async () => {
+test('new-volume creates a volume in the node’s zone, and updates the hosts’ stack', async () => {
   amazon.answer = true;
   const aws = amazon.aws.bind(amazon);
   amazon.aws = (words) => {

@@ -1,4 +1,4 @@
-/** What CloudFormation's own rules and cdk-nag say, without a network; each is shown to find a planted mistake. */
+/** The rules of CloudFormation and of cdk-nag, without a network. Each must find a planted mistake. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -22,7 +22,7 @@ const { context } = JSON.parse(readFileSync(join(PACKAGE, 'cdk.json'), 'utf8')) 
   readonly context: Readonly<Record<string, unknown>>;
 };
 
-/** Nothing of Amazon's in the environment: no credentials, no region. */
+/** An environment without AWS credentials and without a region. */
 const bare = (more: Readonly<Record<string, string>>) => ({
   PATH: process.env['PATH'],
   HOME: out,
@@ -52,9 +52,9 @@ describe('synthesis is accepted', () => {
     }
   }
 
-  test('by the command cdk, in a network that is none, without credentials', () => {
+  test('by the command cdk, without a network and without credentials', () => {
     const cdk = ['node_modules/.bin/cdk', 'synth', '-q', '--no-lookups', '--no-notices'];
-    // Whoever is not root makes a network of nothing as its own root.
+    // A user who is not root needs a user namespace to create an empty network namespace.
     const alone = process.getuid?.() === 0 ? ['--net'] : ['--user', '--map-root-user', '--net'];
     const hosting = ['-c', 'instanceType=t3.small', '-c', 'instanceProfile=LabInstanceProfile'];
     const words = [...alone, ...cdk, ...hosting, '--output', join(out, 'cdk')];

@@ -1,4 +1,4 @@
-/** What must hold of the templates, for each profile and number of nodes. */
+/** Properties of the templates, for each profile and number of nodes. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -72,7 +72,7 @@ for (const each of CASES) {
       for (const disk of disks) assert.match(disk, /"Encrypted":true/);
     });
 
-    test('metadata asks for a token, one hop away, and there is no key to log in with', () => {
+    test('metadata requires a token and has a hop limit of 1, and there is no SSH key', () => {
       for (const template of properties(hosts, 'AWS::EC2::LaunchTemplate')) {
         const launch = template['LaunchTemplateData'] as Record<string, unknown>;
         const options = launch['MetadataOptions'];
@@ -81,7 +81,7 @@ for (const each of CASES) {
       }
     });
 
-    test('nobody is let in but by the few ways between groups', () => {
+    test('the only ingress is the few rules between security groups', () => {
       const ways = ingressOf(templates).map(
         ({ from, to, port }) => `${part(from)} ${part(to)} ${port}`,
       );
@@ -104,7 +104,7 @@ for (const each of CASES) {
       assert.doesNotMatch(JSON.stringify(ingress), /0\.0\.0\.0|::\/0|"FromPort":22\b/);
     });
 
-    test('user data is small, is a sound script, and holds no secret', () => {
+    test('user data is small, is a valid script, and holds no secret', () => {
       for (const { name, userData } of hostsOf(templates)) {
         assert.ok(Buffer.byteLength(userData) < USER_DATA_BYTES_MAX);
         assert.doesNotMatch(userData, /PRIVATE KEY|SECRET|PASSWORD|AKIA/i);
@@ -118,7 +118,7 @@ for (const each of CASES) {
 /** The group that a logical id belongs to. */
 const part = (id: string): string => /(Nodes|Proxies|Clients|Balancer)/.exec(id)?.[1] ?? id;
 
-test('R4 hosts differ by their configuration alone: every user data is the same apart from it', () => {
+test('R4 hosts differ only in their configuration: the rest of the user data is the same', () => {
   const apart = hostsOf(made({ profile: 'minimal', nodes: 3 })).map(({ userData }) =>
     userData.replace(/<<'END'\n[^]*\nEND\n/, ''),
   );
@@ -150,7 +150,7 @@ describe('a role', () => {
     return JSON.stringify(statements.map((each) => filledIn(each)));
   };
 
-  test('of a node names its own volume, name, parameters, and nobody else’s', () => {
+  test('of a node covers only its own volume, name and parameters', () => {
     const names = ['ada', 'bob', 'cy'];
     for (const name of names) {
       const role = roleOf(name);
@@ -178,7 +178,7 @@ describe('a role', () => {
     assert.doesNotMatch(role, /AttachVolume|PutParameter/);
   });
 
-  test('reads no parameter of others: no such action is allowed on everything', () => {
+  test('cannot read the parameters of other hosts: no such action is allowed on all resources', () => {
     const actions = properties(templates.hosts, 'AWS::IAM::Policy').flatMap((policy) => {
       const { Statement: statements } = policy['PolicyDocument'] as {
         Statement: { Action: string | string[]; Resource: unknown }[];
@@ -193,7 +193,7 @@ describe('a role', () => {
   });
 });
 
-/** Every joined text as one. */
+/** Each Fn::Join is replaced by its text. */
 function filledIn(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(filledIn);
   if (typeof value !== 'object' || value === null) return value;
@@ -210,7 +210,7 @@ test('another artefact changes launch templates and nothing else', () => {
   assert.deepEqual(new Set(using.map(({ Type }) => Type)), new Set(['AWS::EC2::LaunchTemplate']));
 });
 
-test('counts, profiles and names that can not be are refused', () => {
+test('invalid counts, profiles and names are refused', () => {
   assert.throws(() => planOf('relevo', profileOf('minimal'), 2), /1, 3, 5/);
   assert.throws(() => profileOf('huge'), /minimal or production/);
   assert.throws(() => planOf('Relevo!', profileOf('minimal'), 3), /lower-case letters/);

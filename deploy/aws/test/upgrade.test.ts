@@ -25,7 +25,7 @@ const current = () => basename(readlinkSync(host.path('opt/current')));
 const restarts = () => host.calls().filter((call) => call.startsWith('systemctl restart')).length;
 
 describe('upgrade', () => {
-  test('switches to what was promised, restarts once, and keeps the old release', () => {
+  test('switches to the given release, restarts once, and keeps the old release', () => {
     const { file, sum } = host.artefact('second');
     const { status, output } = upgrade(file, sum);
     assert.equal(status, 0, output);
@@ -34,7 +34,7 @@ describe('upgrade', () => {
     assert.equal(restarts(), 1);
   });
 
-  test('the same again changes nothing', () => {
+  test('a second run changes nothing', () => {
     const { file, sum } = host.artefact('second');
     assert.equal(upgrade(file, sum).status, 0);
     const again = upgrade(file, sum);
@@ -43,7 +43,7 @@ describe('upgrade', () => {
     assert.equal(restarts(), 1);
   });
 
-  test('roll-back goes to the release before, and forth again', () => {
+  test('roll-back goes to the previous release, and forward again', () => {
     const { file, sum } = host.artefact('second');
     assert.equal(upgrade(file, sum).status, 0);
     assert.equal(host.install('roll-back').status, 0);
@@ -52,7 +52,7 @@ describe('upgrade', () => {
     assert.equal(current(), sum.slice(0, 12));
   });
 
-  test('two releases stay, no more', () => {
+  test('only two releases are kept', () => {
     for (const mark of ['second', 'third', 'fourth']) {
       const { file, sum } = host.artefact(mark);
       assert.equal(upgrade(file, sum).status, 0);
@@ -60,7 +60,7 @@ describe('upgrade', () => {
     assert.equal(readdirSync(host.path('opt/releases')).length, 2);
   });
 
-  test('another sum than promised: nothing changes, and nothing is left over', () => {
+  test('with a wrong checksum nothing changes, and nothing is left over', () => {
     const { file } = host.artefact('second');
     const { status, output } = upgrade(file, 'a'.repeat(64));
     assert.equal(status, 1);
@@ -72,7 +72,7 @@ describe('upgrade', () => {
 
   test('a release that does not become ready is rolled back', () => {
     const { file, sum } = host.artefact('second');
-    // Ready with the first release alone, as the link says when curl is called.
+    // The service is ready only while the link `current` points to the first release.
     host.command(
       'curl',
       '#!/usr/bin/env bash\n[[ $(readlink "$RELEVO_HOME/current") == */first ]]\n',
@@ -122,14 +122,14 @@ describe('upgrade', () => {
     assert.deepEqual([current(), restarts()], ['first', 0]);
   });
 
-  test('without a release to go back to, or with wrong words, it says so', () => {
+  test('reports a missing previous release, and wrong arguments', () => {
     assert.equal(host.install('roll-back').status, 1);
     assert.equal(host.install('upgrade', 'somewhere').status, 2);
   });
 });
 
 describe('backup', () => {
-  test('goes to the bucket whole, and is counted', () => {
+  test('is uploaded completely, and is counted', () => {
     host.configure({ ...ADA, ROLE: 'proxy', NAME: 'proxy-1', BACKUP_URL: 's3://b/backups/relevo' });
     host.command('relevo', '#!/usr/bin/env bash\n[[ $1 == backup ]] && echo data >"$2"\n');
     const { status, output } = host.run('backup.sh');

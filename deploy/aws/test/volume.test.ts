@@ -1,4 +1,4 @@
-/** Which volumes a node takes: with real file systems, in files instead of on devices. */
+/** Which volumes a node accepts. The tests use real file systems, in files instead of on devices. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, truncateSync, writeSync } from 'node:fs';
@@ -45,7 +45,7 @@ describe('a blank volume', () => {
 });
 
 describe('a volume with something on it', () => {
-  test('is taken as it is if it is the node’s own', () => {
+  test('is used unchanged if it is the node’s own', () => {
     assert.equal(take('new').status, 0);
     assert.equal(take('existing').status, 0);
     assert.doesNotMatch(take('new').output, /creating a file system/);
@@ -61,14 +61,14 @@ describe('a volume with something on it', () => {
     assert.equal(label(), 'relevo-bob\n');
   });
 
-  test('is refused if nobody knows what it is: no byte of it is written', () => {
+  test('is refused if its content is unknown, and nothing is written to it', () => {
     write('someone’s notes', 4096);
     const { status, output } = take('new');
     assert.equal(status, 4, output);
     assert.throws(label);
   });
 
-  test('a partition table is no blank volume', () => {
+  test('a volume with a partition table is not blank', () => {
     write('\u0055\u00aa', 510);
     assert.equal(take('new').status, 4);
   });

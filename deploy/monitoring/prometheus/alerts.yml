@@ -1,5 +1,5 @@
-# Alert rules for a Relevo cluster. Each has a test in alerts_test.yml (promtool test rules), and each metric that is
-# named here appears in a live /metrics (testing/ops). `job` is taken to tell clusters apart.
+# Alert rules for a Relevo cluster. Each has a test in alerts_test.yml (promtool test rules), and testing/ops checks
+# that each metric exists in a live /metrics. The label `job` distinguishes clusters.
 groups:
   - name: relevo
     rules:

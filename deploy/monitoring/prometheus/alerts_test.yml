@@ -130,7 +130,7 @@ tests:
   - name: memory
     interval: 1m
     input_series:
-      # Between two collections a heap may be nearly full: that is no reason.
+      # A heap may be nearly full between two collections. That must not fire the alert.
       - { series: 'relevo_heap_used_bytes{job="relevo",node="ada"}', values: '90 40 90 40x20' }
       - { series: 'relevo_heap_limit_bytes{job="relevo",node="ada"}', values: '100x25' }
       - { series: 'relevo_heap_used_bytes{job="relevo",node="bob"}', values: '85 90x25' }

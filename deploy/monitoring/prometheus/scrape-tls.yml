@@ -1,5 +1,5 @@
-# For a cluster with certificates (TLS_DIR). `relevo certs DIR ... --clients prometheus` makes these files; the targets
-# have the names that stand in NODES, since those are in the certificates.
+# For a cluster with certificates (TLS_DIR). `relevo certs DIR ... --clients prometheus` creates these files. The
+# targets use the names from NODES, because the certificates contain those.
 scrape_configs:
   - job_name: relevo
     scheme: https

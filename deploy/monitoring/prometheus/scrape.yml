@@ -1,4 +1,4 @@
-# For a cluster without certificates, or with PLAINTEXT=http: the HTTP ports are plain.
+# For a cluster without certificates, or with PLAINTEXT=http: the HTTP ports use no TLS.
 scrape_configs:
   - job_name: relevo
     static_configs:

@@ -20,7 +20,7 @@ class Rig {
       this.disk.submit({ id: ++this.#id, lane: 'log', ...operation });
   }
 
-  /** Lets everything submitted be done. */
+  /** Completes all submitted requests. */
   settle(): void {
     for (const { at } of this.done) this.now = Math.max(this.now, at);
   }
@@ -44,7 +44,7 @@ const made = (path: string, text: string): DiskOperation[] => [
   { op: 'sync-directory', path: '.' },
 ];
 
-/** What the file is after a crash, by seed. */
+/** The content of the file after a crash, for each seed. */
 function outcomes(prepare: (rig: Rig) => void, path = 'f'): Set<string | undefined> {
   const found = new Set<string | undefined>();
   for (let seed = 0; seed < 200; seed++) {
@@ -74,7 +74,7 @@ test('a new name that was not synced may be lost, and the file with it', () => {
   expect(found).toEqual(new Set(['x', undefined]));
 });
 
-test('a rename is there or is not, and nothing between', () => {
+test('a rename is atomic', () => {
   const found = outcomes((rig) => {
     rig.submit(...made('f', 'old'), ...made('g', 'new'), { op: 'rename', from: 'g', to: 'f' });
     rig.settle();
@@ -83,7 +83,7 @@ test('a rename is there or is not, and nothing between', () => {
   expect(found).toEqual(new Set(['old', 'new']));
 });
 
-test('an append that was not synced may be there, be gone, be zeros or be torn; the rest stays', () => {
+test('an append that was not synced may survive, vanish, become zeros or be torn; older data stays', () => {
   const found = outcomes((rig) => {
     rig.submit(...made('f', 'synced'), append('f', 6, 'abc'));
     rig.settle();
@@ -105,7 +105,7 @@ test('of a long append, a later sector may survive without an earlier one', () =
   expect(found).toContain('\0'.repeat(512) + 'b'.repeat(512));
 });
 
-test('a request that had to wait never happened; one that was under way may have', () => {
+test('a crash loses waiting requests, and may keep an active one', () => {
   const found = outcomes((rig) => {
     rig.submit(...made('f', ''));
     rig.settle();
@@ -121,7 +121,7 @@ test('a request that had to wait never happened; one that was under way may have
   expect([...found].some((text) => text?.includes('t'))).toBe(false);
 });
 
-test('a process that dies loses what had to wait, and nothing that it wrote', () => {
+test('a process that dies loses its waiting requests, but nothing that it wrote', () => {
   const rig = new Rig();
   rig.submit(append('f', 0, 'one'));
   rig.settle();
@@ -151,7 +151,7 @@ test('a failure is sticky for its lane, until the next process', () => {
   expect(rig.text('f')).toBe('onetwo');
 });
 
-test('a full disk refuses what makes files longer, and reads and removes', () => {
+test('a full disk refuses to extend files, but still reads and removes them', () => {
   const rig = new Rig();
   rig.submit(append('f', 0, 'one'));
   rig.disk.fill();
@@ -162,7 +162,7 @@ test('a full disk refuses what makes files longer, and reads and removes', () =>
   expect(rig.done.at(2)?.completion.result).toEqual({ ok: true });
 });
 
-test('a snapshot is plain data, and the same seed from it goes the same way', () => {
+test('a snapshot is serializable, and the same seed continues from it in the same way', () => {
   const rig = new Rig(5);
   rig.submit(...made('f', 'synced'), append('f', 6, 'x'.repeat(3_000)));
   rig.now += 1;

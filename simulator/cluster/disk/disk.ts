@@ -66,7 +66,7 @@ const NO_FAULTS: DiskFaults = {
   waiting: null,
 };
 
-/** The complete state of the disk, as plain data. */
+/** The complete state of the disk, as serializable data. */
 export interface DiskSnapshot {
   readonly volume: VolumeState;
   readonly lanes: readonly (readonly [DiskLane, Lane])[];

@@ -11,7 +11,7 @@ type Sync = { readonly doneAt: number; readonly upTo: number } & (
   { readonly file: number } | { readonly directory: string }
 );
 
-/** The complete state, as plain data. */
+/** The complete state, as serializable data. */
 export interface VolumeState {
   readonly files: readonly (readonly [number, FileState])[];
   readonly names: NamesState;

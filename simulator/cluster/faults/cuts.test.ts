@@ -4,7 +4,7 @@ import { Random } from '../random.js';
 const places = (count: number): Place[] =>
   Array.from({ length: count }, (_, number) => ({ number, name: `n${String(number)}` }));
 
-/** Whom each place reaches both ways, itself included. */
+/** For each process: the processes that it reaches in both directions, including itself. */
 function reach(nodes: readonly Place[], { links }: Cut): number[][] {
   const cut = new Set(links.map(([from, to]) => `${String(from)}-${String(to)}`));
   const meets = (a: number, b: number): boolean =>
@@ -31,7 +31,7 @@ test.each([3, 5, 7])('a bridge of %i: exactly one node reaches everybody', (coun
   }
 });
 
-test('a partition splits: whoever reaches another reaches the same', () => {
+test('a partition makes groups: nodes that reach each other reach the same nodes', () => {
   for (const seed of SEEDS) {
     const everybody = places(7);
     const reached = reach(everybody, parted(new Random(seed), everybody));
@@ -51,7 +51,7 @@ test('an isolated leader reaches no other node', () => {
   }
 });
 
-test('one way: for every link that is cut its reverse is whole', () => {
+test('one way: the reverse of each cut link works', () => {
   for (const seed of SEEDS) {
     const nodes = places(5);
     const { links } = oneWay(new Random(seed), nodes, nodes);

@@ -2,7 +2,7 @@ import { StorageHarness, commands } from '../index.js';
 import { Random } from '../random.js';
 import { drawDamage } from './rot.js';
 
-/** A directory with notes behind most of its entries. */
+/** A directory in which most entries are followed by a note. */
 function bench(seed: number): StorageHarness {
   const made = new StorageHarness(seed);
   made.start();
@@ -15,7 +15,7 @@ function bench(seed: number): StorageHarness {
   return made;
 }
 
-test('whatever rots, a start refuses, or comes to the whole of what was durable', () => {
+test('after any damage, a start either refuses or recovers all durable data', () => {
   let refused = 0;
   for (let seed = 1; seed <= 300; seed += 1) {
     const { disk, recover } = withRecovery(seed);
@@ -38,6 +38,6 @@ function withRecovery(seed: number) {
   return { disk: made.disk, recover: () => made.recover() };
 }
 
-test('nothing is drawn from an empty disk', () => {
+test('an empty disk has nothing to damage', () => {
   expect(drawDamage(new Random(1), [])).toBeNull();
 });

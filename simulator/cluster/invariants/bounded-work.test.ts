@@ -1,4 +1,4 @@
-/** The bounds of one event, planted too high: the simulator finds it, and says what was too much. */
+/** Plants limits for one event that are too high. The simulator must find that, and name the kind of work. */
 import { productionRules } from '../../../core/kv/index.js';
 import { run } from '../index.js';
 import { Replica } from '../state-machines.js';
@@ -23,17 +23,17 @@ test('a node whose slices are too large is found', () => {
   );
 });
 
-test('so is one that puts a state together at once that it was sent', () => {
+test('a node that restores a received snapshot in one event is found', () => {
   const failure = failureWith(({ rules }) => {
     let asked = 0;
-    // The first slice that a replica asks for is that of received states.
+    // The first slice size that a replica asks for is the one for received snapshots.
     const sliceOf = (units: number): number => (asked++ === 0 ? Infinity : units);
     return { rules: { ...rules, state: { ...productionRules, sliceOf } } };
   });
   expect(failure).toContain('to put a received state together');
 });
 
-test('and a proxy that sends too much of its queue', () => {
+test('a proxy that sends too much of its queue is found', () => {
   const work = { received: 3, sent: 153, bytes: 100 };
   expect(() => checkRouting('proxy1', work)).not.toThrow();
   expect(() => checkRouting('proxy1', { ...work, sent: 154 })).toThrow(

@@ -56,7 +56,7 @@ export class BoundedWork implements Property {
   private readonly max: Work;
 
   constructor(plan: WorkPlan = PRODUCTION) {
-    // Plans that were kept before there were all of these settings lack some of them.
+    // Older kept plans lack some of these settings.
     const all = { ...PRODUCTION, ...plan };
     const { sliceUnits, chunkBytes, batchBytesMax } = all;
     const pair = LARGEST_PAIR_UNITS + 2 * unitsOf(all.largeValueBytes);

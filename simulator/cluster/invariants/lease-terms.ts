@@ -27,7 +27,7 @@ export class LeaseTerms {
     this.aliveUntil.delete(lease);
   }
 
-  /** A request that was sent at this time was told that the lease does not exist. */
+  /** A request that was sent at this time got the answer that the lease does not exist. */
   missing(lease: number, sentAt: number): void {
     const until = this.aliveUntil.get(lease) ?? -Infinity;
     if (this.ended.has(lease) || sentAt >= until) return;

@@ -1,4 +1,7 @@
-/** Nobody sends more requests at once than the other side has allowed in its Welcome. It would end the connection. */
+/**
+ * No process has more unanswered requests than the other side allowed in its Welcome. Otherwise the connection would be
+ * closed.
+ */
 import { awaitsReply, type Request } from '../../../core/call/frames.js';
 import { ROUTER_DEFAULTS } from '../state-machines.js';
 import type { Plan } from '../plan.js';

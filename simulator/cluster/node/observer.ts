@@ -122,7 +122,7 @@ export class NodeObserver implements NodeWatch {
         this.world.count('entries lost and sent again');
         return;
       case 'request-error':
-        // A real node goes on. Here the bug must be found.
+        // A real node would continue. The simulator must report the bug.
         throw report.error;
       case 'state-differs':
       case 'state-agrees':

@@ -133,7 +133,8 @@ export class PeerLinks {
     if (message.type === 'raft' && this.goesAstray(link, link.stream, travelling)) return;
     const { network, now } = this.world;
     if (message.type === 'state-hashes') {
-      // Their order and delay do not matter. Beside the stream they need no random draw, which would change all later ones.
+      // Their order and delay do not matter. Outside the stream they need no random draw, which would change all later
+      // ones.
       const stray = { type: 'stray', from: this.owner.id, message: travelling } as const;
       if (!network.isCut(this.owner.number, to)) this.world.schedule(link.peer, 1, stray);
       return;

@@ -1,4 +1,4 @@
-/** Golden wrong histories: each of the oracle's judges has to object to what it is there for. */
+/** Known wrong histories. Each check of the oracle must reject the kind that it exists for. */
 import { encodeCommand, type Operation } from '../../../core/kv/index.js';
 import { logIndex, term } from '../../../core/raft/index.js';
 import { operationOf } from '../actions.js';
@@ -56,7 +56,7 @@ class Told {
     return this;
   }
 
-  /** Both called before either was answered. */
+  /** Both calls began before either was answered. */
   together(one: [Action, Partial<Answer>], other: [Action, Partial<Answer>]): this {
     const calls = [one, other].map(([action]) => this.history.invoke(1, action, 0));
     for (const [at, [, answer]] of [one, other].entries())
@@ -82,9 +82,9 @@ describe('the reference', () => {
   const read = (answer: Status, revision: number): string | null =>
     logged().reference.objection(callOf(get('k'), revision, answer));
 
-  test('is content with what stands at the revision that was read', () => {
+  test('accepts the value at the revision that was read', () => {
     expect(read(status('b', 2, 3), 3)).toBeNull();
-    // Of the past: that it is old is another judge's affair, and here nothing was acknowledged.
+    // A read of the past. Another check decides whether it is too old, and here nothing was acknowledged.
     expect(read(status('a', 1, 2), 2)).toBeNull();
   });
 
@@ -95,11 +95,11 @@ describe('the reference', () => {
     ['a wrong revision of the key', status('b', 2, 2), 3, /stands b v2 @3/],
     ['nothing where something stands', status(null, 0, 0), 3, /stands b/],
     ['a revision that is not committed', status('b', 2, 3), 4, /committed is 3/],
-  ])('objects to %s', (_what, seen, revision, words) => {
+  ])('rejects %s', (_what, seen, revision, words) => {
     expect(read(seen, revision)).toMatch(words);
   });
 
-  test('objects to a pair of which a half was read', () => {
+  test('rejects a read that saw only half of a pair', () => {
     const pairs = told()
       .logs(put('p', 'a', true))
       .logs(put('p', 'b', true));
@@ -246,7 +246,7 @@ describe('the order of revisions', () => {
 });
 
 describe('the verdict on a whole history', () => {
-  test('is none on one that is as promised', () => {
+  test('is empty for a correct history', () => {
     const right = told()
       .logs(put('once-1', 'a'))
       .logs(cas('counter-1', null, '1'));
@@ -267,7 +267,7 @@ describe('the verdict on a whole history', () => {
     );
   });
 
-  test('names the key that is not linearizable, and the call that no order passes', () => {
+  test('names the key that is not linearizable, and the call that fits no order', () => {
     const wrong = told().logs(put('register-1', 'a'));
     wrong.ok(put('register-1', 'a'), { revision: 2 });
     wrong.ok(remove('register-1'), { revision: 2, deleted: 0 });

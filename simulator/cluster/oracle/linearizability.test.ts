@@ -103,7 +103,7 @@ describe('golden histories', () => {
     expect(isLinearizableByTrial(registerModel, history)).toBe(true);
   });
 
-  test('an illegal history names the operation that could not be passed', () => {
+  test('an illegal history names the operation that fits no order', () => {
     const verdict = checkLinearizable(registerModel, [
       put(1, 2, 'a'),
       put(3, 4, 'b'),
@@ -119,7 +119,7 @@ describe('golden histories', () => {
   });
 });
 
-/** A history as a correct store would give it; then, half of the time, one output is spoilt. */
+/** Generates the history of a correct store. Then, half of the time, one output is made wrong. */
 function randomHistory(random: Random, size: number, unknownChance: number): RegisterOperation[] {
   let state: Register = registerModel.initial;
   const values = ['a', 'b', 'c'];
@@ -190,7 +190,7 @@ test('agrees with trying every order on 6,000 small random histories', () => {
       `${String(i)} ${isLinearizableByTrial(registerModel, history) ? 'linearizable' : 'illegal'}`,
     );
   }
-  // Both kinds have to come up, or the comparison shows little.
+  // Legal and illegal histories must both occur. Otherwise the comparison proves little.
   expect(counts.linearizable).toBeGreaterThan(1_500);
   expect(counts.illegal).toBeGreaterThan(1_000);
 });

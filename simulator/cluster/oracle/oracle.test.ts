@@ -62,7 +62,7 @@ describe('exactly once', () => {
     ['what was acknowledged', 2, true],
     ['one more, which is unknown', 3, true],
     ['two more, of which one is unknown', 4, false],
-  ])('a counter with two raises acknowledged and one unknown: %s', (_name, value, holds) => {
+  ])('a counter with two acknowledged increments and an unknown one: %s', (_name, value, holds) => {
     const history = new History();
     settled(history, raise(null, '1'), 'ok', { succeeded: true });
     settled(history, raise('1', '2'), 'ok', { succeeded: true });
@@ -100,7 +100,7 @@ describe('session order', () => {
     expect(sessionOrderViolation(history.calls)).toBeNull();
   });
 
-  test('a stale read may go backwards, but not beyond what it was told', () => {
+  test('a stale read may go backwards, but not below its minimum revision', () => {
     const history = new History();
     settled(history, put('a'), 'ok', { revision: 7 });
     settled(history, get('a', 0, true), 'ok', { revision: 3 });

@@ -87,7 +87,7 @@ export class WatchedChanges {
   }
 }
 
-/** Of a deletion, only the key and the revision have a meaning. */
+/** For a deletion, only the key and the revision have a meaning. */
 function isSame({ pair }: Change, other: Change | undefined): boolean {
   if (other === undefined) return false;
   const { key, modRevision, version, value, createRevision, lease } = other.pair;

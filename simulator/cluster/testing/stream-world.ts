@@ -52,7 +52,7 @@ class World {
   now = 0;
   /** Keys in the order in which the reader got them. */
   readonly keys: string[] = [];
-  /** Messages that the reader has not taken yet, and the most there were. */
+  /** The messages that the reader has not taken yet, and their highest number so far. */
   unread = 0;
   unreadMax = 0;
   outcome = '';
@@ -60,7 +60,7 @@ class World {
   #nodes = new Map<number, RequestHandler>();
   #router: Router;
   readonly #session: ClientSession;
-  /** What is on its way, in order. */
+  /** The messages in flight, in order. */
   readonly #events: (() => void)[] = [];
   #takeAt = Infinity;
   #stateAt = 0;
@@ -116,7 +116,7 @@ class World {
     this.#connect(this.#router, node);
   }
 
-  /** The client continues at another proxy, which knows nothing of it. */
+  /** The client continues at another proxy, which does not know the call. */
   loseProxy(): void {
     this.#events.length = 0;
     this.#nodes = new Map();
@@ -125,7 +125,7 @@ class World {
     this.#session.handle(lost, this.now);
   }
 
-  /** Handles what is on its way, then moves to the next moment at which something is due. */
+  /** Delivers the messages in flight, then advances to the next deadline. */
   step(): void {
     while (this.#events.length > 0) this.#events.shift()?.();
     const nodes = [...this.#nodes.values()];

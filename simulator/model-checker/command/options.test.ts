@@ -2,13 +2,13 @@ import { optionsOf } from './options.js';
 import { CI, NIGHTLY } from '../plan.js';
 
 describe('npm run proof -- model-check', () => {
-  test('searches the worlds of every run, or those of the night', () => {
+  test('searches the default worlds, or the nightly ones', () => {
     expect(optionsOf([]).plans).toBe(CI);
     expect(optionsOf(['--ci']).plans).toBe(CI);
     expect(optionsOf(['--nightly']).plans).toBe(NIGHTLY);
   });
 
-  test('searches one world as it is told', () => {
+  test('searches one world with the given bound', () => {
     const { plans, depthMax } = optionsOf(
       '--terms 4 --drops any --logs 1;;2,2 --depth 9'.split(' '),
     );

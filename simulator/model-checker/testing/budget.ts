@@ -1,4 +1,4 @@
-/** A simple version of the packed budget numbers, as plain objects. Tests compare the two. */
+/** A simple version of the packed budget numbers, as objects. Tests compare the two. */
 import type { ModelEvent } from '../steps.js';
 
 type Left = Readonly<Record<string, number>>;

@@ -1,4 +1,4 @@
-/** Renames the nodes in plain data. This simple version checks the fast one. */
+/** Renames the nodes in serializable data. This simple version checks the fast one. */
 import type { NodeState } from '../node-state.js';
 import type { Permutation } from '../permutation.js';
 import { renamed } from '../permutation.js';

@@ -94,7 +94,10 @@ export const WATCHES_BEHIND: PlanOverrides = {
   },
 };
 
-/** Slow clients watch. Their watches move once, when a node is kept down at the end of the faults: a second move would mend them. */
+/**
+ * Slow clients watch. Their watches move only once, when a node is kept down at the end of the faults. A second move
+ * would hide the bug.
+ */
 export const WATCHES_MOVED: PlanOverrides = {
   nodes: 3,
   kinds: [],

@@ -17,7 +17,7 @@ function problemOf(text: string): ScenarioProblem {
   throw new Error('it was taken');
 }
 
-describe('what is read', () => {
+describe('valid scenarios', () => {
   test('R7 a fixed election timeout for each node', () => {
     const { cluster } = parseScenario('t', 'cluster ada 10s, bob 30 s, cy 400ms\nstep a\n wait 1s');
     expect(cluster).toEqual({ names: ['ada', 'bob', 'cy'], electionMs: [10_000, 30_000, 400] });
@@ -39,7 +39,7 @@ describe('what is read', () => {
     expect(rule).toEqual({ name: 'figure-8', thenOn: true });
   });
 
-  test('a call, with all that can be said of it', () => {
+  test('a call with all its options', () => {
     expect(actionOf('get "a b" via bob stale as r within 2 s expect value ""')).toEqual({
       type: 'call',
       call: {
@@ -55,7 +55,7 @@ describe('what is read', () => {
     });
   });
 
-  test('a write has to be done unless it says otherwise, or is looked at later', () => {
+  test('a write must succeed, unless it expects another outcome or is checked later', () => {
     expect(actionOf('set 1 2')).toMatchObject({
       call: { via: 'proxy', outcome: { type: 'done' } },
     });
@@ -82,7 +82,7 @@ describe('what is read', () => {
     expect(actionOf(statement)).toMatchObject(expected);
   });
 
-  test('a name that was given is a node from then on', () => {
+  test('a name that is defined with "as" can be used as a node afterwards', () => {
     const text = `${HEAD} until leader as L1\n kill L1`;
     const statements = parseScenario('t', text).steps[0]?.statements;
     expect(statements?.[1]?.action).toEqual({ type: 'node', deed: 'kill', node: 'L1' });
@@ -97,7 +97,7 @@ describe('what is read', () => {
   });
 });
 
-describe('what is wrong is said with line, column and what was expected', () => {
+describe('an error has its line, its column and what was expected', () => {
   test.each([
     ['clustr ada', 1, 1, 'a setting, or "step" (cluster, '],
     ['cluster bob', 1, 9, '"ada": nodes are named ada, bob,'],

@@ -1,4 +1,4 @@
-/** The parser of scenarios for tests, processes and the page. README.md has the grammar. */
+/** The parser of scenarios for tests, processes and the dashboard. README.md has the grammar. */
 import { Header } from './header.js';
 import { Line, type Names } from './line.js';
 import { ScenarioProblem } from './problem.js';

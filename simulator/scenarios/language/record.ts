@@ -1,4 +1,4 @@
-/** The record of a performance, as plain data for reports. Times are in ms since its start. */
+/** The record of a performance, as serializable data for reports. Times are in ms since its start. */
 import type { NodeStanding, StateFile } from './stage.js';
 
 /** `skipped`: the statement belongs to the other run. `unreached`: an earlier statement failed. */

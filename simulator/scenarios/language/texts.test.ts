@@ -3,7 +3,7 @@ import { parseTexts } from './texts.js';
 const WHOLE = '# Title\n\nAbout\nit.\n\n## one: First\n\nIt happens.\n\n> It is\n> proved.\n';
 
 describe('the texts of a scenario', () => {
-  test('are a title, what it is about, and three texts for each step', () => {
+  test('are a title, an introduction, and three texts for each step', () => {
     const { title, about, steps } = parseTexts('t.md', WHOLE);
     expect({ title, about }).toEqual({ title: 'Title', about: 'About it.' });
     expect(steps.get('one')).toEqual({

@@ -8,7 +8,7 @@ const options = { ruleOff: false, fast: true };
 const { scenario } = lessonOf(scenarioSource('three-servers'));
 
 describe('R65 a scenario, stepped', () => {
-  test('goes on by one step, and by one statement, and comes to the same record', () => {
+  test('runs by step or by statement, and gives the same record', () => {
     const stepper = new Stepper(scenario, options, stage);
     expect(stepper.playground.status().members).toHaveLength(3);
 
@@ -27,7 +27,7 @@ describe('R65 a scenario, stepped', () => {
     expect(stepper.record).toEqual(runInPlayground(scenario, options, stage));
   });
 
-  test('goes on by some time, which changes nothing of what comes', () => {
+  test('runs by time, which does not change the result', () => {
     const stepper = new Stepper(scenario, options, stage);
     for (let i = 0; i < 20; i += 1) {
       const { atMs } = stepper.playground;

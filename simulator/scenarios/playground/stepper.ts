@@ -1,4 +1,4 @@
-/** Runs a scenario in the playground in parts: by statement, by step or by time. For the page. */
+/** Runs a scenario in the playground in parts: by statement, by step or by time. The dashboard uses it. */
 import type { Playground } from '../../playground/index.js';
 import {
   perform,

@@ -47,7 +47,7 @@ describe('R67 the report of a run', () => {
     expect(new Set(sums.map((sum) => sum[3])).size).toBe(1);
   });
 
-  test('has a timeline with leaders, terms, kills and writes, and asks for nothing from outside', () => {
+  test('has a timeline with leaders, terms, kills and writes, and loads no external resources', () => {
     const svg = /<svg class="timeline"[^]*<\/svg>/.exec(html)?.[0] ?? '';
     expect(svg).toContain('ada: leader, term 1');
     expect(svg).toContain('cy: down');
@@ -56,14 +56,14 @@ describe('R67 the report of a run', () => {
     expect(html).not.toMatch(/https?:|<script|src=|href=|url\(/);
   });
 
-  test('is in the language that was asked for, and escapes what it is given', () => {
+  test('is in the requested language, and escapes its input', () => {
     const french = htmlReport(evidenceOf('one-node', 'fr'));
     expect(french).toContain('<html lang="fr">');
     expect(french).toContain('Rapport');
     expect(french).toContain('Node &lt;v20&gt;');
   });
 
-  test('says what failed, and is no success then', () => {
+  test('names what failed, and then does not report success', () => {
     const broken = withFailure(run);
     const failed = { ...evidence, runs: [broken] };
     expect(hasPassed(failed)).toBe(false);
@@ -73,7 +73,7 @@ describe('R67 the report of a run', () => {
     expect(htmlReport(failed)).toContain('<tr class="failed">');
   });
 
-  test('has both runs of a wrong practice', () => {
+  test('has both runs of a scenario with a wrong rule', () => {
     const both = markdownReport(evidenceOf('two-votes'));
     expect(both).toContain('## Rule off `two-votes-in-a-term`: passed');
     expect(both).toContain('## Rule on: passed');

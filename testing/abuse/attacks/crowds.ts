@@ -1,4 +1,4 @@
-/** Connections without number. */
+/** Attacks with very many connections. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { data, headers, message } from '../wire/frames.js';
 import { ConnectionGroup } from '../wire/connection-group.js';
@@ -12,7 +12,7 @@ import {
   type Listener,
 } from './attack.js';
 
-/** How many come, and how many of one address may stay; the rest of them is told so or reset. */
+/** How many connections are opened, and how many from one address may stay. The others get an error or a reset. */
 const CROWD: Readonly<Record<Listener, readonly [number, number]>> = {
   proxy: [5_000, 1_024],
   node: [2_000, 1_024],
@@ -21,7 +21,7 @@ const CROWD: Readonly<Record<Listener, readonly [number, number]>> = {
 };
 const SETTLE_MS = 1_500;
 const RESETS = 1_000;
-/** So that a newcomer is in the middle of something when it is reset, ms. */
+/** The delay before the reset, so that the connection is busy when it is reset, ms. */
 const BEFORE_RESET_MS = 20;
 const RESET_MS_MAX = 5_000;
 
@@ -52,7 +52,7 @@ const idleCrowd: Attack = {
 const resets: Attack = {
   name: 'tcp-resets',
   against: GRPC_FACES,
-  // Alone 50 to 180 ms, beside other stages up to 353 ms.
+  // Measured: 50 to 180 ms on an idle machine, and up to 353 ms beside other stages.
   p99MsFloor: 500,
   async play(target, face) {
     const group = await ConnectionGroup.of(
@@ -60,7 +60,7 @@ const resets: Attack = {
       RESETS,
       (one, number) => {
         one.greet();
-        // In the middle of a message, of a greeting, or of nothing.
+        // The reset comes in the middle of a message, of a greeting, or before any data.
         if (number % 3 < 2) one.send(headers(1, streamPath(face)));
         if (number % 3 === 0)
           one.send(data(1, GREETING), data(1, message(Buffer.alloc(100), 1_000)));

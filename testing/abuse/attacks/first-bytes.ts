@@ -5,15 +5,15 @@ import { PREFACE } from '../wire/frames.js';
 import { ConnectionGroup } from '../wire/connection-group.js';
 import { finding, GRPC_FACES, type Attack } from './attack.js';
 
-/** What the server gives a beginner is 5 s; the rest is the machine's. */
+/** The server gives a new connection 5 s. The rest is a margin for a slow machine. */
 const CUT_MS_MAX = 8_000;
-/** A first call's time is 10 s. */
+/** The server waits 10 s for the first call. */
 const CALL_MS_MAX = 14_000;
 const EACH = 20;
 const MANY = 200;
 const SLOW_BYTE_MS = 250;
 
-/** A ClientHello's first bytes: a record of a handshake, TLS 1.0 as they all say. */
+/** The first bytes of a ClientHello: a handshake record with the version TLS 1.0, as all clients send it. */
 const TLS_HELLO = Buffer.concat([
   Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]),
   randomBytes(500),
@@ -64,7 +64,7 @@ const slowBytes: Attack = {
   },
 };
 
-/** Each of them is answered at once, in its own language. */
+/** The server answers each at once, in the protocol that the client used. */
 function foreign(
   name: string,
   bytes: () => Buffer,
@@ -89,7 +89,7 @@ function foreign(
   };
 }
 
-/** Anything but what begins like one of the three languages. */
+/** Any bytes that do not begin like one of the three protocols. */
 function garbageBytes(): Buffer {
   const bytes = randomBytes(1_000);
   bytes[0] = 0xff;

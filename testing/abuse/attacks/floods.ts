@@ -1,4 +1,4 @@
-/** Frames without number on one connection, each of which costs the server something. */
+/** Attacks with very many frames on one connection. Each frame costs the server some work. */
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   data,
@@ -15,10 +15,10 @@ import {
 import { RawConnection } from '../wire/raw-connection.js';
 import { finding, GRPC_FACES, streamPath, type Attack, type Listener } from './attack.js';
 
-/** Between two bursts: paced, for it is the server's defence that is tried, not two cores. */
+/** The pause between two bursts. The attack tests the server's defence, not the machine's processors. */
 const BURST_EVERY_MS = 5;
 const BURST = 20;
-/** Keepalive's own 15 s, after which a session that Node has given up is gone. */
+/** After the keepalive time of 15 s, a session that Node has given up is closed. */
 const CUT_MS_MAX = 18_000;
 const FRAMES_MAX = 20_000;
 const RST_ENHANCE_YOUR_CALM = 11;
@@ -27,7 +27,7 @@ const HEADERS = 3;
 
 interface Flood {
   readonly name: string;
-  /** Before it: a stream that it may speak of. */
+  /** Sent before the flood, to open a stream that the frames can refer to. */
   readonly opensStream: boolean;
   readonly frameOf: (number: number, path: string) => Buffer;
   /** Null: the text is not checked, because grpc-js sends none. */
@@ -125,7 +125,7 @@ const floods = FLOODS.map((flood): Attack => ({
   },
 }));
 
-/** Frames until the other side ends it. */
+/** Sends frames until the server closes the connection. */
 async function pour(one: RawConnection, flood: Flood, face: Listener): Promise<number> {
   const path = streamPath(face);
   if (flood.opensStream) one.send(headers(1, path));
@@ -147,7 +147,7 @@ const longHeaders: Attack = {
   against: GRPC_FACES,
   async play(target, face) {
     const one = new RawConnection(target).greet();
-    // Once the server's limit is agreed on.
+    // Sent after the client has acknowledged the server's limit.
     while (one.bytesRead === 0 && !one.isClosed) await pause(BURST_EVERY_MS);
     await pause(50);
     const fields = Array.from({ length: HEADERS }, (_, at) =>

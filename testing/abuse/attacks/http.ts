@@ -1,15 +1,15 @@
-/** Against the port of health and metrics. */
+/** Attacks on the HTTP port for health and metrics. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { ConnectionGroup } from '../wire/connection-group.js';
 import { finding, type Attack } from './attack.js';
 
 const EACH = 20;
-/** Node's times for headers (5 s) and a whole request (10 s), looked after once a second. */
+/** Node's limits for headers (5 s) and for a whole request (10 s). Node checks them once a second. */
 const HEADERS_MS_MAX = 8_000;
 const REQUEST_MS_MAX = 13_000;
 const UNREAD_MS_MAX = 13_000;
 const SLOW_BYTE_MS = 250;
-/** Less than an answer that is still to come would take to time out. */
+/** Shorter than the timeout of a pending answer. */
 const READ_ON_MS = 1_000;
 
 const halfRequests: Attack = {
@@ -76,7 +76,7 @@ const neverReads: Attack = {
       one.send(asked);
     });
     await pause(UNREAD_MS_MAX);
-    // A socket that is not read does not notice its end.
+    // A socket that is not read does not notice that it was closed.
     group.readOn();
     await group.allClosed(READ_ON_MS);
     const { closed } = group;

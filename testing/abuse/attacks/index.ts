@@ -1,4 +1,4 @@
-/** Every attack, in the order in which they are played. */
+/** All attacks, in the order in which they run. */
 import type { Attack } from './attack.js';
 import { CROWDS } from './crowds.js';
 import { FIRST_BYTES } from './first-bytes.js';

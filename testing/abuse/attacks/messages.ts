@@ -1,4 +1,4 @@
-/** Well-formed frames with a content that no client of ours would send. */
+/** Attacks with valid frames whose content our clients would never send. */
 import { status } from '@grpc/grpc-js';
 import { encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import { RequestKind } from '../../../core/call/frames.js';
@@ -15,21 +15,21 @@ import {
 } from './attack.js';
 import { ReplyCount } from './reply-count.js';
 
-// As a plain number, which is what arrives.
+// As a number, because that is what arrives.
 const RESOURCE_EXHAUSTED: number = status.RESOURCE_EXHAUSTED;
 const MIB = 1024 * 1024;
 const TWO_GIB_LESS_ONE = 0x7fff_ffff;
 /** Each on a connection of its own, one after the other. */
 const TIMES = 2;
 const ANSWER_MS_MAX = 5_000;
-/** On one connection, where 8,192 are granted. */
+/** All on one connection, whose limit is 8,192. */
 const GREEDY_REQUESTS = 20_000;
 const GREEDY_MESSAGES = 10_000;
 const REQUESTS_A_MESSAGE = 500;
 const UNKNOWN_KIND = 99;
 const UNKNOWN_KINDS = 1_000;
 
-/** Sends `bytes` as the first of a stream, `TIMES` times, and wants this status. */
+/** Sends `bytes` as the first message of a stream, `TIMES` times, and expects this status. */
 function refusedWith(name: string, code: number, bytesFor: (face: Listener) => Buffer): Attack {
   return {
     name,
@@ -60,7 +60,7 @@ const CREDIT_FACES: readonly Listener[] = ['proxy', 'node'];
 const credit: Attack = {
   name: 'beyond-credit',
   against: CREDIT_FACES,
-  // Some 10,000 requests that were granted are worked off in one go: 41 to 608 ms were seen beside other stages.
+  // The server handles about 10,000 allowed requests at once. Measured beside other stages: 41 to 608 ms.
   p99MsFloor: 800,
   async play(target, face) {
     const oneMessage = Buffer.concat([
@@ -68,7 +68,7 @@ const credit: Attack = {
       ...requestMessages(GREEDY_REQUESTS, RequestKind.read),
     ]);
     const end = await endOf(target, face, oneMessage);
-    // In several messages each of which is within what is granted, but not all of them together.
+    // Each message is within the limit, but all of them together exceed it.
     const answered = await ask(
       target,
       GREEDY_MESSAGES,
@@ -90,7 +90,7 @@ const unknownKinds: Attack = {
   },
 };
 
-/** All at once; each has to be answered, well or badly. */
+/** Sent all at once. Each must get an answer, which may be an error. */
 async function ask(target: Target, count: number, kind: number, what: string): Promise<Finding> {
   const connection = new GrpcConnection(target);
   const { stream, ended } = connection.call('/relevo.v1.Session/Connect', { reads: false });
@@ -115,7 +115,7 @@ export const MESSAGES: readonly Attack[] = [
     message(Buffer.alloc(100), TWO_GIB_LESS_ONE),
   ),
   refusedWith('malformed-protobuf', status.INVALID_ARGUMENT, () =>
-    // A field of 255 bytes begins; none come.
+    // A field announces 255 bytes, but has none.
     message(Buffer.from([0x0a, 0xff, 0x01])),
   ),
   credit,

@@ -1,4 +1,4 @@
-/** Counts the replies on a session's stream, by what they say. */
+/** Counts the replies on a session's stream, by their code. */
 import type { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { decodeReplies } from '../../../runtime/rpc/session/codec.js';
@@ -11,7 +11,7 @@ export class ReplyCount {
   /** By code; `ok` for those that were carried out. */
   readonly byCode = new Map<string, number>();
   total = 0;
-  /** Of the last session that was opened. */
+  /** The id of the last session that was opened. */
   session = 0;
   #rest = Buffer.alloc(0);
 
@@ -21,7 +21,7 @@ export class ReplyCount {
     });
   }
 
-  /** How many there are once there are `count`, or `limitMs` is over. */
+  /** Waits until there are `count` replies, or for `limitMs`. Returns their number. */
   async until(count: number, limitMs: number): Promise<number> {
     const end = performance.now() + limitMs;
     while (this.total < count && performance.now() < end) await pause(LOOK_MS);

@@ -1,4 +1,4 @@
-/** Streams without number or without end: bodies that stall, answers that nobody reads, sessions left behind. */
+/** Attacks with too many or endless streams: stalled bodies, unread answers, and abandoned sessions. */
 import { status } from '@grpc/grpc-js';
 import { setTimeout as pause } from 'node:timers/promises';
 import { endOfPrefix } from '../../../services/client/index.js';
@@ -11,32 +11,32 @@ import { RawConnection } from '../wire/raw-connection.js';
 import { finding, GRPC_FACES, streamPath, type Attack, type Listener } from './attack.js';
 import { ReplyCount } from './reply-count.js';
 
-// As plain numbers, which is what arrives.
+// As numbers, because that is what arrives.
 const DEADLINE_EXCEEDED: number = status.DEADLINE_EXCEEDED;
 const UNAVAILABLE: number = status.UNAVAILABLE;
 const INVALID_ARGUMENT: number = status.INVALID_ARGUMENT;
 const RESOURCE_EXHAUSTED: number = status.RESOURCE_EXHAUSTED;
 
-/** Keys of a range that is large: written before the attacks begin. */
+/** The number of keys in a large range. They are written before the attacks begin. */
 export const LARGE_PREFIX = 'large/';
-/** And of one that no message can hold. */
+/** The size of a range that fits into no message. */
 export const HUGE_PREFIX = 'huge/';
 export const HUGE_MIB = 40;
-/** The server's own 5 s for a greeting and, in this course, for a request's body. */
+/** The server's limit of 5 s for a greeting. In this test it is also the limit for a request's body. */
 const STALLED_MS_MAX = 9_000;
-/** The server ends a reader that takes nothing for 15 s, from when the last of its answers is there. */
+/** The server closes a reader that reads nothing for 15 s after its last answer is ready. */
 const UNREAD_MS_MAX = 28_000;
-/** Unread bytes that fill a window, nearly: more waits in the server. */
+/** Unread bytes that almost fill the flow-control window. The rest waits in the server. */
 const FILLED_BYTES = 60_000;
 const STREAMS = 1_000;
-/** What one connection may have open. */
+/** How many streams one connection may have open. */
 const STREAMS_MAX: Readonly<Record<Listener, number>> = { proxy: 128, node: 128, peer: 4, http: 0 };
 const REFUSED_STREAM = 7;
 const BODIES = 20;
 const READERS = 4;
 const RANGES = 8;
 const UNARY_RANGES = 4;
-/** By each of the readers. */
+/** For each reader. */
 const FLOOD_RANGES = 8;
 const SESSIONS = 3_000;
 const SESSIONS_AT_A_TIME = 10;
@@ -58,12 +58,12 @@ const endless: Attack = {
   against: GRPC_FACES,
   async play(target, face) {
     const path = streamPath(face);
-    // Frames by hand: a library would keep to the server's limit.
+    // Raw frames, because a library would respect the server's limit.
     const raw = new RawConnection(target).greet();
     for (let at = 0; at < STREAMS; at += 1) raw.send(headers(1 + 2 * at, path));
     const polite = new GrpcConnection(target);
     const [end] = await endsOf([polite.call(path)], STALLED_MS_MAX);
-    // An answered stream has a second to be closed.
+    // The server closes an answered stream within a second.
     await pause(2_000);
     const { frames } = raw;
     const refused = frames.filter(
@@ -115,7 +115,7 @@ const unread: Attack = {
     const unary = face === 'proxy' ? connections.flatMap((one) => unaryRanges(one)) : [];
     const all = [...calls, ...unary];
     const end = performance.now() + UNREAD_MS_MAX;
-    // The others were answered in few words, which is no reader's stalling.
+    // The others got a short answer, which does not count as a stalled reader.
     const stays = (): number =>
       all.filter(({ stream }) => !stream.destroyed && stream.readableLength > FILLED_BYTES).length;
     while (stays() === 0 && performance.now() < end) await pause(100);
@@ -190,11 +190,11 @@ const abandoned: Attack = {
   },
 };
 
-/** Ranges that are longer than one message, asked for at once by callers who wait for one piece. */
+/** Many ranges at once that are longer than one message, from callers that expect a single response. */
 const unaryFlood: Attack = {
   name: 'unary-ranges',
   against: ['proxy'],
-  // 128 MiB of answers come in before all are refused.
+  // The proxy receives 128 MiB of answers before it has refused all.
   p99MsFloor: 500,
   async play(target) {
     const connections = Array.from({ length: READERS }, () => new GrpcConnection(target));

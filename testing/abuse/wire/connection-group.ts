@@ -1,11 +1,11 @@
-/** Many connections that all do the same: opened a few at a time, and asked what became of them. */
+/** A group of connections that all do the same. It opens a few at a time, and reports how they ended. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { RawConnection, type Target } from './raw-connection.js';
 
 interface CrowdOptions {
   /** Default true. */
   readonly acknowledges?: boolean;
-  /** Between two of them, so that two cores are left to the others; default 1. */
+  /** The pause between two connections, so that other processes get processor time. Default: 1. */
   readonly everyMs?: number;
 }
 
@@ -14,7 +14,7 @@ const STEP_MS = 50;
 export class ConnectionGroup {
   readonly #each: RawConnection[] = [];
 
-  /** Opens so many; `act` is what each does at once. */
+  /** Opens this many connections, and calls `act` for each at once. */
   static async of(
     target: Target,
     count: number,
@@ -39,7 +39,7 @@ export class ConnectionGroup {
     return this.#each.filter(({ isClosed }) => isClosed).length;
   }
 
-  /** Those that were told something, by GOAWAY or in plain text. */
+  /** The connections that got a message, by GOAWAY or as text. */
   get told(): readonly string[] {
     return this.#each.flatMap(({ goAway, text }) => {
       if (goAway !== null && goAway.text !== '') return [goAway.text];
@@ -51,7 +51,7 @@ export class ConnectionGroup {
     return this.#each.find(({ text }) => text !== '')?.text ?? '';
   }
 
-  /** Until the other side has closed all of them; false if it has not within `limitMs`. */
+  /** Waits until the server has closed all of them. Returns false if it has not within `limitMs`. */
   async allClosed(limitMs: number): Promise<boolean> {
     const end = performance.now() + limitMs;
     while (this.closed < this.size && performance.now() < end) await pause(STEP_MS);

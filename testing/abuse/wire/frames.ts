@@ -1,4 +1,4 @@
-/** HTTP/2 frames by hand (RFC 9113): what a library would never send. */
+/** Builds raw HTTP/2 frames (RFC 9113), including those that a library would never send. */
 
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
@@ -54,7 +54,7 @@ export function data(stream: number, payload: Buffer, end = false): Buffer {
   return frame(TYPE.data, end ? FLAG.endStream : FLAG.none, stream, payload);
 }
 
-/** A call's opening, whole. */
+/** The complete headers that open a call. */
 export function headers(stream: number, path: string): Buffer {
   return frame(TYPE.headers, FLAG.endHeaders, stream, headerBlock(path));
 }
@@ -94,14 +94,14 @@ function integerOf(value: number): number[] {
   return bytes;
 }
 
-/** One gRPC message in its frame of five bytes; `claimed` lies about its length. */
+/** One gRPC message with its prefix of five bytes. `claimed` is a false length for the prefix. */
 export function message(bytes: Buffer, claimed = bytes.length): Buffer {
   const head = Buffer.alloc(5);
   head.writeUInt32BE(claimed, 1);
   return Buffer.concat([head, bytes]);
 }
 
-/** Takes whole frames off the front; what is left stays for the next bytes. */
+/** Parses the complete frames at the front. The rest waits for more bytes. */
 export function readFrames(bytes: Buffer): {
   readonly frames: readonly Frame[];
   readonly rest: Buffer;

@@ -1,4 +1,4 @@
-/** gRPC calls over Node's own HTTP/2: for offences that are well-formed frames with a bad content. */
+/** gRPC calls over Node's HTTP/2, for attacks that use valid frames with a bad content. */
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
 import { PeerKind } from '../../../runtime/rpc/session/index.js';
@@ -7,7 +7,7 @@ import { encodeGreeting } from '../../../runtime/rpc/session/codec.js';
 import { message } from './frames.js';
 import { ATTACKER, type Target } from './raw-connection.js';
 
-/** The attacker's own library is to hold nothing back. */
+/** The attacker's own library must not limit the attack. */
 const OWN_MEMORY_MIB = 1_000;
 
 /** A gRPC status; -1 where the stream ended without one. */
@@ -30,7 +30,7 @@ export const GREETING = message(
   }),
 );
 
-/** Headers come once, or as a list. */
+/** A header is a single value, or a list. */
 function textOf(header: unknown): string {
   return typeof header === 'string' ? header : '';
 }
@@ -50,7 +50,7 @@ export class GrpcConnection {
     });
   }
 
-  /** With `reads` false nothing of the answer is ever taken. */
+  /** If `reads` is false, the answer is never read. */
   call(path: string, { reads = true } = {}): GrpcCall {
     const stream = this.session.request({
       [constants.HTTP2_HEADER_METHOD]: 'POST',
@@ -84,7 +84,7 @@ export class GrpcConnection {
 
 const STILL_OPEN: CallEnd = { code: -2, details: 'still open' };
 
-/** What the calls ended with; `still open` for those that had not within `limitMs`. */
+/** How each call ended; `still open` for those that did not end within `limitMs`. */
 export function endsOf(calls: readonly GrpcCall[], limitMs: number): Promise<readonly CallEnd[]> {
   const timeUp = pause(limitMs, STILL_OPEN, { ref: false });
   return Promise.all(calls.map(({ ended }) => Promise.race([ended, timeUp])));

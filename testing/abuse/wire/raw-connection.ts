@@ -1,10 +1,10 @@
-/** A TCP connection that sends what it likes, and remembers what it was told and how it ended. */
+/** A TCP connection that sends any bytes. It records what it received, and how it ended. */
 import { connect, type Socket } from 'node:net';
 import { FLAG, PREFACE, readFrames, settings, settingsAck, TYPE, type Frame } from './frames.js';
 
-/** Attackers come from an address of their own, as they would: what is counted by address is told apart. */
+/** Attackers use their own source address, so that limits per address do not affect the healthy clients. */
 export const ATTACKER = '127.0.0.66';
-/** An answer that is no HTTP/2 is kept up to here. */
+/** The maximum number of bytes that are kept of an answer that is not HTTP/2. */
 const TEXT_MAX = 400;
 
 export interface Target {
@@ -23,17 +23,17 @@ export class RawConnection {
   readonly closed: Promise<void>;
   readonly frames: Frame[] = [];
   goAway: GoAway | null = null;
-  /** The first bytes, for answers in another language. */
+  /** The first bytes, for answers in another protocol. */
   text = '';
   bytesRead = 0;
   isClosed = false;
   isOpen = false;
-  /** The kernel's words, if it did not end in peace. */
+  /** The socket's error, if it did not end normally. */
   error: string | null = null;
   #rest = Buffer.alloc(0);
   #acknowledges: boolean;
 
-  /** With `acknowledges`, SETTINGS and PINGs are answered, as they have to be. */
+  /** With `acknowledges`, it answers SETTINGS and PINGs, as the protocol requires. */
   constructor(target: Target, { acknowledges = true, from = ATTACKER } = {}) {
     this.#acknowledges = acknowledges;
     this.#socket = connect({ ...target, localAddress: from, noDelay: true });
@@ -54,7 +54,7 @@ export class RawConnection {
     });
   }
 
-  /** False: the other side takes less than it is sent. */
+  /** Returns false if the other side reads more slowly than this side sends. */
   send(...parts: readonly Buffer[]): boolean {
     return (
       !this.isClosed &&
@@ -62,7 +62,7 @@ export class RawConnection {
     );
   }
 
-  /** As every HTTP/2 client begins. */
+  /** Sends the connection preface of an HTTP/2 client. */
   greet(): this {
     this.send(PREFACE, settings());
     return this;
@@ -81,7 +81,7 @@ export class RawConnection {
     });
   }
 
-  /** Takes nothing more off the wire. */
+  /** Stops reading from the socket. */
   stopReading(): void {
     this.#socket.pause();
   }
@@ -90,7 +90,7 @@ export class RawConnection {
     this.#socket.resume();
   }
 
-  /** A TCP reset, in the middle of whatever it was. */
+  /** Sends a TCP reset at once. */
   reset(): void {
     if (!this.isClosed) this.#socket.resetAndDestroy();
   }
@@ -108,7 +108,7 @@ export class RawConnection {
     if (each.type === TYPE.goAway) {
       const code = each.payload.readUInt32BE(4);
       const text = each.payload.toString('utf8', 8);
-      // The first says why; what a session says on its way out has no words.
+      // Only the first GOAWAY has the reason. The one that a closing session sends has no text.
       if (this.goAway === null || (this.goAway.text === '' && text !== '')) {
         this.goAway = { code, text };
       }

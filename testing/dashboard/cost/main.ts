@@ -1,10 +1,10 @@
 /**
- * `npm run proof -- page-cost`: what open pages cost a cluster under full load. The ratio of two rates in one run is what
- * counts. The pages' readers run in this process, on the same machine, and take their share of it too.
+ * `npm run proof -- page-cost`: measures how much open dashboards slow down a cluster under full load. The result is the ratio
+ * of two rates in one run. The dashboards' readers run in this process, so they use the same machine.
  *
- * - `--pairs N --seconds S`: stretches with and without pages take turns.
- * - `--minutes M`: the pages are open so long on end, between two stretches without of half that length.
- * - `--pages P`: so many pages.
+ * - `--pairs N --seconds S`: alternates periods with and without dashboards.
+ * - `--minutes M`: one period with dashboards, between two periods of half that length without them.
+ * - `--pages P`: the number of dashboards.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { request, type ClientRequest } from 'node:http';
@@ -52,7 +52,7 @@ async function measurePairs(clients: readonly Relevo[]): Promise<void> {
   const memory = [memoryMiB()];
   const ratios: number[] = [];
   for (let pair = 1; pair <= pairs; pair += 1) {
-    // In turn, so that whatever else the machine does falls on both.
+    // Alternate, so that other load on the machine affects both.
     const order = pair % 2 === 0 ? [true, false] : [false, true];
     const rates = new Map<boolean, number>();
     for (const withDashboards of order) {
@@ -93,7 +93,7 @@ async function measureOnEnd(clients: readonly Relevo[]): Promise<void> {
   );
 }
 
-/** Per second; says what came of each minute. */
+/** Returns the rate per second, and prints the rate of each minute. */
 async function rateOfMinutes(
   clients: readonly Relevo[],
   count: number,
@@ -123,7 +123,7 @@ async function rate(clients: readonly Relevo[], forSeconds: number): Promise<num
   return puts / forSeconds;
 }
 
-/** As a browser holds it, but for the drawing. */
+/** Reads the event stream as a browser does, but draws nothing. */
 function openDashboard(): ClientRequest {
   const port = cluster.proxies[0]?.httpPort ?? 0;
   const asked = request({ host: '127.0.0.1', port, path: '/api/events' }, (response) => {

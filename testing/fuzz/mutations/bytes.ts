@@ -1,4 +1,4 @@
-/** Changes that know nothing of what the bytes mean. */
+/** Mutations of bytes, without knowledge of their format. */
 import type { Random } from '../../../simulator/cluster/random.js';
 
 const FILLERS = [0x00, 0xff, 0x0a, 0x22, 0x7b, 0x7d, 0x80, 0xc0, 0xed, 0xf8] as const;
@@ -47,7 +47,7 @@ export function noise(random: Random, lengthMax = 12): Uint8Array {
   return Uint8Array.from({ length: random.below(lengthMax + 1) }, () => random.below(256));
 }
 
-/** The beginning of one, the end of another. */
+/** Joins the beginning of one input with the end of another. */
 export function splice(random: Random, one: Uint8Array, other: Uint8Array): Uint8Array {
   const [until, from] = [random.below(one.length + 1), random.below(other.length + 1)];
   return joined(one.subarray(0, until), other.subarray(from));
@@ -57,7 +57,7 @@ export function joined(...parts: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(parts));
 }
 
-/** Doubled, dropped, swapped or moved ones of a list. */
+/** Duplicates, drops, swaps or moves items of a list. */
 export function shuffleSome<T>(random: Random, items: readonly T[]): T[] {
   const [one, other] = [random.below(items.length), random.below(items.length)];
   const [first, second] = [items[one], items[other]];

@@ -1,10 +1,10 @@
-/** Changes of plain data that leave its shape: what a decoder may hand on, however hostile the numbers. */
+/** Mutations of decoded data that keep its shape. They give what a decoder may return, with hostile numbers. */
 import type { Random } from '../../../simulator/cluster/random.js';
 import { bytesOf, textOf } from '../target.js';
 import { noise, shuffleSome } from './bytes.js';
 import { hostileNumber, hostileText } from './hostile.js';
 
-/** One or two of its leaves, or the order of one of its lists; `type` and `kind` name the shape, and stay. */
+/** Changes one or two leaves, or the order of one list. `type` and `kind` define the shape, and stay. */
 export function mutateData<T>(random: Random, value: T): T {
   const once = change(random, value) as T;
   return random.chance(0.3) ? (change(random, once) as T) : once;
@@ -27,7 +27,7 @@ function change(random: Random, value: unknown): unknown {
   return { ...value, [name]: change(random, (value as Record<string, unknown>)[name]) };
 }
 
-/** Plain data as a piece of an input, and back; numbers that JSON has no form for, and bytes, as texts. */
+/** Converts data to a piece of an input, and back. Bytes, and numbers that JSON cannot represent, become strings. */
 export const pieceOfData = (value: unknown): Uint8Array =>
   bytesOf(
     JSON.stringify(value, (_name, each: unknown) => {
@@ -37,7 +37,7 @@ export const pieceOfData = (value: unknown): Uint8Array =>
     }),
   );
 
-/** Null: it is no such piece (while an input is cut down, say). */
+/** Null: the piece is not valid data, for example while an input is shrunk. */
 export function dataOfPiece(piece: Uint8Array | undefined): unknown {
   const text = textOf(piece);
   try {

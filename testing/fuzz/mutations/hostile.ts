@@ -1,8 +1,8 @@
-/** Values that programs get wrong. */
+/** Values that programs often handle wrongly. */
 import type { Random } from '../../../simulator/cluster/random.js';
 import { SECRET } from '../target.js';
 
-/** As varints, up to 2^64 - 1, and beyond what a number of ours may be. */
+/** Varints up to 2^64 - 1, including those above our limit for numbers. */
 export const WIDE: readonly bigint[] = [
   0n,
   1n,
@@ -32,7 +32,7 @@ export const WIDE: readonly bigint[] = [
   2n ** 64n - 2n ** 31n,
 ];
 
-/** As numbers of the language, some of which no codec lets through. */
+/** JavaScript numbers. Some of them never pass a codec. */
 export const NUMBERS: readonly number[] = [
   0,
   1,
@@ -59,7 +59,7 @@ export const NUMBERS: readonly number[] = [
   -Infinity,
 ];
 
-/** Number tokens of JSON, and some that are none. */
+/** JSON number tokens, valid and invalid ones. */
 export const TOKENS: readonly string[] = [
   '0',
   '-0',

@@ -1,17 +1,17 @@
-/** Changes of JSON texts that leave most of them JSON: members, values, depth, number tokens, names. */
+/** Mutations of JSON that mostly keep it valid: members, values, depth, number tokens and names. */
 import type { Random } from '../../../simulator/cluster/random.js';
 import { shuffleSome } from './bytes.js';
 import { hostileText, NAMES, TOKENS } from './hostile.js';
 import { mutateText } from './text.js';
 
-/** A value as it will be written: a token stands as it is. */
+/** A value to write. A token is written unchanged. */
 type Node =
   | { readonly kind: 'token'; readonly text: string }
   | { readonly kind: 'list'; readonly items: readonly Node[] }
   | { readonly kind: 'object'; readonly members: readonly Member[] };
 type Member = readonly [name: string, value: Node];
 
-/** One to three changes; what is no JSON is changed as text. */
+/** One to three changes. Invalid JSON is mutated as text. */
 export function mutateJson(random: Random, text: string): string {
   if (random.chance(0.1)) return mutateText(random, text);
   let value: unknown;
@@ -83,7 +83,7 @@ function replacement(random: Random, node: Node): Node {
   }
 }
 
-/** What was made deep by an earlier change is left out below this: to write it is what would overflow. */
+/** Values below this depth are left out, because writing them would overflow the stack. */
 const DEPTH_MAX = 500;
 
 function nodeOf(value: unknown, depth = 0): Node {

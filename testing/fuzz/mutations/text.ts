@@ -1,4 +1,4 @@
-/** Changes of texts, words and lines. */
+/** Mutations of texts, words and lines. */
 import type { Random } from '../../../simulator/cluster/random.js';
 import { bytesOf } from '../target.js';
 import { mutateBytes, shuffleSome } from './bytes.js';
@@ -19,14 +19,14 @@ export function mutateText(random: Random, text: string): string {
     case 4:
       return changedNumber(random, text);
     default:
-      // Latin 1: any bytes are a text, and the same bytes again.
+      // Latin-1, so that any bytes convert to a text and back.
       return Buffer.from(mutateBytes(random, bytesOf(text))).toString(
         random.pick(['utf8', 'latin1']),
       );
   }
 }
 
-/** One of the numbers that stand in it becomes another. */
+/** Replaces one of the numbers in the text. */
 function changedNumber(random: Random, text: string): string {
   const found = [...text.matchAll(/\d+/g)];
   if (found.length === 0) return text;

@@ -1,23 +1,23 @@
-/** Changes of protobuf messages that leave most of the message whole: its fields, numbers and lengths. */
+/** Mutations of protobuf messages that keep most of the message valid: fields, numbers and lengths. */
 import type { Random } from '../../../simulator/cluster/random.js';
 import { mutateBytes, noise, shuffleSome } from './bytes.js';
 import { hostileText, hostileWide } from './hostile.js';
 
-/** A field as it stands. `inner` are its fields, if its bytes can be read as a message. */
+/** A parsed field. `inner` are its fields, if its bytes can be read as a message. */
 interface Field {
   readonly number: number;
   readonly type: number;
   readonly number64: bigint;
   readonly data: Uint8Array;
   readonly inner: readonly Field[] | null;
-  /** What its length claims to be, if that is not what it is. */
+  /** A false length to write instead of the real one. */
   readonly claimed: bigint | null;
 }
 
 const DEPTH_MAX = 6;
 const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 
-/** One to three changes; bytes that are no message are changed as bytes. */
+/** One to three changes. Bytes that are not a message are mutated as bytes. */
 export function mutateWire(random: Random, message: Uint8Array): Uint8Array {
   if (random.chance(0.15)) return mutateBytes(random, message);
   let fields = read(message, 0);
@@ -105,7 +105,7 @@ function writeBytes(bytes: Uint8Array, to: number[]): void {
   for (const byte of bytes) to.push(byte);
 }
 
-/** Most are small, and numbers are many times as fast. */
+/** Most values are small, and numbers are much faster than bigints. */
 function writeVarint(value: bigint | number, to: number[]): void {
   let rest = value;
   if (typeof rest === 'bigint') {
@@ -120,7 +120,7 @@ function writeFixed(value: bigint, size: number, to: number[]): void {
   for (let at = 0; at < size; at += 1) to.push(Number((value >> BigInt(8 * at)) & 255n));
 }
 
-/** Null: the bytes are no message. */
+/** Null: the bytes are not a message. */
 function read(bytes: Uint8Array, depth: number): Field[] | null {
   const fields: Field[] = [];
   for (let at = 0; at < bytes.length;) {
@@ -167,7 +167,7 @@ function readVarint(
   for (let at = from; at < Math.min(bytes.length, from + 10); at += 1) {
     const byte = bytes[at] ?? 0;
     const place = 7 * (at - from);
-    // Below 2^49 a number holds it.
+    // Below 2^49 the value fits into a number.
     if (place < 49) value = Number(value) + (byte & 127) * 2 ** place;
     else value = BigInt(value) | (BigInt(byte & 127) << BigInt(place));
     if (byte < 128) return { value, end: at + 1 };

@@ -1,4 +1,4 @@
-/** What came of a run: a table of the targets, and one line. */
+/** The result of a run: a table of the targets, and a summary line. */
 import type { Target } from '../target.js';
 import type { Done } from './worker.js';
 
@@ -23,7 +23,7 @@ export class Counters {
     if (slowestMs > row.slowestMs) Object.assign(row, { slowestMs, slowestSeed });
   }
 
-  /** Of an input that did not come to its end. */
+  /** For an input that did not finish. */
   addLost(target: number): void {
     this.#rowOf(target).failed += 1;
   }
@@ -36,7 +36,7 @@ export class Counters {
     return this.#sum(({ failed }) => failed);
   }
 
-  /** Targets that only accept, or only refuse: their inputs are too tame, or too wild. */
+  /** Targets that accepted all inputs, or refused all. Their mutations are too weak, or too strong. */
   oneSided(targets: readonly Target[], inputsMin: number): string[] {
     return [...this.#rows]
       .filter(([, { accepted, refused }]) => accepted + refused >= inputsMin)

@@ -1,9 +1,9 @@
-/** One input given to its target, under the eyes of whatever can be seen from outside. */
+/** Runs one input against its target, and checks the errors and the memory use. */
 import { getHeapStatistics } from 'node:v8';
 import { Random } from '../../../simulator/cluster/random.js';
 import { Violation, type Input, type Target, type Verdict } from '../target.js';
 
-/** What one input may leave allocated when it is done, besides a multiple of its own size; in bytes. */
+/** How many bytes one input may leave allocated, besides a multiple of its own size. */
 const ALLOCATED_MAX = 48 * 1024 * 1024;
 const ALLOCATED_PER_BYTE = 256;
 
@@ -15,7 +15,7 @@ export function inputOf(target: Target, seed: number): Input {
   return target.make(new Random(seed));
 }
 
-/** Never throws; never ends if the target does not. */
+/** Never throws. Hangs if the target hangs. */
 export function examine(target: Target, input: Input): Outcome | Promise<Outcome> {
   const before = allocated();
   try {
@@ -38,7 +38,7 @@ function judged(verdict: Verdict, input: Input, before: number): Outcome {
   return { kind: verdict };
 }
 
-/** Heap and what stands outside of it, buffers above all; garbage counts until it is collected. */
+/** The heap and the memory outside it, mostly buffers. Garbage counts until it is collected. */
 export function allocated(): number {
   const { used_heap_size: heap, external_memory: external } = getHeapStatistics();
   return heap + external;
@@ -50,7 +50,7 @@ function failed(error: unknown): Outcome {
   return { kind: 'failed', reason, stack: isError ? (error.stack ?? '') : '' };
 }
 
-/** Failures of one kind: the same words, but for numbers and what is quoted. */
+/** Failures are of one kind if their messages differ only in numbers and quoted text. */
 export function kindOf(reason: string): string {
   return reason
     .split('\n', 1)

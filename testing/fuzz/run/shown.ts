@@ -1,4 +1,4 @@
-/** Inputs for people, and as the small files of the corpus. */
+/** Formats inputs for people, and for the small files of the corpus. */
 import type { Input, Target } from '../target.js';
 
 /** A piece of the corpus: `text:` where it is UTF-8, else `hex:`. */
@@ -16,7 +16,7 @@ export function pieceOf(text: string): Uint8Array {
 }
 
 export interface Kept {
-  /** What it once did. */
+  /** The failure that it once caused. */
   readonly why: string;
   readonly pieces: readonly string[];
 }

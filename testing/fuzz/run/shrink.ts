@@ -1,4 +1,4 @@
-/** Cuts a failing input down: pieces and bytes that it can do without go, the rest becomes simplified. */
+/** Shrinks a failing input: removes the pieces and bytes that it does not need, and simplifies the rest. */
 import type { Input, Target } from '../target.js';
 import { examine, kindOf } from './examine.js';
 
@@ -9,7 +9,7 @@ export interface Shrunk {
 }
 
 const TRIES_MAX = 4_000;
-/** A slow target's input is cut down as far as that goes. */
+/** The time limit. A slow target's input is shrunk as far as this time allows. */
 const MS_MAX = 20_000;
 const PLAIN = 0x61;
 
@@ -38,7 +38,7 @@ export async function shrink(target: Target, failing: Input, reason: string): Pr
   return { ...best, tried };
 }
 
-/** Each is simpler than `input`: fewer pieces, fewer bytes, or simplified ones. Large steps first. */
+/** Candidates that are simpler than `input`: fewer pieces, fewer bytes, or simpler bytes. Large steps come first. */
 function* candidates(input: Input): Generator<Input> {
   for (const [from, count] of ranges(input.length)) yield input.toSpliced(from, count);
   for (const [at, piece] of input.entries()) {

@@ -1,8 +1,8 @@
-/** The inputs of a run, dealt out: each target its share, in runs of seeds that take about as long. */
+/** Divides the inputs of a run into tasks: ranges of seeds that take about the same time. Each target gets its share. */
 import type { Target } from '../target.js';
 import type { Task } from './worker.js';
 
-/** So that all targets come up early, each by its share, and the last task is a short one. */
+/** Interleave the targets by their shares, so that all start early and the last task is short. */
 const ROUNDS_MIN = 20;
 const ROUND_MAX = 40_000;
 

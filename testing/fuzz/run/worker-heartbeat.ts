@@ -1,4 +1,4 @@
-/** What a worker shows of itself while it works, in memory that the watchdog shares. */
+/** The progress of a worker, in memory that it shares with the watchdog. */
 
 const BEATS = 0;
 const TARGET = 1;
@@ -31,7 +31,7 @@ export class WorkerHeartbeat {
     return this.#fields[BEATS] ?? 0;
   }
 
-  /** Its place in the list. */
+  /** The target's index in the list. */
   get target(): number {
     return this.#fields[TARGET] ?? 0;
   }

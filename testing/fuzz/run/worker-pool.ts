@@ -1,6 +1,6 @@
 /**
- * The workers and their watchdog. One that begins no other input in time hangs, one that dies of its heap
- * has been given an input that is too much: both are failures of that input, and the worker is replaced.
+ * The workers and their watchdog. A worker that does not begin its next input in time hangs. A worker that runs out of
+ * heap got too costly an input. Both count as failures of that input, and the worker is replaced.
  */
 import { Worker } from 'node:worker_threads';
 import { WorkerHeartbeat } from './worker-heartbeat.js';
@@ -15,7 +15,7 @@ export interface WorkerPoolOptions {
   readonly failed: (failure: Failure) => void;
 }
 
-/** Of a worker's heap, in MiB. */
+/** The limit of a worker's heap, in MiB. */
 const HEAP_MIB_MAX = 400;
 const LOOK_EVERY_MS = 250;
 
@@ -27,12 +27,12 @@ export class WorkerPool {
     this.#options = options;
   }
 
-  /** The most that one worker held, bytes of heap and buffers. */
+  /** The peak memory of one worker: heap and buffers, in bytes. */
   get peakBytes(): number {
     return this.#peakBytes;
   }
 
-  /** Until there are no tasks left. */
+  /** Runs until no tasks are left. */
   async run(): Promise<void> {
     const { workers } = this.#options;
     await Promise.all(Array.from({ length: workers }, () => this.#keepOneAtWork()));
@@ -42,7 +42,7 @@ export class WorkerPool {
     while ((await this.#life()) === 'ended early');
   }
 
-  /** Of one worker: to the end of the tasks, or of itself. */
+  /** Runs one worker until no tasks are left, or until it dies. */
   #life(): Promise<'no tasks' | 'ended early'> {
     const { tasks, done, failed, hangMs } = this.#options;
     const heartbeat = new WorkerHeartbeat();
@@ -84,7 +84,7 @@ export class WorkerPool {
   }
 }
 
-/** Calls `hangs` once, if the beat stands still too long; a machine that stood still itself does not count. */
+/** Calls `hangs` once if the heartbeat stops for too long. Pauses of the whole machine do not count. */
 class Watchdog {
   readonly #timer: NodeJS.Timeout;
 

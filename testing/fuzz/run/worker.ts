@@ -1,11 +1,11 @@
-/** One of the workers: takes a run of seeds of one target at a time, and hands back what came of it. */
+/** A worker: runs one range of seeds of one target at a time, and returns the results. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { TARGETS } from '../targets/index.js';
 import { WorkerHeartbeat } from './worker-heartbeat.js';
 import { allocated, examine, inputOf } from './examine.js';
 
 export interface Task {
-  /** Its place in the list. */
+  /** The target's index in the list. */
   readonly target: number;
   readonly first: number;
   readonly count: number;
@@ -22,7 +22,7 @@ export interface Done {
   readonly accepted: number;
   readonly refused: number;
   readonly failures: readonly Failure[];
-  /** Milliseconds by the clock: of all of them, and of the one that took longest. */
+  /** Elapsed time in ms: for all inputs, and for the slowest one. */
   readonly tookMs: number;
   readonly slowestMs: number;
   readonly slowestSeed: number;
@@ -57,7 +57,7 @@ async function perform(
   return { target: place, ...counts, failures, tookMs: last - began, slowestMs, slowestSeed };
 }
 
-// Stacks are most of what a refusal costs; `--trace` has them.
+// Stack traces are most of the cost of a refusal. `--trace` enables them.
 Error.stackTraceLimit = 0;
 const heartbeat = new WorkerHeartbeat(workerData as SharedArrayBuffer);
 parentPort?.on('message', (task: Task) => {

@@ -1,4 +1,4 @@
-/** Valid messages between nodes, near to where a small cluster of three would be. */
+/** Valid messages between nodes, with values that are typical for a small cluster of three. */
 import { logIndex, nodeId, term, type Message } from '../../../core/raft/index.js';
 import { encodeEnvelope, toWire } from '../../../services/node/index.js';
 import type { PeerMessage } from '../../../services/node/core/ports.js';
@@ -102,7 +102,7 @@ export function somePeerMessage(random: Random): PeerMessage {
   }
 }
 
-/** As its sender would send it, whose log holds the entries. */
+/** Encodes it like a sender whose log has the entries. */
 export function wireOf(message: PeerMessage): Uint8Array {
   const entries =
     message.type === 'raft' && message.message.type === 'append-request'

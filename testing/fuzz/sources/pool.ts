@@ -1,13 +1,13 @@
-/** What inputs begin as is dear to make, and it is the changes that find faults. */
+/** A pool of valid inputs. Creating them is expensive, and it is the mutations that find bugs. */
 import { Random } from '../../../simulator/cluster/random.js';
 
 const MEMBERS = 4_096;
-/** Of what is put together to longer inputs, and changed no more. */
+/** For parts that are combined to longer inputs, and not mutated further. */
 export const PIECES = 16_384;
 
 /**
- * The same as `make`, but from so many different ones, each made when it is first drawn. Which one is drawn depends on
- * the caller's draws alone, so that a seed gives the same input in every worker. Nobody may change them.
+ * Like `make`, but draws from a limited number of values, each created at its first use. The choice depends only on the
+ * caller's draws, so a seed gives the same input in every worker. Callers must not change the values.
  */
 export function pooled<Made>(
   make: (random: Random) => Made,

@@ -1,4 +1,4 @@
-/** Valid files of data directories, and ways to seal again what was changed. */
+/** Valid files of data directories, and functions that give changed files valid checksums again. */
 import { logIndex, nodeId, term, type Entry, type EntryBody } from '../../../core/raft/index.js';
 import { encodeEntries, type Identity } from '../../../core/storage/index.js';
 import { snapshotHeader } from '../../../core/storage/snapshot-file.js';
@@ -72,7 +72,7 @@ export const someSealedLine = pooled((random): Uint8Array => {
   ]);
 });
 
-/** Of a store that some commands were applied to. */
+/** The lines of a store after some commands. */
 export const someStateLines = pooled((random): readonly string[] => {
   const store = new Store();
   store.apply(1, '"open-session":{}');
@@ -90,7 +90,7 @@ export function snapshotOf(random: Random, stateLines: readonly string[]): Uint8
   return joined(body, footerOf(stateLines.length, crc32c(body)));
 }
 
-/** A sealed line (with its line feed) with other contents, and a checksum that holds again. */
+/** Changes the content of a sealed line (with its line feed), and corrects its checksum. */
 export function resealed(random: Random, line: Uint8Array): Uint8Array {
   const body = textOf(line.subarray(0, Math.max(0, line.length - TAIL_BYTES - 1)));
   const json = mutateJson(random, `${body}}`);
@@ -99,7 +99,7 @@ export function resealed(random: Random, line: Uint8Array): Uint8Array {
   return joined(head, bytesOf(`,"crc":"${hex(crc32c(head))}"}\n`));
 }
 
-/** Entry lines with other contents, whose chain holds again. */
+/** Changes the content of entry lines, and corrects their checksum chain. */
 export function rechained(random: Random, chain: string, lines: Uint8Array): Uint8Array {
   const texts = textOf(lines).split('\n').slice(0, -1);
   const victim = random.below(texts.length);

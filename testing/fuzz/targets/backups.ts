@@ -1,4 +1,4 @@
-/** Backup files, as somebody keeps them for years. */
+/** Backup files, which may have been stored for years. */
 import {
   BackupCheck,
   backupHead,

@@ -1,4 +1,4 @@
-/** What a server answers with, read by the client library. */
+/** The responses of a server, as the client library reads them. */
 import { RelevoError } from '../../../services/client/error.js';
 import * as results from '../../../services/client/results.js';
 import type { Done } from '../../../services/client/results.js';

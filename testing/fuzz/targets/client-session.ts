@@ -1,4 +1,4 @@
-/** The client's session, to which the other side says anything. */
+/** The client's session, with a peer that sends anything. */
 import { encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import {
   emptyReply,
@@ -166,7 +166,7 @@ class Caller {
   pass(ms: number): void {
     const end = this.now + ms;
     for (let ticks = 0; this.session.deadline() <= end; ticks += 1) {
-      // Redials and keep-alives go on for ever: so many in any time, and time moves.
+      // Redials and keep-alives never end. But their number in a period is limited, and time must advance.
       holds(ticks < 20 + ms / 0.9, () => 'its deadline does not move on');
       if (ticks > 3_000) break;
       this.now = Math.max(this.now, this.session.deadline());
@@ -175,7 +175,7 @@ class Caller {
     this.now = Math.max(this.now, end);
   }
 
-  /** Given up at last, each call has come to an end. */
+  /** In the end, every call has a result. */
   checkSettled(): void {
     this.handle({ type: 'abort' });
     holds(

@@ -1,4 +1,4 @@
-/** What people type: the words of a command, and a line at the prompt. */
+/** What people type: the arguments of a command, and a line at the prompt. */
 import { Connections } from '../../../services/client/cli/connections.js';
 import { ExitCode, UsageError } from '../../../services/client/cli/exit-code.js';
 import { runCommand } from '../../../services/client/cli/run-command.js';
@@ -18,7 +18,7 @@ import {
   type Target,
 } from '../target.js';
 
-/** These read and write files by the names that they are given, or go on until they are stopped. */
+/** These commands read and write the given files, or run until they are stopped. */
 const ELSEWHERE = [
   'doctor',
   'rolling',
@@ -51,7 +51,7 @@ const LINES: readonly (readonly string[])[] = [
   ['completion', 'bash'],
 ];
 
-/** A whole page of help, besides what is said of the words themselves. */
+/** Room for a whole page of help, besides the message about the arguments. */
 const WORDS_MAX = 20_000;
 
 function someWords(random: Random): string[] {
@@ -63,7 +63,7 @@ function someWords(random: Random): string[] {
     else if (random.chance(0.2)) words.splice(at, 1);
     else words[at] = mutateText(random, word);
   }
-  // The system hands no others over.
+  // The operating system passes no other arguments.
   return words.map((word) => word.replaceAll('\0', ''));
 }
 

@@ -1,4 +1,4 @@
-/** Commands as they stand in the log, decoded and applied. */
+/** Commands in the form of the log, decoded and applied. */
 import { CommandMalformed, decodeCommand, encodeCommand, Store } from '../../../core/kv/index.js';
 import { decodeAnyCommand } from '../../../core/kv/command-decoding.js';
 import type { Random } from '../../../simulator/cluster/random.js';
@@ -46,7 +46,7 @@ export const command: Target = {
   },
 };
 
-/** Only a text that is no command makes it throw, and what comes of the others is one state. */
+/** Only a text that is not a command may throw. All others must give the same state each time. */
 export const apply: Target = {
   name: 'apply',
   about:

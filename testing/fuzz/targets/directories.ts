@@ -1,4 +1,4 @@
-/** Whole data directories: what a start and `inspect` make of them. */
+/** Whole data directories, as a start and `inspect` read them. */
 import { compare, inspect } from '../../../core/storage/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import {
@@ -36,7 +36,7 @@ export function someDirectory(random: Random): Input {
   ]);
 }
 
-/** Whose directory it is may be told: what stands for a value in other files would be found in words for people. */
+/** Messages may name the owner of a directory. So the marker for values must not get into the identity file. */
 function withoutValues(bytes: Uint8Array): Uint8Array {
   const text = textOf(bytes);
   return text.includes(SECRET) ? bytesOf(text.replaceAll(SECRET, 'eve')) : bytes;

@@ -36,7 +36,7 @@ const FIELDS: readonly Field[] = [
   ['a-bin', '%'],
 ];
 
-/** A plain field, a field that enters the table and is repeated, or random Huffman codes. Long codes begin with 0xff. */
+/** A literal field, a field that enters the table and is repeated, or random Huffman codes. Long codes begin with 0xff. */
 function someField(random: Random): Uint8Array {
   if (random.chance(0.7)) return encodeFields([random.pick(FIELDS)]);
   if (random.chance(0.7)) return Buffer.from('5886a8eb10649cbfbe', 'hex');

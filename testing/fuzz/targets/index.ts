@@ -1,4 +1,4 @@
-/** All targets. A worker knows them by their places here. */
+/** All targets. A worker identifies them by their index. */
 import type { Target } from '../target.js';
 import { clientResults, requestIds } from './client-results.js';
 import { clientSession } from './client-session.js';
@@ -18,7 +18,7 @@ import { settings } from './settings.js';
 import { sessionReplies, sessionRequests } from './session-codec.js';
 import { logLines, sealedLines } from './storage-lines.js';
 
-/** Found by name alone: they have bugs in them. */
+/** These have planted bugs, so they run only if they are named. */
 export const PLANTED: ReadonlySet<string> = new Set(PLANTED_TARGETS.map(({ name }) => name));
 
 export const TARGETS: readonly Target[] = [

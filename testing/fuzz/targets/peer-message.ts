@@ -13,7 +13,7 @@ import { somePeerMessage, wireOf } from '../sources/messages.js';
 import { pooled } from '../sources/pool.js';
 import { checkSame, checkText, checkMessage, type Target } from '../target.js';
 
-/** What the generated codec makes of bytes; its errors are plain ones, which the streams catch. */
+/** Decodes with the generated codec. It throws ordinary errors, which the streams catch. */
 export function decodedBy<Message>(
   codec: { decode(bytes: Uint8Array): Message },
   bytes: Uint8Array,
@@ -27,7 +27,7 @@ export function decodedBy<Message>(
   }
 }
 
-/** Null: the stream would drop it, with words that may be logged. */
+/** Null: the stream would drop it, with a message that is safe to log. */
 export function peerMessageOf(bytes: Uint8Array): PeerMessage | null {
   try {
     return fromWire(decodeEnvelope(bytes));
@@ -60,7 +60,7 @@ export const peerMessages: Target = {
   },
 };
 
-/** Its entries with the chain of another log: what they say has to stay the same. */
+/** Encodes its entries with the checksum chain of another log. Their content must stay the same. */
 const rechained = (message: PeerMessage): Uint8Array => wireOf(message);
 
 const OURS: PeerGreeting = {
@@ -99,7 +99,7 @@ export const peerGreetings: Target = {
     if (theirs === null) return 'refused';
     const mismatch = greetingMismatch(theirs, OURS);
     if (mismatch === null) return 'accepted';
-    // Two lists of nodes may stand in it.
+    // The message may contain two lists of nodes.
     checkText(mismatch, 20_000);
     return 'refused';
   },

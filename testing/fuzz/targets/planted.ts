@@ -1,4 +1,4 @@
-/** Targets with a bug in them, which the fuzzer has to find: nothing else shows that it looks. */
+/** Targets with a planted bug. They prove that the fuzzer finds bugs. */
 import type { Random } from '../../../simulator/cluster/random.js';
 import { holds, checkMessage, unlessRefused, type Input, type Target } from '../target.js';
 
@@ -6,7 +6,7 @@ const make = (random: Random): Input => [
   Uint8Array.from({ length: random.integer(1, 12) }, () => random.below(256)),
 ];
 const common = { weight: 1, shows: 'hex', make } as const;
-/** One input of sixteen or so. */
+/** About one input in sixteen. */
 const isUnlucky = ([bytes]: Input): boolean => bytes?.some((byte) => byte === 0xd1) === true;
 
 class Malformed extends Error {

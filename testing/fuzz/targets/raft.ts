@@ -1,4 +1,4 @@
-/** The consensus core among peers that send garbage of the right shape. */
+/** The consensus core, with peers that send well-formed garbage. */
 import { InvariantBroken, type Effect, type Message } from '../../../core/raft/index.js';
 import { messageFlaw } from '../../../core/raft/message-flaw.js';
 import { entriesOf, Solo } from '../../../core/raft/testing/solo.js';
@@ -69,7 +69,7 @@ export const raft: Target = {
         checkMessage(flaw);
         checkSame(stateOf(solo), before, `refused (${flaw}), and it changed something`);
       } catch (error) {
-        // Two leaders of a term, or what is committed contradicted: a node that is told so has to stop.
+        // A node must stop if it sees two leaders in a term, or a conflict with committed entries.
         if (!(error instanceof InvariantBroken)) throw error;
         checkMessage(error.message);
         return 'refused';
@@ -79,7 +79,7 @@ export const raft: Target = {
   },
 };
 
-/** Without the clock: hearing garbage takes time as well. */
+/** Ignore the clock, because time also passes while garbage arrives. */
 function stateOf(solo: Solo): string {
   const {
     now: _now,

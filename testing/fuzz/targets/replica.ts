@@ -1,4 +1,4 @@
-/** A whole replica, alive on a disk in memory, among peers and clients that send what they like. */
+/** A whole replica on a disk in memory, with peers and clients that send anything. */
 import {
   protobufPayloads,
   Replica,
@@ -25,9 +25,9 @@ import { peerMessageOf } from './peer-message.js';
 
 const CONNECTION = 7;
 const STEP_MS = 5;
-/** A request that waits no longer is answered within the steps below. */
+/** A request whose time limit is at most this must be answered within the steps below. */
 const PATIENCE_MS = 1_000;
-/** Until everything that was asked for is on the disk, and told. */
+/** Runs until all disk requests are complete and reported. */
 const SETTLE_STEPS = 400;
 const OWNER = { clusterId: 'c0ffee', nodeId: nodeId(1), name: 'ada' };
 
@@ -67,9 +67,9 @@ function configOf(): ReplicaConfig {
 
 class ReplicaHarness {
   readonly replica: Replica;
-  /** Requests that are owed an answer: how often each id. */
+  /** The requests that need an answer: a count for each id. */
   readonly owed = new Map<number, number>();
-  /** Those that may wait for longer than this test does. */
+  /** The requests that may wait longer than this test runs. */
   readonly patient = new Set<number>();
   readonly #disk: SimulatedDisk;
   #done: DiskCompletion[] = [];
@@ -92,7 +92,7 @@ class ReplicaHarness {
     this.pass(voters === 1 ? 100 : 0);
   }
 
-  /** Handles it, and all that follows from it. */
+  /** Handles the event, and all events that it causes. */
   handle(event: ReplicaEvent): void {
     this.replica.handle(event, this.#now);
     while (this.#done.length > 0) {
@@ -102,7 +102,7 @@ class ReplicaHarness {
     }
   }
 
-  /** Lets so many ms pass. */
+  /** Advances the time by this many ms. */
   pass(ms: number): void {
     for (let left = ms; left > 0; left -= STEP_MS) {
       this.#now += STEP_MS;
@@ -110,7 +110,7 @@ class ReplicaHarness {
     }
   }
 
-  /** The ids of requests that were to be answered by now, and are not. */
+  /** The ids of the requests whose answer is overdue. */
   unanswered(): number[] {
     const left = (): number[] => [...this.owed.keys()].filter((id) => !this.patient.has(id));
     for (let step = 0; step < SETTLE_STEPS && left().length > 0; step += 1) this.pass(STEP_MS);
@@ -159,7 +159,7 @@ export const replica: Target = {
     'a live replica: whatever peers and clients send, it goes on, and answers each request once',
   weight: 0.5,
   shows: 'hex',
-  /** How many voters there are; then messages: of clients after 0, of peers after their id. */
+  /** Pieces: the number of voters, then messages. Each begins with its sender: 0 for a client, or the id of a peer. */
   make(random) {
     const voters = random.pick([ALONE, 3]);
     const pieces = Array.from({ length: random.integer(1, 8) }, () => {
@@ -184,7 +184,7 @@ export const replica: Target = {
       const late = living.unanswered();
       holds(late.length === 0, () => `requests ${late.join(', ')} are never answered`);
     } catch (error) {
-      // Two leaders of a term, or what is committed contradicted: a node that is told so has to stop.
+      // A node must stop if it sees two leaders in a term, or a conflict with committed entries.
       if (!(error instanceof InvariantBroken)) throw error;
       checkMessage(error.message);
       return 'refused';
@@ -193,7 +193,7 @@ export const replica: Target = {
   },
 };
 
-/** False: nothing of it reached the replica. */
+/** Returns false if nothing reached the replica. */
 function hear(living: ReplicaHarness, piece: Uint8Array): boolean {
   const [from = 0] = piece;
   const bytes = piece.slice(1);

@@ -1,4 +1,4 @@
-/** The proxy's router between clients and nodes that say anything. */
+/** The proxy's router, with clients and nodes that send anything. */
 import { encodeReplies, encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import {
   emptyRequest,
@@ -37,7 +37,7 @@ type Said =
   | { readonly say: 'pass'; readonly ms: number }
   | { readonly say: 'leave' | 'stop' };
 
-/** What a codec hands on: counts that are whole, roles that may be anything. */
+/** What a codec can return: counts are integers, but roles may be any number. */
 const decodable = (value: unknown): boolean =>
   typeof value !== 'number' || (Number.isSafeInteger(value) && value >= 0);
 
@@ -84,7 +84,7 @@ const somePiece = pooled((random) => pieceOfData(some(random)), PIECES);
 class RouterHarness {
   readonly router: Router;
   now = 1_000;
-  /** Requests admitted and not answered, for each client: how often each id. */
+  /** For each client, the admitted requests without an answer: a count for each id. */
   readonly #owed = new Map<number, Map<number, number>>();
   readonly #newest = new Map<number, number>();
 
@@ -155,7 +155,7 @@ class RouterHarness {
     }
   }
 
-  /** At most so many deadlines come up in any time: a machine that asks for more spins. */
+  /** The maximum number of deadlines in a period. A state machine that needs more is in a busy loop. */
   pass(ms: number): void {
     const end = this.now + ms;
     for (let ticks = 0; this.router.deadline() <= end; ticks += 1) {
@@ -166,7 +166,7 @@ class RouterHarness {
     this.now = end;
   }
 
-  /** Everybody waits for nothing in the end. */
+  /** In the end, no request may still wait. */
   checkSettled(): void {
     this.pass(2 * CONFIG.requestTimeoutMs);
     const { inFlight, queued, watches } = this.router.view();

@@ -1,4 +1,4 @@
-/** The pipelined session's messages, both ways. */
+/** The messages of the pipelined session, in both directions. */
 import {
   decodeReplies,
   decodeRequests,

@@ -29,10 +29,10 @@ const SETTINGS: Readonly<Record<Kind, readonly Setting<unknown>[]>> = {
 };
 const LOAD = { node: loadNodeConfig, proxy: loadProxyConfig, client: loadClientConfig } as const;
 
-/** All wrong ones are named at once, each with what would be right. */
+/** One error lists all wrong settings, each with its valid values. */
 const WORDS_MAX = 20_000;
 
-/** Right values, besides the defaults. */
+/** Valid values other than the defaults. */
 const VALUES: readonly string[] = [
   '100ms',
   '2s',
@@ -85,7 +85,7 @@ export const settings: Target = {
     'flags, environment and .env: ConfigError that names each wrong one, or settings in bounds',
   weight: 1.5,
   shows: 'text',
-  /** The kind, `.env`, the environment a line each, and the flags a piece each. */
+  /** Pieces: the kind, the `.env`, the environment with one variable on each line, and one piece for each flag. */
   make(random) {
     const kind = random.pick(['node', 'proxy', 'client'] as const);
     const file = someSettings(random, kind, false).join('\n');
@@ -123,7 +123,7 @@ function wordsOrConfig(work: () => object): object | null {
   }
 }
 
-/** Numbers are counts; nothing comes from an object's prototype. */
+/** Numbers must be counts, and no value may come from an object's prototype. */
 function checkValues(value: unknown): void {
   if (typeof value === 'number') {
     holds(Number.isSafeInteger(value) && value >= 0, () => `a setting is ${value}`);

@@ -38,7 +38,7 @@ function inParts(bytes: Uint8Array, size: number): Uint8Array[] {
   return parts;
 }
 
-/** Pieces: the file, and those that were written; a splice of two may come to be either, whole. */
+/** Pieces: the file, and the originals. A splice of two files may equal either original. */
 export const snapshotFile: Target = {
   name: 'snapshot-file',
   about: 'files of snapshots, in parts of any size: a reason why not, or what was written',
@@ -55,7 +55,7 @@ export const snapshotFile: Target = {
     const whole = read([file]);
     const size = 1 + (file.length % 37);
     const parted = read(inParts(file, size));
-    // Where a part ends it can't say as well which line is wrong.
+    // When it reads in parts, it cannot always name the same wrong line.
     if (typeof whole === 'string') holds(typeof parted === 'string', () => 'in parts it is right');
     else checkSame(parted, whole, `in parts of ${size} bytes it is another`);
     if (typeof whole === 'string') {
@@ -72,7 +72,7 @@ function changedLines(random: Random): string[] {
   return mutateLines(random, someStateLines(random), mutateJson);
 }
 
-/** Pieces: the lines of the state; behind the first empty one, commands to apply to it. */
+/** Pieces: the lines of the state, an empty piece, and commands to apply to the state. */
 export const restore: Target = {
   name: 'restore',
   about: 'state lines: SnapshotMalformed, or a state that is kept as it is and goes on',

@@ -33,7 +33,7 @@ const someChain = (random: Random): string =>
   random.chance(0.9) ? '90ab12cd' : random.pick(CHAINS);
 
 const someLines = pooled((random) => linesOfEntries('90ab12cd', someEntries(random)));
-/** Of a chain that no input is read under: whole lines of this one would be as good as those that were written. */
+/** Lines from a chain that no input is read with. Lines from the same chain would be as valid as the originals. */
 const otherLines = pooled((random) => linesOfEntries('5a5a5a5a', someEntries(random)));
 
 /** Pieces: the chain value before, the lines, and what was written. */
@@ -73,7 +73,7 @@ export const logLines: Target = {
   },
 };
 
-/** Each kind with its reader and its writer; the reader says null for what is none. */
+/** Each kind of line with its reader and its writer. The reader returns null for an invalid line. */
 const SEALED: readonly ((line: Uint8Array) => Uint8Array | null)[] = [
   (line) => {
     const identity = readIdentity(line);
@@ -89,7 +89,7 @@ const SEALED: readonly ((line: Uint8Array) => Uint8Array | null)[] = [
 const written = <T>(value: T | null, write: (value: T) => Uint8Array): Uint8Array | null =>
   value === null ? null : write(value);
 
-/** Pieces: the line, and what was written if its checksum was left alone. */
+/** Pieces: the line, and the original line if its checksum was not corrected. */
 export const sealedLines: Target = {
   name: 'sealed-lines',
   about:
@@ -110,7 +110,7 @@ export const sealedLines: Target = {
     holds(read.length <= 1, () => 'it is read as two kinds of line');
     const [again] = read;
     if (again === undefined) return 'refused';
-    // Members that nobody reads may stand in it: what is written of it is read as the same.
+    // The line may have unknown members. Writing it and reading it again must give the same value.
     const same = SEALED.map((each) => each(again)).filter((each) => each !== null);
     holds(
       same.length === 1 && Buffer.from(same[0] ?? []).equals(again),

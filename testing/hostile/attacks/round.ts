@@ -1,4 +1,4 @@
-/** One round of attacks on one port: what was sent, and what the responses gave away. */
+/** One round of attacks on one port: what was sent, and which secrets the responses leaked. */
 import type { ClientHttp2Session } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Random } from '../../../simulator/cluster/random.js';
@@ -20,7 +20,7 @@ export interface Input {
   isAnswered: boolean;
 }
 
-/** What lasts longer than a round. */
+/** The state that lasts across rounds. */
 export interface Arsenal {
   readonly random: Random;
   readonly schema: Schema;

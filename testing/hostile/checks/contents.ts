@@ -26,7 +26,7 @@ export async function fill(
   ];
   await root.call('Lease/LeaseGrant', { ID: LEASE, TTL: 1_000_000 });
   await put(`secret/${secrets.create('a key of secret/')}`, hidden, LEASE);
-  // The neighbours of pub/ show an error of one at the ends of a range.
+  // The neighbours of pub/ reveal off-by-one errors at the ends of a range.
   for (const key of ['secret/a', 'pub', 'pub0']) await put(key, hidden);
   for (const key of ['pub/a', 'pub/b', 'pub/c']) await put(key, readable);
   for (const key of ['pub/z1', 'pub/z2', 'pub/z3']) {

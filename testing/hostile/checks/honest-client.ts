@@ -1,4 +1,4 @@
-/** A client that uses etcd's API as it is meant. */
+/** A client that uses etcd's API correctly. */
 import type { ClientHttp2Session } from 'node:http2';
 import { frame, openCall, openConnection, statusIn, type Origin } from '../grpc.js';
 import type { Schema } from '../inputs/schema.js';

@@ -86,7 +86,7 @@ function varint(value: bigint): Buffer {
   return Buffer.from([...bytes, Number(rest)]);
 }
 
-/** Null: the bytes are no message. Fields of a fixed width are left out. */
+/** Null: the bytes are not a message. Fields of a fixed width are left out. */
 export function decode(type: protobuf.Type, bytes: Buffer): Message | null {
   const reader = protobuf.Reader.create(bytes);
   const fields: Field[] = [];

@@ -1,11 +1,11 @@
-/** Every state that a power cut may leave of one history's files: recovered, and compared with what was promised. */
+/** Recovers every state that a power cut may leave of one history's files, and compares it with what was acknowledged. */
 import { RULES } from '../../../core/storage/index.js';
 import { crashRun } from '../../storage/crash-run.js';
 import { historyOf, SCRIPTED, type History } from '../../storage/histories.js';
 import { PromiseBroken } from '../../storage/recoveries.js';
 import type { CrashStatesHunt, Finding } from '../../../simulator/mutants/bug.js';
 
-/** `order`: of the lanes' steps; the history stays. */
+/** `order`: the order of the lanes' steps. The history stays the same. */
 export function tryOrder(
   { rules, history }: CrashStatesHunt,
   order: number,
@@ -20,7 +20,7 @@ export function tryOrder(
   }
 }
 
-/** Under production's rules. */
+/** With the production rules. */
 export function tryOrderSound(hunt: CrashStatesHunt, order: number): Finding | null {
   return tryOrder({ ...hunt, rules: {} }, order);
 }

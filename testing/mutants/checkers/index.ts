@@ -1,4 +1,4 @@
-/** The checkers under one roof: an attempt has a number, and either finds the bug or does not. */
+/** One interface for all checkers: an attempt has a number, and either finds the bug or does not. */
 import type { Plan } from '../../../simulator/cluster/index.js';
 import type { Mutant, Finding } from '../../../simulator/mutants/bug.js';
 import { crashTrace, tryOrder, tryOrderSound } from './crash-states.js';
@@ -6,15 +6,15 @@ import { faultTrace, tryFault, tryFaultSound } from './one-fault.js';
 import { planTrace, shortest, tryPlan, trySeed } from './simulator.js';
 import { searchSound, searchWorld, worldTrace } from './small-world.js';
 
-/** What does a bug's counter-example again. */
+/** The data that replays a bug's counter-example. */
 export interface Kept {
   /** The seed that found it, or the order of the history's steps; 0 for a search. */
   readonly number: number;
-  /** That seed's plan, cut down. */
+  /** That seed's plan, after shrinking. */
   readonly plan?: Plan;
 }
 
-/** A search tries everything at once; the others try one thing after another. */
+/** A search covers everything in one attempt. The other checkers make many attempts. */
 export function hasManyAttempts({ hunt }: Mutant): boolean {
   return hunt.by !== 'small world';
 }
@@ -34,7 +34,7 @@ export function attempt({ hunt }: Mutant, number: number): Finding | null {
   }
 }
 
-/** `rules`: the bug's, under which it has to fail, or production's, under which it must not. */
+/** `rules`: those of the bug, with which it must fail, or those of production, with which it must pass. */
 export function replay({ hunt }: Mutant, kept: Kept, rules: 'wrong' | 'sound'): Finding | null {
   const isWrong = rules === 'wrong';
   switch (hunt.by) {
@@ -49,7 +49,7 @@ export function replay({ hunt }: Mutant, kept: Kept, rules: 'wrong' | 'sound'): 
   }
 }
 
-/** A person reads it. */
+/** A trace for people. */
 export function traceOfKept(bug: Mutant, kept: Kept): string[] {
   const { hunt } = bug;
   switch (hunt.by) {
@@ -64,7 +64,7 @@ export function traceOfKept(bug: Mutant, kept: Kept): string[] {
   }
 }
 
-/** What an attempt found, in the shortest form; null: it found nothing. */
+/** The shortest form of what an attempt found; null if it found nothing. */
 export function keep({ hunt }: Mutant, number: number, runs: number): Kept | null {
   if (hunt.by === 'small world') return { number: 0 };
   if (hunt.by !== 'simulator') return { number };

@@ -1,4 +1,4 @@
-/** Attempts in a quiet world with one fault: a seed. */
+/** Attempts in a quiet world with one fault. Each attempt is one seed. */
 import { complaintOf } from '../../../simulator/cluster/index.js';
 import type { Finding, OneFaultHunt } from '../../../simulator/mutants/bug.js';
 
@@ -10,7 +10,7 @@ export function tryFaultSound({ fault }: OneFaultHunt, seed: number): Finding | 
   return findingOf(complaintOf(fault, seed));
 }
 
-/** What the processes say of themselves, from the fault on; calls are left out. */
+/** The reports of the processes since the fault began, without the calls. */
 export function faultTrace({ fault, rules }: OneFaultHunt, seed: number): string[] {
   const lines: string[] = [];
   const complaint = complaintOf(fault, seed, { rules }, (line) => {

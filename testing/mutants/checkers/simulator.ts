@@ -13,19 +13,19 @@ export function trySeed({ rules, course }: SimulatorHunt, seed: number): Finding
   return findingOf(runPlan(drawPlan(seed, course), { wire: productionWire, rules }).failure);
 }
 
-/** Under production's rules, if none are given. */
+/** The default is the production rules. */
 export function tryPlan(plan: Plan, hunt: SimulatorHunt | null): Finding | null {
   const rules = hunt === null ? {} : { rules: hunt.rules };
   const found = findingOf(runPlan(plan, { wire: productionWire, ...rules }).failure);
   return found !== null && isForWantOfCalls(plan, found) ? null : found;
 }
 
-/** Where calls were cut away, none may be left for the end, in which some have to succeed: no fault of anybody. */
+/** Shrinking may remove all the calls that must succeed at the end. That is not a failure of the cluster. */
 function isForWantOfCalls({ calls }: Plan, { property, reason }: Finding): boolean {
   return calls !== null && property === 'NotServing' && reason.includes('calls open at: nobody');
 }
 
-/** The plan of a seed that finds it, cut down; null if it does not. */
+/** The shrunk plan of a seed that finds the bug; null if the seed does not find it. */
 export function shortest(
   { rules, course }: SimulatorHunt,
   seed: number,
@@ -35,9 +35,9 @@ export function shortest(
   return shrink(drawPlan(seed, course), options)?.plan ?? null;
 }
 
-/** What a reader of a trace need not follow one by one. */
+/** Details that a reader of the trace does not need. */
 const DETAIL = /^.{11} .{7} {4}/;
-/** So many lines of details before the end: there it is decided. */
+/** Keep this many lines of details before the end, where the failure happens. */
 const DETAILS_KEPT = 60;
 
 export function planTrace(plan: Plan, { rules }: SimulatorHunt): string[] {
@@ -70,7 +70,7 @@ const percent = (chance: number): string => `${(100 * chance).toFixed(0)} %`;
 function findingOf(failure: RunFailure | null): Finding | null {
   if (failure === null) return null;
   const { property, reason } = failure;
-  // What follows is where in the code it was noticed.
+  // The rest of the message is the position in the code.
   const text = reason.split('\n').filter((line) => !/^\s+at /.test(line));
   return { property, reason: text.join('\n') };
 }

@@ -1,4 +1,4 @@
-/** One search of a small world, breadth first: what it finds, it finds on a shortest way. */
+/** One breadth-first search of a small world. It finds a shortest counter-example. */
 import { PROPERTIES, Search, traceOf, type Found } from '../../../simulator/model-checker/index.js';
 import { RULES, type Rules } from '../../../core/raft/index.js';
 import type { Finding, SmallWorldHunt } from '../../../simulator/mutants/bug.js';
@@ -10,7 +10,7 @@ export function searchWorld(hunt: SmallWorldHunt): Finding | null {
   return findingOf(found);
 }
 
-/** The same world as deep as the bug lay, under production's rules. */
+/** Searches the same world with the production rules, to the depth at which the bug was found. */
 export function searchSound(hunt: SmallWorldHunt): Finding | null {
   const { depth } = searched(hunt, hunt.rules, Infinity).found;
   return findingOf(searched(hunt, () => ({}), depth + 1).found);

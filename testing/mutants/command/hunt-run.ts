@@ -1,24 +1,24 @@
-/** The hunt for one bug, from one start on: attempt after attempt until it is found, or patience ends. */
+/** The hunt for one bug from one starting seed. It makes attempts until it finds the bug, or reaches its limits. */
 import type { Mutant, Finding } from '../../../simulator/mutants/bug.js';
 import { hasManyAttempts } from '../checkers/index.js';
 import type { Outcome, Task } from './worker.js';
 
-/** A hunt ends when it has had both. */
+/** A hunt ends when it has reached both limits. */
 export interface Patience {
   readonly ms: number;
   readonly attempts: number;
 }
 
-/** `undecided`: the run ended before its patience did. */
+/** `undecided`: the run ended before the hunt reached its limits. */
 export type Verdict = 'caught' | 'missed' | 'undecided';
 
 export class HuntRun {
   finding: Finding | null = null;
-  /** Of what is kept. */
+  /** The replay of the kept counter-example. */
   fault: string | null = null;
-  /** Until it was found. */
+  /** The attempts until the bug was found. */
   attempts = 0;
-  /** From the first attempt on. */
+  /** The time since the first attempt. */
   ms = 0;
   private began: number | null = null;
   private given = 0;
@@ -38,22 +38,22 @@ export class HuntRun {
     return this.isPatient ? 'undecided' : 'missed';
   }
 
-  /** It took longer than it was to take. */
+  /** It took longer than its time limit. */
   get isLate(): boolean {
     return this.finding !== null && this.ms > this.patience.ms;
   }
 
-  /** What is kept is tried once. */
+  /** The kept counter-example is tried once. */
   nextKept(): Task | null {
     if (this.keptGiven) return null;
     this.keptGiven = true;
     return { hunt: this.place, bug: this.bug.name, number: 'kept' };
   }
 
-  /** Null: there is none left. */
+  /** Null: no attempt is left. */
   next(now: number): Task | null {
     const { bug, place, patience } = this;
-    // What is kept of a search is that search.
+    // The kept counter-example of a search is the search itself.
     if (this.finding !== null || !hasManyAttempts(bug)) return null;
     this.began ??= now;
     this.isPatient = now - this.began <= patience.ms || this.given < patience.attempts;
@@ -61,7 +61,7 @@ export class HuntRun {
     return { hunt: place, bug: bug.name, number: this.start + this.given++ };
   }
 
-  /** True if that ends it. */
+  /** Returns true if the hunt has ended. */
   take({ task, finding, fault, ms }: Outcome, now: number): boolean {
     const isKept = task.number === 'kept';
     if (isKept) this.fault = fault;

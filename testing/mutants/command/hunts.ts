@@ -1,6 +1,6 @@
 /**
- * Hunts on all cores: first all that is kept, then each worker makes the next attempt of the first hunt that
- * has one left.
+ * Runs hunts on all cores. The kept counter-examples come first. Then each worker makes the next attempt of the first
+ * hunt that has one left.
  */
 import { runWorkerPool } from '../../../simulator/cluster/command/worker-pool.js';
 import type { HuntRun } from './hunt-run.js';

@@ -1,4 +1,4 @@
-/** `--keep`: counter-examples that are not there, or not reproduced any more, are found and cut down anew. */
+/** `--keep`: finds and shrinks new counter-examples for those that are missing, or no longer reproduce their bug. */
 import type { Mutant } from '../../../simulator/mutants/bug.js';
 import { attempt, hasManyAttempts, keep, replay, type Kept } from '../checkers/index.js';
 import { readKept, writeKept } from '../kept.js';

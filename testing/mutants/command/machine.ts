@@ -1,4 +1,4 @@
-/** The machine that figures were measured on, in words. */
+/** Describes the machine on which the measurements were made. */
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, cpus } from 'node:os';
 

@@ -1,4 +1,4 @@
-/** What the command line of `npm run proof -- mutants` says. */
+/** The command-line options of `npm run proof -- mutants`. */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 
@@ -26,7 +26,7 @@ export interface Options {
   readonly minutes: number;
   readonly workers: number;
   readonly ci: boolean;
-  /** Fresh starts of each bug that has many attempts. */
+  /** The number of fresh hunts for each bug whose checker makes many attempts. */
   readonly starts: number;
   readonly note: boolean;
   readonly keep: boolean;

@@ -1,4 +1,4 @@
-/** What a run ends with: the table, and the line of figures. */
+/** The output at the end of a run: the table, and the summary line. */
 import Table from 'cli-table3';
 import type { Mutant } from '../../../simulator/mutants/bug.js';
 import { spread, type Median } from '../medians.js';
@@ -6,11 +6,11 @@ import type { HuntRun, Verdict } from './hunt-run.js';
 
 export interface Row {
   readonly bug: Mutant;
-  /** From different starts; at least one. */
+  /** Hunts from different starting seeds; at least one. */
   readonly runs: readonly HuntRun[];
 }
 
-/** Null: what is kept of it is sound, and finds it. */
+/** Null: the kept counter-example finds the bug, and passes with the production rules. */
 export const faultOf = ({ runs }: Row): string | null =>
   runs.map(({ fault }) => fault).find((fault) => fault !== null) ?? null;
 
@@ -20,7 +20,7 @@ export const countOf = ({ runs }: Row, verdict: Verdict): number =>
 export const isCaught = (row: Row): boolean =>
   faultOf(row) === null && countOf(row, 'caught') === row.runs.length;
 
-/** Of the runs that found it. */
+/** Counts only the hunts that found the bug. */
 export function medianOf({ runs }: Row): Median {
   const found = runs.filter(({ verdict }) => verdict === 'caught');
   const attempts = spread(found.map((run) => run.attempts));

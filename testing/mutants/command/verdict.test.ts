@@ -1,4 +1,4 @@
-/** A hunt has its patience, whatever the machine; what it comes to in CI. */
+/** The limits of a hunt do not depend on the machine. Also tests the verdict in CI. */
 import type { Mutant, Finding } from '../../../simulator/mutants/bug.js';
 import { mutantNamed } from '../../../simulator/mutants/bugs/index.js';
 import type { Median } from '../medians.js';
@@ -20,7 +20,7 @@ const median = (seconds: number, missed = 0): Median => ({
 });
 const medians = (of: Median): { bugs: Record<string, Median> } => ({ bugs: { [SWIFT.name]: of } });
 
-/** What is kept finds it, unless `fault` says otherwise. */
+/** The kept counter-example finds the bug, unless `fault` is given. */
 function hunted(bug: Mutant, fault: string | null = null): HuntRun {
   const run = new HuntRun(bug, 0, 100, PATIENCE);
   const task = run.nextKept();
@@ -30,14 +30,14 @@ function hunted(bug: Mutant, fault: string | null = null): HuntRun {
   return run;
 }
 
-/** Makes an attempt at `now`, if there is one left; which one it was. */
+/** Makes an attempt at `now`, if one is left. Returns its number. */
 function attempted(run: HuntRun, now: number, finding: Finding | null): number | string | null {
   const task = run.next(now);
   if (task !== null) run.take({ task, finding, fault: null, ms: 1 }, now);
   return task?.number ?? null;
 }
 
-test('it is missed once both the time and the attempts are used up, and not before', () => {
+test('a bug is missed when both the time and the attempts are used up, and not before', () => {
   const run = hunted(SWIFT);
   expect([0, 5_000, 5_000].map((now) => attempted(run, now, null))).toEqual([100, 101, 102]);
   expect(run.verdict).toBe('undecided');
@@ -45,7 +45,7 @@ test('it is missed once both the time and the attempts are used up, and not befo
   expect(run).toMatchObject({ verdict: 'missed', attempts: 3, isLate: false });
 });
 
-test('what is found after its time is late, and caught', () => {
+test('a bug that is found after its time counts as late, but caught', () => {
   const run = hunted(SWIFT);
   attempted(run, 0, null);
   attempted(run, 1_001, FOUND);
@@ -53,7 +53,7 @@ test('what is found after its time is late, and caught', () => {
   expect(run.next(1_002)).toBeNull();
 });
 
-test('what is kept of a search is its one attempt', () => {
+test('the kept counter-example of a search is its only attempt', () => {
   expect(hunted(SEARCH)).toMatchObject({ verdict: 'caught', attempts: 1, ms: 7 });
   const lost = hunted(SEARCH, 'nothing is kept of it');
   expect(lost.next(0)).toBeNull();
@@ -77,19 +77,19 @@ describe('in CI', () => {
     ['takes long', medians(median(9))],
     ['was missed when it was measured', medians(median(0.5, 1))],
     ['was not measured', { bugs: {} }],
-  ])('one that %s may, and is named', (_, measured) => {
+  ])('one that %s may be missed, and is named', (_, measured) => {
     const judgement = judge(rowOf(missedBy(hunted(SWIFT))), measured);
     expect(judgement).toMatchObject({ missed: [], excused: [SWIFT.name] });
     expect(judgementText(judgement)).toContain('slow ones not found by fresh seeds (duplicates-');
   });
 
-  test('none may be missed by what is kept of it', () => {
+  test('no bug may be missed by its kept counter-example', () => {
     const run = hunted(SWIFT, 'what is kept of it finds it no more');
     attempted(run, 0, FOUND);
     expect(judge(rowOf(run), medians(median(9))).missed).toEqual([SWIFT.name]);
   });
 
-  test('a hunt that the end of the run cut short is said to be undecided', () => {
+  test('a hunt that the end of the run interrupted is undecided', () => {
     const run = hunted(SWIFT);
     attempted(run, 0, null);
     const judgement = judge(rowOf(run), medians(median(0.5)));

@@ -1,13 +1,16 @@
-/** What a run in CI comes to: what is kept has to find its bug; fresh seeds have to, where they are swift. */
+/**
+ * The verdict of a run in CI. Each kept counter-example must find its bug. Fresh seeds must find the bugs that are
+ * quick to find.
+ */
 import { attemptsOwed, type Medians } from '../medians.js';
 import { countOf, faultOf, type Row } from './table.js';
 
 export interface Judgement {
   /** By name; each fails the run. */
   readonly missed: readonly string[];
-  /** Missed by fresh seeds; they are slow, and may be. */
+  /** Missed by fresh seeds. That is allowed, because these bugs take long to find. */
   readonly excused: readonly string[];
-  /** Found, but later than a bug is to be found. */
+  /** Found, but after the time limit. */
   readonly late: readonly string[];
   /** The run ended before their hunts did. */
   readonly undecided: readonly string[];

@@ -1,4 +1,4 @@
-/** One of the workers: makes the attempt that it is given, and says what came of it. */
+/** A worker: makes the given attempt, and returns its result. */
 import { readFileSync } from 'node:fs';
 import { parentPort } from 'node:worker_threads';
 import type { Mutant, Finding } from '../../../simulator/mutants/bug.js';
@@ -6,7 +6,7 @@ import { mutantNamed } from '../../../simulator/mutants/bugs/index.js';
 import { attempt, replay, type Kept } from '../checkers/index.js';
 import { readKept, traceFile, traceText } from '../kept.js';
 
-/** `kept`: what is kept of it, under its rules and under production's. */
+/** `kept`: replays the kept counter-example, with the bug's rules and with the production rules. */
 export interface Task {
   readonly hunt: number;
   readonly bug: string;
@@ -16,7 +16,7 @@ export interface Task {
 export interface Outcome {
   readonly task: Task;
   readonly finding: Finding | null;
-  /** Of `kept`: what is wrong with it. */
+  /** For `kept`: what is wrong with the counter-example. */
   readonly fault: string | null;
   /** How long it took to find it. */
   readonly ms: number;

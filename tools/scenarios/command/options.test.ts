@@ -33,7 +33,7 @@ describe('the options of npm run scenario', () => {
   });
 
   test.each([[[]], [['x', '--lang', 'de']], [['x', '--in', 'dreams']], [['--allofthem']]])(
-    '%j is refused, and said why',
+    '%j is refused with the reason',
     (words) => {
       let said = '';
       expect(() => parseScenarioOptions(words, (text) => (said += text))).toThrow();

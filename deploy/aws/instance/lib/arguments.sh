@@ -111,7 +111,7 @@ resolved() {
   if [[ $1 =~ ^[0-9.]+$ ]]; then echo "$1"; else getent ahostsv4 "$1" | sed -n '1s/ .*//p' || true; fi
 }
 
-# Before they replace certificates that work: a running service loads new files by itself.
+# Check them before they replace working certificates, because a running service loads new files by itself.
 check_certificates() {
   local file needed=(client.pem client.key) own check=-checkhost
   local remedy='give the folder that relevo certs made for this host'
@@ -130,7 +130,7 @@ check_certificates() {
   fi
 }
 
-# What the configuration of an earlier run says; nothing if there is none.
+# Reads a value from the configuration of an earlier run; prints nothing if there is none.
 installed() {
   if [[ -r $CONFIGURATION ]]; then sed -n "s/^$1=//p" "$CONFIGURATION"; fi
 }

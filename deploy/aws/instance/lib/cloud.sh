@@ -6,7 +6,7 @@ readonly METADATA=${AWS_EC2_METADATA_SERVICE_ENDPOINT:-http://169.254.169.254}
 
 is_cloud() { [[ -n $VOLUME_ID$ZONE_ID$PARAMETERS$BACKUP_URL ]]; }
 
-# metadata PATH: with a token, as IMDSv2 asks.
+# metadata PATH: reads instance metadata, with the token that IMDSv2 requires.
 metadata() {
   local token
   token=$(curl -fsS --max-time 5 -X PUT -H 'X-aws-ec2-metadata-token-ttl-seconds: 60' \
@@ -25,7 +25,7 @@ use_cloud() {
   say "instance $INSTANCE_ID at $ADDRESS in $AWS_DEFAULT_REGION"
 }
 
-# The name is the identity: peers, certificates and clients know it; addresses come and go with instances.
+# Peers, certificates and clients identify a host by its name. Its address changes with each instance.
 publish_name() {
   [[ -n $ZONE_ID ]] || return 0
   local change
@@ -36,8 +36,8 @@ publish_name() {
   say "$DNS_NAME now points to $ADDRESS"
 }
 
-# Whether this node's data existed before: kept outside the volume, so that a blank volume under an old node's
-# name can be told from a new node.
+# Whether this node had data before. It is stored outside the volume, so that an old node with a blank volume can be
+# distinguished from a new node.
 learn_state() {
   [[ -n $PARAMETERS ]] || return 0
   retry 60 "the parameter $PARAMETERS/state" read_state

@@ -42,7 +42,7 @@ read_configuration() {
   ((${#problems[@]} == 0)) || fail 2 "$file: $(printf '%s; ' "${problems[@]}")"
 }
 
-# Adds to `problems` of its caller: all of them are told at once.
+# Adds to the caller's `problems`, so that all problems are reported together.
 check_configuration() {
   must_match ROLE '^(leader|follower|proxy|client)$'
   must_match CLUSTER '^[a-z][a-z0-9-]{0,30}$'

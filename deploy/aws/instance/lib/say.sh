@@ -3,7 +3,7 @@
 
 say() { printf 'relevo: %s\n' "$*"; }
 
-# fail STATUS WORDS...
+# fail STATUS MESSAGE...
 fail() {
   local status=$1
   shift
@@ -11,7 +11,7 @@ fail() {
   exit "$status"
 }
 
-# retry SECONDS WHAT COMMAND...: until it succeeds, or fails with the last of what it said.
+# retry SECONDS WHAT COMMAND...: repeats the command until it succeeds. After SECONDS, fails with its last output.
 retry() {
   local end=$((SECONDS + $1)) what=$2 said
   shift 2

@@ -73,7 +73,7 @@ service_settings() {
   encryption_settings
 }
 
-# Health and metrics stay plain: load balancers and scrapers ask for them, and security groups say who may.
+# Health and metrics use no TLS, because load balancers and scrapers read them. Security groups limit who may.
 encryption_settings() {
   if [[ $TLS == on ]]; then
     echo "TLS_DIR=$SETTINGS/tls"
@@ -83,15 +83,15 @@ encryption_settings() {
   fi
 }
 
-# Every host has a certificate for dialling, too.
+# Every host also has a client certificate.
 client_settings() {
-  # A node that knows no proxy asks the nodes.
+  # If a node knows no proxy, the command talks to the nodes.
   echo "RELEVO_ENDPOINTS=${ENDPOINTS:-$(sed -E 's/(^|,)[0-9]+=/\1/g; s|/[0-9]+||g' <<<"$NODES")}"
   if is_node; then echo "DATA_DIR=$DATA_ROOT/data"; fi
   if [[ $TLS == on ]]; then echo "TLS_DIR=$SETTINGS/tls"; else echo 'PLAINTEXT=all'; fi
 }
 
-# A node's is its port + 20000, the last of a list of NODES that names this one first.
+# A node's HTTP port is its own port + 20000.
 http_port() {
   local own
   if ! is_node; then

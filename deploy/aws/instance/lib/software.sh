@@ -8,7 +8,7 @@ readonly HOME_OF_RELEASES=${RELEVO_HOME:-/opt/relevo}
 readonly COMMAND=${RELEVO_COMMAND:-/usr/local/bin/relevo}
 readonly UNITS=${RELEVO_UNITS:-/etc/systemd/system}
 
-# Gives the units one name for Node.js. That is a Node.js of the system, or else the official build.
+# Gives the systemd units one path for Node.js. It leads to the system's Node.js, or else to the official build.
 install_node() {
   local node
   if is_usable_node "$HOME_OF_RELEASES/node"; then return; fi
@@ -44,7 +44,7 @@ is_usable_node() {
   [[ -x $1 && $("$1" --version 2>/dev/null) =~ ^v([0-9]+) ]] && ((BASH_REMATCH[1] >= NODE_MAJOR_MIN))
 }
 
-# Only the program, checked against the list of checksums that comes with each release.
+# Installs only the `node` program, and verifies it with the checksums of its release.
 download_node() {
   local machine line sum file work=$HOME_OF_RELEASES/downloading
   local get=(curl -fsSL --connect-timeout 10 --retry 2 --retry-connrefused)
@@ -74,14 +74,15 @@ make_user() {
     useradd --system --user-group --home-dir /nonexistent --shell /usr/sbin/nologin relevo
 }
 
-# An upgrade checks the new release and can go back, so an installation must not change the release on the side.
+# Only an upgrade may change the release, because it checks the new one and can roll back.
 refuse_other_release() {
   local current=$HOME_OF_RELEASES/current
   [[ -e $current && $(readlink -f "$current") != "$1" ]] || return 0
   fail 2 "this host runs another artefact ($(basename "$(readlink -f "$current")")). To change to this one, first run: sudo bash install.sh upgrade"
 }
 
-# use_release FOLDER: what `current` names is what runs. A rename is atomic, `ln -sf` is not.
+# use_release FOLDER: points the link `current`, from which the service runs, to FOLDER. A rename is atomic, `ln -sf`
+# is not.
 use_release() {
   local release=$1
   ln -sfn "$release" "$HOME_OF_RELEASES/next"
@@ -116,7 +117,7 @@ install_units() {
   done
 }
 
-# Logs and metrics are worth less than the service: without the agent it runs all the same.
+# The service matters more than logs and metrics, so it also runs without the agent.
 install_agent() {
   local agent=/opt/aws/amazon-cloudwatch-agent
   if ! [[ -x $agent/bin/amazon-cloudwatch-agent-ctl ]]; then

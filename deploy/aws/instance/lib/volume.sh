@@ -17,19 +17,19 @@ prepare_volume() {
       take_volume "$device"
       mount_volume "$device"
     fi
-    # A volume that was enlarged: the file system follows.
+    # If the volume was enlarged, grow the file system too.
     said=$(resize2fs "$(findmnt -no SOURCE "$DATA_ROOT")" 2>&1) || say "cannot resize the file system: $said"
   fi
   check_marker
   check_data
-  # All of it: a start by hand leaves files of another user, and on a new instance relevo may have another number.
-  # A running node may delete a file meanwhile.
+  # Recursive, because a manual start leaves files of another user, and the user relevo may have another id on a new
+  # instance. A running node may delete a file meanwhile.
   chown -fhR relevo:relevo "$DATA_ROOT" || true
   chown relevo:relevo "$DATA_ROOT"
   chmod 0750 "$DATA_ROOT"
 }
 
-# By the volume's own id where the system shows it (Nitro), else where it was attached.
+# Finds the device by the volume's id if the system shows that (Nitro), otherwise by where it was attached.
 volume_device() {
   local by_id=/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_${VOLUME_ID/-/}
   if [[ -n $VOLUME_ID && -b $by_id ]]; then
@@ -41,8 +41,8 @@ volume_device() {
   fi
 }
 
-# A terminated instance keeps its hold on the volume for some seconds; it is waited for, never torn off, since
-# it may still be writing.
+# A terminated instance holds the volume for a few more seconds. It may still be writing, so wait and never force the
+# detach.
 attach_volume() {
   volume_device >/dev/null && return
   [[ -n $VOLUME_ID ]] || { echo "there is no block device $DEVICE"; return 1; }
@@ -66,7 +66,7 @@ take_volume() {
     fail 4 "$device has the label '$found' instead of '$label'. Refused, because it belongs to another node"
 }
 
-# Not a sign of a file system, a partition table or anything else, nor a byte but zero at its beginning.
+# Blank means: no signature of a file system or a partition table, and only zero bytes at the beginning.
 is_blank() {
   local status=0
   blkid -p "$1" >/dev/null 2>&1 || status=$?
@@ -76,7 +76,7 @@ is_blank() {
 mount_volume() {
   local device=$1
   sed -i "\\|[[:space:]]${DATA_ROOT}[[:space:]]|d" "$FSTAB"
-  # nofail: a host without its volume can still be looked into; the service itself requires the mount.
+  # nofail: a host without its volume still boots, so that an operator can log in. The service requires the mount.
   echo "$device $DATA_ROOT ext4 noatime,nofail,x-systemd.device-timeout=60 0 2" >>"$FSTAB"
   systemctl daemon-reload
   mount --fstab "$FSTAB" "$DATA_ROOT"

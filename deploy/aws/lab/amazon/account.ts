@@ -1,4 +1,4 @@
-/** What Amazon has of the lab: instances, volumes, parameters, names, a bucket. */
+/** The simulated AWS account of the lab: instances, volumes, parameters, DNS names and a bucket. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ofType } from '../../lib/resources.js';
@@ -11,7 +11,7 @@ import type { Volumes } from '../machine/volumes.js';
 import type { AddressRecord } from './name-server.js';
 import { Policies } from './policies.js';
 
-/** As Amazon Linux after `dnf install`: with Node.js and the command aws. */
+/** Like Amazon Linux after `dnf install`: it has Node.js and the aws command. */
 const AMAZON_IMAGE: Image = {
   files: { 'usr/bin/aws': readFileSync(new URL('aws.mjs', import.meta.url), 'utf8') },
   mounts: [`--bind-ro=${process.execPath}:/usr/bin/node`],
@@ -37,7 +37,7 @@ export class Account {
   readonly objects = new Map<string, Buffer>();
   readonly metrics: string[] = [];
   readonly policies: Policies;
-  /** Whether a terminated instance comes back, as its group sees to it. */
+  /** Whether the Auto Scaling group replaces a terminated instance. */
   keepsCount = true;
   /** Replacements that are being started. */
   readonly #starting = new Set<Promise<unknown>>();
@@ -79,7 +79,7 @@ export class Account {
     );
   }
 
-  /** What the host's group does when it has no instance: a new one, from the launch template as it is now. */
+  /** Starts a new instance from the current launch template, as the host's Auto Scaling group does when it has none. */
   async launch(name: string): Promise<Instance> {
     const { network, base, folder, group } = this.#settings;
     const host = this.deployment.host(name);

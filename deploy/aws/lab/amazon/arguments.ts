@@ -1,7 +1,7 @@
-/** The words of a call of the command aws. */
+/** Parses the arguments of an aws command. */
 
 export class CallError extends Error {
-  /** As the command's own exit statuses: 252 for words that it does not know, 254 for what Amazon refuses. */
+  /** The exit statuses of the real command: 252 for unknown arguments, 254 for a request that AWS refuses. */
   readonly status: number;
 
   constructor(status: number, message: string) {
@@ -17,8 +17,8 @@ export class Arguments {
   readonly #options = new Map<string, readonly string[]>();
 
   /**
-   * `--name value ...`; what comes before the first option, or between s3's, is `others`. `files` are the texts of
-   * values such as file://path.
+   * Options have the form `--name value ...`. `others` are the positional arguments: those before the first option, and
+   * those of s3. `files` are the contents of values such as file://path.
    */
   constructor(words: readonly string[], files: Readonly<Record<string, string>> = {}) {
     const [service = '', verb = '', ...rest] = words;

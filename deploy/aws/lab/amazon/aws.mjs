@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Stands in for the command aws: hands its words to the lab, which answers as Amazon would. Files are read and
-// written here, as the real command does.
+// Replaces the aws command: passes its arguments to the lab, which answers as AWS would. Like the real command, it
+// reads and writes files locally.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import process from 'node:process';
@@ -12,7 +12,7 @@ if (process.argv[2] === '--version') {
 }
 
 const words = process.argv.slice(2);
-/** What stands in files that are named as values. */
+/** The contents of the files that the arguments name. */
 const files = Object.fromEntries(
   words
     .filter((word) => word.startsWith('file://'))

@@ -1,4 +1,4 @@
-/** The calls that instances make, as Amazon answers them; each is judged by the policies of the caller's role. */
+/** Answers the calls of instances as AWS does. Each call is checked against the policies of the caller's role. */
 import type { Instance } from '../machine/instance.js';
 import { ACCOUNT, REGION } from '../template/deployment.js';
 import type { Account } from './account.js';
@@ -18,7 +18,7 @@ export interface AwsCall {
 
 type Answer = string | Buffer | Promise<string | Buffer>;
 
-/** Refuses as Amazon does what the caller's role does not allow. */
+/** Refuses a call that the caller's role does not allow, as AWS does. */
 export function authorize({ account, caller }: AwsCall, request: Request): void {
   if (caller === null || account.policies.allows(caller.settings.host, request)) return;
   throw new CallError(
@@ -71,7 +71,7 @@ export const CALLS: Readonly<Record<string, (call: AwsCall) => Answer>> = {
   },
 };
 
-/** A query is a language of its own: the stand-in knows those that are asked, and refuses others. */
+/** The lab does not implement JMESPath. It knows the queries that the scripts use, and refuses all others. */
 export function onlyQuery({ args }: AwsCall, ...known: readonly string[]): string {
   const query = args.one('query');
   if (!known.includes(query)) throw new CallError(252, `the stand-in has no answer to ${query}`);

@@ -1,4 +1,7 @@
-/** Answers for the private zone over UDP (RFC 1035): A records of it, and that there is nothing else. */
+/**
+ * A DNS server for the private zone (RFC 1035, UDP). It answers with the zone's A records, and says that no other
+ * records exist.
+ */
 import { createSocket } from 'node:dgram';
 import type { Socket } from 'node:dgram';
 
@@ -12,7 +15,7 @@ const TYPE_A = 1;
 const ANSWER_AUTHORITATIVE = 0x8400;
 const NO_SUCH_NAME = 3;
 
-/** `find` takes a name in small letters, without its last dot. Its first label may be the wildcard `*`. */
+/** `find` takes a name in lower case, without its last dot. Its first label may be the wildcard `*`. */
 export async function serveNames(
   address: string,
   find: (name: string) => AddressRecord | undefined,
@@ -29,7 +32,7 @@ export async function serveNames(
   return socket;
 }
 
-/** Null: no question that a resolver would send. */
+/** Returns null if the packet is not a query that a resolver would send. */
 export function answerTo(
   message: Buffer,
   find: (name: string) => AddressRecord | undefined,
@@ -62,7 +65,7 @@ function readName(message: Buffer): { readonly name: string; readonly end: numbe
   }
 }
 
-/** Its name is a pointer to the question's. */
+/** The answer's name is a pointer to the name in the question. */
 function recordBytes({ address, ttlSeconds }: AddressRecord): Buffer {
   const bytes = Buffer.alloc(16);
   bytes.writeUInt16BE(0xc000 | HEADER_BYTES, 0);

@@ -17,7 +17,7 @@ const IN_PROGRESS: Invocation = {
   StandardErrorContent: '',
 };
 const COMMAND_MS_MAX = 600_000;
-/** As much as Amazon gives of each. */
+/** AWS cuts each output at this length. */
 const OUTPUT_CHARACTERS_MAX = 24_000;
 
 export class OperatorCalls {
@@ -98,7 +98,7 @@ async function modifyVolume({ account, args }: AwsCall): Promise<string> {
   return modifications([id]);
 }
 
-/** In the lab they are over when the call comes back. */
+/** In the lab, these operations are complete when the call returns. */
 const modifications = (ids: readonly string[]): string =>
   JSON.stringify({
     VolumesModifications: ids.map((VolumeId) => ({ VolumeId, ModificationState: 'completed' })),
@@ -122,7 +122,7 @@ function describeStacks(call: AwsCall): string {
   return JSON.stringify({ Parameters: parameters, Outputs: [zone] });
 }
 
-/** Launch templates change, no running instance does. */
+/** This changes launch templates, but no running instance. */
 function updateStack({ account, args }: AwsCall): string {
   const changed = args.list('parameters').flatMap((word) => {
     const [, key, value] = /^ParameterKey=(\w+),ParameterValue=(.*)$/.exec(word) ?? [];

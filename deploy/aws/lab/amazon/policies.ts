@@ -1,6 +1,6 @@
 /**
- * What the template's roles allow: every call of an instance is judged by the policies of its own role, as far as
- * they are written in this template (Allow, actions, resources with *, the conditions below).
+ * Checks each call of an instance against the policies of its role. Supports only what the template uses: Allow,
+ * actions, resources with *, and the conditions below.
  */
 import { referred, shown } from '../../lib/facts.js';
 import { decided, ofType } from '../../lib/resources.js';
@@ -9,7 +9,7 @@ import type { Template } from '../../lib/resources.js';
 export interface Request {
   readonly action: string;
   readonly resource: string;
-  /** Values that conditions ask for, by their keys. */
+  /** The values that conditions test, by condition key. */
   readonly context?: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -34,7 +34,7 @@ export class Policies {
     this.#fill = fill;
   }
 
-  /** Whether one statement of the host's role allows it. Nothing in the template denies to roles. */
+  /** Whether a statement of the host's role allows the call. The template has no Deny statements for roles. */
   allows(host: string, request: Request): boolean {
     return this.#statements(host).some((statement) => this.#grants(statement, request));
   }
@@ -48,7 +48,10 @@ export class Policies {
     );
   }
 
-  /** From the group of the host to its launch template, instance profile, role, and that role's policies. */
+  /**
+   * Follows the references from the host's group to its launch template, instance profile, role, and that role's
+   * policies.
+   */
   #statements(host: string): readonly Statement[] {
     const role = this.#roleOf(host);
     return ofType(this.#hosts, 'AWS::IAM::Policy')
@@ -78,13 +81,13 @@ export class Policies {
   }
 }
 
-/** With * for whatever, as Amazon's patterns have it. */
+/** `*` matches any text, as in AWS. */
 function matches(pattern: string, text: string): boolean {
   const escaped = pattern.split('*').map((part) => part.replaceAll(/[.+?^${}()|[\]\\]/g, '\\$&'));
   return new RegExp(`^${escaped.join('.*')}$`).test(text);
 }
 
-/** Throws at an operator that the template has not had so far: it would be taken for one that holds. */
+/** Throws on an unknown condition operator, which would otherwise count as true. */
 function holds(
   operator: string,
   wanted: Readonly<Record<string, unknown>>,

@@ -1,4 +1,4 @@
-/** The metadata service of instances (IMDSv2), and behind the same address the calls of the command aws. */
+/** Serves the instance metadata (IMDSv2) and, at the same address, the calls of the aws command. */
 import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
@@ -13,7 +13,7 @@ const TOKEN = 'the-lab-gave-this-token';
 const TOKEN_HEADER = 'x-aws-ec2-metadata-token';
 
 export class AmazonServer {
-  /** Every call so far: who made it, and its words. */
+  /** Every call so far: its caller and its arguments. */
   readonly log: string[] = [];
   readonly #account: Account;
   readonly #operator = new OperatorCalls();
@@ -30,7 +30,7 @@ export class AmazonServer {
         response.end(String(error));
       });
     });
-    // A command may wait for Amazon as long as an instance takes to start.
+    // A command may wait for as long as an instance takes to start.
     server.requestTimeout = 0;
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
@@ -81,7 +81,7 @@ export class AmazonServer {
   }
 }
 
-/** With a token, as the template asks of every instance. */
+/** Requires a token, as the template does for every instance. */
 function metadata(
   request: IncomingMessage,
   response: ServerResponse,

@@ -16,8 +16,8 @@ const ON_NODE_24 = fileURLToPath(
 );
 
 /**
- * Packs Node.js into `folder`, with the names and the list of checksums of the real site. It is Node.js 24 if this
- * machine can get that, and otherwise the one that runs the lab. Needs the machine's own network.
+ * Packs Node.js into `folder`, with the same file names and list of checksums as the real site. Uses Node.js 24 if this
+ * machine can download it, and otherwise the one that runs the lab. Needs the machine's own network.
  */
 export async function packNode(folder: string): Promise<void> {
   const { status, output } = await run(ON_NODE_24, ['node', '--print', 'process.execPath']);
@@ -40,7 +40,7 @@ export async function packNode(folder: string): Promise<void> {
   writeFileSync(join(releases, 'SHASUMS256.txt'), `${lines.join('\n')}\n`);
 }
 
-/** Serves the files of `folder` over HTTPS, under all `SITES`. Gives the certificate that hosts must trust, as PEM. */
+/** Serves the files of `folder` over HTTPS, under all `SITES`. Returns the certificate that hosts must trust, as PEM. */
 export async function serveDownloads(folder: string, address: string): Promise<string> {
   const [key, certificate] = [`${folder}.key`, `${folder}.pem`];
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=lab';

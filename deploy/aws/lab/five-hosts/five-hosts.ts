@@ -1,6 +1,6 @@
 /**
- * The world of docs/ec2.md: a laptop with a clone, and plain instances that have neither Node.js nor the command aws.
- * The addresses are the page's examples, and the security group is the page's table.
+ * The setting of docs/ec2.md: a laptop with a clone, and bare instances that have neither Node.js nor the aws command.
+ * The addresses and the security group are taken from that document.
  */
 import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -29,7 +29,7 @@ export const FIVE = ['ada', 'bob', 'cy', 'proxy', 'client'] as const;
 const PRIVATE = '172.31.0';
 const PUBLIC = '203.0.113';
 const GATEWAY = `${PRIVATE}.1`;
-/** What the kernel leaves of an instance with 512 MiB. */
+/** The memory that is available to processes on an instance with 512 MiB. */
 const MEMORY_MIB = 420;
 
 /** The rules of the security group, from the table in the page. */
@@ -88,7 +88,7 @@ export class FiveHosts {
     );
   }
 
-  /** What a person does with an editor. */
+  /** Edits a file, as a person would in an editor. */
   async prependSshConfig(text: string): Promise<void> {
     await this.host('laptop').must(
       `cd ~/.ssh && touch config && cat - config >new <<'END' && mv new config\n${text}\nEND`,
@@ -167,7 +167,7 @@ export class FiveHosts {
     return instance;
   }
 
-  /** Each clone is this repository below a layer of its own, so that the lab changes nothing in it. */
+  /** Each clone is an overlay over this repository, so the lab does not change the repository. */
   async #startWithClone(host: string, address: string): Promise<Instance> {
     const folder = mkdtempSync(join(this.#names.folder, 'clone-'));
     for (const part of ['upper', 'work', 'root']) mkdirSync(join(folder, part));

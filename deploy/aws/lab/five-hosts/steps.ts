@@ -17,7 +17,7 @@ const KEYS = '/var/lib/relevo/data/keys.txt';
 
 const typed = (world: FiveHosts, lines: string): Promise<string> => world.type(lines).succeeded();
 
-/** Runs `during` while the page's probe writes. Gives the probe's text; rejects if the probe found a fault. */
+/** Runs `during` while the document's probe writes. Returns the probe's output; rejects if the probe found a fault. */
 async function probed(
   world: FiveHosts,
   during: (leader: HostName) => Promise<RegExp>,
@@ -40,7 +40,7 @@ const LEADS = /\b(ada|bob|cy|dee) \S+ is the leader/;
 const summaryOf = (text: string): string =>
   text.split('\n').slice(-7, -2).join(', ').replaceAll(/ +/g, ' ');
 
-/** Gives the name of the terminated leader, and the probe's summary. */
+/** Returns the name of the terminated leader, and the probe's summary. */
 async function terminateLeader(
   world: FiveHosts,
   how: 'orderly' | 'silent',

@@ -57,12 +57,12 @@ export class Terminal {
     });
   }
 
-  /** Waits for the end, and gives the exit status. */
+  /** Waits for the end, and returns the exit status. */
   ended(): Promise<number> {
     return this.#until('the end', () => this.#status);
   }
 
-  /** Waits for the end, and gives the text. Rejects if a command failed. */
+  /** Waits for the end, and returns the output. Rejects if a command failed. */
   async succeeded(): Promise<string> {
     const status = await this.ended();
     if (status !== 0) throw new Error(`exit status ${status} of:\n${this.#lines}\n${this.text}`);

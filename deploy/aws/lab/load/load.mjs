@@ -1,7 +1,6 @@
-// Writes and reads from the client's host until FOLDER/stop is there: load.mjs FOLDER RUN. Each key is written once,
-// so that afterwards its version says whether the write was lost, or happened twice. Says in one line of JSON what
-// came of it: by writer how many writes were acknowledged, what failed, wrong reads, and the longest wait in
-// milliseconds, a client's start included.
+// load.mjs FOLDER RUN: writes and reads from the client's host until FOLDER/stop exists. Each key is written once, so
+// its version shows whether the write was lost or applied twice. Prints one line of JSON: the acknowledged writes of
+// each writer, the failures, the wrong reads, and the longest wait in ms, including a client's start.
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +9,7 @@ import { createInterface } from 'node:readline';
 
 const [folder = '.', name = 'load'] = process.argv.slice(2);
 const WRITERS = 3;
-// The command relevo takes its lines whole, then works them off: so they come in small batches.
+// The relevo command reads all its input before it executes any of it, so the lines are sent in small batches.
 const WRITES_IN_BATCH = 50;
 
 const isOver = () => existsSync(join(folder, 'stop'));
@@ -30,7 +29,7 @@ async function writeUntilOver(writer) {
   result.acknowledged[writer] = written;
 }
 
-/** Each key is written, then read. Gives how many writes were acknowledged, one after the other. */
+/** Writes each key, then reads it. Returns how many writes in a row were acknowledged. */
 function batch(prefix, numbers) {
   return new Promise((resolve) => {
     const client = spawn('/usr/local/bin/relevo', ['--output', 'ndjson'], { stdio: 'pipe' });

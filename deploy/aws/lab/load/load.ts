@@ -1,4 +1,4 @@
-/** Requests from the client's host while something happens, and what became of each write. */
+/** Sends requests from the client's host during a step, and checks the result of each write. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Outcome } from '../machine/commands.js';
@@ -8,11 +8,11 @@ import { until } from '../machine/until.js';
 export interface LoadResult {
   readonly acknowledged: number;
   readonly failed: number;
-  /** Acknowledged, but not there. */
+  /** Writes that were acknowledged, but are missing. */
   readonly lost: number;
   /** Written more than once. */
   readonly doubled: number;
-  /** Reads that gave something else than was written. */
+  /** Reads that did not return the written value. */
   readonly wrong: number;
   readonly longestMs: number;
   readonly firstError: string;
@@ -82,7 +82,7 @@ export class Load {
   }
 }
 
-/** Exported for its test: what was said against what is there. */
+/** Compares the acknowledged writes with the stored keys. Exported for its test. */
 export function judged(said: Said, pairs: readonly Pair[], name: string): LoadResult {
   const found = new Map(pairs.map((pair) => [pair.key, pair]));
   let lost = 0;

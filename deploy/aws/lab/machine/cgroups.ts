@@ -1,6 +1,6 @@
 /**
- * A control group for all that a lab starts. systemd takes the group that it finds itself in for its own, so each
- * instance needs one; and whatever is in the lab's group when it ends is the lab's, and is ended with it.
+ * A control group for all processes of a lab. Each instance needs its own subgroup, because systemd takes over the
+ * group in which it starts. When the lab ends, all processes in its group are killed.
  */
 import {
   existsSync,
@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import process from 'node:process';
 
-/** Where groups of processes are made: version 2's tree, and those of version 1 for systemd and for memory. */
+/** The cgroup mounts: the tree of version 2, and the trees of version 1 for systemd and for memory. */
 export function trees(mountinfo = readFileSync('/proc/self/mountinfo', 'utf8')): readonly string[] {
   return mountinfo.split('\n').flatMap((line) => {
     const [before = '', after = ''] = line.split(' - ');
@@ -40,7 +40,7 @@ export function limitMemory(group: string, mebibytes: number): void {
   }
 }
 
-/** A line of shell that puts the shell itself into the group. */
+/** A shell command that moves the shell itself into the group. */
 export function enterGroup(group: string): string {
   return folders(group)
     .map((folder) => `echo $$ >'${folder}/cgroup.procs'`)
@@ -51,7 +51,7 @@ export function moveInto(group: string, pid: number): void {
   for (const folder of folders(group)) writeFileSync(join(folder, 'cgroup.procs'), String(pid));
 }
 
-/** Groups that are named in a way that a lab's are. */
+/** The groups whose names look like those of a lab. */
 export function groupsWith(prefix: string): readonly string[] {
   const found = trees().flatMap((tree) =>
     existsSync(tree) ? readdirSync(tree).filter((name) => name.startsWith(prefix)) : [],
@@ -66,7 +66,7 @@ export function processesIn(group: string): readonly number[] {
       try {
         return readFileSync(join(each, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean);
       } catch {
-        // It went away meanwhile.
+        // The group was removed meanwhile.
         return [];
       }
     }),
@@ -80,7 +80,7 @@ export function removeGroup(group: string): void {
       try {
         rmdirSync(each);
       } catch {
-        // Not empty yet, or gone already: whoever looks for leftovers says so.
+        // The group is not empty yet, or is already gone. The check for leftovers reports a group that stays.
       }
     }
   }

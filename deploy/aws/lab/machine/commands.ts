@@ -1,4 +1,4 @@
-/** Commands of this machine, run without standing still: the stand-in for Amazon answers meanwhile. */
+/** Runs commands of this machine asynchronously, so that the simulated AWS can answer meanwhile. */
 import { spawn } from 'node:child_process';
 import process from 'node:process';
 
@@ -12,7 +12,7 @@ export interface RunOptions {
   readonly input?: string;
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly cwd?: string;
-  /** Milliseconds, after which it is killed; none: it may run as long as it likes. */
+  /** The command is killed after this time, ms. Default: no limit. */
   readonly limitMs?: number;
 }
 
@@ -35,7 +35,7 @@ export function run(
     let error = '';
     child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
     child.stderr.setEncoding('utf8').on('data', (text: string) => (error += text));
-    // A command that takes no input may end before it is offered any.
+    // A command that reads no input may end before the input is written.
     child.stdin.on('error', () => undefined);
     child.stdin.end(options.input ?? '');
     child.on('error', reject);
@@ -45,7 +45,7 @@ export function run(
   });
 }
 
-/** Gives standard output, without the last line feed. Rejects with what the command complained of. */
+/** Returns standard output, without the last line feed. Rejects with the command's error output. */
 export async function must(
   command: string,
   words: readonly string[],

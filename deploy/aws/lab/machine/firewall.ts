@@ -1,4 +1,4 @@
-/** The template's security groups as packet filters: each instance lets in what its group lets in, and no more. */
+/** Turns the template's security groups into packet filters: each instance accepts only what its group allows. */
 import type { IngressFact } from '../../lib/facts.js';
 
 export interface Member {
@@ -7,7 +7,7 @@ export interface Member {
   readonly group: string;
 }
 
-/** For `nft -f`, in one transaction: what an instance of `group` lets in from whom, as of now. */
+/** The current ingress rules for an instance of `group`, as one transaction for `nft -f`. */
 export function rulesOf(
   group: string,
   ingress: readonly IngressFact[],

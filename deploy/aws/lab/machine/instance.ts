@@ -26,7 +26,7 @@ import type { Volume } from './volumes.js';
 
 /** What an instance has besides the root file system. */
 export interface Image {
-  /** Texts by path, without the first slash. One that begins with #! is executable. */
+  /** File contents by path, without the first slash. A file that begins with #! is executable. */
   readonly files: Readonly<Record<string, string>>;
   /** Options of systemd-nspawn, such as `--bind-ro=FROM:TO`. */
   readonly mounts: readonly string[];
@@ -46,7 +46,7 @@ export interface InstanceSettings {
   readonly image: Image;
   /** The root file system that it starts from. */
   readonly base: string;
-  /** Its own files: the layer above the base, and what its console said. */
+  /** The instance's own files: its overlay above the base, and its console output. */
   readonly folder: string;
   readonly group: string;
 }
@@ -76,7 +76,7 @@ export class Instance {
     return join(this.settings.folder, 'root');
   }
 
-  /** A path inside, as seen from outside, what is mounted there included. */
+  /** Translates a path inside the instance to a path on this machine. It includes the instance's mounts. */
   seen(path: string): string {
     return `/proc/${this.#first}/root${path}`;
   }
@@ -115,7 +115,7 @@ export class Instance {
     this.#first = await until(`${host} starts`, STARTED_MS_MAX, () => this.#firstProcess());
   }
 
-  /** Waits for cloud-init to end; rejects with what it said if the user data failed. */
+  /** Waits for cloud-init to end. Rejects with its output if the user data failed. */
   async booted(): Promise<void> {
     const { host } = this.settings;
     const result = await until(`${host} boots`, BOOTED_MS_MAX, () => {
@@ -129,7 +129,7 @@ export class Instance {
     }
   }
 
-  /** What the user data and bootstrap.sh said. */
+  /** The output of the user data and of bootstrap.sh. */
   bootLog(): string {
     const file = this.seen('/var/log/cloud-init-output.log');
     if (!existsSync(file)) return 'nothing yet';
@@ -137,19 +137,19 @@ export class Instance {
     return lines.filter((line) => !/^(?:ci-info|Cloud-init v|\d{4}-)/.test(line)).join('\n');
   }
 
-  /** The status with which the user data ended, as cloud-init noted it; 0 if it noted none. */
+  /** The exit status of the user data, as cloud-init recorded it; 0 if it recorded none. */
   bootStatus(): number {
     const log = readFileSync(this.seen('/var/log/cloud-init.log'), 'utf8');
     return Number(/part-001'\]\nExit code: (\d+)/.exec(log)?.[1] ?? 0);
   }
 
-  /** A line of shell as root inside. Status 137: the instance ended under it. */
+  /** Runs a shell command as root in the instance. Status 137 means that the instance ended meanwhile. */
   run(line: string, limitMs = 120_000): Promise<Outcome> {
     const [command, words, env] = this.command(line);
     return run(command, words, { env, limitMs });
   }
 
-  /** The command, arguments and environment that run a line of shell as root inside. */
+  /** The command, arguments and environment that run a shell command as root in the instance. */
   command(line: string): [string, string[], Record<string, string>] {
     const inside = ['--target', String(this.#first), '--all', '--', '/bin/sh', '-c', line];
     return ['nsenter', inside, ENVIRONMENT];
@@ -171,7 +171,7 @@ export class Instance {
     await must('ln', ['-s', '../../nvme1n1', join(folder, name)]);
   }
 
-  /** Shuts it down in order. Its root stays. */
+  /** Shuts the instance down cleanly. Its root file system stays. */
   stop(): Promise<void> {
     return this.#end(POWER_OFF);
   }
@@ -181,7 +181,7 @@ export class Instance {
     return this.#end('SIGKILL');
   }
 
-  /** As a power cut ends it: nothing inside is asked. Its root goes with it. */
+  /** Ends the instance like a power cut, without a shutdown. Its root file system is deleted. */
   async terminate(): Promise<void> {
     if (this.state === 'terminated') return;
     this.state = 'terminated';
@@ -208,7 +208,7 @@ export class Instance {
     return isUp ? Number(first) : undefined;
   }
 
-  /** The layer of its own, with what Amazon and its image would bring: user data, names, files. */
+  /** Creates the instance's overlay, with what AWS and the image would provide: user data, host names and files. */
   async #lay(): Promise<void> {
     const { folder, base, id, host, userData, image } = this.settings;
     for (const part of ['upper', 'work', 'root'])
@@ -226,7 +226,7 @@ export class Instance {
     write(`${seed}/meta-data`, `instance-id: ${id}\nlocal-hostname: ${host}\n`);
     write('etc/cloud/cloud.cfg.d/90-lab.cfg', CLOUD_INIT);
     write('etc/resolv.conf', `nameserver ${NAMES_ADDRESS}\noptions timeout:1 attempts:3\n`);
-    // Otherwise systemd takes the boot for an image's first one, and asks for a locale.
+    // Otherwise systemd treats this as the first boot of an image, and asks for a locale.
     write('etc/machine-id', `${createHash('md5').update(id).digest('hex')}\n`);
     write('etc/hostname', `${host}\n`);
     write('etc/hosts', `127.0.0.1 localhost ${host}\n`);

@@ -1,4 +1,4 @@
-/** What belongs to one lab is named after it, so that it can be found, and nothing else is touched. */
+/** Everything that belongs to a lab has the lab's id in its name. So the cleanup finds it, and touches nothing else. */
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -9,7 +9,7 @@ export interface LabNames {
   readonly id: string;
   /** Everything that the lab writes, its instances' disks included. */
   readonly folder: string;
-  /** Its control group, and the name of its network namespace; an instance's begins with it. */
+  /** The name of the lab's control group and network namespace. The names of instances begin with it. */
   readonly group: string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The lab's network: a bridge in the namespace that this process is in already, and for each instance a namespace
- * with one card and one address. There is no way out.
+ * The lab's network: a bridge in the namespace of this process, and for each instance a namespace with one network card
+ * and one address. It has no access to the internet.
  */
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -9,12 +9,15 @@ import { must } from './commands.js';
 import { rulesOf } from './firewall.js';
 import type { Member } from './firewall.js';
 
-/** Where Amazon has them. */
+/** The same addresses as in AWS. */
 export const METADATA_ADDRESS = '169.254.169.254';
 export const NAMES_ADDRESS = '169.254.169.253';
 
 const BRIDGE = 'lab';
-/** Its own: else it takes the lowest of its ports', and when that one goes, what others know of it is wrong. */
+/**
+ * The bridge needs a fixed MAC address. Otherwise it takes the lowest address of its ports, and ARP caches become wrong
+ * when that port is removed.
+ */
 const BRIDGE_CARD = '02:00:00:00:00:01';
 const PROBE = fileURLToPath(new URL('probe.mjs', import.meta.url));
 
@@ -49,9 +52,9 @@ export class Network {
     await ip(`link set ${BRIDGE} up`);
   }
 
-  /** A card that nobody had before: a new instance has a new address. */
+  /** Creates a network card with an unused address, because a new instance gets a new address. */
   connect(zone: number, group: string): Promise<Card> {
-    // The template's subnets are /20, in the order of their zones; the first few addresses are Amazon's own.
+    // The template's subnets are /20, in the order of their zones. AWS reserves the first few addresses.
     return this.connectAt(`${this.#base}.${16 * zone}.${11 + this.#made}`, group);
   }
 
@@ -62,7 +65,7 @@ export class Network {
     await ip(`netns add ${space}`);
     await ip(`link add ${outside} type veth peer name eth0 netns ${space}`);
     await ip(`link set ${outside} master ${BRIDGE} up`);
-    // The same address always has the same hardware address, so that no neighbour remembers a wrong one.
+    // An IP address always has the same MAC address, so that no ARP cache becomes wrong.
     const hardware = address.split('.').map((part) => Number(part).toString(16).padStart(2, '0'));
     await ip(`-n ${space} link set eth0 address 02:00:${hardware.join(':')}`);
     await ip(`-n ${space} address add ${address}/${this.#length} dev eth0`);
@@ -88,9 +91,9 @@ export class Network {
     await this.#filter();
   }
 
-  /** Groups are known by their members' addresses, so everybody's rules change with each that comes or goes. */
+  /** The rules list the addresses of a group's members, so all rules change when an instance is added or removed. */
   #filter(): Promise<void> {
-    // One after the other: older rules must not come last.
+    // Updates run in order, so that older rules never replace newer ones.
     this.#filtered = this.#filtered.then(() => this.#filterAll());
     return this.#filtered;
   }
@@ -103,7 +106,7 @@ export class Network {
     }
   }
 
-  /** Which doors open to a TCP connection from a card, in the order in which they are given. */
+  /** Whether each target accepts a TCP connection from this card, in the given order. */
   async opens(
     from: Card,
     doors: readonly (readonly [address: string, port: number])[],

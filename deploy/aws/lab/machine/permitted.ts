@@ -1,4 +1,4 @@
-/** What the lab needs of the machine: root, commands, and a kernel that lets it. */
+/** What the lab needs from the machine: root, some commands, and kernel features. */
 import { existsSync, readFileSync } from 'node:fs';
 import process from 'node:process';
 import { trees } from './cgroups.js';
@@ -17,7 +17,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
   'mkfs.ext4': 'e2fsprogs',
 };
 
-/** One line for each thing that is missing; none: the lab can run. */
+/** Returns one line for each thing that is missing. If there is none, the lab can run. */
 export async function missing(): Promise<readonly string[]> {
   if (process.platform !== 'linux') return [`this is ${process.platform}: Linux is needed`];
   if (process.getuid?.() !== 0) return ['root is needed, for containers, loop devices and mounts'];
@@ -28,7 +28,7 @@ export async function missing(): Promise<readonly string[]> {
   }
   if (found.length > 0) return found;
   if (!existsSync('/dev/loop-control')) found.push('loop devices: there is no /dev/loop-control');
-  // Mounting loads the module where it is one.
+  // Mounting loads the kernel module, if it is one.
   await run('modprobe', ['overlay']).catch(() => undefined);
   const systems = readFileSync('/proc/filesystems', 'utf8');
   for (const system of ['overlay', 'ext4']) {

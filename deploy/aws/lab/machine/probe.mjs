@@ -1,5 +1,5 @@
-// Which of the given doors open to a TCP connection from where this runs: probe.mjs '[["10.40.0.11",6787], ...]'.
-// Prints as many truth values. Packets that are dropped are waited for, not for ever.
+// probe.mjs '[["10.40.0.11",6787], ...]': tries a TCP connection to each address and port, and prints one boolean for
+// each. A connection whose packets are dropped times out.
 import { connect } from 'node:net';
 import process from 'node:process';
 

@@ -1,6 +1,6 @@
 /**
- * The root file system that every instance starts from: Debian, made once, and kept in the user's cache. Instances
- * write into layers of their own above it, so that a new instance has a fresh root at no cost.
+ * The root file system that every instance starts from: Debian, built once and kept in the user's cache. Each instance
+ * writes into its own overlay, so a fresh root file system costs nothing.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, renameSync } from 'node:fs';
@@ -27,11 +27,11 @@ const PACKAGES = [
   'openssh-server',
   'openssh-client',
   'bsdutils',
-  // cloud-init's own need, under a name that debootstrap can't resolve.
+  // cloud-init depends on this package, under a name that debootstrap can't resolve.
   'python3-cffi-backend',
 ];
 
-/** In memory, since dpkg waits for the disk after each file; then copied without what nobody reads there. */
+/** Built in memory, because dpkg syncs after each file. Then it is copied, without the files that the lab does not need. */
 const MAKE = `
 set -eu
 mount -t tmpfs -o size=1500m,mode=755 tmpfs "$WORK"
@@ -50,11 +50,11 @@ const recipe = createHash('sha256')
 
 export interface RootFileSystem {
   readonly folder: string;
-  /** 0: it was there already. */
+  /** 0 if it was in the cache. */
   readonly madeInMs: number;
 }
 
-/** Rejects if debootstrap fails: without Debian's archive, say. */
+/** Rejects if debootstrap fails, for example without access to Debian's archive. */
 export async function rootFileSystem(say: (line: string) => void): Promise<RootFileSystem> {
   const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'relevo-lab');
   const folder = join(cache, `${SUITE}-${recipe.slice(0, 12)}`);
@@ -65,7 +65,7 @@ export async function rootFileSystem(say: (line: string) => void): Promise<RootF
   const work = mkdtempSync(join(cache, 'work-'));
   const target = mkdtempSync(join(cache, 'new-'));
   try {
-    // Mounts of its own: whatever debootstrap leaves mounted goes with it.
+    // A separate mount namespace, so that debootstrap leaves no mounts behind.
     await must('unshare', ['--mount', '--propagation=private', 'sh', '-c', MAKE], {
       env: {
         ...process.env,

@@ -1,4 +1,4 @@
-/** Ends a lab by its name, however it was left, and says what is still there of it. */
+/** Removes a lab by its name, in whatever state it is, and reports what is left. */
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -15,11 +15,11 @@ export async function tearDown(names: LabNames): Promise<void> {
   for (const device of await loopsOf(names)) await run('losetup', ['--detach', device]);
   for (const space of networksOf(names)) await run('ip', ['netns', 'delete', space]);
   removeGroup(names.group);
-  // Never through a mount that is still there.
+  // Never delete files through a remaining mount.
   if (mountsOf(names).length === 0) rmSync(names.folder, { recursive: true, force: true });
 }
 
-/** One line for each thing that is left; none, if the machine is as it was. */
+/** Returns one line for each leftover. If there is none, the machine is clean. */
 export async function leftovers(names: LabNames): Promise<readonly string[]> {
   return [
     ...processesOf(names).map((pid) => `process ${pid}`),
@@ -45,11 +45,11 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // It ended by itself.
+    // The process has already ended.
   }
 }
 
-/** By the group, and by what they were started with: one that left the group is found too. */
+/** Finds processes by their control group and by how they were started, so it also finds one that left the group. */
 function processesOf({ group, folder }: LabNames): readonly number[] {
   const named = readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)

@@ -1,9 +1,9 @@
-/** Waiting for something that can be looked at. */
+/** Polls for a condition. */
 import { setTimeout as pause } from 'node:timers/promises';
 
 const LOOK_MS = 200;
 
-/** Looks until `look` gives something; rejects with the last that it gave a reason for after `limitMs`. */
+/** Calls `look` until it returns a value. After `limitMs`, rejects with the last reason that it gave. */
 export async function until<T>(
   what: string,
   limitMs: number,

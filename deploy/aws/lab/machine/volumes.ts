@@ -26,7 +26,7 @@ export class Volumes {
     mkdirSync(folder, { recursive: true });
   }
 
-  /** Blank, in the place of what stood under its id. Files have holes: ten GiB take what is written. */
+  /** Creates a blank volume, and replaces any volume with this id. The file is sparse, so only written data takes space. */
   async make(id: string, node: string, sizeGiB: number): Promise<Volume> {
     this.#made += 1;
     const file = join(this.#folder, `${id}-${this.#made}`);
@@ -38,7 +38,7 @@ export class Volumes {
     return volume;
   }
 
-  /** What is on it stays; the file system is the host's affair. */
+  /** Enlarges the volume and keeps its data. The host must grow the file system. */
   async grow(id: string, sizeGiB: number): Promise<void> {
     const volume = this.get(id);
     if (sizeGiB <= volume.sizeGiB) throw new Error(`${id} has ${volume.sizeGiB} GiB already`);
@@ -47,13 +47,13 @@ export class Volumes {
     volume.sizeGiB = sizeGiB;
   }
 
-  /** In the place of what stands under its id, as it was before another was made there. */
+  /** Puts a replaced volume back under its id. */
   put(volume: Volume): void {
     volume.holder = null;
     this.all.set(volume.id, volume);
   }
 
-  /** Throws on an id that is none. */
+  /** Throws on an unknown id. */
   get(id: string): Volume {
     const found = this.all.get(id);
     if (found === undefined) throw new Error(`there is no volume ${id}`);
@@ -67,7 +67,7 @@ export class Volumes {
   }
 }
 
-/** As `mknod` wants them. */
+/** In the form that `mknod` takes. */
 export function deviceNumbers(device: string): readonly [major: number, minor: number] {
   const { rdev } = statSync(device);
   return [(rdev >> 8) & 0xfff, (rdev & 0xff) | ((rdev >> 12) & 0xfff00)];

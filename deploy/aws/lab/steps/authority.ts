@@ -8,13 +8,16 @@ import type { Step } from './step.js';
 
 /** How many authorities each of the three rounds leaves in a host's files. */
 const ROUNDS = { trust: 2, issue: 2, drop: 1 } as const;
-/** Services look at their files every five seconds. */
+/** Services reload their certificate files every five seconds. */
 const TAKEN_UP_MS = 7_000;
-/** Entries: under load nobody stands still for the others to be as far. */
+/** In entries. Under load, the nodes are never exactly at the same index. */
 const LAG_MAX = 100;
 const OLD = '/run/old-certificates';
 
-/** Hosts have files of several authorities' certificates; of one kind, so that each has the same count. */
+/**
+ * Hosts have several files with certificates of authorities. Count in one kind only, so that all hosts have the same
+ * count.
+ */
 const COUNT = 'grep -c BEGIN /etc/relevo/tls/*ca*.pem | cut -d: -f2 | sort -u';
 
 async function round(lab: Lab, name: keyof typeof ROUNDS): Promise<void> {
@@ -37,7 +40,7 @@ export const authority: Step = {
   async run(lab) {
     await lab.client.must(`cp -r /etc/relevo/tls ${OLD}`);
     const asBefore = () => lab.client.run(`relevo --tls-dir ${OLD} --timeout 3s get first`);
-    // 1: there is no such key; whoever is told that was let in.
+    // Status 1 means that the key does not exist, so the client was accepted.
     assert.ok((await asBefore()).status <= 1, 'the client is rejected before the replacement');
     const load = await Load.begin(lab.client);
     for (const name of Object.keys(ROUNDS) as (keyof typeof ROUNDS)[]) {

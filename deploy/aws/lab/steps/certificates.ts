@@ -6,7 +6,7 @@ import { until } from '../machine/until.js';
 import { checked } from './checked.js';
 import type { Step } from './step.js';
 
-/** Doors at which certificates are shown, and a host that may knock there. */
+/** The ports that present certificates, and a host that may connect to each. */
 function shownAt(lab: Lab): readonly (readonly [from: string, to: string, port: number])[] {
   const [one = '', other = ''] = lab.nodes;
   return [

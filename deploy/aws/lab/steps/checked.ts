@@ -1,10 +1,10 @@
-/** What a load has to have come to, whatever happened meanwhile. */
+/** Checks the result of a load. The same must hold in every step. */
 import assert from 'node:assert/strict';
 import type { LoadResult } from '../load/load.js';
 
 const ACKNOWLEDGED_MIN = 50;
 
-/** Gives the figures in words. Throws if a request failed, or a write was lost or happened twice. */
+/** Returns a summary of the counts. Throws if a request failed, or a write was lost or applied twice. */
 export function checked(result: LoadResult): string {
   const { acknowledged, failed, lost, doubled, wrong, longestMs, firstError } = result;
   assert.deepEqual(

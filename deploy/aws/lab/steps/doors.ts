@@ -4,7 +4,7 @@ import type { Step } from './step.js';
 
 const SSH = 22;
 
-/** The whole of who may reach whom, by the kind of host. */
+/** All allowed connections, by the kind of host. */
 const OPEN = new Set([
   `node -> node ${PORTS.peer}`,
   `proxy -> node ${PORTS.session}`,
@@ -40,7 +40,7 @@ export const doors: Step = {
         }
       }),
     );
-    // Shut is not the same as silent: what is behind the doors does listen.
+    // Check that the services do listen. Otherwise a blocked port would prove nothing.
     for (const node of lab.nodes) {
       const listening = await lab.host(node).must('ss --no-header --tcp --listening --numeric');
       for (const port of [PORTS.session, PORTS.peer, PORTS.nodeHttp]) {

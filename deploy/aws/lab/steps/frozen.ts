@@ -6,7 +6,7 @@ import type { Step } from './step.js';
 const property = (lab: Lab, host: string, unit: string, name: string): Promise<string> =>
   lab.host(host).must(`systemctl show --value --property=${name} ${unit}`);
 
-/** Stops the process as it stands, and gives the seconds until systemd has started another. */
+/** Freezes the process, and returns the seconds until systemd has started a new one. */
 async function freeze(lab: Lab, host: string, unit: string): Promise<number> {
   const frozen = await property(lab, host, unit, 'MainPID');
   const restarts = Number(await property(lab, host, unit, 'NRestarts'));

@@ -4,11 +4,11 @@ import type { Step } from './step.js';
 
 const NEW_NAME = 'relevo-2';
 
-/** Keys and values alone: a restored cluster counts its revisions anew. */
+/** Compares only keys and values, because a restored cluster has other revisions. */
 const contents = (lab: Lab): Promise<string> =>
   lab.client.must('relevo --output raw ls | sha256sum; relevo ls --count');
 
-/** A person at a terminal says yes; without one the tool asks nobody, and does nothing. */
+/** The tool asks for confirmation on a terminal. Without a terminal it does nothing. */
 async function answeredYes(lab: Lab, line: string, env: Record<string, string>): Promise<string> {
   const { status } = await lab.tryOperator(line, env);
   assert.equal(status, 1, 'it did not ask for confirmation');
@@ -26,7 +26,7 @@ export const restored: Step = {
     const said = await lab.operator(lab.runbooks.take('backup'));
     const backup = /s3:\/\/\S+\.jsonl\.gz/.exec(said)?.[0] ?? '';
     const env = { BACKUP: backup, NEW_NAME };
-    // As at a terminal: `head` closes the pipe early, which is no failure.
+    // `head` closes the pipe early. That is not a failure.
     const look = `set +o pipefail\n${lab.runbooks.take('look-into-backup')}`;
     assert.match(await lab.operator(look, env), /^\{/);
     await lab.client.must('relevo set after-backup gone');

@@ -1,12 +1,12 @@
-/** A step of the course: it does something to the lab, and asserts what must come of it. */
+/** A step does something to the lab, and asserts the result. */
 import type { Lab } from '../lab.js';
 
 export interface Step<World = Lab> {
   readonly name: string;
   /** What holds afterwards, in one line. */
   readonly shows: string;
-  /** Not in the shorter form for CI. */
+  /** The short form for CI skips this step. */
   readonly isLong?: boolean;
-  /** Gives the figures, in one line. Rejects if something is not as it must be. */
+  /** Returns the measurements, in one line. Rejects if an assertion fails. */
   run(world: World): Promise<string>;
 }

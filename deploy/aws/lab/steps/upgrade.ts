@@ -8,7 +8,7 @@ import type { Step } from './step.js';
 
 const NEXT_VERSION = '0.999.0';
 
-/** On every host, and what a replaced host would start. */
+/** The release of every host, and the one that a replaced host would start. */
 async function runs(lab: Lab, sha256: string): Promise<void> {
   for (const { name } of lab.deployment.hosts) {
     const current = await lab.host(name).must('readlink -f /opt/relevo/current');

@@ -6,7 +6,7 @@ import type { Step } from './step.js';
 const BLANK = 3;
 const FOREIGN = 4;
 
-/** Boots the node with what stands at its volume's id, and shows that it refuses, and starts nothing. */
+/** Boots the node with its current volume, and checks that it refuses the volume and starts no service. */
 async function isRefused(lab: Lab, node: string, status: number, said: RegExp): Promise<void> {
   const instance = await lab.account.launch(node);
   await assert.rejects(instance.booted());

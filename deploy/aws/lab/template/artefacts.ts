@@ -1,4 +1,4 @@
-/** The artefact that every instance starts, and others made from it. */
+/** The artefact that every instance starts, and modified copies of it. */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -11,19 +11,19 @@ const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 export interface Artefact {
   readonly file: string;
   readonly sha256: string;
-  /** In the bucket. */
+  /** Its key in the bucket. */
   readonly key: string;
   readonly bytes: Buffer;
 }
 
-/** As `npm run artefact` makes it. */
+/** Builds the artefact as `npm run artefact` does. */
 export async function makeArtefact(folder: string): Promise<Artefact> {
   const words = [join(ROOT, 'scripts/artefact.js'), '--out', folder];
   const [file = ''] = (await must(process.execPath, words)).split('\n');
   return read(file);
 }
 
-/** Another release, with changed files: `edits` by path, as it is within the artefact. */
+/** Builds another release with changed files. The keys of `edits` are paths within the artefact. */
 export async function changedArtefact(
   { file }: Artefact,
   folder: string,

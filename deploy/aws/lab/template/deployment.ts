@@ -1,6 +1,6 @@
 /**
- * The committed templates with everything filled in that Amazon would fill in: what each host, volume and group is
- * in this lab. Nothing of a host is written down here; it comes from the template.
+ * Resolves the committed templates as CloudFormation would, and describes the hosts, volumes and groups of this lab.
+ * All facts about a host come from the template.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -73,7 +73,7 @@ export class Deployment {
     return found;
   }
 
-  /** What an instance of the host would be told at its first boot, if it were started now. */
+  /** The user data that an instance of the host would get if it started now. */
   userData(name: string): string {
     return this.fill(this.host(name).userData);
   }
@@ -87,7 +87,7 @@ export class Deployment {
     });
   }
 
-  /** A text in which facts.ts has shown what the template fills in as <NAME>. Throws at a name that nobody knows. */
+  /** Fills in the <NAME> placeholders that facts.ts has put into a text. Throws on an unknown name. */
   fill(text: string): string {
     return text.replaceAll(/<([A-Za-z][\w:-]*)>/g, (_, name: string) => {
       const value =
@@ -113,7 +113,7 @@ function only(template: Template, type: string): readonly [id: string, propertie
   return [first[0], first[1].Properties ?? {}];
 }
 
-/** Ids that look as Amazon's do, and are the same in every run. */
+/** Ids that look like those of AWS, and are the same in every run. */
 const physicalId = (prefix: string, logicalId: string, length: number): string =>
   prefix + createHash('sha256').update(logicalId).digest('hex').slice(0, length);
 

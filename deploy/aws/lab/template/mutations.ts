@@ -1,4 +1,4 @@
-/** Planted mistakes, each with the step that has to fail because of it: a lab that can't fail shows nothing. */
+/** Planted mistakes, each with the step that must fail because of it. They prove that the lab can find mistakes. */
 import type { Templates } from '../../lib/resources.js';
 
 export interface Mutation {
@@ -7,17 +7,17 @@ export interface Mutation {
   /** The name of the step that must fail; those before it must not. */
   readonly caughtBy: string;
   readonly templates?: (templates: Templates) => Templates;
-  /** Of the artefact, by path. */
+  /** Edits of the artefact's files, by path. */
   readonly files?: Readonly<Record<string, (text: string) => string>>;
 }
 
-/** Throws if the text has nothing like that in it: the mistake would not be planted. */
+/** Throws if the text has no match, because the mistake would not be planted. */
 const replaced = (from: string, to: string) => (text: string) => {
   if (!text.includes(from)) throw new Error(`there is no ${from} to plant a mistake in`);
   return text.replaceAll(from, to);
 };
 
-/** In the hosts' template as it is written, without blanks. */
+/** An edit of the hosts' template, as JSON without spaces. */
 const inHosts =
   (from: string, to: string) =>
   ({ data, hosts }: Templates): Templates => ({

@@ -1,4 +1,4 @@
-/** Commands of the runbooks, taken from their text: what is tried is what is written. */
+/** Takes commands from the text of the runbooks, so that the lab tests exactly what is documented. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 const FOLDER = fileURLToPath(new URL('../../../../docs/runbooks', import.meta.url));
 
 export interface Block {
-  /** As its fence says: ```sh lab=NAME */
+  /** The name in the code fence: ```sh lab=NAME */
   readonly name: string;
   readonly lines: string;
 }

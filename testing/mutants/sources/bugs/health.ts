@@ -24,7 +24,7 @@ export const HEALTH: readonly SourceBug[] = [
     edits: [{ text: 'return {', replacement: 'return status; return {' }],
     test: {
       file: 'dashboard/src/state/silence.test.ts',
-      name: 'nothing in a picture looks alive once nobody vouches for it',
+      name: 'no node is shown as alive while the proxy is silent',
     },
   },
   {
@@ -51,7 +51,7 @@ export const HEALTH: readonly SourceBug[] = [
     ],
     test: {
       file: 'testing/cluster/health.long.test.ts',
-      name: 'a leader that is killed is told of, however long the election takes',
+      name: 'a killed leader is reported, however long the election takes',
     },
   },
   {

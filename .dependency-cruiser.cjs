@@ -10,9 +10,13 @@ const MESSAGES = 'proto/generated';
 
 /** What the files below each folder may import, besides the folder itself. The most specific folder counts. */
 const ALLOWED = [
-  ['core/raft', [], 'Consensus stands alone: to read or test it you need nothing else.'],
-  ['core/kv', [], 'The replicated state stands alone: commands drive it, whoever orders them.'],
-  ['core/call', [], 'Requests and replies know nothing of what they carry.'],
+  ['core/raft', [], 'Consensus has no dependencies, so it can be read and tested alone.'],
+  [
+    'core/kv',
+    [],
+    'The replicated state has no dependencies. It applies commands, and does not know what orders them.',
+  ],
+  ['core/call', [], 'Requests and replies do not depend on their payloads.'],
   [
     'core/storage',
     ['core/raft', 'core/call'],
@@ -30,7 +34,11 @@ const ALLOWED = [
     ['core/call', 'core/kv'],
     'The router sees nodes from outside, through requests and replies.',
   ],
-  ['services/client/core', ['core/call'], 'The client session knows requests and replies alone.'],
+  [
+    'services/client/core',
+    ['core/call'],
+    'The client session depends only on requests and replies.',
+  ],
   [
     'services/node',
     ['core', 'services/leader/core', 'services/follower/core', 'runtime', MESSAGES],
@@ -51,16 +59,20 @@ const ALLOWED = [
     ['core/call', 'runtime/rpc', 'runtime/tls', MESSAGES],
     'The library is embedded in other programs: it brings the protocol and nothing else.',
   ],
-  ['runtime', ['core/call', MESSAGES], 'What every process shares knows none of the services.'],
+  [
+    'runtime',
+    ['core/call', MESSAGES],
+    'Code that all processes share does not depend on any service.',
+  ],
   [
     'simulator',
     ['core', 'services/[^/]+/core', MESSAGES],
-    'Simulated worlds drive the pure code: a real disk or socket would spoil a seed.',
+    'Simulated worlds drive the pure code: a real disk or socket would make a seed irreproducible.',
   ],
   [
     'dashboard',
     ['simulator', 'runtime/rpc', MESSAGES],
-    'The page gets live data over HTTP, and runs the simulator for everything else.',
+    'The dashboard gets live data over HTTP, and runs the simulator for everything else.',
   ],
   [
     'tools',
@@ -106,22 +118,21 @@ module.exports = {
     {
       name: 'nothing-imports-main',
       comment:
-        'A main.ts starts a process as soon as it is loaded; put what others need beside it.',
+        'A main.ts starts a process as soon as it is loaded; move shared code to another file.',
       severity: 'error',
       from: {},
       to: { path: MAIN },
     },
     {
       name: 'nothing-imports-tests',
-      comment:
-        'What tests share is in a testing/ folder, or in a file of testing/ that is no test.',
+      comment: 'Code that tests share belongs in a testing/ folder, in a file that is not a test.',
       severity: 'error',
       from: { pathNot: TEST },
       to: { path: TEST },
     },
     {
       name: 'no-cycles',
-      comment: 'Two files that need each other are one thought in two places.',
+      comment: 'Two files that import each other should be one file.',
       severity: 'error',
       from: {},
       to: { circular: true },
@@ -129,7 +140,7 @@ module.exports = {
     {
       name: 'every-import-resolves',
       comment:
-        'An import that leads nowhere is not checked by any rule above. The files left out import bundles, which are ' +
+        'No rule above checks an unresolved import. The excluded files import bundles, which are ' +
         'beside them only in the artefact, and a package that only its test installs.',
       severity: 'error',
       from: {

@@ -51,8 +51,8 @@ function checkBytes(scripts) {
     .reduce((sum, each) => sum + each, 0);
   if (bytes <= SCRIPT_BYTES_MAX) return;
   throw new Error(
-    `the page's JavaScript takes ${bytes} bytes gzipped, more than the ${SCRIPT_BYTES_MAX} that are meant: ` +
-      'see what came into it (esbuild --analyze), or raise SCRIPT_BYTES_MAX in dashboard/build.js and say why',
+    `the dashboard's JavaScript takes ${bytes} bytes gzipped, more than the ${SCRIPT_BYTES_MAX} that are allowed: ` +
+      'see what it contains (esbuild --analyze), or raise SCRIPT_BYTES_MAX in dashboard/build.js and say why',
   );
 }
 

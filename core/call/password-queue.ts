@@ -5,7 +5,7 @@
  * addresses, because a load balancer is one address.
  */
 
-/** Who waits for a check. */
+/** The sender that waits for a check. */
 export interface Attempt {
   readonly address: string;
   /** The name in the certificate of the client; undefined: it has none. */

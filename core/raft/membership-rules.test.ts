@@ -244,7 +244,7 @@ describe('rule 40: leadership is handed over, without losing writes', () => {
     expect(node.one('transfer-ended').done).toBe(false);
     transfer(node, null);
     expect(node.raft.transferTarget).toBe(null);
-    // Who is heard again is there again.
+    // A node that answers again counts again.
     node.replyHeartbeat(3, 0, 1);
     transfer(node, null);
     expect(node.raft.transferTarget).toBe(3);

@@ -1,4 +1,4 @@
-/** Who calls, in the metadata of a gRPC call. */
+/** The identity of the caller, in the metadata of a gRPC call. */
 import { Metadata, type ServerUnaryCall } from '@grpc/grpc-js';
 import type { Caller } from '../../core/call/frames.js';
 import type { CertificateNames } from '../tls/index.js';

@@ -71,7 +71,9 @@ async function runMany(options: Options): Promise<number> {
     );
   }
   if (never.length > 0) {
-    console.log(`these never happened, so that the run proves too little: ${never.join('; ')}`);
+    console.log(
+      `the run proves too little, because these events never happened: ${never.join('; ')}`,
+    );
   }
   console.log(tally.line(performance.now() - began));
   return failed.length > 0 || never.length > 0 ? 1 : 0;

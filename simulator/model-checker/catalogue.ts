@@ -21,7 +21,7 @@ export class Catalogue<Thing> {
   /** Returns the number of a value. Values with the same encoding have the same number. */
   number(thing: Thing): number {
     const [first] = PERMUTATIONS;
-    if (first === undefined) throw new RangeError('there is one order at least');
+    if (first === undefined) throw new RangeError('there must be at least one permutation');
     this.encode(this.hasher, thing, first);
     const { low, high } = this.hasher.finish();
     const key = low * CELL + (high >>> 11);
@@ -42,7 +42,7 @@ export class Catalogue<Thing> {
 
   get(number: number): Thing {
     const thing = this.things[number];
-    if (thing === undefined) throw new RangeError(`there is no thing number ${number}`);
+    if (thing === undefined) throw new RangeError(`there is no value number ${number}`);
     return thing;
   }
 

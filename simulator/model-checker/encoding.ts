@@ -19,7 +19,7 @@ const bit = (flag: boolean): number => (flag ? 1 : 0);
 export function entryCode({ term, body }: Entry, order: Permutation): number {
   if (body.kind === 'empty') return 8 * term;
   if (body.kind === 'command') return 8 * term + 1 + renamed(order, Number(body.text));
-  throw new Error(`an entry with a ${body.kind} is none of a small world`);
+  throw new Error(`an entry with a ${body.kind} is not part of a small world`);
 }
 
 /** Returns the code of the same entry after the nodes were renamed. */
@@ -188,8 +188,7 @@ function refuseOthers(core: RaftState): void {
       (leadership.announceDue === null &&
         leadership.transfer === null &&
         leadership.peers.every(({ sending }) => sending === null)));
-  if (!off)
-    throw new Error('a node holds what is none of a small world: encode it, or switch it off');
+  if (!off) throw new Error('a node has state that small worlds lack: encode it, or switch it off');
 }
 
 /** `from` 0: a message that a node has not sent yet. */
@@ -239,6 +238,6 @@ export function encodeMessage(
       to.put(11).put(message.id).putOrNull(message.index);
       break;
     default:
-      throw new Error(`a ${message.type} is none of a small world: encode it`);
+      throw new Error(`a ${message.type} is not part of a small world: encode it`);
   }
 }

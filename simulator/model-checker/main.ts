@@ -60,7 +60,7 @@ function tell(search: Search, found: Found, seconds: number): void {
   );
   if (found.violation !== null) console.log(traceOf(search.worlds, found).join('\n'));
   else if (!found.exhausted) {
-    console.log('  not searched whole: give more --states, more --depth, or a smaller bound');
+    console.log('  not searched completely: give more --states, more --depth, or a smaller bound');
   }
 }
 
@@ -82,9 +82,9 @@ function main(): number {
   const verdict =
     unsound.length === 0
       ? `${options.plans.length} worlds searched whole`
-      : `not sound or not whole: ${unsound.join('; ')}`;
+      : `violated or incomplete: ${unsound.join('; ')}`;
   console.log(
-    `${verdict}: ${countersText(total, seconds)}, two worlds taken for one with a probability of ` +
+    `${verdict}: ${countersText(total, seconds)}, a hash collision has a probability of ` +
       total.collision.toExponential(1),
   );
   return unsound.length === 0 ? 0 : 1;

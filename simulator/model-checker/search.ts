@@ -161,7 +161,7 @@ export class Search {
     });
     const [move] = moves;
     if (move === undefined) {
-      throw new Error('the way can not be gone again: two worlds share a name');
+      throw new Error('the path cannot be replayed: two worlds have the same hash');
     }
     return { world: copy, move };
   }
@@ -173,6 +173,6 @@ export class Search {
       if (error instanceof Violation) return this.worlds.lastMove;
       throw error;
     }
-    throw new Error('the last move breaks nothing: two worlds share a name');
+    throw new Error('the last move violates nothing: two worlds have the same hash');
   }
 }

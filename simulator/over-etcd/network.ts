@@ -15,7 +15,7 @@ const REASONS: Partial<Record<RefusalCode, Reason>> = {
   'revision-compacted': 'compacted',
 };
 
-export interface NetworkParts {
+export interface NetworkDependencies {
   readonly random: Random;
   readonly wire: EtcdWire;
   readonly etcd: ModelEtcd;
@@ -33,16 +33,16 @@ export class Network {
   /** For each call. */
   lossChance = 0;
   refusalChance = 0;
-  readonly #parts: NetworkParts;
+  readonly #dependencies: NetworkDependencies;
   /** Calls that the proxy has given up, and that are still on their way. */
   readonly #late: Step[] = [];
 
-  constructor(parts: NetworkParts) {
-    this.#parts = parts;
+  constructor(dependencies: NetworkDependencies) {
+    this.#dependencies = dependencies;
   }
 
   member(): Member {
-    const { soon } = this.#parts;
+    const { soon } = this.#dependencies;
     return {
       call: (step, done) =>
         soon(() => {
@@ -54,13 +54,13 @@ export class Network {
 
   /** Returns false if no call is on its way. */
   deliverLate(): boolean {
-    const [step] = this.#late.splice(this.#parts.random.below(this.#late.length), 1);
+    const [step] = this.#late.splice(this.#dependencies.random.below(this.#late.length), 1);
     if (step !== undefined) this.#apply('late arrival', step);
     return step !== undefined;
   }
 
   #deliver(step: Step): CallResult {
-    const { random, wire, note } = this.#parts;
+    const { random, wire, note } = this.#dependencies;
     const describe = (): string => this.#describe(step);
     if (random.chance(this.lossChance)) {
       if (random.chance(0.5)) this.#apply('lost answer', step);
@@ -81,7 +81,7 @@ export class Network {
   }
 
   #apply(event: NetworkEvent, step: Step): CallResult {
-    const { wire, etcd, oracle, note } = this.#parts;
+    const { wire, etcd, oracle, note } = this.#dependencies;
     const request = wire.decodeRequest(step.method, step.message);
     const result = etcd.apply(request);
     note(event, () => `${this.#describe(step)} -> ${JSON.stringify(result)}`);
@@ -93,7 +93,7 @@ export class Network {
   }
 
   #describe({ method, token, message }: Step): string {
-    const request = this.#parts.wire.decodeRequest(method, message);
+    const request = this.#dependencies.wire.decodeRequest(method, message);
     return `as ${token ?? 'the proxy'} ${JSON.stringify(request)}`;
   }
 }

@@ -82,7 +82,7 @@ export class Oracle {
       } else if (mustSucceed) {
         return `failed (${answer.type}), although only connections broke`;
       } else if (answer.type !== 'unknown' && changes.length > 0 && !isAnyLease) {
-        return `was applied, and its client heard that it was not (${answer.type})`;
+        return `was applied, but its client got an error that says it was not (${answer.type})`;
       }
     }
     return null;

@@ -266,7 +266,7 @@ describe('links', () => {
 });
 
 describe('disks', () => {
-  test('a follower\'s disk stalls: the others continue, and it catches up afterwards', () => {
+  test("a follower's disk stalls: the others continue, and it catches up afterwards", () => {
     const playground = elected();
     const [node] = followersOf(playground) as [number];
     done(playground, { type: 'disk', node, how: 'stalls' });

@@ -51,7 +51,7 @@ export class Calls {
       call.value = value === null ? null : shown(value);
       call.succeeded = answer.deleted === null ? answer.succeeded : answer.deleted > 0;
     }
-    return wordsOf(call);
+    return describeCall(call);
   }
 }
 
@@ -89,7 +89,7 @@ export function shown(bytes: string): string {
   return toText(bytes) ?? bytes;
 }
 
-function wordsOf(call: CallStatus): string {
+function describeCall(call: CallStatus): string {
   const what = `call ${String(call.call)}, ${whatOf(call.act)}`;
   if (call.outcome === 'unknown') return `${what}: unknown outcome (${call.code}): ${call.message}`;
   if (call.outcome !== 'ok') return `${what}: ${call.outcome} (${call.code}): ${call.message}`;

@@ -200,5 +200,5 @@ function tried(act: Act): Act | string {
 }
 
 function noRules(rulesOff: readonly string[]): WorldRules {
-  throw new RangeError(`no table of wrong rules was handed in: ${rulesOff.join(', ')}`);
+  throw new RangeError(`no table of wrong rules was given: ${rulesOff.join(', ')}`);
 }

@@ -26,16 +26,19 @@ function story(): { readonly playground: Playground; readonly stretches: readonl
   return { playground, stretches };
 }
 
-test.each([7, 400, 60_000])('R61 played in pieces of %d ms, each section ends as it did originally', (piece) => {
-  const { playground, stretches } = story();
-  const player = new ScriptPlayer(playground.script);
-  const again = new Playground(playground.script.start);
-  expect(player.advance(again, 1_000)).toBe(false);
-  expect(again.atMs).toBe(0);
-  for (const { end, hash } of stretches) {
-    player.end = end;
-    while (!player.advance(again, piece));
-    expect(again.moment).toEqual(end);
-    expect(again.hash()).toBe(hash);
-  }
-});
+test.each([7, 400, 60_000])(
+  'R61 played in pieces of %d ms, each section ends as it did originally',
+  (piece) => {
+    const { playground, stretches } = story();
+    const player = new ScriptPlayer(playground.script);
+    const again = new Playground(playground.script.start);
+    expect(player.advance(again, 1_000)).toBe(false);
+    expect(again.atMs).toBe(0);
+    for (const { end, hash } of stretches) {
+      player.end = end;
+      while (!player.advance(again, piece));
+      expect(again.moment).toEqual(end);
+      expect(again.hash()).toBe(hash);
+    }
+  },
+);

@@ -76,5 +76,5 @@ test.each<[unknown, RegExp]>([
 });
 
 test('wrong rules need a table of them', () => {
-  expect(() => new Playground(SCRIPT.start)).toThrow(/no table of wrong rules was handed in: x/);
+  expect(() => new Playground(SCRIPT.start)).toThrow(/no table of wrong rules was given: x/);
 });

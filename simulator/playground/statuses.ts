@@ -75,14 +75,14 @@ function flightStatus(world: PlayWorld, flight: Flight<WireMessage>): FlightStat
     to: to.node,
     fromName: from.name,
     toName: to.name,
-    ...wordsOf(message),
+    ...describeMessage(message),
     sentMs: sentAt,
     dueMs: dueAt,
     lost: isLost,
   };
 }
 
-function wordsOf(message: WireMessage): { readonly kind: string; readonly text: string } {
+function describeMessage(message: WireMessage): { readonly kind: string; readonly text: string } {
   switch (message.type) {
     case 'peer':
       return describePeer(message.message);

@@ -53,18 +53,16 @@ interface Options {
 }
 
 const program = new Command('abuse')
-  .description('Attacks on every port, while a healthy client is to notice nothing.')
+  .description('Attacks every port. A healthy client must notice nothing.')
   .option('--only <names>', `in this order, also more than once, some of ${NAMES}`, attacksOf)
-  .option('--details', 'what each offender did and was told', false)
+  .option('--details', 'print what each attack did, and the messages that it got', false)
   .parse();
 
 process.exitCode = await main(program.opts<Options>());
 
 async function main({ only = ATTACKS, details }: Options): Promise<number> {
   if (process.platform !== 'linux') {
-    console.error(
-      'abuse: it reads /proc and takes addresses of 127.0.0.0/8, as Linux alone has them',
-    );
+    console.error('abuse: it needs /proc and the addresses 127.0.0.0/8, which only Linux has');
     return NOT_RUN;
   }
   const dataDirectory = mkdtempSync(join(ROOT, 'relevo-abuse-'));

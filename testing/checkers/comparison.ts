@@ -13,7 +13,7 @@ export interface Comparison {
   illegal: number;
   /** Histories with an unknown outcome. */
   withUnknown: number;
-  /** The first history on which the two differ. */
+  /** The number of the first history on which the two differ. */
   firstDifference: number | null;
   differences: number;
 }

@@ -30,7 +30,8 @@ if (values.history === undefined) {
   );
   if (firstDifference !== null)
     console.log(`replay: npm run proof -- checkers --history ${firstDifference}`);
-  if (!isFair(found)) console.log('this was no fair mixture, and proves too little');
+  if (!isFair(found))
+    console.log('too few histories were legal or illegal, so this proves too little');
   process.exitCode = differences === 0 && isFair(found) ? 0 : 1;
 } else {
   const history = historyOf(Number(values.history));

@@ -24,7 +24,7 @@ test('calls of operators wait for the next leader', async () => {
   });
 });
 
-test('an operator\'s call to a frozen leader is answered by the next leader', async () => {
+test("an operator's call to a frozen leader is answered by the next leader", async () => {
   await withCluster({}, async ({ cluster }) => {
     const frozen = await leaderOf(cluster);
     cluster.pause(frozen);

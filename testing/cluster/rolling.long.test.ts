@@ -152,7 +152,7 @@ test('from one release to the next: followers first, the leader last, and nothin
   await relevo.close();
 }, 60_000);
 
-test('a node that cannot read the cluster\'s format refuses to start, and a rolling change to its release is refused', async () => {
+test("a node that cannot read the cluster's format refuses to start, and a rolling change to its release is refused", async () => {
   await cluster.stop('cy');
   becomes(cluster.process('cy'), OLD);
   await cluster.start('cy');

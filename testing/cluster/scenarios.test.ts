@@ -8,7 +8,7 @@ import { perform as performance } from '../../simulator/scenarios/language/index
 import { ProcessStage } from '../../tools/scenarios/processes/process-stage.js';
 import { runOnProcesses } from '../../tools/scenarios/processes/run-on-processes.js';
 
-/** The factor for scenarios that run in their fast form. */
+/** Two election timeouts of a scenario in its fast form. */
 const TWO_ELECTION_TIMEOUTS_MS = 2_400;
 
 let folder: string;
@@ -34,7 +34,7 @@ function notHeld({ steps }: ScenarioRunRecord): readonly string[] {
   return steps
     .flatMap(({ statements }) => statements)
     .filter(({ verdict }) => verdict !== 'held')
-    .map(({ text, verdict, words }) => `${text}: ${verdict}: ${words}`);
+    .map(({ text, verdict, description }) => `${text}: ${verdict}: ${description}`);
 }
 
 const RESTART = `

@@ -9,7 +9,7 @@ import { PLAYGROUND_CHECKS } from './playground-checks.js';
 import { WatchedPage } from './watched-page.js';
 
 const isAccessible: Check = {
-  name: 'every view, light and dark: nothing that axe objects to',
+  name: 'every view, light and dark: axe finds no violation',
   async run({ browser, origin, token }) {
     for (const colorScheme of ['light', 'dark'] as const) {
       const options = { colorScheme, reducedMotion: 'reduce' } as const;

@@ -73,7 +73,7 @@ const showsElections: Check = {
 };
 
 const cutsALine: Check = {
-  name: 'live: a click on a line cuts it; what an isolated leader was told is in its log, not committed',
+  name: 'live: a click on a line cuts it; a write to an isolated leader is in its log, not committed',
   async run(place) {
     const watched = await live(place);
     const { page } = watched;
@@ -114,7 +114,7 @@ The cluster writes a key.
 `;
 
 const takesLessons: Check = {
-  name: 'lessons: one’s own, dropped on the page and opened by a link, ticked when the picture shows it',
+  name: 'lessons: a custom one is dropped as a file and opened by a link, and is ticked when the picture shows it',
   async run(place) {
     const watched = await live(place);
     await watched.page.evaluate(`

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { ended, live, type Check } from './check.js';
 
 const teaches: Check = {
-  name: 'lessons: a wrong practice fails step by step, and holds with its rule on; in three languages',
+  name: 'lessons: a wrong rule fails step by step, and holds with its rule on; in three languages',
   async run(place) {
     const watched = await live(place);
     await watched.press('Lessons');

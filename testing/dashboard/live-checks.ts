@@ -5,7 +5,7 @@ import { ended, live, type Check } from './check.js';
 import { WatchedPage } from './watched-page.js';
 
 const writesAndFailsOver: Check = {
-  name: 'live: written, the leader killed, another leads, and it comes back',
+  name: 'live: written, the leader killed, another leads, and the old one returns',
   async run(place) {
     const watched = await live(place);
     const first = await watched.leader();
@@ -149,7 +149,7 @@ const goesOnAfterABreak: Check = {
         other.page.getByLabel('shown moment').getAttribute(end).then(Number),
       ),
     );
-    assert.ok((range[1] ?? 0) - (range[0] ?? 0) > 2_000, 'a second page does not know the past');
+    assert.ok((range[1] ?? 0) - (range[0] ?? 0) > 2_000, 'a second tab does not show the past');
     await ended(other);
     await ended(watched, /ERR_CONNECTION_REFUSED|ERR_INCOMPLETE_CHUNKED|ERR_CONNECTION_RESET/);
     return `${leader} is seen again`;
@@ -157,7 +157,7 @@ const goesOnAfterABreak: Check = {
 };
 
 const tellsThatItIsLost: Check = {
-  name: 'live: says across the picture that its proxy is lost, and shows nobody as alive',
+  name: 'live: warns that its proxy is lost, and shows no node as alive',
   async run(place) {
     const watched = await live(place);
     const { page } = watched;

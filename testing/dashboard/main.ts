@@ -71,7 +71,7 @@ async function runAll(place: Place, words: readonly string[]): Promise<number> {
     }
   }
   console.log(
-    `${String(chosen.length - failed)} of ${String(chosen.length)} checks of the page passed`,
+    `${String(chosen.length - failed)} of ${String(chosen.length)} checks of the dashboard passed`,
   );
   return failed === 0 && chosen.length > 0 ? 0 : 1;
 }

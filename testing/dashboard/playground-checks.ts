@@ -17,7 +17,7 @@ async function shared(
 }
 
 const travelsInTime: Check = {
-  name: 'playground: scrubbed back, another story begun there, and shared with the same state',
+  name: 'playground: rewound, continued differently from there, and shared with the same state',
   async run(place) {
     const watched = await playground(place);
     await watched.hurry();
@@ -43,7 +43,7 @@ const travelsInTime: Check = {
     const link = new URLSearchParams(new URL(url).hash.slice(1)).get('s') ?? '';
     const script = decodeScript(link);
     const again = Playground.replay(script, rulesOf);
-    assert.equal(again.hash(), hash, 'Node comes to another state than the browser');
+    assert.equal(again.hash(), hash, 'Node reaches another state than the browser');
     await ended(watched);
     return `state ${hash} in two pages and in Node`;
   },
@@ -113,7 +113,7 @@ const drawsFast: Check = {
     // The frame rate is only printed, not asserted, because it depends on the load of the machine.
     assert.ok(drawn > 0);
     await ended(watched);
-    return `${drawn.toFixed(0)} pictures a second with ${String(most)} messages in flight`;
+    return `${drawn.toFixed(0)} frames a second with ${String(most)} messages in flight`;
   },
 };
 

@@ -1,4 +1,4 @@
-/** Inputs that once broke something, and a first few of each target's own. */
+/** Runs the inputs that once caused a failure, and the first few inputs of each target. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { examine, inputOf } from './run/examine.js';
@@ -15,11 +15,11 @@ const kept = readdirSync(CORPUS).flatMap((name) =>
   }),
 );
 
-test('something is kept', () => {
+test('the corpus is not empty', () => {
   expect(kept.length).toBeGreaterThanOrEqual(8);
 });
 
-test.each(kept)('$name, $file: no more that $why', async ({ name, input }) => {
+test.each(kept)('$name, $file: no longer fails ($why)', async ({ name, input }) => {
   const target = TARGETS.find((each) => each.name === name);
   if (target === undefined) throw new Error(`there is no target ${name} any more`);
   expect(await examine(target, input)).not.toMatchObject({ kind: 'failed' });
@@ -27,7 +27,7 @@ test.each(kept)('$name, $file: no more that $why', async ({ name, input }) => {
 
 const honest = TARGETS.filter(({ name }) => !PLANTED.has(name));
 
-test('there are as many targets as are asked for', () => {
+test('there are enough targets', () => {
   expect(honest.length).toBeGreaterThanOrEqual(18);
 });
 

@@ -65,7 +65,9 @@ async function runMany(options: Options, chosen: readonly number[]): Promise<num
   const oneSided = counters.oneSided(TARGETS, ONE_SIDED_FROM);
   console.log(counters.table(TARGETS));
   if (oneSided.length > 0)
-    console.log(`these proved too little, all went one way: ${oneSided.join(', ')}`);
+    console.log(
+      `these targets accepted or refused all inputs, which proves too little: ${oneSided.join(', ')}`,
+    );
   if (counters.failures === 0 && performance.now() >= endMs) {
     console.log(
       `NOTE: it ended before all of ${options.inputs} inputs, as time was up or a signal came; ` +

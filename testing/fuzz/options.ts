@@ -3,16 +3,16 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 
 export const USAGE = `npm run proof -- fuzz [options]
-  --inputs N      so many inputs in all (default 1,000,000)
-  --minutes M     begins no further input once so many minutes have passed
+  --inputs N      the total number of inputs (default 1,000,000)
+  --minutes M     starts no further input after M minutes
   --nightly       50,000,000
-  --target NAME   of this target alone; several are separated by commas
+  --target NAME   only this target; several are separated by commas
   --start S       the first seed (default 1)
-  --workers W     so many at a time (default: one for each core)
+  --workers W     how many run in parallel (default: one for each core)
   --hang-ms M     the longest that one input may take (default 20,000)
-  --list          the targets, and what has to hold of each
+  --list          lists the targets and their properties
 one input:
-  --target NAME --seed N --trace    shown, and cut down if it fails`;
+  --target NAME --seed N --trace    prints it, and shrinks it if it fails`;
 
 export interface Options {
   readonly inputs: number;

@@ -68,7 +68,7 @@ function concludeInCi(rows: readonly Row[], took: string): number {
   const kept = rows.filter((row) => faultOf(row) === null).length;
   const fresh = rows.filter(({ runs }) => runs.every(({ finding }) => finding !== null)).length;
   console.log(
-    `mutants: ${rows.length} bugs, ${kept} found by what is kept of them, ${fresh} by fresh attempts, ` +
+    `mutants: ${rows.length} bugs, ${kept} found by their kept counter-examples, ${fresh} by fresh attempts, ` +
       `${judgementText(judgement)}; ${took}`,
   );
   return judgement.missed.length === 0 ? 0 : 1;
@@ -99,7 +99,9 @@ function main(options: Options): Promise<number> | number {
   if (options.trace !== null) {
     const bug = mutantNamed(options.trace);
     const kept = readKept(bug);
-    console.log(kept === null ? `nothing is kept of ${bug.name}` : traceText(bug, kept));
+    console.log(
+      kept === null ? `there is no kept counter-example of ${bug.name}` : traceText(bug, kept),
+    );
     return kept === null ? 1 : 0;
   }
   if (!options.keep) return hunt(options);

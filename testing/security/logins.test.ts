@@ -26,9 +26,9 @@ const NOBODY = 'etcdserver: user name is empty';
 
 interface Answer {
   readonly token?: string;
-  /** The error's fields. */
+  /** The message of an error. */
   readonly message?: string;
-  /** For a stream. */
+  /** The error of a stream. */
   readonly error?: { readonly message?: string };
 }
 

@@ -263,7 +263,7 @@ describe('a certificate for one port is refused at the other', () => {
     );
   });
 
-  test('a node\'s peer certificate at the port for clients', async () => {
+  test("a node's peer certificate at the port for clients", async () => {
     await expectRefused(
       await clientPort(),
       issuedIn(ours('nodes/ada/peer')),

@@ -100,8 +100,7 @@ class Cuts {
     const controls: string[] = [];
     for (const planted of PLANTED) {
       const cycles = await this.#control(planted);
-      if (cycles === null)
-        return notRun(`${planted}: ${CONTROL_CYCLES_MAX} cuts lost nothing of it`);
+      if (cycles === null) return notRun(`${planted}: ${CONTROL_CYCLES_MAX} cuts lost nothing`);
       controls.push(`${planted} after ${cycles}`);
     }
     this.#forget();
@@ -205,7 +204,7 @@ class Cuts {
 
   #broken(cycle: number, fault: string): number {
     console.error(`power cut ${cycle}, mounted with ${this.#disk.options}: ${fault}`);
-    console.error(`seed ${this.#options.seed}; the moment of the kill is not the same again`);
+    console.error(`seed ${this.#options.seed}; the moment of the kill cannot be replayed`);
     console.log(`power cuts: a promise was BROKEN after ${cycle} cuts: ${fault}`);
     return 1;
   }

@@ -99,7 +99,7 @@ function faultOfRefusal(
   if (!message.includes(folder)) return `the refusal does not name the place: ${message}`;
   return /Nothing was changed\.|Use the version of Relevo/.test(message)
     ? null
-    : `the refusal says no remedy: ${message}`;
+    : `the refusal has no remedy: ${message}`;
 }
 
 function faultOf(
@@ -124,7 +124,8 @@ function faultOf(
 
 /** A missing snapshot is not a loss while the log has all its entries. */
 function faultOfSnapshot(found: RecoveredWithLines, whole: RecoveredWithLines): string | null {
-  if (found.base.index > (found.snapshot?.index ?? 0)) return 'the log begins behind nothing';
+  if (found.base.index > (found.snapshot?.index ?? 0))
+    return 'the log begins after an index that no snapshot covers';
   if (found.snapshot === null) return null;
   return plain(found.snapshot) === plain(whole.snapshot) &&
     plain(found.stateLines) === plain(whole.stateLines)

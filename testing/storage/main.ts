@@ -16,12 +16,12 @@ const CYCLES = 200;
 const NIGHTLY_CYCLES = 5_000;
 
 const program = new Command('storage-proof').description(
-  'The storage under everything that a disk may do to it.',
+  'Tests the storage under all faults of a disk.',
 );
 program
   .command('states')
   .description('Every state that a power cut may leave of recorded file operations.')
-  .option('--seconds <n>', 'begin no random history after so long', count)
+  .option('--seconds <n>', 'start no random history after this time', count)
   .option('--nightly', `for ${NIGHTLY_SECONDS} s`)
   .option('--start <n>', 'number of the first random history', count, 1000)
   .option('--history <n>', 'only this one', whole)

@@ -155,7 +155,7 @@ export class Promises {
       return `the vote is ${vote}, and ${this.#votes[this.#vote] ?? 'none'} was durable`;
     }
     if (askedToLead && !this.#asked.submitted) return 'the node asked to lead, and never did so';
-    if (!askedToLead && this.#asked.durable) return 'that the node asked to lead is forgotten';
+    if (!askedToLead && this.#asked.durable) return 'the node has forgotten that it asked to lead';
     return null;
   }
 

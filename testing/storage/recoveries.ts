@@ -82,7 +82,7 @@ export class Recoveries {
     for (const other of met.keys()) {
       if (other === outcome) continue;
       throw new PromiseBroken(
-        `a recovery that is cut and repeated comes to something else:\n${describe(outcome)}\n${describe(other)}`,
+        `an interrupted and repeated recovery gives another outcome:\n${describe(outcome)}\n${describe(other)}`,
         state,
       );
     }
@@ -130,7 +130,7 @@ export class Recoveries {
     const again = hasChanged && left[0] !== undefined ? this.of(left[0]) : null;
     if (again === null || again === outcome) return;
     throw new PromiseBroken(
-      `a second recovery comes to something else:\n${describe(outcome)}\n${describe(again)}`,
+      `a second recovery gives another outcome:\n${describe(outcome)}\n${describe(again)}`,
       left[0] ?? null,
     );
   }
@@ -150,7 +150,7 @@ const isChange = ({ op }: DiskOperation): boolean =>
 /** The files that the state's key leaves out must not matter. */
 function checkRead(operation: DiskOperation): void {
   if (operation.op !== 'read' || isReadAtStart(operation.path)) return;
-  throw new Error(`recovery reads ${operation.path}, and the enumeration takes it for unread`);
+  throw new Error(`recovery reads ${operation.path}, but the enumeration assumes that it does not`);
 }
 
 function outcomeOf(found: RecoveredWithLines | Refusal | Blank): Outcome {

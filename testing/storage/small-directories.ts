@@ -16,7 +16,7 @@ export const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };
 const IDENTITY = { ...EXPECT, format: 1, storeId: '00112233', voters: [], askedToLead: true };
 const MEMBERSHIP = { voters: [nodeId(1), nodeId(2), nodeId(3)], learners: [] };
 const STATE = ['{"revision":9}', '{"key":"k1","value":"é"}', '{"key":"k2","value":"2"}'];
-/** For the directory with a truncation in progress. */
+/** The index from which the directory with a pending truncation is cut. */
 export const CUT_FROM = 12;
 /** Two or three segments of a few entries each. */
 const SEGMENT_BYTES = 700;

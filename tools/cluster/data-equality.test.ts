@@ -31,7 +31,7 @@ describe('the data files of all nodes', () => {
     expect(equal?.sha256).toMatch(/^[0-9a-f]{64}$/);
   });
 
-  test('differ by a byte, by a name, or by being absent, and the result lists each node\'s file', async () => {
+  test("differ by a byte, by a name, or by being absent, and the result lists each node's file", async () => {
     write('ada', '0002.jsonl', 'a');
     expect(await compareFiles(nodes)).toMatchObject({
       equal: null,

@@ -101,7 +101,7 @@ describe('an existing data folder', () => {
     await expect(wipe(folder)).rejects.toThrow(ClusterError);
   });
 
-  test('loses only the cluster\'s own files when it is wiped', async () => {
+  test("loses only the cluster's own files when it is wiped", async () => {
     await plan({ ports: 'random' });
     for (const name of ['ada', 'logs', 'other']) mkdirSync(join(folder, name));
 

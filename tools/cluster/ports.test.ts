@@ -51,7 +51,7 @@ describe('ports of the nodes', () => {
     );
   });
 
-  test('the proxy\'s port moves to the next free one that is not assigned', async () => {
+  test("the proxy's port moves to the next free one that is not assigned", async () => {
     expect(await choosePort(2379, 'standard', new Set(), none)).toBe(2379);
     expect(await choosePort(2379, 'standard', new Set([2380]), without(2379))).toBe(2381);
   });

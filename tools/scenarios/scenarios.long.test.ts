@@ -22,7 +22,7 @@ function failures({ steps }: ScenarioRunRecord): readonly string[] {
   return steps.flatMap(({ statements }) =>
     statements
       .filter(({ verdict }) => verdict === 'failed')
-      .map(({ line, text, words }) => `${line}: ${text}: ${words}`),
+      .map(({ line, text, description }) => `${line}: ${text}: ${description}`),
   );
 }
 

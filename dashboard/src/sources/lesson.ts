@@ -43,7 +43,7 @@ export function performLesson(name: string, text: string, ruleOff: boolean): Per
       .filter(({ verdict }) => verdict !== 'skipped')
       .map((statement) => ({
         text: statement.text,
-        words: statement.words,
+        description: statement.description,
         held: statement.verdict === 'held',
         done: places.get(statement) ?? { atMs: endedMs, acts: acts[at + 1] ?? all },
       })),

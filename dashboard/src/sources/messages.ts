@@ -22,7 +22,7 @@ export interface LessonStep {
   /** The statements of the step, and what was observed for each. */
   readonly statements: readonly {
     readonly text: string;
-    readonly words: string;
+    readonly description: string;
     readonly held: boolean;
     /** When it was observed. */
     readonly done: Place;

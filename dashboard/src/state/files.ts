@@ -29,7 +29,7 @@ export async function textOf(file: string): Promise<string | null> {
   );
   if (typeof reason !== 'string') return reason.text;
   loadError.value =
-    `Cannot load this part of the page: ${reason}. Check whether the proxy is running, and reload ` +
+    `Cannot load this part of the dashboard: ${reason}. Check whether the proxy is running, and reload ` +
     'the page.';
   return null;
 }

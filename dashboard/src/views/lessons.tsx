@@ -132,7 +132,7 @@ export function LessonStrip() {
         <p>{told?.happens}</p>
         <p class="proves">{told?.proves}</p>
         <p class="statements">
-          {step?.statements.map(({ text, words: seen, held, done }, at) => {
+          {step?.statements.map(({ text, description: seen, held, done }, at) => {
             const isSeen = shown !== undefined && isReached(shown, done);
             const verdict = held ? 'held' : 'failed';
             return (

@@ -184,7 +184,7 @@ export class Host {
     return { status: result.status, output: result.stdout + result.stderr };
   }
 
-  /** The target of a link that the scripts made, such as opt/current. */
+  /** Creates a link as the scripts would, such as opt/current. */
   link(from: string, to: string): void {
     symlinkSync(to, this.path(from));
   }

@@ -31,7 +31,7 @@ export const CLIENT_SETTINGS = {
   user: derived('RELEVO_USER', {
     default: 'nobody',
     reason:
-      'Who sends the commands. Needed if the cluster has authentication enabled (relevo auth ' +
+      'The user that sends the commands. Needed if the cluster has authentication enabled (relevo auth ' +
       'enable).',
     parser: parsers.userAndPassword,
   }),

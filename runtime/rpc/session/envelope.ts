@@ -7,7 +7,7 @@ import { ANONYMOUS, type Caller, type Request } from '../../../core/call/frames.
 import { boundedToken } from '../login.js';
 
 /**
- * Who is at the other end of a stream.
+ * The identity of the other end of a stream.
  * - `client`: only its token is taken from it.
  * - `proxy`: it has shown the certificate of a server, and speaks for its clients.
  * - `plaintext-proxy`: without TLS, it only says that it is a proxy. None of its clients can have a certificate.

@@ -21,7 +21,7 @@ export class WriteSession {
    * them, until half of the window is in use.
    */
   #abandoned = new Set<number>();
-  /** Who has written last. A session belongs to its user, so its own requests are sent for the same one. */
+  /** The caller of the last write. A session belongs to its user, so its own requests are sent for the same one. */
   caller: Caller | undefined = undefined;
   /** The session's own requests that are in flight. */
   #opening: PendingCall | null = null;

@@ -55,7 +55,7 @@ export interface LeaderView {
     readonly bytes: number;
     /** How much the old versions and new data may take together, in bytes; Infinity: any amount. */
     readonly room: number;
-    /** Who compacts; undefined while authentication is not enabled. */
+    /** The user that compacts; undefined while authentication is not enabled. */
     readonly user?: string | undefined;
   };
   readonly expiring: SessionTable & LeaseTable & Logins;

@@ -15,7 +15,7 @@ export function runLife(hours: number): number {
   console.log(
     `${String(hours)} simulated hours, ${String(events)} events, ${String(calls)} calls, ` +
       `${String(failed)} without an answer; ` +
-      `the most in the second and in the last quarter: ` +
+      `the maximum in the second and in the last quarter: ` +
       (growth.length > 0 ? 'NOT flat' : 'flat'),
   );
   return growth.length > 0 ? 1 : 0;

@@ -3,21 +3,21 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 
 export const USAGE = `npm run simulate -- [options]
-  --seeds N     so many seeds (default 200)
+  --seeds N     the number of seeds (default 200)
   --start S     the first of them (default 1)
-  --hours H     so many simulated hours, instead of a number of seeds
-  --minutes M   begins no further seed once so many minutes have passed
+  --hours H     the simulated hours to run, instead of a number of seeds
+  --minutes M   starts no further seed after M minutes
   --nightly     100,000 seeds
-  --nodes K     so many nodes, instead of what the seed says
-  --workers W   so many at a time (default: one for each core)
+  --nodes K     the number of nodes (default: drawn from the seed)
+  --workers W   how many run in parallel (default: one for each core)
   --keep-going  after a failure
   --life H      instead: one quiet cluster for H simulated hours, in which nothing may grow
   --over-etcd   instead: a proxy in front of a model of etcd; with --seeds, --start, --nightly, --seed, --trace
 one run:
   --seed N      this one
-  --plan FILE   what --shrink left
-  --trace       every step in words
-  --shrink      if it fails: cut down to what it takes, and shown step by step`;
+  --plan FILE   a plan that --shrink saved
+  --trace       prints every step
+  --shrink      if it fails: shrinks it, and prints each step`;
 
 export interface Options {
   readonly seed: number | null;

@@ -24,7 +24,9 @@ export function runOverEtcdSeeds({ seed, start, seeds, trace, keepGoing }: Optio
   }
   const never = ran < SEEDS_THAT_SHOW_ALL ? [] : EVENTS.filter((event) => !counts.has(event));
   if (never.length > 0) {
-    console.log(`these never happened, so that the run proves too little: ${never.join('; ')}`);
+    console.log(
+      `the run proves too little, because these events never happened: ${never.join('; ')}`,
+    );
   }
   const counters = EVENTS.map((event) => `${event} ${counts.get(event) ?? 0}`).join(', ');
   const seconds = ((performance.now() - began) / 1_000).toFixed(0);

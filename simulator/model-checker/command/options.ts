@@ -5,14 +5,14 @@ import type { Plan } from '../plan.js';
 import { boundOf, CI, NIGHTLY } from '../plan.js';
 
 export const USAGE = `npm run proof -- model-check [options]
-  --ci            the worlds of every run (default)
+  --ci            the worlds that CI searches (default)
   --nightly       those, and larger ones
   one world of your own:
   --terms N       --timeouts N   --heartbeats N   --entries N    --crashes N    --reads N
   --drops N|any   --duplicates N|any   --messages N (in flight)  --batch N (entries a message)
   --logs "1;;2"   the terms of the entries on each disk at first
-  --depth N       so many steps at most
-  --states N      room for so many states (default 14,000,000; 12 bytes each, and what waits)`;
+  --depth N       the maximum number of steps
+  --states N      the maximum number of states (default 14,000,000; 12 bytes each, plus the queue)`;
 
 const NUMBERS = [
   'terms',

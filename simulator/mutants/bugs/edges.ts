@@ -12,7 +12,7 @@ function lowestFree(isFree: (id: number) => boolean): number {
 export const EDGE_BUGS: readonly Mutant[] = [
   {
     name: 'everybody-let-in',
-    what: 'A node holds whatever its clients ask it to hold, until its memory is full.',
+    what: 'A node accepts every request of its clients, until its memory is full.',
     rule: 'node hasRoom',
     source: 'CWE-770, allocation of resources without limits or throttling',
     hunt: {
@@ -33,14 +33,14 @@ export const EDGE_BUGS: readonly Mutant[] = [
   },
   {
     name: 'everything-confirmed',
-    what: 'A client confirms the answers to all its earlier writes, those that it still awaits too.',
+    what: 'A client confirms the answers to all its earlier writes, even those that it still awaits.',
     rule: 'client confirms',
     source: 'dissertation, 6.3 (the lowest sequence number awaited)',
     hunt: { by: 'simulator', rules: worldRules({ session: { confirms: (_, own) => own } }) },
   },
   {
     name: 'answer-of-another-request',
-    what: 'The proxy uses the numbers of its requests to a node again, so a late answer is taken for another request’s.',
+    what: 'The proxy reuses the ids of its requests to a node, so a late answer is matched to the wrong request.',
     rule: 'router nextSending',
     source: 'etcd/raft 63903dd (ids reused by retries); grpc and HTTP/1.1 pipelining mix-ups',
     hunt: {
@@ -52,7 +52,7 @@ export const EDGE_BUGS: readonly Mutant[] = [
   },
   {
     name: 'done-and-told-undone',
-    what: 'A client calls a write "not done" because its last sending was not, though an earlier one may have been.',
+    what: 'A client calls a write "not done" because its last attempt failed, although an earlier one may have succeeded.',
     rule: 'client staysUnknownOnceSent',
     source: 'Jepsen, "indeterminate operations"; design, "Errors tell three things apart"',
     hunt: {
@@ -63,7 +63,7 @@ export const EDGE_BUGS: readonly Mutant[] = [
   },
   {
     name: 'moved-after-expiry',
-    what: 'A write that an expired session refused goes to a new one, though it may have been done in the old.',
+    what: 'A write that an expired session refused is sent in a new session, although the old one may have applied it.',
     rule: 'client movesOnlyIfNeverDone',
     source: 'reliability, faults ("expired session: error, never re-apply"); dissertation, 6.3',
     hunt: {
@@ -86,7 +86,7 @@ export const EDGE_BUGS: readonly Mutant[] = [
   },
   {
     name: 'writes-to-the-leader-alone',
-    what: 'The proxy knows no other way to the leader than its own link.',
+    what: 'The proxy sends writes only directly to the leader, never through a follower.',
     rule: 'router writesThroughFollower',
     source: 'found here: all writes stopped while the leader was cut off from the proxy alone',
     hunt: {

@@ -8,7 +8,7 @@ import { worldRules } from './wrong.js';
 export const ELECTION_BUGS: readonly Mutant[] = [
   {
     name: 'vote-before-disk',
-    what: 'A vote is sent before it is on disk; a crash forgets it, and another is given in its term.',
+    what: 'A vote is sent before it is on disk, so after a crash the node votes again in the same term.',
     rule: 'raft mayLeave (rules 2, 5)',
     source: 'reliability 15 bugs, no. 1; hashicorp/raft #661; paper, figure 2 (persistent state)',
     hunt: {
@@ -24,7 +24,7 @@ export const ELECTION_BUGS: readonly Mutant[] = [
   },
   {
     name: 'vote-forgotten-at-start',
-    what: 'A node that starts again knows its term, and not whom it voted for in it.',
+    what: 'A restarted node remembers its term, but not its vote.',
     rule: 'raft voteAtStart (rule 3)',
     source: 'requirements, "a restarted node that begins at index 0 forgets its votes"; etcd #2461',
     hunt: {
@@ -35,7 +35,7 @@ export const ELECTION_BUGS: readonly Mutant[] = [
   },
   {
     name: 'two-votes-in-a-term',
-    what: 'Whoever asks gets a vote, though another one had it in this term.',
+    what: 'A node votes for every candidate, even if it has already voted in this term.',
     rule: 'raft mayVote (rules 1, 3, 4)',
     source: 'paper, 5.2',
     hunt: {
@@ -46,7 +46,7 @@ export const ELECTION_BUGS: readonly Mutant[] = [
   },
   {
     name: 'half-is-a-quorum',
-    what: 'Half of the voters, rounded down, elect.',
+    what: 'Half of the voters, rounded down, are enough to win an election.',
     rule: 'raft isQuorum (rule 1)',
     source: 'requirements R16: 2 of 4 never elects',
     hunt: {
@@ -80,7 +80,7 @@ export const ELECTION_BUGS: readonly Mutant[] = [
   },
   {
     name: 'old-leader-obeyed',
-    what: 'A node takes entries of a leader whose term is over.',
+    what: 'A node accepts entries from a leader of an older term.',
     rule: 'raft obeys (rule 8)',
     source: 'requirements R21; paper, figure 2 (AppendEntries, 1)',
     hunt: {
@@ -91,7 +91,7 @@ export const ELECTION_BUGS: readonly Mutant[] = [
   },
   {
     name: 'late-vote-counts',
-    what: 'A vote that was given in an older term elects in a newer one.',
+    what: 'A vote from an older term counts in a newer one.',
     rule: 'raft isOfThisTerm (rules 7, 21)',
     source: 'reliability, rule 7: votes of the current term; coyote-samples #8',
     hunt: {

@@ -17,7 +17,7 @@ export const LOG_BUGS: readonly Mutant[] = [
   },
   {
     name: 'logs-agree-by-index',
-    what: 'A follower takes entries behind an index that it has, whatever stands there.',
+    what: 'A follower appends after an index that it has, without comparing the term of that entry.',
     rule: 'raft agrees (rule 13)',
     source: 'requirements, "comparing logs by index alone"; paper, 5.3',
     hunt: {
@@ -39,14 +39,14 @@ export const LOG_BUGS: readonly Mutant[] = [
   },
   {
     name: 'any-append-cuts',
-    what: 'Each append cuts what stands behind it, an old duplicate too.',
+    what: 'Each append truncates the entries after it, even if it is an old duplicate.',
     rule: 'raft conflicts (rules 14, 15)',
     source: 'reliability 15 bugs, no. 8',
     hunt: { by: 'simulator', rules: worldRules({ core: { conflicts: () => true } }) },
   },
   {
     name: 'commit-without-min',
-    what: 'A follower commits as far as the leader has, not as far as its log is the leader’s.',
+    what: 'A follower commits up to the leader’s commit index, even where its log differs from the leader’s.',
     rule: 'raft followerCommit (rule 16)',
     source: 'reliability 15 bugs, no. 9; paper, figure 2 (AppendEntries, 5)',
     hunt: {
@@ -79,7 +79,7 @@ export const LOG_BUGS: readonly Mutant[] = [
   },
   {
     name: 'acknowledged-unverified',
-    what: 'A follower acknowledges all that is on its disk, though the end of it is another leader’s.',
+    what: 'A follower acknowledges its whole durable log, although the end of it came from another leader.',
     rule: 'raft acknowledged (rule 20)',
     source: 'paper, figure 2 (AppendEntries, 2); willemt/raft',
     hunt: {
@@ -90,7 +90,7 @@ export const LOG_BUGS: readonly Mutant[] = [
   },
   {
     name: 'write-speaks-of-what-was-cut',
-    what: 'A write that is done speaks for the entry that has taken the place of the one it wrote.',
+    what: 'A completed disk write counts for the entry that has replaced the one that it wrote.',
     rule: 'raft isStillThere, storage reportsAfterCut (rule 23)',
     source: 'etcd/raft 897e1cf (ABA of asynchronous storage writes)',
     hunt: {

@@ -6,7 +6,7 @@ import { worldRules } from './wrong.js';
 export const MEMBERSHIP_BUGS: readonly Mutant[] = [
   {
     name: 'two-changes-at-once',
-    what: 'A change of the membership begins before the one before it is committed.',
+    what: 'A change of the membership begins before the previous one is committed.',
     rule: 'raft mayChangeMembership (rule 36)',
     source: 'reliability 15 bugs, no. 14; dissertation, 4.1',
     hunt: { by: 'simulator', rules: worldRules({ core: { mayChangeMembership: () => true } }) },
@@ -34,7 +34,7 @@ export const MEMBERSHIP_BUGS: readonly Mutant[] = [
   },
   {
     name: 'wiped-disk-welcome',
-    what: 'A known node that comes with an empty disk votes and acknowledges as if it had kept its word.',
+    what: 'A known node that returns with an empty disk votes and acknowledges as if it had lost nothing.',
     rule: 'node isStranger (rules 3, 20)',
     source: 'requirements, "a wiped disk under a known id is refused"; reliability, faults',
     hunt: {

@@ -28,7 +28,7 @@ export const READ_BUGS: readonly Mutant[] = [
   },
   {
     name: 'read-without-quorum',
-    what: 'A leader answers reads without asking whether it still is one.',
+    what: 'A leader answers reads without confirming that it is still the leader.',
     rule: 'raft confirmsRead (rule 31)',
     source: 'reliability 15 bugs, no. 5; Jepsen etcd 0.4.1, Consul 2014; etcd #20418',
     hunt: {
@@ -39,7 +39,7 @@ export const READ_BUGS: readonly Mutant[] = [
   },
   {
     name: 'lease-by-the-clock',
-    what: 'A leader that heard from a quorum a moment ago, by its clock, takes nobody else for possible.',
+    what: 'A leader trusts its clock: after a recent answer from a quorum, it assumes that no other leader exists.',
     rule: 'raft trustsClock (rule 31)',
     source: 'reliability, "clock-based lease under skew"; dissertation, 6.4.1',
     hunt: {
@@ -50,7 +50,7 @@ export const READ_BUGS: readonly Mutant[] = [
   },
   {
     name: 'round-number-reused',
-    what: 'Rounds of confirmations share a number: what was said before the read was asked confirms it.',
+    what: 'Rounds of confirmations share a number, so an answer from before a read confirms that read.',
     rule: 'raft nextRound (rule 29)',
     source: 'reliability 15 bugs, no. 6',
     hunt: {
@@ -61,21 +61,21 @@ export const READ_BUGS: readonly Mutant[] = [
   },
   {
     name: 'stale-read-for-linearizable',
-    what: 'A follower answers every read from what it has, and asks nobody.',
+    what: 'A follower answers every read from its own state, without asking the leader.',
     rule: 'node asksLeader (6.4 of the dissertation)',
     source: 'requirements, "reads from any slave may miss an acknowledged write"',
     hunt: { by: 'simulator', rules: worldRules({ node: { asksLeader: () => false } }) },
   },
   {
     name: 'read-before-applied',
-    what: 'A read is answered when the leader has named an index, before that is applied here.',
+    what: 'A node answers a read as soon as it has the read index, before it has applied that index.',
     rule: 'node mayAnswerRead (rule 30)',
     source: 'reliability, rule 30; dissertation, 6.4 (step 4)',
     hunt: { by: 'simulator', rules: worldRules({ node: { mayAnswerRead: () => true } }) },
   },
   {
     name: 'seen-revision-forgotten',
-    what: 'A stale read of a caller that has seen a revision is answered from before it.',
+    what: 'A stale read returns an older revision than its caller has already seen.',
     rule: 'node hasRevision (session guarantees)',
     source: 'reliability, "name levels in the API, and check each"; Terry et al., 1994',
     hunt: { by: 'simulator', rules: worldRules({ node: { hasRevision: () => true } }) },

@@ -6,14 +6,14 @@ import { worldRules } from './wrong.js';
 export const STATE_BUGS: readonly Mutant[] = [
   {
     name: 'duplicates-done-again',
-    what: 'A write that is sent again is done again.',
+    what: 'A write that is sent again is applied again.',
     rule: 'kv recognisesDuplicates (rule 39)',
     source: 'requirements, "replaying queued requests doubles them"; dissertation, 6.3',
     hunt: { by: 'simulator', rules: worldRules({ state: { recognisesDuplicates: () => false } }) },
   },
   {
     name: 'confirmed-write-done-again',
-    what: 'A write whose answer was confirmed, and dropped, is done again when it comes once more.',
+    what: 'A write whose stored answer was confirmed and dropped is applied again if it arrives again.',
     rule: 'kv refusesConfirmedWrites (rule 39)',
     source: 'dissertation, 6.3',
     hunt: {
@@ -24,7 +24,7 @@ export const STATE_BUGS: readonly Mutant[] = [
   },
   {
     name: 'sessions-not-in-snapshot',
-    what: 'A state that comes from a snapshot knows no session, and what they did already.',
+    what: 'A state that is restored from a snapshot has lost its sessions and their answers.',
     rule: 'kv restoresSessions (rule 33)',
     source: 'reliability 15 bugs, no. 10; dissertation, 6.3',
     hunt: { by: 'simulator', rules: worldRules({ state: { restoresSessions: () => false } }) },
@@ -41,7 +41,7 @@ export const STATE_BUGS: readonly Mutant[] = [
   },
   {
     name: 'snapshot-known-by-index',
-    what: 'A log that has some entry at a snapshot’s index is taken for holding what the snapshot holds.',
+    what: 'A log with any entry at a snapshot’s index counts as matching that snapshot.',
     rule: 'raft holdsSnapshot (rule 34)',
     source: 'reliability, "snapshot keeps conflicting suffix"; hashicorp/raft #697',
     hunt: {
@@ -52,7 +52,7 @@ export const STATE_BUGS: readonly Mutant[] = [
   },
   {
     name: 'answers-who-asked-before',
-    what: 'A leader that lost its role answers its callers with whatever takes their entries’ places.',
+    what: 'A deposed leader answers its callers with the results of the entries that replaced theirs.',
     rule: 'node forgetsProposals (R29)',
     source: 'dissertation, 6.3; etcd, "apply wait by index"',
     hunt: {
@@ -74,7 +74,7 @@ export const STATE_BUGS: readonly Mutant[] = [
   },
   {
     name: 'all-keys-in-one-event',
-    what: 'An operation on many keys is done in one event, and the node hears nobody meanwhile.',
+    what: 'An operation on many keys is done in one event, and the node handles no messages meanwhile.',
     rule: 'kv sliceOf',
     source: 'etcd, "apply request took too long"',
     hunt: {

@@ -26,7 +26,7 @@ export function refusalOf(playground: Playground, act: Act): string {
 export function until(playground: Playground, isSo: () => boolean): void {
   const end = playground.atMs + 60_000;
   while (!isSo()) {
-    if (playground.atMs > end) throw new Error('it does not come to that');
+    if (playground.atMs > end) throw new Error('the condition did not become true');
     playground.step();
   }
 }

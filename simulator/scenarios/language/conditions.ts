@@ -53,7 +53,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   },
   told: (line, names) => {
     const node = line.node(names);
-    return { type: 'told', node, words: line.text('words that the node has said') };
+    return { type: 'told', node, description: line.text('a text that the node has reported') };
   },
   version: (line, names) => {
     const node = line.node(names);

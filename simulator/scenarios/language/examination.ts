@@ -21,8 +21,8 @@ export function* examine(
     case 'version': {
       const node = resolver.find(condition.node, view);
       const version = node === null ? null : yield* versionAt(node.id, condition.key);
-      const words = `${condition.key} was changed ${version ?? '?'} times at ${condition.node}`;
-      return verdict(version === condition.version, words);
+      const description = `${condition.key} was changed ${version ?? '?'} times at ${condition.node}`;
+      return verdict(version === condition.version, description);
     }
     case 'files-equal':
       return yield* filesVerdict(view);
@@ -56,9 +56,9 @@ function* logsVerdict(
 ): Asking<Verdict> {
   const one = yield* logOfNamed(nodes[0], view, resolver);
   const other = yield* logOfNamed(nodes[1], view, resolver);
-  const words = `${describeLog(nodes[0], one)}; ${describeLog(nodes[1], other)}`;
-  if (one === null || other === null) return verdict(false, words);
-  return verdict(agree(one, other) === equal, words);
+  const description = `${describeLog(nodes[0], one)}; ${describeLog(nodes[1], other)}`;
+  if (one === null || other === null) return verdict(false, description);
+  return verdict(agree(one, other) === equal, description);
 }
 
 /** Compares the part that both logs still have. If the terms are equal, the entries are too (paper, 5.3). */
@@ -88,7 +88,7 @@ function* filesVerdict(view: View): Asking<Verdict> {
 }
 
 function* toldVerdict(
-  { node: name, words }: Extract<Condition, { readonly type: 'told' }>,
+  { node: name, description }: Extract<Condition, { readonly type: 'told' }>,
   view: View,
   resolver: NameResolver,
 ): Asking<Verdict> {
@@ -96,7 +96,7 @@ function* toldVerdict(
   if (node === null) return verdict(false, `${name} is not known`);
   const own = (yield* remarks(0)).filter((remark) => remark.node === node.id);
   const said = own.map(({ text }) => named(text, view));
-  const found = said.findLast((text) => text.includes(words));
+  const found = said.findLast((text) => text.includes(description));
   if (found !== undefined) return verdict(true, `${node.name} ${found}`);
   return verdict(false, `last message of ${node.name}: ${said.at(-1) ?? 'none'}`);
 }

@@ -1,7 +1,7 @@
 /** The language of scenarios: parses them, runs them on any stage, and records the results. Pure code. */
 export { NODE_NAMES } from './header.js';
 export { needsOf, type Needs, type Stages } from './needs.js';
-export { lessonParts, type LessonParts } from './lesson-file.js';
+export { lessonParts, type LessonFile } from './lesson-file.js';
 export { parseScenario } from './parser.js';
 export { perform, runsOf, worldOf } from './performance.js';
 export type { RunObserver, ScenarioRunOptions } from './run-options.js';

@@ -82,7 +82,7 @@ export class Interpreter {
     const view = yield* this.look();
     const actions = stageActionsOf(action, view, this.#resolver);
     if (typeof actions === 'string') return verdict(false, actions);
-    const { acts, name, kind, words } = actions;
+    const { acts, name, kind, description } = actions;
     if ('node' in action && action.node === 'leader') this.#resolver.knowsLeader(view);
     for (const one of acts) {
       const result = yield* act(one, 0);
@@ -91,7 +91,7 @@ export class Interpreter {
       return verdict(false, result.reason);
     }
     this.recorder.did({ atMs: view.atMs, name, kind, text, ok: true });
-    return verdict(true, words);
+    return verdict(true, description);
   }
 
   *#call(spec: CallSpec, text: string): Asking<Verdict> {
@@ -116,7 +116,7 @@ export class Interpreter {
   *#fill(count: number, text: string): Asking<Verdict> {
     for (let i = 1; i <= count; i += 1) {
       const found = yield* this.#call(fillCall(i), text);
-      if (!found.holds) return verdict(false, `write ${i}: ${found.words}`);
+      if (!found.holds) return verdict(false, `write ${i}: ${found.description}`);
     }
     return verdict(true, `${count} writes are done`);
   }
@@ -143,9 +143,10 @@ export class Interpreter {
     for (;;) {
       const view = yield* this.look();
       const found = outcomeVerdict(outcome, yield* lookAtCall(call), view);
-      const isOver = view.atMs >= end || (pending ? !found.holds : found.words !== 'no answer yet');
+      const isOver =
+        view.atMs >= end || (pending ? !found.holds : found.description !== 'no answer yet');
       if (isOver && found.holds) return found;
-      if (isOver) return verdict(false, `${found.words}; expected ${outcomeText(outcome)}`);
+      if (isOver) return verdict(false, `${found.description}; expected ${outcomeText(outcome)}`);
       yield* pass(Math.min(LOOK_EVERY_MS, end - view.atMs));
     }
   }
@@ -162,7 +163,7 @@ export class Interpreter {
       }
       if (view.atMs >= end) {
         const waited = Math.round(view.atMs - begin.atMs);
-        return verdict(false, `not so after ${waited} ms: ${found.words}`);
+        return verdict(false, `not so after ${waited} ms: ${found.description}`);
       }
       yield* pass(Math.min(LOOK_EVERY_MS, end - view.atMs));
     }

@@ -14,7 +14,7 @@
  *         until leader
  *         kill leader
  */
-export interface LessonParts {
+export interface LessonFile {
   readonly scenario: string;
   /** Null: the file is only a scenario, without texts. */
   readonly texts: string | null;
@@ -24,7 +24,7 @@ const STATEMENT = /^(?: {4}|\t)(.*)$/;
 const STEP = /^## ([a-z][a-z0-9-]*):/;
 
 /** Both parts have the lines of the file, so that an error in one of them names the right line. */
-export function lessonParts(file: string): LessonParts {
+export function lessonParts(file: string): LessonFile {
   if (!file.startsWith('# ') || !/^(?: {4}|\t)\s*cluster\b/m.test(file)) {
     return { scenario: file, texts: null };
   }

@@ -40,12 +40,12 @@ function describeCall(call: CallView, view: View): string {
       return `${call.outcome} (${call.code})`;
     case 'answered': {
       const by = call.servedBy === 0 ? '' : `, by ${nameOf(view, call.servedBy)}`;
-      return `${valueWords(call.value)}, revision ${call.revision}${by}`;
+      return `${describeValue(call.value)}, revision ${call.revision}${by}`;
     }
   }
 }
 
-function valueWords(value: string | null | undefined): string {
+function describeValue(value: string | null | undefined): string {
   if (value === undefined) return 'done';
   return value === null ? 'no such key' : `value ${JSON.stringify(value)}`;
 }

@@ -109,12 +109,12 @@ function* performStatement(
 ): Asking<StatementRecord> {
   const { line, text } = statement;
   const { atMs } = yield* interpreter.look();
-  const { holds, words } = yield* interpreter.do(statement);
+  const { holds, description } = yield* interpreter.do(statement);
   const after = yield* interpreter.look();
   const verdict = holds ? 'held' : 'failed';
-  return { line, text, verdict, words, atMs, tookMs: after.atMs - atMs };
+  return { line, text, verdict, description, atMs, tookMs: after.atMs - atMs };
 }
 
 function left({ line, text }: Statement, verdict: StatementVerdict, view: View): StatementRecord {
-  return { line, text, verdict, words: '', atMs: view.atMs, tookMs: 0 };
+  return { line, text, verdict, description: '', atMs: view.atMs, tookMs: 0 };
 }

@@ -9,7 +9,7 @@ export interface StatementRecord {
   readonly text: string;
   readonly verdict: StatementVerdict;
   /** Describes what was observed. */
-  readonly words: string;
+  readonly description: string;
   readonly atMs: number;
   readonly tookMs: number;
 }

@@ -11,7 +11,7 @@ export interface StageActions {
   /** The name of the node, or empty. */
   readonly name: string;
   readonly kind: MomentKind;
-  readonly words: string;
+  readonly description: string;
 }
 
 const KINDS: Readonly<Record<NodeAction, MomentKind>> = {
@@ -35,7 +35,12 @@ export function stageActionsOf(
 ): StageActions | string {
   switch (action.type) {
     case 'heal':
-      return { acts: [{ type: 'heal' }], name: '', kind: 'fault', words: 'all faults are removed' };
+      return {
+        acts: [{ type: 'heal' }],
+        name: '',
+        kind: 'fault',
+        description: 'all faults are removed',
+      };
     case 'link': {
       const { cut, both } = action;
       const [from, to] = [resolver.find(action.from, view), resolver.find(action.to, view)];
@@ -43,19 +48,19 @@ export function stageActionsOf(
       const type = cut ? 'cut' : 'mend';
       const there: StageAct = { type, from: from.id, to: to.id };
       const back: StageAct = { type, from: to.id, to: from.id };
-      const words = `${from.name} ${both ? 'and' : 'to'} ${to.name}: ${cut ? 'cut' : 'restored'}`;
-      return { acts: both ? [there, back] : [there], name: from.name, kind: 'fault', words };
+      const description = `${from.name} ${both ? 'and' : 'to'} ${to.name}: ${cut ? 'cut' : 'restored'}`;
+      return { acts: both ? [there, back] : [there], name: from.name, kind: 'fault', description };
     }
     case 'disk': {
       const node = resolver.find(action.node, view);
       if (node === null) return `${action.node} is not known`;
       const { how } = action;
-      const words = `${node.name}'s disk ${how}`;
+      const description = `${node.name}'s disk ${how}`;
       return {
         acts: [{ type: 'disk', node: node.id, how }],
         name: node.name,
         kind: 'fault',
-        words,
+        description,
       };
     }
     case 'node': {
@@ -63,7 +68,12 @@ export function stageActionsOf(
       const node = resolver.find(action.node, view);
       if (node === null)
         return action.node === 'leader' ? 'nobody leads' : `${action.node} is not known`;
-      return { acts: [actOf(deed, node.id)], name: node.name, kind: KINDS[deed], words: node.name };
+      return {
+        acts: [actOf(deed, node.id)],
+        name: node.name,
+        kind: KINDS[deed],
+        description: node.name,
+      };
     }
   }
 }

@@ -109,7 +109,7 @@ export type Condition =
   | { readonly type: 'quorum-lost' }
   | { readonly type: 'state'; readonly node: NodeName; readonly state: 'up' | 'down' | 'paused' }
   /** The node has reported this text since the scenario began. */
-  | { readonly type: 'told'; readonly node: NodeName; readonly words: string }
+  | { readonly type: 'told'; readonly node: NodeName; readonly description: string }
   /** The version of a key in this node's state: how often it was changed since it was created. */
   | {
       readonly type: 'version';

@@ -6,7 +6,7 @@ import type { Condition, NodeName } from './syntax.js';
 export interface Verdict {
   readonly holds: boolean;
   /** Describes the actual state, whether the condition is true or not. */
-  readonly words: string;
+  readonly description: string;
 }
 
 /** The conditions that need only a view. */
@@ -93,11 +93,11 @@ function pairVerdict(
   const [one, other] = nodes.map((name) => resolver.find(name, view));
   if (!one || !other) return missing(one ? nodes[1] : nodes[0]);
   if (type === 'same-term') {
-    const words = `${one.name} is in term ${one.term}, ${other.name} in term ${other.term}`;
-    return verdict(one.term === other.term, words);
+    const description = `${one.name} is in term ${one.term}, ${other.name} in term ${other.term}`;
+    return verdict(one.term === other.term, description);
   }
-  const words = `${one.name}'s log ends at ${one.lastIndex}, ${other.name}'s at ${other.lastIndex}`;
-  return verdict(one.lastIndex > other.lastIndex, words);
+  const description = `${one.name}'s log ends at ${one.lastIndex}, ${other.name}'s at ${other.lastIndex}`;
+  return verdict(one.lastIndex > other.lastIndex, description);
 }
 
 function leaderVerdict(
@@ -151,6 +151,6 @@ function missing(name: NodeName): Verdict {
   return verdict(false, name === 'leader' ? 'nobody leads' : `${name} is not known`);
 }
 
-export function verdict(holds: boolean, words: string): Verdict {
-  return { holds, words };
+export function verdict(holds: boolean, description: string): Verdict {
+  return { holds, description };
 }

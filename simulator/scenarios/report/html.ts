@@ -61,11 +61,11 @@ function runSection(run: ScenarioRunRecord, { texts, runs }: Evidence, phrases: 
 function tableOf({ statements }: StepRecord, phrases: Phrases): string {
   const heads = [phrases.statement, phrases.verdict, phrases.seen, phrases.at, phrases.took];
   const rows = statements.map((record) => {
-    const { text, verdict, words, atMs, tookMs } = record;
+    const { text, verdict, description, atMs, tookMs } = record;
     const cells = [
       `<td><code>${escaped(text)}</code></td>`,
       `<td>${escaped(verdictText(record, phrases))}</td>`,
-      `<td>${escaped(words)}</td>`,
+      `<td>${escaped(description)}</td>`,
       `<td class="number">${shownMs(atMs)}</td>`,
       `<td class="number">${shownMs(tookMs)}</td>`,
     ];

@@ -64,8 +64,8 @@ function tableOf({ statements }: StepRecord, phrases: Phrases): readonly string[
 }
 
 function rowOf(record: StatementRecord, phrases: Phrases): string {
-  const { text, words, atMs, tookMs } = record;
-  const columns = [`\`${cell(text)}\``, verdictText(record, phrases), cell(words)];
+  const { text, description, atMs, tookMs } = record;
+  const columns = [`\`${cell(text)}\``, verdictText(record, phrases), cell(description)];
   return `| ${[...columns, shownMs(atMs), shownMs(tookMs)].join(' | ')} |`;
 }
 

@@ -44,7 +44,7 @@ const idleCrowd: Attack = {
     group.resetAll();
     return finding(`${count} connections, ${open} let in, ${refusals.length} told`, refusals[0], {
       [`${open} connections of one address stay, over ${allowed}`]: open > allowed,
-      'no connection was told why': refusals.length === 0,
+      'no connection got a reason': refusals.length === 0,
     });
   },
 };
@@ -72,7 +72,7 @@ const resets: Attack = {
     );
     const areOver = await group.allClosed(RESET_MS_MAX);
     return finding(`${RESETS} connections reset in mid-stream`, '', {
-      'a reset connection is not over': !areOver,
+      'a reset connection is still open': !areOver,
     });
   },
 };

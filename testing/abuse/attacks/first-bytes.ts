@@ -35,10 +35,10 @@ const halfOpen: Attack = {
     for (const group of [silent, prefaceOnly, callless]) group.resetAll();
     const told = [silent.told[0], prefaceOnly.told[0], callless.told[0]];
     return finding(`3 x ${EACH} connections`, told.join(' | '), {
-      'a connection that says nothing stays': !silentCut,
+      'a silent connection stays open': !silentCut,
       'a preface without SETTINGS stays': !prefaceCut,
-      'a connection without a call stays': !calllessCut,
-      'a cut connection was not told why': told.some((text) => text === undefined),
+      'a connection without a call stays open': !calllessCut,
+      'a closed connection got no reason': told.some((text) => text === undefined),
     });
   },
 };
@@ -58,8 +58,8 @@ const slowBytes: Attack = {
     const cut = await group.allClosed(CUT_MS_MAX);
     group.resetAll();
     return finding(`${EACH} prefaces, a byte each ${SLOW_BYTE_MS} ms`, group.told[0], {
-      'a preface may come as slowly as it likes': !cut,
-      'a cut connection was not told why': group.told.length < EACH,
+      'a slow preface has no time limit': !cut,
+      'a closed connection got no reason': group.told.length < EACH,
     });
   },
 };
@@ -83,7 +83,7 @@ function foreign(
       group.resetAll();
       return finding(`${MANY} connections`, told, {
         'a connection stays': !cut,
-        'nobody was told why': told === undefined,
+        'no connection got a reason': told === undefined,
       });
     },
   };

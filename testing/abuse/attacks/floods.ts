@@ -117,9 +117,9 @@ const floods = FLOODS.map((flood): Attack => ({
     one.reset();
     const { goAway, error } = one;
     const told = goAway === null ? (error ?? '') : `GOAWAY ${goAway.code} ${goAway.text}`.trim();
-    return finding(`${sent} frames sent until it knew`, told, {
+    return finding(`${sent} frames sent until it was closed`, told, {
       'the connection stays': !isClosed,
-      'it was not told why':
+      'it got no reason':
         flood.told !== null && !(goAway?.text.startsWith(flood.told) ?? error !== null),
     });
   },
@@ -162,7 +162,7 @@ const longHeaders: Attack = {
     const code = one.frames.find(({ type }) => type === TYPE.rstStream)?.payload.readUInt32BE(0);
     one.reset();
     return finding(`${HEADERS * HEADER_BYTES} bytes of headers`, `RST_STREAM ${code ?? 'none'}`, {
-      'the headers were taken': code !== RST_ENHANCE_YOUR_CALM,
+      'the headers were accepted': code !== RST_ENHANCE_YOUR_CALM,
     });
   },
 };

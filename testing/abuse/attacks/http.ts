@@ -36,10 +36,10 @@ const halfRequests: Attack = {
     const bodyCut = await body.allClosed(REQUEST_MS_MAX);
     for (const group of [silent, slow, body]) group.resetAll();
     return finding(`3 x ${EACH} connections`, [slow.told[0], body.told[0]].join(' | '), {
-      'a connection that says nothing stays': !silentCut,
-      'headers may come as slowly as they like': !slowCut,
-      'half a body stays': !bodyCut,
-      'a slow writer was not told why': !(slow.told[0]?.includes('408') ?? false),
+      'a silent connection stays open': !silentCut,
+      'slow headers have no time limit': !slowCut,
+      'a connection with half a body stays open': !bodyCut,
+      'a slow writer got no reason': !(slow.told[0]?.includes('408') ?? false),
     });
   },
 };

@@ -19,7 +19,7 @@ const RESOURCE_EXHAUSTED: number = status.RESOURCE_EXHAUSTED;
 
 /** The number of keys in a large range. They are written before the attacks begin. */
 export const LARGE_PREFIX = 'large/';
-/** The size of a range that fits into no message. */
+/** The prefix of a range that fits into no message. */
 export const HUGE_PREFIX = 'huge/';
 export const HUGE_MIB = 40;
 /** The server's limit of 5 s for a greeting. In this test it is also the limit for a request's body. */
@@ -75,7 +75,7 @@ const endless: Attack = {
       [`${STREAMS - refused} streams were let in, over ${STREAMS_MAX[face]}`]:
         STREAMS - refused > STREAMS_MAX[face],
       [`${STREAMS - frames.length} streams stay`]: frames.length < STREAMS,
-      'no stream was told why': end?.code !== DEADLINE_EXCEEDED,
+      'no stream got a reason': end?.code !== DEADLINE_EXCEEDED,
     });
   },
 };
@@ -213,7 +213,7 @@ const unaryFlood: Attack = {
     const told = ends.find(({ code }) => code === INVALID_ARGUMENT)?.details;
     return finding(`${calls.length} unary ranges of ${HUGE_MIB} MiB at once`, told, {
       [`a range ended with ${wrong?.code} ${wrong?.details}`]: wrong !== undefined,
-      'no range was told what to do instead': told?.includes('set a limit') !== true,
+      'no error of a range says what to do instead': told?.includes('set a limit') !== true,
     });
   },
 };

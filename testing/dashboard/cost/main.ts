@@ -87,7 +87,7 @@ async function measureOnEnd(clients: readonly Relevo[]): Promise<void> {
   const after = await rateOfMinutes(clients, minutes / 2, 'without pages');
   const alone = (before + after) / 2;
   console.log(
-    `${String(pages)} pages, open ${String(minutes)} minutes on end, cost ${((1 - watched / alone) * 100).toFixed(1)} % of ` +
+    `${String(pages)} pages, open ${String(minutes)} minutes without a break, cost ${((1 - watched / alone) * 100).toFixed(1)} % of ` +
       `the rate: ${watched.toFixed(0)} puts/s; ${before.toFixed(0)} before, ${after.toFixed(0)} after; ` +
       `the proxy's memory: ${held} MiB when they opened, ${heldAtEnd} when they closed`,
   );

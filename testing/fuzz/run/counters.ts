@@ -23,7 +23,7 @@ export class Counters {
     if (slowestMs > row.slowestMs) Object.assign(row, { slowestMs, slowestSeed });
   }
 
-  /** For an input that did not finish. */
+  /** Counts an input that did not finish. */
   addLost(target: number): void {
     this.#rowOf(target).failed += 1;
   }

@@ -79,12 +79,15 @@ export const backups: Target = {
     const parted = read(bytes, 1 + (bytes.length % 37));
     if (typeof backup === 'string') {
       checkMessage(backup);
-      holds(typeof parted === 'string', () => 'in parts it is right');
+      holds(
+        typeof parted === 'string',
+        () => 'an invalid input is accepted when it is read in parts',
+      );
       return 'refused';
     }
-    checkSame(parted, backup, 'in parts it is another');
+    checkSame(parted, backup, 'it differs when it is read in parts');
     const again = read(whole(backup.lines, backup.header), Infinity);
-    checkSame(again, backup, 'written again it is another');
+    checkSame(again, backup, 'it differs when it is written again');
     const head = headOf(backup.lines);
     if (head === null) return 'refused';
     const kept = backup.lines
@@ -93,7 +96,7 @@ export const backups: Target = {
     const lines = [head.line, ...kept, ...tableLines(head)];
     const store = storeFrom(lines, 1);
     holds(store.revision === head.revision, () => `its revision is ${store.revision}`);
-    checkSame([...store.lines()], lines, 'kept it is another state');
+    checkSame([...store.lines()], lines, 'the state differs after it was saved');
     return 'accepted';
   },
 };

@@ -48,7 +48,7 @@ export const clientResults: Target = {
 export const requestIds: Target = {
   name: 'request-ids',
   about:
-    'request ids as people paste them: a TypeError in words, or the id, which reads the same again',
+    'request ids as people paste them: a TypeError with a message, or the id, which reads the same again',
   weight: 10,
   shows: 'text',
   make(random) {
@@ -64,7 +64,11 @@ export const requestIds: Target = {
     const id = unlessRefused(() => results.parseRequestId(text), TypeError);
     if (id === null) return 'refused';
     checkCounts(id, 'a request id');
-    checkSame(results.parseRequestId(results.requestIdText(id)), id, 'read again it is another');
+    checkSame(
+      results.parseRequestId(results.requestIdText(id)),
+      id,
+      'it differs when it is read again',
+    );
     return 'accepted';
   },
 };

@@ -69,7 +69,8 @@ function someWords(random: Random): string[] {
 
 export const commandWords: Target = {
   name: 'command-words',
-  about: 'words of a command, run on a node in memory: an exit code, and words fit for a terminal',
+  about:
+    'arguments of a command, run on a node in memory: an exit code, and output that is safe for a terminal',
   weight: 0.5,
   shows: 'text',
   make: (random) => someWords(random).map(bytesOf),
@@ -107,7 +108,11 @@ export const promptLine: Target = {
   take([bytes]) {
     const words = unlessRefused(() => splitWords(textOf(bytes)), UsageError);
     if (words === null) return 'refused';
-    checkSame(splitWords(words.map(quoted).join(' ')), words, 'quoted they are others');
+    checkSame(
+      splitWords(words.map(quoted).join(' ')),
+      words,
+      'the words differ after they were quoted',
+    );
     return 'accepted';
   },
 };

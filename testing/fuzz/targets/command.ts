@@ -40,13 +40,13 @@ export const command: Target = {
     if (decoded === null) return 'refused';
     const written = encodeCommand(decoded);
     holds(!written.includes('\n'), () => `written again it holds a line feed: ${written}`);
-    checkSame(decodeCommand(written), decoded, 'written and read again it is another');
+    checkSame(decodeCommand(written), decoded, 'it differs after it was written and read again');
     holds(encodeCommand(decodeCommand(written)) === written, () => `it has two texts: ${written}`);
     return 'accepted';
   },
 };
 
-/** Only a text that is not a command may throw. All others must give the same state each time. */
+/** Only a text that is not a command may throw. All others must lead to a valid state. */
 export const apply: Target = {
   name: 'apply',
   about:
@@ -72,7 +72,7 @@ export const apply: Target = {
     while (store.work(100));
     const lines = [...store.lines()];
     const restored = storeFrom(lines, store.appliedIndex);
-    checkSame([...restored.lines()], lines, 'restored it is another state');
+    checkSame([...restored.lines()], lines, 'the state differs after it was restored');
     return 2 * refused > input.length ? 'refused' : 'accepted';
   },
 };

@@ -104,7 +104,7 @@ function filesOf(input: Input): Files {
 export const recovery: Target = {
   name: 'recovery',
   about:
-    'changed directories: refused in words with nothing changed, or a log without gaps, found again',
+    'changed directories: refused with a message and nothing changed, or a log without gaps, found again',
   weight: 5,
   shows: 'text',
   make: someDirectory,
@@ -142,7 +142,7 @@ export const recovery: Target = {
 
 export const inspection: Target = {
   name: 'inspect',
-  about: 'changed directories, explained and compared: never a throw, and a verdict in words',
+  about: 'changed directories, explained and compared: never a throw, and a verdict with a message',
   weight: 3,
   shows: 'text',
   make: someDirectory,

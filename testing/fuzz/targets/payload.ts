@@ -61,7 +61,7 @@ export const payload: Target = {
     const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
     const logged = { ...write, operation: admitted };
     const text = encodeCommand(logged);
-    checkSame(decodeCommand(text), logged, 'the log would hold another');
+    checkSame(decodeCommand(text), logged, 'the log would hold another operation');
     checkAnswered(new Store().apply(1, text));
     return 'accepted';
   },

@@ -55,7 +55,7 @@ export const peerMessages: Target = {
     if (message === null) return 'refused';
     const isFlawed = message.type === 'raft' && messageFlaw(message.message) !== null;
     if (isFlawed) return 'refused';
-    checkSame(peerMessageOf(rechained(message)), message, 'sent on it is another');
+    checkSame(peerMessageOf(rechained(message)), message, 'it differs after it was forwarded');
     return 'accepted';
   },
 };
@@ -82,7 +82,7 @@ const OURS: PeerGreeting = {
 
 export const peerGreetings: Target = {
   name: 'peer-greetings',
-  about: 'greetings of peers: let in, or turned away in words that may be logged',
+  about: 'greetings of peers: accepted, or refused with a message that is safe to log',
   weight: 40,
   shows: 'hex',
   make(random) {

@@ -35,18 +35,18 @@ export const PLANTED_TARGETS: readonly Target[] = [
   planted('allocates', 'a decoder that allocates what a length claims', () => {
     kept = new Uint8Array(256 * 1024 * 1024);
   }),
-  planted('fills-heap', 'a decoder that never stops to remember', () => {
+  planted('fills-heap', 'a decoder that leaks memory', () => {
     const lines: string[] = [];
     for (let at = 0; ; at += 1) lines.push(`line ${at} of many, ${kept?.length ?? 0}`);
   }),
   planted('hangs', 'a decoder that waits for an end that does not come', ([bytes]) => {
     for (let at = 0; at < (bytes?.length ?? 0); at = Math.min(at + 1, 0));
   }),
-  planted('another', 'what is decoded and encoded again is another', ([bytes]) => {
+  planted('another', 'decoding and encoding changes the input', ([bytes]) => {
     const again = bytes?.map((byte) => byte & 0x7f);
     holds(Buffer.from(again ?? []).equals(bytes ?? new Uint8Array(0)), () => 'it is another');
   }),
-  planted('escapes', 'an error message with what a terminal obeys', () => {
+  planted('escapes', 'an error message with terminal control characters', () => {
     checkMessage('the name is \x1b[31mred');
   }),
   planted('pollutes', 'a decoder that writes to the prototype of everything', () => {

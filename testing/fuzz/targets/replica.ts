@@ -27,7 +27,7 @@ const CONNECTION = 7;
 const STEP_MS = 5;
 /** A request whose time limit is at most this must be answered within the steps below. */
 const PATIENCE_MS = 1_000;
-/** Runs until all disk requests are complete and reported. */
+/** Enough steps to complete and report all disk requests. */
 const SETTLE_STEPS = 400;
 const OWNER = { clusterId: 'c0ffee', nodeId: nodeId(1), name: 'ada' };
 

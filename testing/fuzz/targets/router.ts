@@ -176,7 +176,7 @@ class RouterHarness {
     );
     holds(owed === inFlight + queued || owed >= 0, () => `${owed} answers are owed`);
     // A watch waits without a time limit.
-    holds(queued <= watches || owed > 0, () => `${queued} requests wait for nobody`);
+    holds(queued <= watches || owed > 0, () => `${queued} requests wait without a client`);
   }
 
   #owe(client: number, id: number): void {
@@ -189,10 +189,7 @@ class RouterHarness {
     if (more) return;
     const owed = this.#owed.get(client);
     const left = (owed?.get(id) ?? 0) - 1;
-    holds(
-      left >= 0,
-      () => `client ${client} gets an answer too many to ${id} (outcome ${outcome})`,
-    );
+    holds(left >= 0, () => `client ${client} gets a second answer to ${id} (outcome ${outcome})`);
     owed?.set(id, left);
   }
 }

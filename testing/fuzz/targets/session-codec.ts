@@ -71,7 +71,7 @@ export const sessionRequests: Target = {
     const size = requests.reduce((sum, { payload }) => sum + payload.length, 0);
     holds(size <= message.length, () => `payloads of ${size} bytes out of ${message.length}`);
     const again = decodeRequests(Buffer.from(bytesOfAll(encodeRequests, requests)));
-    checkSame(again.requests, requests, 'encoded and decoded again it is another');
+    checkSame(again.requests, requests, 'it differs after it was encoded and decoded again');
     return 'accepted';
   },
 };
@@ -89,7 +89,11 @@ export const sessionReplies: Target = {
     const { replies, state, welcome } = decoded;
     checkCounts(replies, 'a reply');
     const again = decodeReplies(Buffer.from(bytesOfAll(encodeReplies, replies)));
-    checkSame(again.replies, replies.map(sendable), 'encoded and decoded again it is another');
+    checkSame(
+      again.replies,
+      replies.map(sendable),
+      'it differs after it was encoded and decoded again',
+    );
     if (state !== null) {
       const same = decodeReplies(encodeState(state)).state;
       holds(plain(same) === plain(state), () => `state ${plain(state)} becomes ${plain(same)}`);

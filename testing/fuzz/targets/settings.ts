@@ -117,7 +117,7 @@ function wordsOrConfig(work: () => object): object | null {
     checkText(error.message, WORDS_MAX);
     holds(error.problems.length > 0, () => 'it is refused without a reason');
     for (const { name, expected } of error.problems) {
-      holds(name !== '' && expected !== '', () => `a problem without words: ${name}`);
+      holds(name !== '' && expected !== '', () => `a problem without a message: ${name}`);
     }
     return null;
   }

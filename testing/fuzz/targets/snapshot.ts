@@ -56,14 +56,18 @@ export const snapshotFile: Target = {
     const size = 1 + (file.length % 37);
     const parted = read(inParts(file, size));
     // When it reads in parts, it cannot always name the same wrong line.
-    if (typeof whole === 'string') holds(typeof parted === 'string', () => 'in parts it is right');
-    else checkSame(parted, whole, `in parts of ${size} bytes it is another`);
+    if (typeof whole === 'string')
+      holds(
+        typeof parted === 'string',
+        () => 'an invalid input is accepted when it is read in parts',
+      );
+    else checkSame(parted, whole, `in parts of ${size} bytes it differs`);
     if (typeof whole === 'string') {
       checkMessage(whole);
       return 'refused';
     }
     const written = originals.map((original) => plain(read([original])));
-    holds(written.includes(plain(whole)), () => 'a changed file is taken for another');
+    holds(written.includes(plain(whole)), () => 'a changed file is accepted as another');
     return 'accepted';
   },
 };
@@ -99,12 +103,12 @@ export const restore: Target = {
     if (store === null) return 'refused';
     const kept = [...store.lines()];
     const again = storeFrom(kept, 100);
-    checkSame([...again.lines()], kept, 'kept and restored it is another state');
+    checkSame([...again.lines()], kept, 'the state differs after it was saved and restored');
     for (const text of texts.slice(end + 1)) {
       const [one, other] = [store, again].map((each) =>
         unlessRefused(() => each.apply(each.appliedIndex + 1, text), CommandMalformed),
       );
-      checkSame(one, other, 'the same command comes to something else');
+      checkSame(one, other, 'the same command gives another result');
     }
     while (store.work(100));
     holds(store.hash() === again.hash(), () => 'two replicas of it differ');

@@ -61,12 +61,15 @@ export const logLines: Target = {
         chain,
         entries.map(({ index, term, body }) => ({ index, term, body })),
       );
-      holds(Buffer.from(again.bytes).equals(lines), () => 'written again they are other bytes');
+      holds(
+        Buffer.from(again.bytes).equals(lines),
+        () => 'the bytes differ when they are written again',
+      );
     }
     if (written !== undefined) {
       const originals = decodeLines('90ab12cd', written);
       for (const [at, entry] of entries.entries()) {
-        checkSame(entry, originals[at], 'a changed line is taken for another entry');
+        checkSame(entry, originals[at], 'a changed line is accepted as another entry');
       }
     }
     return 'accepted';
@@ -114,12 +117,12 @@ export const sealedLines: Target = {
     const same = SEALED.map((each) => each(again)).filter((each) => each !== null);
     holds(
       same.length === 1 && Buffer.from(same[0] ?? []).equals(again),
-      () => 'it is another, written again',
+      () => 'it differs when it is written again',
     );
     if (original !== undefined) {
       holds(
         Buffer.from(original).equals(again) || Buffer.from(line).equals(again),
-        () => `a changed line is taken for another: ${textOf(again)}`,
+        () => `a changed line is accepted as another: ${textOf(again)}`,
       );
     }
     return 'accepted';

@@ -8,7 +8,7 @@ import { Generator } from './generator.js';
 import { allFields, encode, isMessage, type Message } from './message.js';
 import { mutate, withEachEnumValue, withEachLimit, withReplaced } from './mutations.js';
 
-/** Who sends a request, and where. The same request has another effect for another user, or at another kind of port. */
+/** The user that sends a request, and the port. The same request has another effect for another user, or at another kind of port. */
 export interface Sender {
   readonly user: string | null;
   readonly port: string;

@@ -14,9 +14,9 @@ export type Verdict = 'caught' | 'missed' | 'undecided';
 
 export class HuntRun {
   finding: Finding | null = null;
-  /** The replay of the kept counter-example. */
+  /** What is wrong with the kept counter-example; null if nothing is. */
   fault: string | null = null;
-  /** The attempts until the bug was found. */
+  /** The attempts so far, or until the bug was found. */
   attempts = 0;
   /** The time since the first attempt. */
   ms = 0;

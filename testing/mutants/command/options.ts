@@ -3,19 +3,19 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 
 export const USAGE = `npm run proof -- mutants [options]
-  --only A,B      these bugs alone
+  --only A,B      only these bugs
   --start S       the first seed of the fresh ones (default: drawn from the newest commit)
-  --seconds N     a bug that is not found after so long is missed (default 10)
-  --minutes M     begins no attempt later (default: no limit; with --ci 4)
-  --workers W     so many attempts at a time (default: one for each core)
-  --ci            one line of figures; patience is what the medians ask for
+  --seconds N     a bug that is not found within N seconds is missed (default 10)
+  --minutes M     starts no attempt after M minutes (default: no limit; with --ci 4)
+  --workers W     how many attempts run in parallel (default: one for each core)
+  --ci            prints one summary line; the limits follow from the medians
   --nightly       each bug from several fresh starts, with medians
-  --starts N      so many of them (default 20)
+  --starts N      the number of fresh starts (default 20)
   --note          with --nightly: notes the medians in testing/mutants/medians.json
-  --trace NAME    prints the counter-example that is kept of it
-  --keep          keeps counter-examples anew: those that are not reproduced any more
-  --again         with --keep: also those that are
-  --runs N        with --keep: cuts one down in so many runs (default 300)`;
+  --trace NAME    prints its kept counter-example
+  --keep          replaces the kept counter-examples that no longer reproduce their bug
+  --again         with --keep: replaces the others too
+  --runs N        with --keep: the maximum number of runs to shrink one (default 300)`;
 
 export interface Options {
   readonly only: string | null;

@@ -55,7 +55,7 @@ test('a bug that is found after its time counts as late, but caught', () => {
 
 test('the kept counter-example of a search is its only attempt', () => {
   expect(hunted(SEARCH)).toMatchObject({ verdict: 'caught', attempts: 1, ms: 7 });
-  const lost = hunted(SEARCH, 'nothing is kept of it');
+  const lost = hunted(SEARCH, 'it has no kept counter-example');
   expect(lost.next(0)).toBeNull();
   expect(lost.verdict).toBe('missed');
 });
@@ -84,7 +84,7 @@ describe('in CI', () => {
   });
 
   test('no bug may be missed by its kept counter-example', () => {
-    const run = hunted(SWIFT, 'what is kept of it finds it no more');
+    const run = hunted(SWIFT, 'its kept counter-example no longer finds it');
     attempted(run, 0, FOUND);
     expect(judge(rowOf(run), medians(median(9))).missed).toEqual([SWIFT.name]);
   });

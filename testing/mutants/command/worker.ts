@@ -30,14 +30,15 @@ function perform(task: Task): Outcome {
     return { task, finding, fault: null, ms: performance.now() - began };
   }
   const kept = readKept(bug);
-  if (kept === null) return { task, finding: null, fault: 'nothing is kept of it', ms: 0 };
+  if (kept === null) return { task, finding: null, fault: 'it has no kept counter-example', ms: 0 };
   const found = replay(bug, kept, 'wrong');
   const ms = performance.now() - began;
   const finding = found && { property: found.property, reason: found.reason };
-  if (finding === null) return { task, finding, fault: 'what is kept of it finds it no more', ms };
+  if (finding === null)
+    return { task, finding, fault: 'its kept counter-example no longer finds it', ms };
   const sound = replay(bug, kept, 'sound');
   if (sound !== null) {
-    const fault = `what is kept of it fails under production's rules: ${sound.reason}`;
+    const fault = `its kept counter-example fails with the production rules: ${sound.reason}`;
     return { task, finding, fault, ms };
   }
   return { task, finding, fault: isTraceOld(bug, kept) ? OLD_TRACE : null, ms };

@@ -23,16 +23,16 @@ export class Narrator implements RunObserver {
 
   stepBegins({ id }: { readonly id: string }): void {
     this.#number += 1;
-    const words = this.texts.steps.get(id);
+    const prose = this.texts.steps.get(id);
     this.say('');
-    this.say(`${this.#number}/${this.steps}  ${words?.title ?? id}`);
-    this.say(`     ${words?.happens ?? ''}`);
+    this.say(`${this.#number}/${this.steps}  ${prose?.title ?? id}`);
+    this.say(`     ${prose?.happens ?? ''}`);
   }
 
   statementDone(record: StatementRecord): void {
     if (record.verdict === 'skipped') return;
     const took = shownMs(record.tookMs).padStart(8);
-    const seen = record.words === '' ? '' : `  ${record.words}`;
+    const seen = record.description === '' ? '' : `  ${record.description}`;
     this.say(`     ${took}  ${verdictText(record, this.phrases)} ${record.text}${seen}`);
   }
 

@@ -26,12 +26,12 @@ export class NodeRemarks {
   }
 
   #remarkOf(node: number, line: LogLine): readonly Remark[] {
-    const text = wordsOf(line);
+    const text = describeLine(line);
     return text === null ? [] : [{ atMs: Math.max(0, line.timeMs - this.beganMs), node, text }];
   }
 }
 
-function wordsOf({ event, fields }: LogLine): string | null {
+function describeLine({ event, fields }: LogLine): string | null {
   switch (event) {
     case 'role':
       return `is ${word(fields['role'])} in term ${word(fields['term'])}, leader ${word(fields['leader'])}`;

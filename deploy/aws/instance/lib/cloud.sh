@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Everything that only a cloud has: who this instance is, its name, its parameters. All calls go through the
-# command `aws`; a host that is configured without any of this makes none.
+# The steps that need AWS: the identity of this instance, its DNS name and its parameters. All calls use the
+# command `aws`. A host that is configured without AWS makes none.
 
 readonly METADATA=${AWS_EC2_METADATA_SERVICE_ENDPOINT:-http://169.254.169.254}
 

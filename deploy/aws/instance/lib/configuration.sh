@@ -1,24 +1,23 @@
 # shellcheck shell=bash
-# The instance's configuration: who this is, and what belongs to it. Not to be mixed up with Relevo's own
-# settings, the .env that is written from it.
+# The configuration of this host: its identity and its resources. Relevo's own settings, the .env, are written from it.
 
-# ROLE          leader, follower, proxy or client; a leader differs by asking for the leadership on its first start
-# CLUSTER       what was deployed under this name; the volumes say it too
-# CLUSTER_NAME  as in .env; another one after a restore; none: CLUSTER
-# NAME          this host's: ada, bob, proxy-1 ...
+# ROLE          leader, follower, proxy or client; a leader asks for the leadership on its first start
+# CLUSTER       the name of the deployment; the volumes record it too
+# CLUSTER_NAME  as in .env; a restore changes it; default: CLUSTER
+# NAME          the name of this host: ada, bob, proxy-1 ...
 # NODES         id=host:port of every node, as in .env.example
-# NODE_ID       which of NODES this is
+# NODE_ID       the id of this node in NODES
 # STATE         new, joining or existing: only an existing node refuses a blank volume, and only a new one forms a
-#               cluster; PARAMETERS comes before it
-# TLS           on: files come from PARAMETERS, or stand in /etc/relevo/tls already. off: plain connections
-# ENDPOINTS     host:port of the proxies, for who runs the command relevo on this host
-# VOLUME_ID     the EBS volume of this node; none: DEVICE is there already, or the data stays on the root disk
-# DEVICE        where the volume is seen
-# ZONE_ID       the private hosted zone, and
-# DNS_NAME      this host's name in it
-# PARAMETERS    the path in the parameter store that belongs to this host alone
-# BACKUP_URL    s3://bucket/prefix that this host writes backups to
-# LOG_GROUP     where the CloudWatch agent sends logs; none: no agent
+#               cluster; a value under PARAMETERS overrides it
+# TLS           on: the certificates come from PARAMETERS, or are already in /etc/relevo/tls; off: no encryption
+# ENDPOINTS     host:port of the proxies, for the command relevo on this host
+# VOLUME_ID     the EBS volume of this node; empty: DEVICE is already attached, or the data stays on the root disk
+# DEVICE        the block device of the volume
+# ZONE_ID       the private hosted zone
+# DNS_NAME      the name of this host in that zone
+# PARAMETERS    the path in the parameter store that only this host may read
+# BACKUP_URL    the s3://bucket/prefix to which this host writes backups
+# LOG_GROUP     where the CloudWatch agent sends logs; empty: no agent
 readonly CONFIGURATION_KEYS='ROLE CLUSTER CLUSTER_NAME NAME NODES NODE_ID STATE TLS ENDPOINTS VOLUME_ID DEVICE ZONE_ID
   DNS_NAME PARAMETERS BACKUP_URL LOG_GROUP'
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What every script says, and how it gives up. The journal and cloud-init's log keep standard output.
+# Output and error handling for all scripts. The journal and cloud-init's log keep standard output.
 
 say() { printf 'relevo: %s\n' "$*"; }
 

@@ -1,7 +1,6 @@
 # shellcheck shell=bash
-# The data volume. A blank one under an old node's id would make a node that has forgotten what it promised
-# (it could vote twice in a term): so a blank volume is taken for a new node alone, and what is on a volume must
-# be this node's.
+# The data volume. An old node with a blank volume has forgotten its promises: it could vote twice in a term. So only
+# a new node accepts a blank volume, and the data on a volume must belong to this node.
 
 readonly DATA_ROOT=${RELEVO_DATA_ROOT:-/var/lib/relevo}
 readonly FSTAB=${RELEVO_FSTAB:-/etc/fstab}

@@ -37,7 +37,7 @@ export class Network {
   /** `addresses` is an IPv4 network of /16, such as 10.40.0.0/16. */
   constructor(prefix: string, addresses: string, ingress: readonly IngressFact[]) {
     const match = /^(\d+\.\d+)\.0\.0\/(16)$/.exec(addresses);
-    if (match === null) throw new Error(`${addresses}: the lab makes networks of /16 alone`);
+    if (match === null) throw new Error(`${addresses}: the lab makes only networks of /16`);
     [, this.#base = '', this.#length = ''] = match;
     this.#prefix = prefix;
     this.#ingress = ingress;

@@ -37,7 +37,7 @@ export async function changedArtefact(
     const target = join(work, inner, path);
     const before = readFileSync(target, 'utf8');
     const after = edit(before);
-    if (after === before) throw new Error(`${path} is as it was: there is nothing like that in it`);
+    if (after === before) throw new Error(`${path} is unchanged: the edit matches nothing in it`);
     writeFileSync(target, after);
   }
   const made = join(folder, basename(file));

@@ -32,7 +32,8 @@ export class Runbooks {
   /** Throws if no runbook has the block, or two have it. */
   take(name: string): string {
     const [found, ...more] = this.#blocks.filter((block) => block.name === name);
-    if (found === undefined || more.length > 0) throw new Error(`not exactly one block ${name}`);
+    if (found === undefined || more.length > 0)
+      throw new Error(`expected exactly one block ${name}`);
     this.#taken.add(name);
     return found.lines;
   }

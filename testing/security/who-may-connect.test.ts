@@ -391,7 +391,7 @@ describe('the HTTP port', () => {
     ['who is not valid yet', early],
     ['who is of another authority', foreign],
     ['a node among nodes', nodes],
-  ])('shows %s only whether the process is healthy', async (_who, issue) => {
+  ])('tells %s whether the process is healthy, and nothing else', async (_who, issue) => {
     const shown = await issue();
     for (const path of ['/livez', '/healthz', '/readyz']) {
       expect(await get(path, shown)).toBe('200 ok\n');

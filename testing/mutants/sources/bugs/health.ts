@@ -110,7 +110,7 @@ export const HEALTH: readonly SourceBug[] = [
     ],
     test: {
       file: 'testing/security/who-may-connect.test.ts',
-      name: 'tells nobody whether the process is well, and nothing else',
+      name: 'tells nobody whether the process is healthy, and nothing else',
     },
   },
   {

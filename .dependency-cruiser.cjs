@@ -12,11 +12,11 @@ const API = ['core/api', 'core/protobuf', MESSAGES];
 
 /** What the files below each folder may import, besides the folder itself. The most specific folder counts. */
 const ALLOWED = [
-  ['core/raft', [], 'Consensus stands alone: to read or test it you need nothing else.'],
-  ['core/protobuf', [], 'The codec knows no message.'],
+  ['core/raft', [], 'Consensus has no dependencies, so it can be read and tested alone.'],
+  ['core/protobuf', [], 'The codec does not depend on any message.'],
   ['core/api', ['core/protobuf', MESSAGES], 'The tables of the API are shared by every program.'],
-  ['core/kv', API, 'The replicated state stands alone: commands drive it, whoever orders them.'],
-  ['core/call', ['core/api'], 'Requests and replies know nothing of what they carry.'],
+  ['core/kv', API, 'The replicated state applies commands, and does not know what orders them.'],
+  ['core/call', ['core/api'], 'Requests and replies do not depend on their payloads.'],
   [
     'core/storage',
     ['core/raft', 'core/call'],
@@ -37,7 +37,7 @@ const ALLOWED = [
   [
     'services/client/core',
     ['core/call', ...API],
-    'The client session knows requests and replies alone.',
+    'The client session depends only on requests and replies.',
   ],
   [
     'services/node',
@@ -59,16 +59,20 @@ const ALLOWED = [
     ['core/call', 'runtime/rpc', 'runtime/tls', ...API],
     'The library is embedded in other programs: it brings the protocol and nothing else.',
   ],
-  ['runtime', ['core/call', ...API], 'What every process shares knows none of the services.'],
+  [
+    'runtime',
+    ['core/call', ...API],
+    'Code that all processes share does not depend on any service.',
+  ],
   [
     'simulator',
     ['core', 'services/[^/]+/core', MESSAGES],
-    'Simulated worlds drive the pure code: a real disk or socket would spoil a seed.',
+    'Simulated worlds drive the pure code: a real disk or socket would make a seed irreproducible.',
   ],
   [
     'dashboard',
     ['simulator', 'runtime/rpc', MESSAGES],
-    'The page gets live data over HTTP, and runs the simulator for everything else.',
+    'The dashboard gets live data over HTTP, and runs the simulator for everything else.',
   ],
   [
     'tools',
@@ -91,7 +95,7 @@ const layerRules = ALLOWED.map(([folder, allowed, comment]) => {
     },
     to: {
       path: '^(?!node_modules/)',
-      // The command of the client is no part of its library.
+      // The client's command line is not part of its library.
       pathNot: [folder, ...allowed].map((one) => `^${one}/(?!cli/)`).join('|'),
       dependencyTypesNot: ['core', 'npm', 'npm-dev', 'npm-optional', 'npm-peer', 'npm-no-pkg'],
       couldNotResolve: false,
@@ -114,22 +118,21 @@ module.exports = {
     {
       name: 'nothing-imports-main',
       comment:
-        'A main.ts starts a process as soon as it is loaded; put what others need beside it.',
+        'A main.ts starts a process as soon as it is loaded; move shared code to another file.',
       severity: 'error',
       from: {},
       to: { path: MAIN },
     },
     {
       name: 'nothing-imports-tests',
-      comment:
-        'What tests share is in a testing/ folder, or in a file of testing/ that is no test.',
+      comment: 'Code that tests share belongs in a testing/ folder, in a file that is not a test.',
       severity: 'error',
       from: { pathNot: TEST },
       to: { path: TEST },
     },
     {
       name: 'no-cycles',
-      comment: 'Two files that need each other are one thought in two places.',
+      comment: 'Two files that import each other should be one file.',
       severity: 'error',
       from: {},
       to: { circular: true },
@@ -137,7 +140,7 @@ module.exports = {
     {
       name: 'every-import-resolves',
       comment:
-        'An import that leads nowhere is not checked by any rule above. The files left out import bundles, which are ' +
+        'No rule above checks an unresolved import. The excluded files import bundles, which are ' +
         'beside them only in the artefact, and a package that only its test installs.',
       severity: 'error',
       from: {

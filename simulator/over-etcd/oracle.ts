@@ -1,4 +1,4 @@
-/** Compares what etcd did for each write with what its client heard. */
+/** Compares what etcd did for each write with the answer that its client got. */
 import { isReadOnly, type OperationResult, type Txn } from '../../core/kv/index.js';
 import type { SessionResult } from '../../services/proxy/core/once/session.js';
 import type { EtcdRequest, EtcdResult, EtcdWire } from './codecs.js';
@@ -82,7 +82,7 @@ export class Oracle {
       } else if (mustSucceed) {
         return `failed (${answer.type}), although only connections broke`;
       } else if (answer.type !== 'unknown' && changes.length > 0 && !isAnyLease) {
-        return `was applied, and its client heard that it was not (${answer.type})`;
+        return `was applied, but its client got an error that says it was not (${answer.type})`;
       }
     }
     return null;
@@ -94,7 +94,7 @@ export class Oracle {
     changes: readonly EtcdResult[],
     executions: readonly EtcdResult[],
   ): string | null {
-    // These say only that the lease or the history is gone, which somebody else may have done.
+    // These errors say only that the lease or the history is gone. Another client may have caused that.
     if (kind === 'revoke' || kind === 'compact') return null;
     const heard = this.#wire.show(kind, response);
     const right = (changes.length > 0 ? changes : executions).map((result) =>

@@ -1,6 +1,6 @@
 /**
- * `npm run checkers`: the linearizability checker beside the definition, on 100,000 small histories; one
- * line of figures; exit status 1 if they differ or the histories were not a fair mixture. `--history N`
+ * `npm run proof -- checkers`: compares the linearizability checker with the definition, on 100,000 small histories, and prints
+ * one line of counts. Exits with status 1 if they differ, or if too few histories were legal or illegal. `--history N`
  * shows one.
  */
 import process from 'node:process';
@@ -29,8 +29,9 @@ if (values.history === undefined) {
       `${illegal} illegal, ${withUnknown} with unknown outcomes, ${differences} judged differently; ${seconds} s`,
   );
   if (firstDifference !== null)
-    console.log(`replay: npm run checkers -- --history ${firstDifference}`);
-  if (!isFair(found)) console.log('this was no fair mixture, and proves too little');
+    console.log(`replay: npm run proof -- checkers --history ${firstDifference}`);
+  if (!isFair(found))
+    console.log('too few histories were legal or illegal, so this proves too little');
   process.exitCode = differences === 0 && isFair(found) ? 0 : 1;
 } else {
   const history = historyOf(Number(values.history));

@@ -1,4 +1,4 @@
-/** What the page has to do, one check after another, on a real cluster and in its playground. */
+/** All checks of the dashboard, on a real cluster and in the playground. */
 import assert from 'node:assert/strict';
 import { ended, type Check } from './check.js';
 import { ETCD_CHECKS } from './etcd-checks.js';
@@ -9,7 +9,7 @@ import { PLAYGROUND_CHECKS } from './playground-checks.js';
 import { WatchedPage } from './watched-page.js';
 
 const isAccessible: Check = {
-  name: 'every view, light and dark: nothing that axe objects to',
+  name: 'every view, light and dark: axe finds no violation',
   async run({ browser, origin, token }) {
     for (const colorScheme of ['light', 'dark'] as const) {
       const options = { colorScheme, reducedMotion: 'reduce' } as const;

@@ -1,4 +1,4 @@
-/** What a teacher shows: the presentation, elections step by step, and lessons of one's own. */
+/** What a teacher uses: the presentation mode, elections step by step, and custom lessons. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -73,13 +73,13 @@ const showsElections: Check = {
 };
 
 const cutsALine: Check = {
-  name: 'live: a click on a line cuts it; what an isolated leader was told is in its log, not committed',
+  name: 'live: a click on a line cuts it; a write to an isolated leader is in its log, not committed',
   async run(place) {
     const watched = await live(place);
     const { page } = watched;
     await watched.leader();
     const line = page.locator('.link-reach').first();
-    // Its middle is free of other things.
+    // No other element covers its middle.
     await line.click();
     await page.locator('.link.cut').nth(1).waitFor({ state: 'attached' });
     await line.click();
@@ -114,7 +114,7 @@ The cluster writes a key.
 `;
 
 const takesLessons: Check = {
-  name: 'lessons: one’s own, dropped on the page and opened by a link, ticked when the picture shows it',
+  name: 'lessons: a custom one is dropped as a file and opened by a link, and is ticked when the picture shows it',
   async run(place) {
     const watched = await live(place);
     await watched.page.evaluate(`

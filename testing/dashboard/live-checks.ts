@@ -1,11 +1,11 @@
-/** The page on a running cluster, and what is kept of it. */
+/** The dashboard on a running cluster, and its recordings. */
 import assert from 'node:assert/strict';
 import { Relevo } from '../../services/client/index.js';
 import { ended, live, type Check } from './check.js';
 import { WatchedPage } from './watched-page.js';
 
 const writesAndFailsOver: Check = {
-  name: 'live: written, the leader killed, another leads, and it comes back',
+  name: 'live: written, the leader killed, another leads, and the old one returns',
   async run(place) {
     const watched = await live(place);
     const first = await watched.leader();
@@ -149,7 +149,7 @@ const goesOnAfterABreak: Check = {
         other.page.getByLabel('shown moment').getAttribute(end).then(Number),
       ),
     );
-    assert.ok((range[1] ?? 0) - (range[0] ?? 0) > 2_000, 'a second page does not know the past');
+    assert.ok((range[1] ?? 0) - (range[0] ?? 0) > 2_000, 'a second tab does not show the past');
     await ended(other);
     await ended(watched, /ERR_CONNECTION_REFUSED|ERR_INCOMPLETE_CHUNKED|ERR_CONNECTION_RESET/);
     return `${leader} is seen again`;
@@ -157,7 +157,7 @@ const goesOnAfterABreak: Check = {
 };
 
 const tellsThatItIsLost: Check = {
-  name: 'live: says across the picture that its proxy is lost, and shows nobody as alive',
+  name: 'live: warns that its proxy is lost, and shows no node as alive',
   async run(place) {
     const watched = await live(place);
     const { page } = watched;
@@ -172,7 +172,7 @@ const tellsThatItIsLost: Check = {
         assert.equal(await page.getByText(text).count(), 0, text);
       }
     };
-    // It still takes connections, and says nothing.
+    // It still accepts connections, but sends nothing.
     place.proxy.pause();
     await isLost();
     place.proxy.resume();
@@ -210,7 +210,7 @@ const keepsARecording: Check = {
     const slider = other.page.getByLabel('shown moment');
     const first = Number(await slider.inputValue());
     await other.press('play');
-    // It may have come to its end before anybody looks.
+    // It may have ended before this check looks.
     const end = performance.now() + PLAYS_WITHIN_MS;
     while (Number(await slider.inputValue()) <= first) {
       assert.ok(performance.now() < end, 'it does not play');
@@ -238,7 +238,7 @@ const forksTheLiveCluster: Check = {
     await watched.page.getByText('all properties hold').waitFor();
     await watched.leader(60_000);
     await watched.sees(killed, 'down');
-    // It is selected still.
+    // It is still selected.
     await watched.press('start');
     await watched.sees(killed, 'follower', 60_000);
     await watched.press('Data');

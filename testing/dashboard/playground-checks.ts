@@ -1,11 +1,11 @@
-/** The playground in the page. */
+/** The playground in the dashboard. */
 import assert from 'node:assert/strict';
 import { decodeScript, Playground } from '../../simulator/playground/index.js';
 import { rulesOf } from '../../simulator/mutants/rules.js';
 import { ended, live, playground, type Check } from './check.js';
 import { WatchedPage } from './watched-page.js';
 
-/** The hash that the page names with its link. */
+/** The hash that the dashboard shows with its link. */
 async function shared(
   watched: WatchedPage,
 ): Promise<{ readonly url: string; readonly hash: string }> {
@@ -17,7 +17,7 @@ async function shared(
 }
 
 const travelsInTime: Check = {
-  name: 'playground: scrubbed back, another story begun there, and shared with the same state',
+  name: 'playground: rewound, continued differently from there, and shared with the same state',
   async run(place) {
     const watched = await playground(place);
     await watched.hurry();
@@ -43,7 +43,7 @@ const travelsInTime: Check = {
     const link = new URLSearchParams(new URL(url).hash.slice(1)).get('s') ?? '';
     const script = decodeScript(link);
     const again = Playground.replay(script, rulesOf);
-    assert.equal(again.hash(), hash, 'Node comes to another state than the browser');
+    assert.equal(again.hash(), hash, 'Node reaches another state than the browser');
     await ended(watched);
     return `state ${hash} in two pages and in Node`;
   },
@@ -78,7 +78,7 @@ const breaksThePlayground: Check = {
   },
 };
 
-/** Runs in the page: waits for the crowd, and counts pictures for two seconds. */
+/** Runs in the browser: waits until many messages are in flight, and counts frames for two seconds. */
 const CROWD = `new Promise((resolve) => {
   const flights = () => document.querySelectorAll('.flight').length;
   let frames = 0, most = 0, end = 0;
@@ -110,10 +110,10 @@ const drawsFast: Check = {
     }
     const { drawn, most } = await watched.page.evaluate<{ drawn: number; most: number }>(CROWD);
     assert.ok(most >= 40, `only ${String(most)} were in flight`);
-    // A figure for people: a machine that is busy with something else draws as it can.
+    // The frame rate is only printed, not asserted, because it depends on the load of the machine.
     assert.ok(drawn > 0);
     await ended(watched);
-    return `${drawn.toFixed(0)} pictures a second with ${String(most)} messages in flight`;
+    return `${drawn.toFixed(0)} frames a second with ${String(most)} messages in flight`;
   },
 };
 

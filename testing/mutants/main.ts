@@ -1,4 +1,4 @@
-/** `npm run mutants`: every planted bug must be found, from what is kept of it and from fresh seeds. */
+/** `npm run proof -- mutants`: every planted bug must be found, by its kept counter-example and by fresh seeds. */
 import { execFileSync } from 'node:child_process';
 import type { Mutant } from '../../simulator/mutants/bug.js';
 import { mutantNamed, MUTANTS } from '../../simulator/mutants/bugs/index.js';
@@ -13,13 +13,13 @@ import { judge, judgementText } from './command/verdict.js';
 import { readKept, traceText } from './kept.js';
 import { attemptsOwed, noteMedians, readMedians } from './medians.js';
 
-/** How far apart the starts of a bug are: no seed is tried from two of them. */
+/** The distance between the starting seeds of a bug's hunts, so that no two hunts try the same seed. */
 const APART = 1_000_000;
 
 async function hunt(options: Options): Promise<number> {
   const start = options.start ?? freshStart();
   const again = options.ci ? '--ci --start' : '--start';
-  console.log(`fresh seeds from ${start} on; again: npm run mutants -- ${again} ${start}`);
+  console.log(`fresh seeds from ${start} on; again: npm run proof -- mutants ${again} ${start}`);
   const rows = rowsOf(options, start);
   const began = performance.now();
   await runHunts(
@@ -68,7 +68,7 @@ function concludeInCi(rows: readonly Row[], took: string): number {
   const kept = rows.filter((row) => faultOf(row) === null).length;
   const fresh = rows.filter(({ runs }) => runs.every(({ finding }) => finding !== null)).length;
   console.log(
-    `mutants: ${rows.length} bugs, ${kept} found by what is kept of them, ${fresh} by fresh attempts, ` +
+    `mutants: ${rows.length} bugs, ${kept} found by their kept counter-examples, ${fresh} by fresh attempts, ` +
       `${judgementText(judgement)}; ${took}`,
   );
   return judgement.missed.length === 0 ? 0 : 1;
@@ -84,7 +84,7 @@ function bugsOf({ only }: Options): readonly Mutant[] {
   return only === null ? MUTANTS : only.split(',').map(mutantNamed);
 }
 
-/** The same for the same commit, so that a failure is not gone when it is looked at. */
+/** The same for the same commit, so that a failure can be reproduced. */
 function freshStart(): number {
   const day = Math.floor(Date.now() / 86_400_000);
   try {
@@ -99,7 +99,9 @@ function main(options: Options): Promise<number> | number {
   if (options.trace !== null) {
     const bug = mutantNamed(options.trace);
     const kept = readKept(bug);
-    console.log(kept === null ? `nothing is kept of ${bug.name}` : traceText(bug, kept));
+    console.log(
+      kept === null ? `there is no kept counter-example of ${bug.name}` : traceText(bug, kept),
+    );
     return kept === null ? 1 : 0;
   }
   if (!options.keep) return hunt(options);

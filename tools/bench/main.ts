@@ -37,7 +37,7 @@ interface Options {
 }
 
 const WRONG_USAGE = 2;
-/** The exit status on a machine without what is to be measured. */
+/** The exit status if a program that should be measured is missing. */
 const NOT_RUN = 77;
 const KINDS = Object.keys(TITLES);
 
@@ -56,8 +56,8 @@ const command = new Command('bench')
     ['relevo', 'etcd'],
   )
   .option('--kinds <list>', KINDS.join(', '), someOf(KINDS), ['put', 'get'])
-  .option('--callers <list>', 'closed loops with so many callers', counts, [1, 100, 1_000])
-  .option('--rates <list>', 'instead: open loops with so many requests a second', counts)
+  .option('--callers <list>', 'closed loops with this many callers', counts, [1, 100, 1_000])
+  .option('--rates <list>', 'instead: open loops with this many requests a second', counts)
   .option('--value <bytes>', 'the size of each value', count, 100)
   .option('--rounds <n>', 'how often to repeat each measurement', count, 5)
   .option('--seconds <n>', 'seconds for each measurement', count, 3)
@@ -65,7 +65,7 @@ const command = new Command('bench')
   .option('--set <NAME=VALUE>', "a setting for Relevo's processes; may be repeated", setting)
   .option('--root <dir>', 'folder for the data; it must be on a real disk', 'results/bench')
   .option('--plot <file>', 'also draw the results as SVG')
-  .option('--json', 'print the figures as JSON')
+  .option('--json', 'print the results as JSON')
   .action(() => sideBySide(false));
 command
   .command('over-etcd')

@@ -1,18 +1,18 @@
-/** The command-line options of `npm run model-check`. Throws a TypeError that says what to use instead. */
+/** The command-line options of `npm run proof -- model-check`. Throws a TypeError that says what to use instead. */
 import { parseArgs } from 'node:util';
 import type { Bound } from '../bound.js';
 import type { Plan } from '../plan.js';
 import { boundOf, CI, NIGHTLY } from '../plan.js';
 
-export const USAGE = `npm run model-check -- [options]
-  --ci            the worlds of every run (default)
+export const USAGE = `npm run proof -- model-check [options]
+  --ci            the worlds that CI searches (default)
   --nightly       those, and larger ones
   one world of your own:
   --terms N       --timeouts N   --heartbeats N   --entries N    --crashes N    --reads N
   --drops N|any   --duplicates N|any   --messages N (in flight)  --batch N (entries a message)
   --logs "1;;2"   the terms of the entries on each disk at first
-  --depth N       so many steps at most
-  --states N      room for so many states (default 14,000,000; 12 bytes each, and what waits)`;
+  --depth N       the maximum number of steps
+  --states N      the maximum number of states (default 14,000,000; 12 bytes each, plus the queue)`;
 
 const NUMBERS = [
   'terms',

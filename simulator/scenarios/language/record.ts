@@ -1,4 +1,4 @@
-/** The record of a performance, as plain data for reports. Times are in ms since its start. */
+/** The record of a performance, as serializable data for reports. Times are in ms since its start. */
 import type { NodeStanding, StateFile } from './stage.js';
 
 /** `skipped`: the statement belongs to the other run. `unreached`: an earlier statement failed. */
@@ -9,7 +9,7 @@ export interface StatementRecord {
   readonly text: string;
   readonly verdict: StatementVerdict;
   /** Describes what was observed. */
-  readonly words: string;
+  readonly description: string;
   readonly atMs: number;
   readonly tookMs: number;
 }

@@ -5,15 +5,15 @@ import { PREFACE } from '../wire/frames.js';
 import { ConnectionGroup } from '../wire/connection-group.js';
 import { finding, GRPC_FACES, type Attack } from './attack.js';
 
-/** What the server gives a beginner is 5 s; the rest is the machine's. */
+/** The server gives a new connection 5 s. The rest is a margin for a slow machine. */
 const CUT_MS_MAX = 8_000;
-/** A first call's time is 10 s. */
+/** The server waits 10 s for the first call. */
 const CALL_MS_MAX = 14_000;
 const EACH = 20;
 const MANY = 200;
 const SLOW_BYTE_MS = 250;
 
-/** A ClientHello's first bytes: a record of a handshake, TLS 1.0 as they all say. */
+/** The first bytes of a ClientHello: a handshake record with the version TLS 1.0, as all clients send it. */
 const TLS_HELLO = Buffer.concat([
   Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]),
   randomBytes(500),
@@ -35,10 +35,10 @@ const halfOpen: Attack = {
     for (const group of [silent, prefaceOnly, callless]) group.resetAll();
     const told = [silent.told[0], prefaceOnly.told[0], callless.told[0]];
     return finding(`3 x ${EACH} connections`, told.join(' | '), {
-      'a connection that says nothing stays': !silentCut,
+      'a silent connection stays open': !silentCut,
       'a preface without SETTINGS stays': !prefaceCut,
-      'a connection without a call stays': !calllessCut,
-      'a cut connection was not told why': told.some((text) => text === undefined),
+      'a connection without a call stays open': !calllessCut,
+      'a closed connection got no reason': told.some((text) => text === undefined),
     });
   },
 };
@@ -58,13 +58,13 @@ const slowBytes: Attack = {
     const cut = await group.allClosed(CUT_MS_MAX);
     group.resetAll();
     return finding(`${EACH} prefaces, a byte each ${SLOW_BYTE_MS} ms`, group.told[0], {
-      'a preface may come as slowly as it likes': !cut,
-      'a cut connection was not told why': group.told.length < EACH,
+      'a slow preface has no time limit': !cut,
+      'a closed connection got no reason': group.told.length < EACH,
     });
   },
 };
 
-/** Each of them is answered at once, in its own language. */
+/** The server answers each at once, in the protocol that the client used. */
 function foreign(
   name: string,
   bytes: () => Buffer,
@@ -83,13 +83,13 @@ function foreign(
       group.resetAll();
       return finding(`${MANY} connections`, told, {
         'a connection stays': !cut,
-        'nobody was told why': told === undefined,
+        'no connection got a reason': told === undefined,
       });
     },
   };
 }
 
-/** Anything but what begins like one of the three languages. */
+/** Any bytes that do not begin like one of the three protocols. */
 function garbageBytes(): Buffer {
   const bytes = randomBytes(1_000);
   bytes[0] = 0xff;

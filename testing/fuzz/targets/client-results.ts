@@ -1,4 +1,4 @@
-/** What a server answers with, read by the client library. */
+/** The responses of a server, as the client library reads them. */
 import {
   DeleteRangeResponse,
   PutResponse,
@@ -63,7 +63,7 @@ export const clientResults: Target = {
 export const requestIds: Target = {
   name: 'request-ids',
   about:
-    'request ids as people paste them: a TypeError in words, or the id, which reads the same again',
+    'request ids as people paste them: a TypeError with a message, or the id, which reads the same again',
   weight: 10,
   shows: 'text',
   make(random) {
@@ -79,7 +79,11 @@ export const requestIds: Target = {
     const id = unlessRefused(() => results.parseRequestId(text), TypeError);
     if (id === null) return 'refused';
     checkCounts(id, 'a request id');
-    checkSame(results.parseRequestId(results.requestIdText(id)), id, 'read again it is another');
+    checkSame(
+      results.parseRequestId(results.requestIdText(id)),
+      id,
+      'it differs when it is read again',
+    );
     return 'accepted';
   },
 };

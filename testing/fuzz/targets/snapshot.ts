@@ -38,7 +38,7 @@ function inParts(bytes: Uint8Array, size: number): Uint8Array[] {
   return parts;
 }
 
-/** Pieces: the file, and those that were written; a splice of two may come to be either, whole. */
+/** Pieces: the file, and the originals. A splice of two files may equal either original. */
 export const snapshotFile: Target = {
   name: 'snapshot-file',
   about: 'files of snapshots, in parts of any size: a reason why not, or what was written',
@@ -55,15 +55,19 @@ export const snapshotFile: Target = {
     const whole = read([file]);
     const size = 1 + (file.length % 37);
     const parted = read(inParts(file, size));
-    // Where a part ends it can't say as well which line is wrong.
-    if (typeof whole === 'string') holds(typeof parted === 'string', () => 'in parts it is right');
-    else checkSame(parted, whole, `in parts of ${size} bytes it is another`);
+    // When it reads in parts, it cannot always name the same wrong line.
+    if (typeof whole === 'string')
+      holds(
+        typeof parted === 'string',
+        () => 'an invalid input is accepted when it is read in parts',
+      );
+    else checkSame(parted, whole, `in parts of ${size} bytes it differs`);
     if (typeof whole === 'string') {
       checkMessage(whole);
       return 'refused';
     }
     const written = originals.map((original) => plain(read([original])));
-    holds(written.includes(plain(whole)), () => 'a changed file is taken for another');
+    holds(written.includes(plain(whole)), () => 'a changed file is accepted as another');
     return 'accepted';
   },
 };
@@ -72,7 +76,7 @@ function changedLines(random: Random): string[] {
   return mutateLines(random, someStateLines(random), mutateJson);
 }
 
-/** Pieces: the lines of the state; behind the first empty one, commands to apply to it. */
+/** Pieces: the lines of the state, an empty piece, and commands to apply to the state. */
 export const restore: Target = {
   name: 'restore',
   about: 'state lines: SnapshotMalformed, or a state that is kept as it is and goes on',
@@ -99,12 +103,12 @@ export const restore: Target = {
     if (store === null) return 'refused';
     const kept = [...store.lines()];
     const again = storeFrom(kept, 100);
-    checkSame([...again.lines()], kept, 'kept and restored it is another state');
+    checkSame([...again.lines()], kept, 'the state differs after it was saved and restored');
     for (const text of texts.slice(end + 1)) {
       const [one, other] = [store, again].map((each) =>
         unlessRefused(() => each.apply(each.appliedIndex + 1, text), CommandMalformed),
       );
-      checkSame(one, other, 'the same command comes to something else');
+      checkSame(one, other, 'the same command gives another result');
     }
     while (store.work(100));
     holds(store.hash() === again.hash(), () => 'two replicas of it differ');

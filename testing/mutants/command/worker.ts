@@ -1,4 +1,4 @@
-/** One of the workers: makes the attempt that it is given, and says what came of it. */
+/** A worker: makes the given attempt, and returns its result. */
 import { readFileSync } from 'node:fs';
 import { parentPort } from 'node:worker_threads';
 import type { Mutant, Finding } from '../../../simulator/mutants/bug.js';
@@ -6,7 +6,7 @@ import { mutantNamed } from '../../../simulator/mutants/bugs/index.js';
 import { attempt, replay, type Kept } from '../checkers/index.js';
 import { readKept, traceFile, traceText } from '../kept.js';
 
-/** `kept`: what is kept of it, under its rules and under production's. */
+/** `kept`: replays the kept counter-example, with the bug's rules and with the production rules. */
 export interface Task {
   readonly hunt: number;
   readonly bug: string;
@@ -16,7 +16,7 @@ export interface Task {
 export interface Outcome {
   readonly task: Task;
   readonly finding: Finding | null;
-  /** Of `kept`: what is wrong with it. */
+  /** For `kept`: what is wrong with the counter-example. */
   readonly fault: string | null;
   /** How long it took to find it. */
   readonly ms: number;
@@ -30,21 +30,22 @@ function perform(task: Task): Outcome {
     return { task, finding, fault: null, ms: performance.now() - began };
   }
   const kept = readKept(bug);
-  if (kept === null) return { task, finding: null, fault: 'nothing is kept of it', ms: 0 };
+  if (kept === null) return { task, finding: null, fault: 'it has no kept counter-example', ms: 0 };
   const found = replay(bug, kept, 'wrong');
   const ms = performance.now() - began;
   const finding = found && { property: found.property, reason: found.reason };
-  if (finding === null) return { task, finding, fault: 'what is kept of it finds it no more', ms };
+  if (finding === null)
+    return { task, finding, fault: 'its kept counter-example no longer finds it', ms };
   const sound = replay(bug, kept, 'sound');
   if (sound !== null) {
-    const fault = `what is kept of it fails under production's rules: ${sound.reason}`;
+    const fault = `its kept counter-example fails with the production rules: ${sound.reason}`;
     return { task, finding, fault, ms };
   }
   return { task, finding, fault: isTraceOld(bug, kept) ? OLD_TRACE : null, ms };
 }
 
 const OLD_TRACE =
-  'its trace reads differently now: npm run mutants -- --keep, and read the difference';
+  'its trace reads differently now: npm run proof -- mutants --keep, and read the difference';
 
 /** A search takes too long to be repeated for its trace. */
 function isTraceOld(bug: Mutant, kept: Kept): boolean {

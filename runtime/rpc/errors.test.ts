@@ -61,22 +61,18 @@ test.each([
   expect(status[statusOf(code, outcome)]).toBe(expected);
 });
 
-test('the trailers say outcome, code and the id for a safe repeat', () => {
+test('the trailers say outcome and code', () => {
   const error = unaryError({
     code: 'timeout',
     outcome: 'unknown',
     message: 'no answer within 5 s; repeat it with its request id',
-    requestId: '17:4',
   });
   expect(error.code).toBe(status.DEADLINE_EXCEEDED);
   expect(error.details).toMatch(/repeat it with/);
   expect(error.metadata.getMap()).toEqual({
     'relevo-outcome': 'unknown',
     'relevo-code': 'timeout',
-    'relevo-request-id': '17:4',
   });
-  const other = unaryError({ code: 'no-leader', outcome: 'not-done', message: 'wait' });
-  expect(other.metadata.get('relevo-request-id')).toEqual([]);
 });
 
 test('outcomes have words; one that nobody knows is unknown', () => {

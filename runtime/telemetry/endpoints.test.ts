@@ -139,7 +139,7 @@ async function serve(server: Server): Promise<string> {
 
 test('gRPC health is not serving until told, for the process and each service', async () => {
   const server = new Server();
-  const setServing = addHealth(server, ['relevo.v1.Kv']);
+  const setServing = addHealth(server, ['relevo.v1.Extensions']);
   const address = await serve(server);
   const client = new Client(address, credentials.createInsecure());
   cleanups.push(() => client.close());
@@ -161,14 +161,14 @@ test('gRPC health is not serving until told, for the process and each service', 
   expect(await statusOf('')).toBe('NOT_SERVING');
   setServing(true);
   expect(await statusOf('')).toBe('SERVING');
-  expect(await statusOf('relevo.v1.Kv')).toBe('SERVING');
+  expect(await statusOf('relevo.v1.Extensions')).toBe('SERVING');
   setServing(false);
-  expect(await statusOf('relevo.v1.Kv')).toBe('NOT_SERVING');
+  expect(await statusOf('relevo.v1.Extensions')).toBe('NOT_SERVING');
 });
 
 test('R6 reflection lists the services it is told to show, with their files', async () => {
   const server = new Server();
-  addReflection(server, ['relevo.v1.Kv']);
+  addReflection(server, ['relevo.v1.Extensions']);
   const address = await serve(server);
   const file = 'reflection/v1/reflection.proto';
   const definition = loadSync(file, {
@@ -189,9 +189,9 @@ test('R6 reflection lists the services it is told to show, with their files', as
     call.on('end', resolve).on('error', reject);
   });
   call.write({ list_services: '' });
-  call.write({ file_containing_symbol: 'relevo.v1.Kv' });
+  call.write({ file_containing_symbol: 'relevo.v1.Extensions' });
   call.end();
   await done;
-  expect(replies[0]?.list_services_response?.service).toEqual([{ name: 'relevo.v1.Kv' }]);
+  expect(replies[0]?.list_services_response?.service).toEqual([{ name: 'relevo.v1.Extensions' }]);
   expect(JSON.stringify(replies[1])).toContain('file_descriptor_proto');
 });

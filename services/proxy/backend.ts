@@ -1,5 +1,11 @@
-/** What stands behind the router: the nodes of Relevo (nodes.ts), or the members of an etcd cluster (over-etcd/members.ts). */
-import type { ConnectionProblems, Request } from '../../core/call/frames.js';
+/** What stands behind the router: the nodes of Relevo (over-nodes/), or the members of an etcd cluster (over-etcd/). */
+import type {
+  ConnectionProblems,
+  NodeState,
+  Reply,
+  Request,
+  Welcome,
+} from '../../core/call/frames.js';
 import type { Api } from './api/dispatch.js';
 import type { Upstream } from './api/upstream.js';
 import type { AskLeader } from './ask-leader.js';
@@ -31,6 +37,14 @@ export interface User {
 export interface Viewers {
   /** `user` null: a viewer without a login. `address`: of the viewer. Rejects if the cluster does not answer. */
   admits(user: User | null, address: string): Promise<boolean>;
+}
+
+/** What the connection to a node or to a member of etcd reports. */
+export interface NodeEvents {
+  readonly connected: (welcome: Welcome) => void;
+  readonly lost: () => void;
+  readonly state: (state: NodeState) => void;
+  readonly replies: (replies: Reply[]) => void;
 }
 
 export interface Backend {

@@ -1,4 +1,4 @@
-import { Client, credentials, type ServiceError, status } from '@grpc/grpc-js';
+import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -9,17 +9,15 @@ import { StartRefused } from '../../runtime/lifecycle/index.js';
 import { startNode, type RunningNode } from '../node/index.js';
 import { AdminClient, type ClusterResponse } from '../../proto/generated/relevo/v1/admin.js';
 import {
-  KvClient,
-  type OpenSessionResponse,
-  type PutResult,
-  type RangeResult,
-} from '../../proto/generated/relevo/v1/kv.js';
+  METHODS,
+  type MethodName,
+  type NewRequest,
+  type ResponseOf,
+} from '../../core/api/methods.js';
+import { decode, encode } from '../../core/protobuf/index.js';
 import { startProxy, type RunningProxy } from './process.js';
 
-const VALUE_TOO_LARGE =
-  /^the value has \d+ bytes, more than MAX_VALUE_BYTES 1048576; store it in parts/;
 const quiet = (): void => undefined;
-const bytes = (text: string): Buffer => Buffer.from(text);
 
 /** Free at this moment, all different. */
 async function freePorts(count: number): Promise<number[]> {
@@ -43,7 +41,7 @@ describe('a proxy before one real node', () => {
   let proxy: RunningProxy;
   let config: ProxyConfig;
   let relevo: Relevo;
-  let kv: KvClient;
+  let grpc: Client;
   const logged: { event: string; data: Readonly<Record<string, unknown>> }[] = [];
 
   beforeAll(async () => {
@@ -69,11 +67,12 @@ describe('a proxy before one real node', () => {
     config = loadProxyConfig([], { ...settings, QUEUE_TIMEOUT: '10s' }, directory);
     proxy = await startProxy(config, (_level, event, data) => logged.push({ event, data }));
     relevo = await Relevo.connect(`${proxyPort}`, { timeoutMs: 20_000 });
-    kv = new KvClient(`127.0.0.1:${proxyPort}`, credentials.createInsecure());
+    const anySize = { 'grpc.max_receive_message_length': -1 };
+    grpc = new Client(`127.0.0.1:${proxyPort}`, credentials.createInsecure(), anySize);
   });
 
   afterAll(async () => {
-    kv.close();
+    grpc.close();
     await relevo.close();
     await proxy.stop();
     await node.stop();
@@ -88,6 +87,33 @@ describe('a proxy before one real node', () => {
         if (error === null) resolve(response);
         else reject(error);
       });
+    });
+  }
+
+  /** A call over gRPC. `request` may be encoded already. */
+  async function unary<Name extends MethodName>(
+    name: Name,
+    request: NewRequest<Name> | Uint8Array,
+    requestId?: string,
+  ): Promise<ResponseOf<Name>> {
+    const method = METHODS[name as MethodName];
+    const metadata = new Metadata();
+    if (requestId !== undefined) metadata.set('relevo-request-id', requestId);
+    const same = (raw: Buffer): Buffer => raw;
+    const message =
+      request instanceof Uint8Array ? request : encode(method.request, request as never);
+    const response = await call<Buffer | undefined>((done) =>
+      grpc.makeUnaryRequest(method.path, same, same, Buffer.from(message), metadata, done),
+    );
+    return decode<unknown>(method.response, response ?? Buffer.alloc(0)) as ResponseOf<Name>;
+  }
+
+  /** The status, the text and the trailers of a call that fails. */
+  function errorOf(failing: Promise<unknown>): Promise<unknown> {
+    return failing.catch((error: unknown) => {
+      const { code, details, metadata } = error as ServiceError;
+      const { 'relevo-outcome': outcome, 'relevo-code': ours } = metadata.getMap();
+      return { status: code, details, outcome, code: ours };
     });
   }
 
@@ -124,7 +150,7 @@ describe('a proxy before one real node', () => {
   test('failures are RelevoErrors with an outcome; an aborted call says what became of it', async () => {
     await expect(relevo.put('', 'x')).rejects.toMatchObject({
       outcome: 'refused',
-      code: 'invalid',
+      code: 'empty-key',
     });
     const big = relevo.put('big', 'x'.repeat(1024 * 1024 + 1));
     await expect(big).rejects.toMatchObject({ outcome: 'refused', code: 'too-large' });
@@ -143,145 +169,90 @@ describe('a proxy before one real node', () => {
     const { pairs } = await relevo.range({ prefix: 'long/' });
     expect(pairs.map(({ keyText }) => keyText)).toEqual(keys);
     expect(pairs.every((pair) => pair.value.length === value.length)).toBe(true);
-    const all = { key: bytes('long/'), rangeEnd: bytes('long0'), limit: 0, revision: 0 };
-    const request = { ...all, keysOnly: false, countOnly: false, stale: false };
-    const refused = await call((callback) => kv.range(request, callback)).catch((e: unknown) => e);
-    expect(refused).toMatchObject({ code: status.INVALID_ARGUMENT });
-    const keysOnly = await call<{ pairs: unknown[] }>((callback) =>
-      kv.range({ ...request, keysOnly: true }, callback),
-    );
-    expect(keysOnly.pairs).toHaveLength(20);
+    const all = await unary('Range', { key: 'long/', rangeEnd: 'long0' });
+    expect([all.kvs.map(({ key }) => key), all.count, all.more]).toEqual([keys, 20, false]);
   });
 
-  test('R6 the unary face does the same for clients without sessions', async () => {
-    const put = {
-      key: bytes('u'),
-      value: bytes('1'),
-      lease: 0,
-      returnPrevious: false,
-      ignoreLease: false,
-      ignoreValue: false,
-    };
-    await call((callback) => kv.put(put, callback));
-    const get = { key: bytes('u'), revision: 0, stale: false };
-    expect(await call((callback) => kv.get(get, callback))).toMatchObject({
-      found: true,
-      servedBy: 'ada',
-      pair: { version: 1 },
-    });
-    const missing = { ...get, key: bytes('nobody') };
-    expect(await call((callback) => kv.get(missing, callback))).toMatchObject({ found: false });
-    const txn = {
-      compares: [],
-      success: [{ kind: { $case: 'put' as const, value: { ...put, value: bytes('2') } } }],
-      failure: [],
-    };
-    expect(await call((callback) => kv.txn(txn, callback))).toMatchObject({ succeeded: true });
-    const range = { key: bytes('u'), rangeEnd: bytes(''), returnPrevious: true };
-    expect(await call((callback) => kv.delete(range, callback))).toMatchObject({
+  test('R6 clients without a session stream get the same over gRPC', async () => {
+    const { header } = await unary('Put', { key: 'u', value: '1' });
+    expect(header).toMatchObject({ memberId: 1 });
+    expect(await unary('Range', { key: 'u' })).toMatchObject({ header, kvs: [{ version: 1 }] });
+    expect((await unary('Range', { key: 'nobody' })).kvs).toEqual([]);
+    const success = [{ requestPut: { key: 'u', value: '2' } }];
+    expect(await unary('Txn', { success })).toMatchObject({ succeeded: true });
+    expect(await unary('DeleteRange', { key: 'u', prevKv: true })).toMatchObject({
       deleted: 1,
-      previous: [{ version: 2 }],
+      prevKvs: [{ version: 2 }],
     });
   });
 
-  test('a unary write with a request id happens once, however often it is sent', async () => {
-    const { session, timeoutMs } = await call<OpenSessionResponse>((done) =>
-      kv.openSession({}, done),
-    );
+  test('a serializable read of a revision that no node has is refused, and does not wait', async () => {
+    const future = unary('Range', { key: 'u', revision: 2 ** 40, serializable: true });
+    expect(await errorOf(future)).toMatchObject({ code: 'revision-in-future' });
+  });
+
+  test('a write with a request id happens once, however often it is sent', async () => {
+    const { session, timeoutMs } = await unary('OpenSession', {});
     expect([session > 0, timeoutMs]).toEqual([true, 60_000]);
-    const put = (sequence: number, value: string, within = session): Promise<PutResult> =>
-      call((done) => {
-        const requestId = { session: within, sequence };
-        const pair = { key: bytes('numbered'), value: bytes(value) };
-        return kv.put(
-          {
-            ...pair,
-            lease: 0,
-            returnPrevious: false,
-            ignoreLease: false,
-            ignoreValue: false,
-            requestId,
-          },
-          done,
-        );
-      });
+    const put = (sequence: number, value: string) =>
+      unary('Put', { key: 'numbered', value }, `${session}:${sequence}`);
     const [first] = await Promise.all([put(1, 'a'), put(1, 'a'), put(1, 'a')]);
     const second = await put(2, 'b');
-    expect(second.revision).toBe(first.revision + 1);
+    expect(second.header?.revision).toBe((first.header?.revision ?? 0) + 1);
     expect(await put(1, 'a')).toEqual(first);
     expect((await relevo.get('numbered'))?.version).toBe(2);
     await put(200, 'c');
-    const refusals = [put(2, 'b'), put(1, 'a', 99_999_999), put(0, 'a')].map((each) =>
-      each.catch((error: unknown) => (error as ServiceError).metadata.getMap()),
-    );
-    expect(await Promise.all(refusals)).toMatchObject([
-      { 'relevo-outcome': 'refused', 'relevo-code': 'already-answered' },
-      { 'relevo-outcome': 'refused', 'relevo-code': 'session-expired' },
-      { 'relevo-outcome': 'refused', 'relevo-code': 'invalid' },
-    ]);
+    expect(await errorOf(put(2, 'b'))).toMatchObject({
+      status: status.FAILED_PRECONDITION,
+      outcome: 'refused',
+      code: 'already-answered',
+    });
   });
 
-  test('the unary face’s errors are statuses with the outcome in a trailer', async () => {
-    const put = {
-      key: bytes(''),
-      value: bytes('1'),
-      lease: 0,
-      returnPrevious: false,
-      ignoreLease: false,
-      ignoreValue: false,
-    };
-    const error = await call((callback) => kv.put(put, callback)).catch((e: unknown) => e);
-    const { code, details, metadata } = error as ServiceError;
-    expect(code).toBe(status.INVALID_ARGUMENT);
-    expect(details).toMatch(/empty key/);
-    expect(metadata.get('relevo-outcome')).toEqual(['refused']);
+  test("an error has etcd's status and text, and our outcome and code in trailers", async () => {
+    expect(await errorOf(unary('Put', { value: '1' }))).toEqual({
+      status: status.INVALID_ARGUMENT,
+      details: 'etcdserver: key is not provided',
+      outcome: 'refused',
+      code: 'empty-key',
+    });
   });
 
   test.each([2, 5, 40])(
-    'a unary request of %d MiB is refused with the limit named, and the outcome in a trailer',
+    'a put of %d MiB is refused, with the outcome in a trailer',
     async (mib) => {
       const value = Buffer.alloc(mib * 1024 * 1024);
-      const put = {
-        key: bytes('huge'),
-        value,
-        lease: 0,
-        returnPrevious: false,
-        ignoreLease: false,
-        ignoreValue: false,
-      };
-      const error = await call((callback) => kv.put(put, callback)).catch((e: unknown) => e);
-      const { code, details, metadata } = error as ServiceError;
-      expect({ code, outcome: metadata.get('relevo-outcome') }).toEqual({
-        code: status.INVALID_ARGUMENT,
-        outcome: ['refused'],
+      const text = mib > 4 ? /4194304 bytes.*1572864/ : /^etcdserver: request is too large$/;
+      expect(await errorOf(unary('Put', { key: 'huge', value }))).toEqual({
+        status: status.INVALID_ARGUMENT,
+        details: expect.stringMatching(text) as string,
+        outcome: 'refused',
+        code: 'too-large',
       });
-      expect(metadata.get('relevo-code')).toEqual(['too-large']);
-      const limit =
-        mib * 1024 * 1024 > 4 * 1024 * 1024 ? /4194304 bytes.*1572864/ : VALUE_TOO_LARGE;
-      expect(details).toMatch(limit);
-      const get = { key: bytes('huge'), revision: 0, stale: false };
-      expect(await call((callback) => kv.get(get, callback))).toMatchObject({ found: false });
+      expect((await unary('Range', { key: 'huge' })).kvs).toEqual([]);
     },
   );
 
-  test('the unary API gives 3 MB at a time, as often as it is asked; more than a message is refused', async () => {
+  test('a put that is too large for the proxy is refused with the size of its value', async () => {
+    await expect(relevo.put('huge', 'x'.repeat(1_800_000))).rejects.toThrow(
+      /^the value has 1800000 bytes, more than MAX_VALUE_BYTES 1048576; store it in parts/,
+    );
+  });
+
+  test('a response counts until it is read, and one above the limit for an address is refused', async () => {
     const value = 'x'.repeat(1_000_000);
-    for (let at = 0; at < 12; at += 1) await relevo.put(`mb/${String(at).padStart(2, '0')}`, value);
-    const range = { key: bytes('mb/'), rangeEnd: bytes('mb0'), revision: 0, stale: false };
-    const views = { keysOnly: false, countOnly: false };
-    const ask = (limit: number) =>
-      call<RangeResult>((callback) => kv.range({ ...range, ...views, limit }, callback));
-    // More in all than the proxy may hold at a time: what was read is held no more.
-    for (let turn = 0; turn < 30; turn += 1) expect((await ask(3)).pairs).toHaveLength(3);
-    await expect(ask(0)).rejects.toMatchObject({
-      code: status.INVALID_ARGUMENT,
-      details: expect.stringMatching(
-        /larger than one message \(4194304 bytes\).*set a limit/,
-      ) as unknown,
+    for (let at = 0; at < 36; at += 1) await relevo.put(`mb/${String(at).padStart(2, '0')}`, value);
+    const ask = (limit: number) => unary('Range', { key: 'mb/', rangeEnd: 'mb0', limit });
+    expect(await errorOf(ask(0))).toMatchObject({
+      status: status.RESOURCE_EXHAUSTED,
+      outcome: 'not-done',
+      code: 'overloaded',
     });
+    // More in all than the proxy may hold at a time: what was read is held no more.
+    for (let turn = 0; turn < 12; turn += 1) expect((await ask(3)).kvs).toHaveLength(3);
     const keys = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/keys?prefix=mb/`);
     const shown = (await keys.json()) as { count: number; more: boolean; pairs: unknown[] };
-    expect([shown.count, shown.more, shown.pairs.length > 0]).toEqual([12, true, true]);
+    expect([shown.count, shown.more, shown.pairs.length > 0]).toEqual([36, true, true]);
     await relevo.delete({ prefix: 'mb/' });
   });
 
@@ -294,30 +265,38 @@ describe('a proxy before one real node', () => {
 
     const ranges = [{ kind: 'range', prefix: 'big/' }] as const;
     const reading = relevo.txn({ success: ranges });
-    await expect(reading).rejects.toMatchObject({ outcome: 'refused', code: 'too-large' });
+    await expect(reading).rejects.toMatchObject({ outcome: 'refused', code: 'response-too-large' });
 
     const deleting = relevo.delete({ prefix: 'big/' }, { returnPrevious: true });
     expect(await deleting).toMatchObject({ deleted: 6, previous: [], readGone: true });
     expect((await relevo.range({ prefix: 'big/' })).count).toBe(0);
 
     for (const key of keys) await relevo.put(key, value);
-    const range = { key: bytes('big/'), rangeEnd: bytes('big0'), returnPrevious: true };
-    const deleted = await call((callback) => kv.delete(range, callback));
-    expect(deleted).toMatchObject({ deleted: 6, previous: [], readGone: true });
+    const deleted = unary('DeleteRange', { key: 'big/', rangeEnd: 'big0', prevKv: true });
+    expect(await errorOf(deleted)).toMatchObject({
+      status: status.UNKNOWN,
+      details: expect.stringContaining('the write was carried out') as string,
+    });
+    expect((await relevo.range({ prefix: 'big/' })).count).toBe(0);
     expect(lost()).toBe(before);
   });
 
-  test('a unary request that is no message is refused as malformed', async () => {
-    const client = new Client(`127.0.0.1:${proxy.port}`, credentials.createInsecure());
-    const error = await call((callback) => {
-      const same = (raw: Buffer): Buffer => raw;
-      return client.makeUnaryRequest('/relevo.v1.Kv/Put', same, same, bytes('\xff'), callback);
-    }).catch((e: unknown) => e);
-    client.close();
-    const { code, metadata } = error as ServiceError;
-    expect(code).toBe(status.INVALID_ARGUMENT);
-    expect(metadata.get('relevo-outcome')).toEqual(['refused']);
-  });
+  test.each([
+    ['Put', 1],
+    ['Put', 1_000],
+    ['Range', 1],
+    ['Txn', 1],
+    ['HashKV', 1],
+  ] as const)(
+    '%s with %d bytes that are no message is refused as malformed',
+    async (name, size) => {
+      expect(await errorOf(unary(name, Buffer.alloc(size, 0xff)))).toMatchObject({
+        status: status.INVALID_ARGUMENT,
+        outcome: 'refused',
+        code: 'malformed',
+      });
+    },
+  );
 
   test('R49 Admin.Cluster and /metrics show the node as the proxy knows it', async () => {
     const admin = new AdminClient(`127.0.0.1:${proxy.port}`, credentials.createInsecure());

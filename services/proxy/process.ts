@@ -50,8 +50,8 @@ import { serveGrpc } from './api/grpc.js';
 import { explainRefusal } from './api/transport-errors.js';
 import { Upstream } from './api/upstream.js';
 import type { ApiDependencies, Backend } from './backend.js';
-import { HELD_BYTES_MAX, UnaryAnswers } from './unary-answers.js';
-import { Nodes } from './nodes.js';
+import { HELD_BYTES_MAX, UnreadResponses } from './api/unread-responses.js';
+import { Nodes } from './over-nodes/nodes.js';
 import { onlyEtcd, OverEtcd } from './over-etcd/index.js';
 import { ClientSessions } from './over-nodes/client-sessions.js';
 import { OwnClient } from './own-client.js';
@@ -164,7 +164,7 @@ export class RunningProxy {
       decorate(ports, unsent),
     );
     this.#events.run(this.#router);
-    const held = new UnaryAnswers();
+    const held = new UnreadResponses();
     this.#ownCalls = new Calls(['this proxy'], this.#ownClient, config.requestTimeoutMs, true);
     this.#longReads = new Calls(['this proxy'], this.#ownClient, config.requestTimeoutMs);
     this.#clientSessions = new ClientSessions(this.#ownClient);
@@ -270,7 +270,7 @@ export class RunningProxy {
     this.#log.line('info', 'stopped', {});
   }
 
-  #apiDependencies(held: UnaryAnswers, askLeader: AskLeader): ApiDependencies {
+  #apiDependencies(held: UnreadResponses, askLeader: AskLeader): ApiDependencies {
     return {
       upstream: new Upstream(this.#ownCalls, this.#longReads, held),
       sessions: this.#clientSessions,
@@ -391,7 +391,7 @@ function clientServer(
   return new GrpcServer(
     {
       ...SERVER_OPTIONS,
-      // etcd's clients accept messages of any size. UnaryAnswers limits what this process holds.
+      // etcd's clients accept messages of any size. UnreadResponses limits what this process holds.
       'grpc.max_send_message_length': HELD_BYTES_MAX,
     },
     {

@@ -1,5 +1,11 @@
 /** A model of an etcd cluster. Relevo's own store has the same semantics. */
-import { encodeCommand, Store, type Pair, type Refused } from '../../core/kv/index.js';
+import {
+  encodeCommand,
+  Store,
+  type LeaseId,
+  type Pair,
+  type Refused,
+} from '../../core/kv/index.js';
 import type { EtcdRequest, EtcdResult } from './codecs.js';
 
 /** All keys from here on are records. */
@@ -12,7 +18,7 @@ export class ModelEtcd {
     return this.#store.revision;
   }
 
-  get leases(): number[] {
+  get leases(): LeaseId[] {
     return this.#store.leases().map(({ lease }) => lease);
   }
 

@@ -1,7 +1,9 @@
 /** Converts between the operations of `core/kv` and etcd's messages, as far as the simulated clients and the proxy use them. */
+import type { MethodName } from '../../core/api/methods.js';
 import { NO_BYTES } from '../../core/call/frames.js';
 import { fromBytes, toBytes } from '../../core/kv/index.js';
 import type { Compare, KeyRange, Operation, OperationResult, Pair } from '../../core/kv/index.js';
+import { int64Of } from '../../core/protobuf/index.js';
 import * as etcd from '../../proto/generated/etcd/rpc.js';
 import { EtcdWriteCodec } from '../../services/proxy/over-etcd/write-codec.js';
 import type { EtcdRequest, EtcdResult, EtcdWire, EtcdWrite } from './codecs.js';
@@ -42,16 +44,16 @@ export const etcdWire: EtcdWire = {
   },
 };
 
-function encodeRequest(write: EtcdWrite): { method: string; message: Uint8Array } {
-  const call = (method: string, writer: { finish(): Uint8Array }) => {
+function encodeRequest(write: EtcdWrite): { method: MethodName; message: Uint8Array } {
+  const call = (method: MethodName, writer: { finish(): Uint8Array }) => {
     return { method, message: writer.finish() };
   };
   if (write.kind === 'grant') {
-    const grant = { ID: write.lease, TTL: write.ttl };
+    const grant = { ID: String(write.lease), TTL: write.ttl };
     return call('LeaseGrant', etcd.LeaseGrantRequest.encode(grant));
   }
   if (write.kind === 'revoke') {
-    return call('LeaseRevoke', etcd.LeaseRevokeRequest.encode({ ID: write.lease }));
+    return call('LeaseRevoke', etcd.LeaseRevokeRequest.encode({ ID: String(write.lease) }));
   }
   if (write.kind === 'compact') {
     const compaction = { revision: write.revision, physical: false };
@@ -73,8 +75,8 @@ function encodeRequest(write: EtcdWrite): { method: string; message: Uint8Array 
 function requestOf(operation: Operation): Request {
   switch (operation.kind) {
     case 'put': {
-      const { key, value, lease, prevKv: prevKv } = operation;
-      const put = { key: toBytes(key), value: toBytes(value ?? ''), lease, prevKv };
+      const { key, value, lease, prevKv } = operation;
+      const put = { key: toBytes(key), value: toBytes(value), lease: String(lease), prevKv };
       return { $case: 'requestPut', value: { ...put, ignoreValue: false, ignoreLease: false } };
     }
     case 'range': {
@@ -102,7 +104,7 @@ function encodeCompare(compare: Compare): etcd.Compare {
     throw new Error('the model compares only numbers, and only for equality');
   }
   const [, target, $case] = found;
-  const targetUnion = { $case, value: compare.number };
+  const targetUnion = { $case, value: Number(compare.number) };
   return { ...bytesOf(compare), target, targetUnion, result: etcd.Compare_CompareResult.EQUAL };
 }
 
@@ -116,7 +118,7 @@ function decodeCompare(compare: etcd.Compare): Compare {
   return { ...keysOf(compare), result: 'equal', target, number };
 }
 
-function decodeRequest(method: string, message: Uint8Array): EtcdRequest {
+function decodeRequest(method: MethodName, message: Uint8Array): EtcdRequest {
   switch (method) {
     case 'Put':
       return operationOf({ $case: 'requestPut', value: etcd.PutRequest.decode(message) });
@@ -130,12 +132,12 @@ function decodeRequest(method: string, message: Uint8Array): EtcdRequest {
       return { kind: 'compact', revision: etcd.CompactionRequest.decode(message).revision };
     case 'LeaseGrant': {
       const { ID, TTL } = etcd.LeaseGrantRequest.decode(message);
-      return { kind: 'grant', lease: ID, ttl: TTL };
+      return { kind: 'grant', lease: idOf(ID), ttl: TTL };
     }
     case 'LeaseRevoke':
-      return { kind: 'revoke', lease: etcd.LeaseRevokeRequest.decode(message).ID };
+      return { kind: 'revoke', lease: idOf(etcd.LeaseRevokeRequest.decode(message).ID) };
     case 'LeaseTimeToLive':
-      return { kind: 'time-to-live', lease: etcd.LeaseTimeToLiveRequest.decode(message).ID };
+      return { kind: 'time-to-live', lease: idOf(etcd.LeaseTimeToLiveRequest.decode(message).ID) };
     default:
       throw new Error(`the model of etcd has no method ${method}`);
   }
@@ -144,8 +146,14 @@ function decodeRequest(method: string, message: Uint8Array): EtcdRequest {
 function operationOf(request: Request | undefined): Operation {
   switch (request?.$case) {
     case 'requestPut': {
-      const { key, value, lease, prevKv: prevKv } = request.value;
-      return { kind: 'put', key: fromBytes(key), value: fromBytes(value), lease, prevKv };
+      const { key, value, lease, prevKv } = request.value;
+      return {
+        kind: 'put',
+        key: fromBytes(key),
+        value: fromBytes(value),
+        lease: idOf(lease),
+        prevKv,
+      };
     }
     case 'requestRange': {
       const { limit, revision, keysOnly, countOnly } = request.value;
@@ -173,11 +181,17 @@ function encodeResponse(result: EtcdResult): Uint8Array {
     return etcd.CompactionResponse.encode({ header }).finish();
   }
   if (result.kind === 'grant') {
-    const granted = { header, ID: result.lease, TTL: result.ttl, error: '' };
+    const granted = { header, ID: String(result.lease), TTL: result.ttl, error: '' };
     return etcd.LeaseGrantResponse.encode(granted).finish();
   }
   if (result.kind === 'time-to-live') {
-    const found = { header, ID: result.lease, TTL: result.ttl, grantedTTL: result.ttl, keys: [] };
+    const found = {
+      header,
+      ID: String(result.lease),
+      TTL: result.ttl,
+      grantedTTL: result.ttl,
+      keys: [],
+    };
     return etcd.LeaseTimeToLiveResponse.encode(found).finish();
   }
   const { $case, value } = responseOf(result);
@@ -216,11 +230,13 @@ function responseOf(result: OperationResult): Response {
 }
 
 function headerAt(revision: number): etcd.ResponseHeader {
-  return { clusterId: 1, memberId: 1, revision, raftTerm: 1 };
+  return { clusterId: '1', memberId: '1', revision, raftTerm: 1 };
 }
 
+const idOf = (text: string) => int64Of(BigInt(text));
+
 function pairOf(pair: Pair) {
-  return { ...pair, key: toBytes(pair.key), value: toBytes(pair.value) };
+  return { ...pair, key: toBytes(pair.key), value: toBytes(pair.value), lease: String(pair.lease) };
 }
 
 function bytesOf({ key, end }: KeyRange) {

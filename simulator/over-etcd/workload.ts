@@ -1,5 +1,5 @@
 /** The writes of the simulated clients. They share a few keys, so that each answer depends on the order. */
-import type { Compare, Delete, Operation, Put, Range, Txn } from '../../core/kv/index.js';
+import type { Compare, Delete, LeaseId, Operation, Put, Range, Txn } from '../../core/kv/index.js';
 import type { Random } from '../cluster/random.js';
 import type { EtcdWrite } from './codecs.js';
 import type { ModelEtcd } from './etcd.js';
@@ -56,7 +56,7 @@ export function drawWrite(
 }
 
 /** The leases that clients have got, and may lose. */
-export function clientLeases(etcd: ModelEtcd): number[] {
+export function clientLeases(etcd: ModelEtcd): LeaseId[] {
   return etcd.leases.filter((lease) => lease !== PROXY_LEASE && lease !== LIVE_LEASE);
 }
 

@@ -1,4 +1,5 @@
 /** One seed: the production protocol for writes in front of etcd, between random clients and a model of etcd. */
+import type { LeaseId } from '../../core/kv/index.js';
 import { OnceSession } from '../../services/proxy/core/once/session.js';
 import type { Member, OncePorts } from '../../services/proxy/core/once/types.js';
 import { Random } from '../cluster/random.js';
@@ -220,7 +221,7 @@ class World {
     this.#did('compaction', `at revision ${revision}`);
   }
 
-  #endLease(lease: number): void {
+  #endLease(lease: LeaseId): void {
     this.#etcd.apply({ kind: 'revoke', lease });
     this.#did('lease end', String(lease));
   }

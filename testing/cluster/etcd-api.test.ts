@@ -29,6 +29,7 @@ const shared = sharedCluster({ nodes: 1 });
 const ANY_SIZE = { 'grpc.max_receive_message_length': -1 };
 const VALUE = 'x'.repeat(500_000);
 const VALUES = 12;
+const LARGEST_ID = '9223372036854775807';
 
 const clients: Client[] = [];
 afterAll(() => {
@@ -53,6 +54,16 @@ function call<Response>(
       else reject(error);
     });
   });
+}
+
+/** A call of the JSON gateway. */
+async function post(path: string, body: object, headers = {}): Promise<unknown> {
+  const response = await fetch(`http://${shared().cluster.endpoints[0]}/v3/${path}`, {
+    method: 'POST',
+    body: JSON.stringify(body),
+    headers,
+  });
+  return { http: response.status, ...((await response.json()) as object) };
 }
 
 const everything = (of: Partial<RangeRequest> = {}): RangeRequest => ({
@@ -97,13 +108,15 @@ test('a range larger than 4 MiB comes in one answer, in any order, and as a stre
 
 test('a stream of keep-alives ends after its last answer; a lease that has ended has the time 0', async () => {
   const leases = open(LeaseClient);
-  const { ID } = await call<{ ID: number }>((done) => leases.leaseGrant({ ID: 77, TTL: 30 }, done));
+  const { ID } = await call<{ ID: string }>((done) =>
+    leases.leaseGrant({ ID: '77', TTL: 30 }, done),
+  );
   const stream = leases.leaseKeepAlive();
-  for (const lease of [ID, 78, -5]) stream.write({ ID: lease });
+  for (const lease of [ID, '78', '-5']) stream.write({ ID: lease });
   stream.end();
   const answers: LeaseKeepAliveResponse[] = [];
   for await (const answer of stream) answers.push(answer as LeaseKeepAliveResponse);
-  const times = answers.map(({ ID: lease, TTL }) => [lease, TTL]);
+  const times = answers.map(({ ID: lease, TTL }) => [Number(lease), TTL]);
   expect(times.sort(([a = 0], [b = 0]) => a - b)).toEqual([
     [-5, 0],
     [77, 30],
@@ -111,20 +124,26 @@ test('a stream of keep-alives ends after its last answer; a lease that has ended
   ]);
 });
 
-test('a lease id above 2^53 is an error, and never another lease', async () => {
-  const bytes = (given: Buffer): Buffer => given;
-  // LeaseRevokeRequest { ID: 2^56 + 77 }
-  const request = Buffer.from([0x08, 0xcd, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x01]);
-  const path = '/etcdserverpb.Lease/LeaseRevoke';
-  const client = open(Client);
-  const revoking = call((done) =>
-    client.makeUnaryRequest(path, bytes, bytes, request, done as (error: unknown) => void),
-  );
-  await expect(revoking).rejects.toMatchObject({
-    code: status.INVALID_ARGUMENT,
-    details: expect.stringContaining('2^53') as string,
-  });
-});
+test.each(['9223372036854775807', '-9223372036854775808', '72057594037928013'])(
+  'the lease %s keeps all 64 bits, also in the gateway',
+  async (ID) => {
+    const key = btoa(`leased/${ID}`);
+    const neighbour = String(BigInt(ID) ^ 1n);
+    const granted = await call((done) => open(LeaseClient).leaseGrant({ ID, TTL: 60 }, done));
+    expect(granted).toMatchObject({ ID });
+    expect(await post('kv/put', { key, lease: neighbour })).toMatchObject({ http: 404 });
+    expect(await post('kv/put', { key, lease: ID })).toMatchObject({ http: 200 });
+    expect(await post('kv/range', { key, limit: '9223372036854775807' })).toMatchObject({
+      kvs: [{ lease: ID }],
+    });
+    expect(await post('lease/leases', {})).toMatchObject({
+      leases: expect.arrayContaining([{ ID }]) as unknown,
+    });
+    expect(await post('lease/keepalive', { ID })).toMatchObject({ result: { ID, TTL: '60' } });
+    expect(await post('lease/revoke', { ID })).toMatchObject({ http: 200 });
+    expect(await post('kv/range', { key })).not.toHaveProperty('kvs');
+  },
+);
 
 describe('watches', () => {
   type Asked = NonNullable<WatchRequest['requestUnion']>;
@@ -166,9 +185,9 @@ describe('watches', () => {
     const rangeEnd = Buffer.from('e0');
 
     ask(create({ key, rangeEnd, prevKv: true }));
-    expect(await next()).toMatchObject({ watchId: 0, created: true, header: { revision } });
+    expect(await next()).toMatchObject({ watchId: '0', created: true, header: { revision } });
     ask(create({ key: Buffer.from('e/1'), startRevision: revision, filters: [Filter.NODELETE] }));
-    expect(await next()).toMatchObject({ watchId: 1, created: true });
+    expect(await next()).toMatchObject({ watchId: '1', created: true });
     expect(shown(await next())).toBe('1: 0e/1=a<');
     await client.txn({
       success: [
@@ -180,15 +199,15 @@ describe('watches', () => {
 
     ask({ $case: 'progressRequest', value: {} });
     expect(await next()).toMatchObject({
-      watchId: -1,
+      watchId: '-1',
       header: { revision: revision + 1 },
       events: [],
     });
-    ask({ $case: 'cancelRequest', value: { watchId: 1 } });
-    expect(await next()).toMatchObject({ watchId: 1, canceled: true, compactRevision: 0 });
+    ask({ $case: 'cancelRequest', value: { watchId: '1' } });
+    expect(await next()).toMatchObject({ watchId: '1', canceled: true, compactRevision: 0 });
     // etcd's Go client cancels a watch again that the server has ended. That must not end a later one.
     ask(create({ key }));
-    expect(await next()).toMatchObject({ watchId: 2, created: true });
+    expect(await next()).toMatchObject({ watchId: '2', created: true });
 
     // The progress of all includes watches that begin before the answer.
     for (let asked = 1; asked <= 5; asked += 1) {
@@ -196,7 +215,7 @@ describe('watches', () => {
       await pause(1);
       ask(create({ key }));
       const answers = [await next(), await next()];
-      const progress = answers.find(({ watchId }) => watchId === -1);
+      const progress = answers.find(({ watchId }) => watchId === '-1');
       expect(progress?.header?.revision).toBe(revision + 1);
     }
     end();
@@ -211,7 +230,7 @@ describe('watches', () => {
     });
     for (let asked = 1; asked <= 2; asked += 1) {
       expect(await future.next()).toMatchObject({
-        watchId: -1,
+        watchId: '-1',
         header: { revision: revision + 1 },
       });
       future.ask({ $case: 'progressRequest', value: {} });
@@ -225,14 +244,14 @@ describe('watches', () => {
     const key = Buffer.from('c');
     ask(create({ key, rangeEnd: Buffer.from('b') }));
     expect(await next()).toMatchObject({
-      watchId: -1,
+      watchId: '-1',
       created: true,
       canceled: true,
       cancelReason: 'mvcc: watcher range is empty',
     });
-    ask(create({ key, watchId: 7 }));
-    expect(await next()).toMatchObject({ watchId: 7, created: true, canceled: false });
-    ask(create({ key, watchId: 7 }));
+    ask(create({ key, watchId: LARGEST_ID }));
+    expect(await next()).toMatchObject({ watchId: LARGEST_ID, created: true, canceled: false });
+    ask(create({ key, watchId: LARGEST_ID }));
     expect((await next()).cancelReason).toMatch(/duplicate watch ID/);
 
     const { revision } = await client.put('d', '1');
@@ -247,7 +266,7 @@ describe('watches', () => {
 test('members are added as learners, moved and removed', async () => {
   const cluster = open(ClusterClient);
   const [first] = shared().cluster.nodes;
-  const ID = (first?.id ?? 0) + 1;
+  const [firstId, ID] = [0, 1].map((more) => String((first?.id ?? 0) + more)) as [string, string];
   const peerURLs = ['http://127.0.0.1:16999'];
   const moved = ['http://127.0.0.1:16998'];
   const asVoter = call((done) => cluster.memberAdd({ peerURLs, isLearner: false }, done));
@@ -256,18 +275,21 @@ test('members are added as learners, moved and removed', async () => {
     cluster.memberAdd({ peerURLs, isLearner: true }, done),
   );
   expect(added).toMatchObject({ member: { ID, peerURLs, isLearner: true } });
-  expect(added.members.map((member) => member.ID)).toEqual([first?.id, ID]);
+  expect(added.members.map((member) => member.ID)).toEqual([firstId, ID]);
   const promoted = call((done) => cluster.memberPromote({ ID }, done));
   await expect(promoted).rejects.toMatchObject({ details: /has not answered|behind|log/ });
   expect(await call((done) => cluster.memberUpdate({ ID, peerURLs: moved }, done))).toMatchObject({
-    members: [{ ID: first?.id }, { ID, peerURLs: moved }],
+    members: [{ ID: firstId }, { ID, peerURLs: moved }],
   });
   const removed = await call((done) => cluster.memberRemove({ ID }, done));
-  expect(removed).toMatchObject({ members: [{ ID: first?.id }] });
-  await expect(call((done) => cluster.memberRemove({ ID: 5 }, done))).rejects.toMatchObject({
-    code: status.NOT_FOUND,
-    details: 'etcdserver: member not found',
-  });
+  expect(removed).toMatchObject({ members: [{ ID: firstId }] });
+  // The second one has the low 32 bits of a member.
+  for (const other of ['5', String(2n ** 63n + BigInt(firstId))]) {
+    await expect(call((done) => cluster.memberRemove({ ID: other }, done))).rejects.toMatchObject({
+      code: status.NOT_FOUND,
+      details: 'etcdserver: member not found',
+    });
+  }
 });
 
 test('the hash of the data is that of a revision', async () => {
@@ -301,14 +323,6 @@ test('a login that is none does not end the proxy', async () => {
 
 test('the JSON gateway has the same services on the same port', async () => {
   const [endpoint = ''] = shared().cluster.endpoints;
-  const post = async (path: string, body: object, headers = {}): Promise<unknown> => {
-    const response = await fetch(`http://${endpoint}/v3/${path}`, {
-      method: 'POST',
-      body: JSON.stringify(body),
-      headers,
-    });
-    return { http: response.status, ...((await response.json()) as object) };
-  };
   const key = Buffer.from('j/1').toString('base64');
   const value = Buffer.from('json').toString('base64');
 

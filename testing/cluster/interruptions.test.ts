@@ -1,9 +1,12 @@
-/** Calls other than reads and writes, while a process goes away. Nothing here is tried twice. */
+/** Calls without our client library, while a process goes away. */
 import { once } from 'node:events';
-import { credentials, status, type ServiceError } from '@grpc/grpc-js';
+import { credentials, Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import {
+  KVClient,
+  PutRequest,
   WatchClient,
   WatchCreateRequest,
+  type PutResponse,
   type WatchResponse,
 } from '../../proto/generated/etcd/rpc.js';
 import { MemberChangeType } from '../../proto/generated/relevo/v1/admin.js';
@@ -62,5 +65,34 @@ test('a proxy that stops ends the stream of an etcd watch, and does not cancel t
     } finally {
       client.close();
     }
+  });
+});
+
+test('a write with a request id is applied once: over the death of the leader, and through another proxy', async () => {
+  await withCluster({ proxies: 2 }, async ({ cluster, connect }) => {
+    const [first = '', second = ''] = cluster.endpoints;
+    const post = async (path: string, body: object, headers = {}): Promise<unknown> => {
+      const request = { method: 'POST', body: JSON.stringify(body), headers };
+      return (await fetch(`http://${second}/v3/${path}`, request)).json();
+    };
+    const { session } = (await post('relevo/session/open', {})) as { session: string };
+    const id = { 'relevo-request-id': `${session}:1` };
+    const relevo = await connect();
+    await relevo.put('k', 'before');
+    const client = new KVClient(first, credentials.createInsecure());
+    const put = { ...PutRequest.decode(new Uint8Array()), key: Buffer.from('k'), prevKv: true };
+    const { header } = await new Promise<PutResponse>((resolve, reject) => {
+      client.put(put, Metadata.fromHttp2Headers(id), (error, response) =>
+        error === null ? resolve(response) : reject(error),
+      );
+    }).finally(() => client.close());
+    await relevo.put('k', 'after');
+
+    await cluster.kill(await leaderOf(cluster));
+    expect(await post('kv/put', { key: btoa('k'), prev_kv: true }, id)).toMatchObject({
+      header: { revision: String(header?.revision) },
+      prev_kv: { value: btoa('before') },
+    });
+    expect(await relevo.get('k')).toMatchObject({ text: 'after', version: 3 });
   });
 });

@@ -4,6 +4,7 @@
  */
 import { tmpdir } from 'node:os';
 import { credentials, Metadata, status } from '@grpc/grpc-js';
+import { METHODS, type MethodName } from '../../core/api/methods.js';
 import { NO_BYTES, emptyRequest, RequestKind } from '../../core/call/frames.js';
 import {
   AuthClient,
@@ -37,8 +38,8 @@ beforeAll(async () => {
 });
 afterAll(() => direct.close());
 
-const call = (method: string, message: Uint8Array, to = direct): Promise<Uint8Array> =>
-  to.call(`/etcdserverpb.${method}`, message);
+const call = (method: MethodName, message: Uint8Array, to = direct): Promise<Uint8Array> =>
+  to.call(METHODS[method].path, message);
 
 const put = (key: string, value: string, prevKv = false): Uint8Array =>
   PutRequest.encode({
@@ -52,9 +53,7 @@ const range = (of: Partial<RangeRequest>): Uint8Array =>
   RangeRequest.encode({ ...RangeRequest.decode(NO_BYTES), ...of }).finish();
 
 async function read(key: string, to = direct) {
-  const { kvs } = RangeResponse.decode(
-    await call('KV/Range', range({ key: Buffer.from(key) }), to),
-  );
+  const { kvs } = RangeResponse.decode(await call('Range', range({ key: Buffer.from(key) }), to));
   return kvs.map(({ value, version }) => [Buffer.from(value).toString(), version]);
 }
 
@@ -63,8 +62,8 @@ describe('a write whose answer is lost', () => {
   const batches = new WriteSessions(true, () => undefined);
   /** All transactions so far, which may come again at any time. */
   const copies: Uint8Array[] = [];
-  const ask = (method: string, message: Uint8Array): Promise<Uint8Array> => {
-    if (method === 'KV/Txn') copies.push(message);
+  const ask = (method: MethodName, message: Uint8Array): Promise<Uint8Array> => {
+    if (method === 'Txn') copies.push(message);
     return call(method, message);
   };
   /** A member that applies all calls of clients, and loses each answer from the call number `from` on. */
@@ -81,7 +80,7 @@ describe('a write whose answer is lost', () => {
   let sequence = 0;
 
   /** Returns a function that sends this write, also again. */
-  function write(method: string, message: Uint8Array, of = sessions, session = opened) {
+  function write(method: MethodName, message: Uint8Array, of = sessions, session = opened) {
     sequence += 1;
     const request = { ...emptyRequest(1, RequestKind.write), session, sequence };
     return (to: WriteTarget, token = 'alice') => of.write(request, { method, token, message }, to);
@@ -102,24 +101,24 @@ describe('a write whose answer is lost', () => {
   });
 
   test('a put is applied once, and has its revision and the pair before', async () => {
-    const before = PutResponse.decode(await call('KV/Put', put('once', 'old')));
-    const answer = PutResponse.decode(await twice('KV/Put', put('once', 'new', true)));
+    const before = PutResponse.decode(await call('Put', put('once', 'old')));
+    const answer = PutResponse.decode(await twice('Put', put('once', 'new', true)));
     expect(answer.header?.revision).toBe((before.header?.revision ?? 0) + 1);
     expect(Buffer.from(answer.prevKv?.value ?? []).toString()).toBe('old');
     expect(await read('once')).toEqual([['new', 2]]);
   });
 
   test('a deletion still says what it has deleted', async () => {
-    for (const key of ['gone/1', 'gone/2']) await call('KV/Put', put(key, key));
+    for (const key of ['gone/1', 'gone/2']) await call('Put', put(key, key));
     const keys = { key: Buffer.from('gone/'), rangeEnd: Buffer.from('gone0'), prevKv: true };
     const message = DeleteRangeRequest.encode(keys).finish();
-    const { deleted, prevKvs } = DeleteRangeResponse.decode(await twice('KV/DeleteRange', message));
+    const { deleted, prevKvs } = DeleteRangeResponse.decode(await twice('DeleteRange', message));
     expect(deleted).toBe(2);
     expect(prevKvs.map(({ value }) => Buffer.from(value).toString())).toEqual(['gone/1', 'gone/2']);
   });
 
   test('a transaction keeps its branch, and what it has read', async () => {
-    await call('KV/Put', put('txn', 'old'));
+    await call('Put', put('txn', 'old'));
     const requestRange = RangeRequest.decode(range({ key: Buffer.from('txn') }));
     const requestPut = PutRequest.decode(put('txn', 'new'));
     const reading = { request: { $case: 'requestRange' as const, value: requestRange } };
@@ -129,7 +128,7 @@ describe('a write whose answer is lost', () => {
       success: [reading, writing, reading],
       failure: [],
     }).finish();
-    const { succeeded, responses } = TxnResponse.decode(await twice('KV/Txn', message));
+    const { succeeded, responses } = TxnResponse.decode(await twice('Txn', message));
     const values = responses.map(({ response }) =>
       response?.$case === 'responseRange'
         ? Buffer.from(response.value.kvs[0]?.value ?? []).toString()
@@ -143,7 +142,7 @@ describe('a write whose answer is lost', () => {
   test('puts of one transaction are each applied once', async () => {
     const keys = ['batch/1', 'batch/2', 'batch/3'];
     const answers = await Promise.all(
-      keys.map((key) => twice('KV/Put', put(key, key), batches, openedForBatches)),
+      keys.map((key) => twice('Put', put(key, key), batches, openedForBatches)),
     );
     const revisions = answers.map((answer) => PutResponse.decode(answer).header?.revision);
     expect(new Set(revisions).size).toBe(1);
@@ -151,7 +150,7 @@ describe('a write whose answer is lost', () => {
   });
 
   test('a put is applied once if the read that rebuilds its answer is lost too', async () => {
-    const send = write('KV/Put', put('two-breaks', 'x', true));
+    const send = write('Put', put('two-breaks', 'x', true));
     await expect(send(deaf)).rejects.toThrow('lost');
     await expect(send(member(2))).rejects.toThrow('lost');
     expect(PutResponse.decode(await send(working)).prevKv).toBeUndefined();
@@ -159,9 +158,9 @@ describe('a write whose answer is lost', () => {
   });
 
   test('a put with an expired lease does not fail the other puts of its batch', async () => {
-    const expired = PutRequest.encode({ ...PutRequest.decode(put('e', 'v')), lease: 4711 });
+    const expired = PutRequest.encode({ ...PutRequest.decode(put('e', 'v')), lease: '4711' });
     const [bad, good] = [expired.finish(), put('innocent', 'x')].map((message) =>
-      write('KV/Put', message, batches, openedForBatches),
+      write('Put', message, batches, openedForBatches),
     );
     const unreachable = new WriteTarget(() => Promise.reject(notConnected()), ask);
     await Promise.allSettled([bad?.(unreachable), good?.(unreachable)]);
@@ -170,7 +169,7 @@ describe('a write whose answer is lost', () => {
   });
 
   test('the stored answer of a write is not given to another user', async () => {
-    const send = write('KV/Put', put('once', 'secret', true));
+    const send = write('Put', put('once', 'secret', true));
     await send(working);
     await expect(send(working, 'mallory')).rejects.toThrow('belongs to another write');
   });
@@ -178,24 +177,24 @@ describe('a write whose answer is lost', () => {
   test('a record with the tag of an earlier write does not drop the next write', async () => {
     const session = await sessions.open(ask);
     const key = recordKey(session, 1);
-    await write('KV/Put', put('forged', 'first'), sessions, session)(working);
-    const { kvs } = RangeResponse.decode(await call('KV/Range', range({ key })));
-    const send = write('KV/Put', put('forged', 'second'), sessions, session);
+    await write('Put', put('forged', 'first'), sessions, session)(working);
+    const { kvs } = RangeResponse.decode(await call('Range', range({ key })));
+    const send = write('Put', put('forged', 'second'), sessions, session);
     await expect(
       send(new WriteTarget(() => Promise.reject(notConnected()), ask)),
     ).rejects.toThrow();
     const replayed = { ...PutRequest.decode(NO_BYTES), key, value: kvs[0]?.value ?? NO_BYTES };
-    await call('KV/Put', PutRequest.encode(replayed).finish());
+    await call('Put', PutRequest.encode(replayed).finish());
     await send(working);
     expect(await read('forged')).toEqual([['second', 2]]);
   });
 
   test('a copy that comes late changes nothing', async () => {
-    const state = (): Promise<Uint8Array> => call('KV/Range', range(EVERYTHING));
+    const state = (): Promise<Uint8Array> => call('Range', range(EVERYTHING));
     const before = RangeResponse.decode(await state());
     expect(copies.length).toBeGreaterThan(8);
     // Those with an expired lease are refused.
-    await Promise.allSettled(copies.map((copy) => call('KV/Txn', copy)));
+    await Promise.allSettled(copies.map((copy) => call('Txn', copy)));
     expect(RangeResponse.decode(await state()).kvs).toEqual(before.kvs);
   });
 });
@@ -228,9 +227,9 @@ describe('clients of the proxy', () => {
   });
 
   test('see no record of the proxy, and can change none', async () => {
-    await call('KV/Put', put('seen', '1'), client);
+    await call('Put', put('seen', '1'), client);
     const keysAt = async (to: EtcdConnection): Promise<string[]> => {
-      const { kvs } = RangeResponse.decode(await call('KV/Range', range(EVERYTHING), to));
+      const { kvs } = RangeResponse.decode(await call('Range', range(EVERYTHING), to));
       return kvs.map(({ key }) => Buffer.from(key).toString('latin1'));
     };
     const [all, seen] = [await keysAt(direct), await keysAt(client)];
@@ -241,19 +240,17 @@ describe('clients of the proxy', () => {
       ...PutRequest.decode(NO_BYTES),
       key: Buffer.from('\xff\xff\xff\xffrelevo/x', 'latin1'),
     };
-    await expect(call('KV/Put', PutRequest.encode(ours).finish(), client)).rejects.toThrow(
-      'reserved',
-    );
+    await expect(call('Put', PutRequest.encode(ours).finish(), client)).rejects.toThrow('reserved');
   });
 
   test('cannot make the proxy open a session for them', async () => {
-    await expect(client.call('/relevo.v1.Kv/OpenSession', NO_BYTES)).rejects.toThrow(
+    await expect(call('OpenSession', NO_BYTES, client)).rejects.toThrow(
       'in front of an etcd cluster',
     );
   });
 
   test('get a range as a stream', async () => {
-    await call('KV/Put', put('streamed', '1'), client);
+    await call('Put', put('streamed', '1'), client);
     const kv = new KVClient(`127.0.0.1:${proxy.port}`, credentials.createInsecure());
     const request = RangeRequest.decode(range({ key: Buffer.from('streamed') }));
     const parts: RangeStreamResponse[] = [];
@@ -267,14 +264,20 @@ describe('clients of the proxy', () => {
   test('get the errors of etcd in its own words', async () => {
     const missing = PutRequest.encode({
       ...PutRequest.decode(put('k', 'v')),
-      lease: 4711,
+      lease: '4711',
     }).finish();
-    await expect(call('KV/Put', missing, client)).rejects.toThrow(
+    await expect(call('Put', missing, client)).rejects.toThrow(
       'etcdserver: requested lease not found',
     );
-    await expect(call('KV/Put', put('', 'v'), client)).rejects.toThrow(
+    await expect(call('Put', put('', 'v'), client)).rejects.toThrow(
       'etcdserver: key is not provided',
     );
+  });
+
+  test('cannot log in with a name that only the proxy would see', async () => {
+    // The name `a`, and then `b` with a tag that is the same in its low 32 bits.
+    const login = Buffer.from('0a0161' + '8a808080100162', 'hex');
+    await expect(call('Authenticate', login, client)).rejects.toThrow('invalid number');
   });
 
   // It enables authentication, so it is the last one.

@@ -3,16 +3,18 @@ import { tmpdir } from 'node:os';
 import process from 'node:process';
 import { Client, credentials } from '@grpc/grpc-js';
 import { NO_BYTES, RequestKind } from '../../core/call/frames.js';
+import { decode } from '../../core/protobuf/index.js';
 import {
-  Event,
-  Headed,
-  LeaseResponse,
+  DeleteRangeResponse,
+  LeaseKeepAliveResponse,
+  PutResponse,
   StatusResponse,
+  WatchCreateRequest,
   WatchResponse,
-} from '../../proto/generated/etcd/passing.js';
-import { WatchCreateRequest, WatchService } from '../../proto/generated/etcd/rpc.js';
+  WatchService,
+} from '../../proto/generated/etcd/rpc.js';
+import { Position } from '../../proto/generated/messages.js';
 import { loadProxyConfig } from '../../runtime/config/index.js';
-import { callIn } from '../../services/proxy/over-etcd/call.js';
 import { hasOrderedProgress } from '../../services/proxy/core/over-etcd/member-watch.js';
 import { startProxy, type Decorate } from '../../services/proxy/process.js';
 import { answers, EtcdCluster } from '../../tools/bench/etcd-cluster.js';
@@ -50,7 +52,8 @@ async function clientOf(address = '') {
   };
   /** Returns the revision. */
   const put = async (key: string, lease = 0): Promise<number> =>
-    Headed.decode(await call('KV/Put', { key: Buffer.from(key), lease })).header?.revision ?? 0;
+    PutResponse.decode(await call('KV/Put', { key: Buffer.from(key), lease })).header?.revision ??
+    0;
   return { call, put, status: async () => StatusResponse.decode(await call('Maintenance/Status')) };
 }
 
@@ -96,7 +99,7 @@ async function watch(address: string, keys: Partial<WatchCreateRequest>): Promis
   stream.on('error', () => seen.push('ended'));
   stream.on('data', ({ created, canceled, events }: WatchResponse) => {
     isCreated ||= created;
-    seen.push(...events.map((event) => Buffer.from(Event.decode(event).kv?.key ?? []).toString()));
+    seen.push(...events.map((event) => Buffer.from(event.kv?.key ?? []).toString()));
     if (canceled) seen.push('ended');
     else if (!created && events.length === 0) seen.push('progress');
   });
@@ -116,8 +119,8 @@ function watchPlace() {
       ports.toNode(node, requests);
     },
     toClient: (connection, replies) => {
-      for (const call of replies.flatMap(({ position }) => callIn({ payload: position }) ?? [])) {
-        place.next = WatchCreateRequest.decode(call.message).startRevision;
+      for (const { position } of replies) {
+        if (position.length > 0) place.next = decode(Position, position).revision;
       }
       ports.toClient(connection, replies);
     },
@@ -238,9 +241,9 @@ async function withSlowElections(settings: Record<string, string>) {
       await client.put('leased', 7);
       const seen = await watch(address, { key: Buffer.from('leased') });
       await etcd.member(proxy.view().leader - 1).kill();
-      expect(LeaseResponse.decode(await client.call('Lease/LeaseKeepAlive', { ID: 7 })).ttl).toBe(
-        30,
-      );
+      expect(
+        LeaseKeepAliveResponse.decode(await client.call('Lease/LeaseKeepAlive', { ID: 7 })).TTL,
+      ).toBe(30);
       expect(seen).toEqual([]);
       await client.call('Lease/LeaseRevoke', { ID: 7 });
       await until('the key is deleted', () => seen.includes('leased'));
@@ -264,7 +267,7 @@ async function withSlowElections(settings: Record<string, string>) {
         await expect(client.put('more')).rejects.toThrow(
           'etcdserver: mvcc: database space exceeded',
         );
-        const { header } = Headed.decode(await client.call('KV/DeleteRange', { key }));
+        const { header } = DeleteRangeResponse.decode(await client.call('KV/DeleteRange', { key }));
         await client.call('KV/Compact', { revision: header?.revision });
         await expect(client.call('KV/Range', { key, revision: 1 })).rejects.toThrow(
           'etcdserver: mvcc: required revision has been compacted',

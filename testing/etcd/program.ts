@@ -25,8 +25,18 @@ export type Program = readonly Request[];
 /** All keys of the programs, and the first possible one. */
 export const KEYS = ['\0', 'a', 'a\0', 'ab', 'b', 'b\xff', 'c', '\xff'] as const;
 
-/** The largest id of a lease that a program names. Larger ones are chosen by the server. */
+/** The largest id of a lease that a program names, besides `EXTREMES`. Other ids are chosen by the server. */
 export const LEASE_MAX = 9;
+
+/** Numbers at the limits of 64 bits, and of JavaScript. As text they are exact, and do not count from the start of the program. */
+export const EXTREMES = [
+  '-9223372036854775808',
+  '-9007199254740993',
+  '-1',
+  '9007199254740992',
+  '9007199254740993',
+  '9223372036854775807',
+] as const;
 
 const READS: ReadonlySet<Request['method']> = new Set(['Range', 'LeaseTimeToLive', 'LeaseLeases']);
 

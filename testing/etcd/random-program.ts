@@ -1,6 +1,7 @@
 /** Random programs. There are few keys, leases and numbers, so that the requests affect each other. */
 import { Random } from '../../simulator/cluster/random.js';
 import {
+  EXTREMES,
   KEYS as ALL_KEYS,
   LEASE_MAX,
   PASSWORD,
@@ -16,7 +17,9 @@ const LEASES = [1, 2, 3];
 const UNKNOWN_LEASE = LEASE_MAX;
 /** Long enough that none ends within a program. */
 const TTLS = [100, 200, 3_600];
-const TTL_TOO_LARGE = 9_000_000_001;
+const TTLS_TOO_LARGE = [9_000_000_001, '9223372036854775807'];
+/** -1 stands for no watch. */
+const WATCH_IDS = EXTREMES.filter((id) => id !== '-1');
 const OPERATIONS_MAX = 128;
 /** How many transactions may be around another. */
 const DEPTH_MAX = 2;
@@ -38,7 +41,9 @@ class Author {
   readonly #random: Random;
   /** About the revision of the store: not every write changes something. */
   #revision = 1;
-  readonly #granted = new Set<number>();
+  readonly #granted = new Set<number | string>();
+  /** How often a number is one of `EXTREMES`. */
+  readonly #extremeChance: number;
   /** The keys that the present transaction has written. */
   #written = new Set<string>();
   /**
@@ -59,6 +64,7 @@ class Author {
     this.#random = random;
     this.#hasWatches = random.chance(0.1);
     this.#hasUsers = mayHaveUsers && !this.#hasWatches && random.chance(0.1);
+    this.#extremeChance = random.pick([0, 0.02, 0.3]);
   }
 
   program(): Program {
@@ -157,22 +163,22 @@ class Author {
 
   /** Without invalid orders: they end etcd 3.4. */
   #range(revisionChance = 0.25): Fields {
-    const revision = this.#sometimes(revisionChance, () => ({ revision: this.#someRevision() }));
+    const revision = this.#sometimes(revisionChance, () => ({ revision: this.#anyRevision() }));
     // A node that is behind may still have a revision that is compacted elsewhere.
     const isOld = Object.keys(revision).length > 0;
     return {
       ...this.#keys(),
-      ...this.#sometimes(0.3, () => ({ limit: this.#random.integer(-1, 4) })),
+      ...this.#sometimes(0.3, () => ({ limit: this.#orExtreme(this.#random.integer(-1, 4)) })),
       ...revision,
       ...this.#sometimes(0.25, () => ({ sort_order: this.#random.pick(ORDERS) })),
       ...this.#sometimes(0.25, () => ({ sort_target: this.#random.pick(TARGETS) })),
       ...this.#sometimes(isOld ? 0 : 0.1, () => ({ serializable: true })),
       ...this.#sometimes(0.1, () => ({ keys_only: true })),
       ...this.#sometimes(0.1, () => ({ count_only: true })),
-      ...this.#sometimes(0.05, () => ({ min_mod_revision: this.#someRevision() })),
-      ...this.#sometimes(0.05, () => ({ max_mod_revision: this.#someRevision() })),
-      ...this.#sometimes(0.05, () => ({ min_create_revision: this.#someRevision() })),
-      ...this.#sometimes(0.05, () => ({ max_create_revision: this.#someRevision() })),
+      ...this.#sometimes(0.05, () => ({ min_mod_revision: this.#anyRevision() })),
+      ...this.#sometimes(0.05, () => ({ max_mod_revision: this.#anyRevision() })),
+      ...this.#sometimes(0.05, () => ({ min_create_revision: this.#anyRevision() })),
+      ...this.#sometimes(0.05, () => ({ max_create_revision: this.#anyRevision() })),
     };
   }
 
@@ -196,6 +202,7 @@ class Author {
       ...this.#sometimes(0.5, () => ({ range_end: this.#rangeEnd({}) })),
       // Revision 1 is compacted. etcd still has its events; Relevo only has those after it.
       ...this.#sometimes(0.5, () => ({ start_revision: Math.max(2, this.#someRevision()) })),
+      ...this.#sometimes(this.#extremeChance, () => ({ watch_id: this.#random.pick(WATCH_IDS) })),
       ...this.#sometimes(0.4, () => ({ prev_kv: true })),
       ...this.#sometimes(0.2, () => ({ filters: [this.#random.pick(['NOPUT', 'NODELETE'])] })),
     };
@@ -279,20 +286,20 @@ class Author {
       case 0:
         return { target: 'VALUE', value: this.#random.pick(VALUES) };
       case 1:
-        return { target: 'CREATE', create_revision: this.#someRevision() };
+        return { target: 'CREATE', create_revision: this.#anyRevision() };
       case 2:
-        return { target: 'MOD', mod_revision: this.#someRevision() };
+        return { target: 'MOD', mod_revision: this.#anyRevision() };
       case 3:
-        return { target: 'LEASE', lease: this.#random.pick([0, ...LEASES]) };
+        return { target: 'LEASE', lease: this.#orExtreme(this.#random.pick([0, ...LEASES])) };
       default:
         // Without its number, which then counts as 0.
-        return this.#random.chance(0.1) ? {} : { version: this.#random.below(4) };
+        return this.#random.chance(0.1) ? {} : { version: this.#orExtreme(this.#random.below(4)) };
     }
   }
 
   #compaction(): Fields {
     return {
-      revision: this.#someRevision(),
+      revision: this.#anyRevision(),
       ...this.#sometimes(0.2, () => ({ physical: true })),
     };
   }
@@ -300,10 +307,10 @@ class Author {
   #grant(): Fields {
     // Who checks the rights first gives another error.
     const TTL = this.#random.chance(this.#hasUsers ? 0 : 0.03)
-      ? TTL_TOO_LARGE
+      ? this.#random.pick(TTLS_TOO_LARGE)
       : this.#random.pick(TTLS);
     if (this.#random.chance(0.05)) return { TTL };
-    const ID = this.#random.pick(LEASES);
+    const ID = this.#orExtreme(this.#random.pick(LEASES));
     this.#granted.add(ID);
     return { ID, TTL };
   }
@@ -312,19 +319,27 @@ class Author {
     return { ...this.#named(this.#lease()), ...this.#sometimes(0.6, () => ({ keys: true })) };
   }
 
-  #named(lease: number): Fields {
+  #named(lease: number | string): Fields {
     return { ID: lease };
   }
 
-  #lease(): number {
+  #lease(): number | string {
     const known = this.#granted.size === 0 ? LEASES : [...this.#granted];
-    return this.#random.chance(0.05) ? UNKNOWN_LEASE : this.#random.pick(known);
+    return this.#random.chance(0.05) ? this.#orExtreme(UNKNOWN_LEASE) : this.#random.pick(known);
   }
 
   /** Mostly one that exists, sometimes one that is yet to come. */
   #someRevision(): number {
     const recent = this.#random.chance(0.7) ? Math.max(0, this.#revision - 8) : 0;
     return this.#random.integer(recent, this.#revision + (this.#random.chance(0.1) ? 1 : 0));
+  }
+
+  #anyRevision(): number | string {
+    return this.#orExtreme(this.#someRevision());
+  }
+
+  #orExtreme(number: number): number | string {
+    return this.#random.chance(this.#extremeChance) ? this.#random.pick(EXTREMES) : number;
   }
 
   #changed(): void {

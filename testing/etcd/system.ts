@@ -2,6 +2,7 @@
 import { StatusError } from '../../tools/bench/etcd-connection.js';
 import { Connection } from './connection.js';
 import {
+  EXTREMES,
   isRead,
   isSerializable,
   KEYS,
@@ -236,7 +237,7 @@ function byKey(events: readonly WatchEvent[]): WatchEvent[] {
 
 function numberOf(text: string, base: number, name: string): Json {
   const value = Number(text);
-  if (Number.isNaN(value)) return text;
+  if (Number.isNaN(value) || EXTREMES.some((extreme) => extreme === text)) return text;
   if (LEASES.has(name) && value > LEASE_MAX) return 'chosen by the server';
   return REVISIONS.has(name) && value > 0 ? value - base : value;
 }

@@ -42,6 +42,7 @@ const request: fc.Arbitrary<Request> = fc.record({
   lowestAwaited: wide,
   timeoutMs: narrow,
   minRevision: wide,
+  method: narrow,
   payload: bytes,
   credit: narrow,
 });
@@ -83,6 +84,7 @@ const aRequest = (id: number, payload: Uint8Array): Request => ({
   session: 7,
   sequence: id,
   lowestAwaited: 1,
+  method: 3,
   timeoutMs: 0,
   minRevision: 0,
   payload,

@@ -8,8 +8,8 @@ const signed = fc.oneof(edge, fc.maxSafeInteger());
 const bytes = fc.uint8Array({ maxLength: 200, size: 'max' });
 const message = fc.record({
   header: fc.record({
-    clusterId: unsigned,
-    memberId: unsigned,
+    clusterId: unsigned.map(String),
+    memberId: unsigned.map(String),
     revision: signed,
     raftTerm: unsigned,
   }),
@@ -19,7 +19,7 @@ const message = fc.record({
     createRevision: signed,
     modRevision: signed,
     version: signed,
-    lease: signed,
+    lease: signed.map(String),
   }),
 });
 const generated = (response: PutResponse) => Buffer.from(PutResponse.encode(response).finish());

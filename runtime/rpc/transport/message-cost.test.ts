@@ -14,7 +14,7 @@ function nested(depth: number): TxnRequest {
 
 function puts(count: number, value: Buffer): TxnRequest {
   const flags = { prevKv: false, ignoreValue: false, ignoreLease: false };
-  const put = { key: Buffer.from('a'), value, lease: 0, ...flags };
+  const put = { key: Buffer.from('a'), value, lease: '0', ...flags };
   return txnOf(Array<RequestOp>(count).fill({ request: { $case: 'requestPut', value: put } }));
 }
 

@@ -7,7 +7,7 @@ import {
   type MessageType,
   type Rpc,
 } from '../../../core/protobuf/index.js';
-import type { UnaryAnswers } from '../unary-answers.js';
+import type { UnreadResponses } from './unread-responses.js';
 import { apiError } from './errors.js';
 import type {
   Call,
@@ -39,7 +39,10 @@ export interface Api {
 }
 
 /** `held` counts the responses that clients have not read. */
-export function endpointsOf({ cluster, handlers }: Api, held: UnaryAnswers): readonly Endpoint[] {
+export function endpointsOf(
+  { cluster, handlers }: Api,
+  held: UnreadResponses,
+): readonly Endpoint[] {
   const own: Partial<Record<MethodName, AnyHandler>> = {
     ...machineHandlers(cluster, held),
     ...handlers,
@@ -79,7 +82,7 @@ function withoutRequestId({ name }: Method, handler: AnyHandler): AnyHandler {
   };
 }
 
-function counted(handler: UnaryHandler, held: UnaryAnswers): UnaryHandler {
+function counted(handler: UnaryHandler, held: UnreadResponses): UnaryHandler {
   return async (request, call) => {
     const response = await handler(request, call);
     const { length } = response;

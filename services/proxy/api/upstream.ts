@@ -6,7 +6,7 @@ import type { Method, Route } from '../../../core/api/methods.js';
 import { RequestKind } from '../../../core/call/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
 import type { Calls, CallSettings, Done, EncodedRequest } from '../../client/index.js';
-import type { UnaryAnswers } from '../unary-answers.js';
+import type { UnreadResponses } from './unread-responses.js';
 import { apiError } from './errors.js';
 import type { Call, Cluster } from './handler.js';
 import { timeoutOf } from './open-call.js';
@@ -29,10 +29,10 @@ export type TakePart = (part: Uint8Array, isFirst: boolean) => unknown;
 export class Upstream {
   readonly #calls: Calls;
   readonly #streams: Calls;
-  readonly #held: UnaryAnswers;
+  readonly #held: UnreadResponses;
 
   /** `streams`: for watches and long ranges, so that they don't use up the limits of `calls`. */
-  constructor(calls: Calls, streams: Calls, held: UnaryAnswers) {
+  constructor(calls: Calls, streams: Calls, held: UnreadResponses) {
     this.#calls = calls;
     this.#streams = streams;
     this.#held = held;

@@ -1,38 +1,30 @@
 import fc from 'fast-check';
-import { Operation } from '../../../proto/generated/relevo/v1/kv.js';
+import { METHODS } from '../../../core/api/methods.js';
+import { encode } from '../../../core/protobuf/index.js';
 import { valueBytesOf } from './put-size.js';
 
-const put = (key: Uint8Array, value: Uint8Array, lease: number): Uint8Array =>
-  Operation.encode({
-    kind: {
-      $case: 'put',
-      value: { key, value, lease, returnPrevious: true, ignoreLease: false, ignoreValue: false },
-    },
-  }).finish();
+const method = METHODS.Put.number;
+const put = (key: Uint8Array, value: Uint8Array): Uint8Array =>
+  encode(METHODS.Put.request, { key, value, lease: -1, prevKv: true });
 
 test("a put's value, of whatever size", () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 300 });
   fc.assert(
-    fc.property(bytes, bytes, fc.nat(), (key, value, lease) => {
-      expect(valueBytesOf(put(key, value, lease))).toBe(value.length);
+    fc.property(bytes, bytes, (key, value) => {
+      expect(valueBytesOf({ method, payload: put(key, value) })).toBe(value.length);
     }),
   );
-  expect(valueBytesOf(put(new Uint8Array(1), new Uint8Array(3_000_000), 0))).toBe(3_000_000);
+  const payload = put(new Uint8Array(1), new Uint8Array(3_000_000));
+  expect(valueBytesOf({ method, payload })).toBe(3_000_000);
 });
 
 test('nothing else has one, and nothing makes it fail', () => {
-  const range = { key: new Uint8Array(5), rangeEnd: new Uint8Array(5), returnPrevious: false };
-  const removal = Operation.encode({ kind: { $case: 'delete', value: range } }).finish();
-  expect(valueBytesOf(removal)).toBeNull();
-  expect(valueBytesOf(put(new Uint8Array(3), new Uint8Array(0), 0))).toBeNull();
-  const whole = put(new Uint8Array(3), new Uint8Array(200), 0);
-  for (let length = 0; length < whole.length; length += 1) {
-    expect(valueBytesOf(whole.subarray(0, length))).toBeNull();
-  }
+  const whole = put(new Uint8Array(3), new Uint8Array(200));
+  expect(valueBytesOf({ method: METHODS.DeleteRange.number, payload: whole })).toBeNull();
+  expect(valueBytesOf({ method, payload: whole.subarray(0, 100) })).toBeNull();
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 40 }), (garbage) => {
-      const found = valueBytesOf(garbage);
-      expect(found === null || found < garbage.length).toBe(true);
+    fc.property(fc.uint8Array({ maxLength: 40 }), (payload) => {
+      expect(valueBytesOf({ method, payload }) ?? 0).toBeLessThanOrEqual(payload.length);
     }),
   );
 });

@@ -6,7 +6,7 @@ import type { ProxyConfig } from '../../../runtime/config/index.js';
 import { HAND_OVER_MS_MAX, askNode, type ClusterView } from '../../../runtime/rpc/admin.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { Viewers } from '../backend.js';
-import type { UnaryAnswers } from '../unary-answers.js';
+import type { UnreadResponses } from '../api/unread-responses.js';
 import type { RouterView } from '../core/types.js';
 import type { ActDependencies } from './acts.js';
 import { ClusterWatch } from './cluster-watch.js';
@@ -29,7 +29,7 @@ export interface DashboardOptions {
   readonly nodes: ActDependencies['nodes'];
   /** The proxy's own client, with the limits of `held`. */
   readonly transport: Transport;
-  readonly held: UnaryAnswers;
+  readonly held: UnreadResponses;
   /** The proxy's own calls. */
   readonly calls: Calls;
   /** Our certificate for connections to nodes; null: no TLS. */

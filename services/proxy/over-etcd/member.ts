@@ -30,7 +30,7 @@ import {
 } from '../../../runtime/rpc/session/index.js';
 import { hasOrderedProgress, type MemberWatch } from '../core/over-etcd/member-watch.js';
 import { ProgressRounds } from '../core/over-etcd/progress-rounds.js';
-import type { NodeEvents } from '../node-dialer.js';
+import type { NodeEvents } from '../backend.js';
 import { notConnected, replyFor, textOf } from './failures.js';
 import { fieldsFor, metadataFor, remedyFor, tokenOf, type Ask, type OwnLogin } from './login.js';
 import { watchAtMember } from './member-watch.js';

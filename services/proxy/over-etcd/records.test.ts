@@ -1,48 +1,75 @@
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import { NO_BYTES } from '../../../core/call/frames.js';
+import { METHODS } from '../../../core/api/methods.js';
+import { decode, encode, MalformedMessage } from '../../../core/protobuf/index.js';
 import {
-  ComparedKeys,
-  Keys,
-  Lease,
-  LeaseGrantRequest,
+  Compare,
+  RangeRequest,
   TxnRequest,
-} from '../../../proto/generated/etcd/passing.js';
-import { cutRecords, FIRST_LEASE, recordKey } from './records.js';
+  WatchRequest,
+} from '../../../proto/generated/messages.js';
+import { cutRecords, FIRST_LEASE, recordKey, RECORDS } from './records.js';
 
 const key = recordKey(FIRST_LEASE, 1);
-const record = Keys.encode({ key, rangeEnd: NO_BYTES }).finish();
+const record = encode(RangeRequest, { key });
 
-/** A field with a harmless key. Our decoder takes it for `field`, and etcd 3.4 to 3.6 skip it as unknown. */
+/** A field with a harmless key. Some decoders take it for `field`, and etcd 3.4 to 3.6 skip it as unknown. */
 function disguise(field: number): Uint8Array {
   const tag = 2 ** 32 + field * 8 + WireType.LengthDelimited;
   return new BinaryWriter().uint64(tag).bytes(Buffer.from('harmless')).finish();
 }
 
-test.each(['Put', 'Range', 'DeleteRange'])('%s cannot name a record', (method) => {
+test.each(['Put', 'Range', 'DeleteRange'] as const)('%s cannot name a record', (method) => {
   expect(() => cutRecords(method, record)).toThrow('reserved');
-  expect(() => cutRecords(method, Buffer.concat([record, disguise(1)]))).toThrow('field tag');
+  expect(() => cutRecords(method, Buffer.concat([record, disguise(1)]))).toThrow(MalformedMessage);
 });
 
 test('a transaction cannot hide the key of a record behind a long tag', () => {
-  const value = Buffer.concat([record, disguise(1)]);
-  const compared = ComparedKeys.encode({ key, rangeEnd: NO_BYTES }).finish();
-  const transactions: TxnRequest[] = [
-    { compare: [], success: [], failure: [{ request: { $case: 'put', value } }] },
-    { compare: [Buffer.concat([compared, disguise(3)])], success: [], failure: [] },
-  ];
-  for (const txn of transactions) {
-    expect(() => cutRecords('Txn', TxnRequest.encode(txn).finish())).toThrow('field tag');
+  for (const txn of [
+    { failure: [{ requestPut: Buffer.concat([record, disguise(1)]) }] },
+    { compare: [Buffer.concat([encode(Compare, { key }), disguise(3)])] },
+  ]) {
+    expect(() => cutRecords('Txn', encode(TxnRequest, txn))).toThrow(MalformedMessage);
   }
 });
 
-test('a client cannot use the lease of a proxy', () => {
-  const id = String(FIRST_LEASE + 5);
-  for (const name of ['Revoke', 'KeepAlive', 'TimeToLive']) {
-    const method = `Lease/Lease${name}`;
-    expect(() => cutRecords(method, Lease.encode({ id }).finish())).toThrow('reserved');
-    const other = Lease.encode({ id: '7587869831234567890' }).finish();
-    expect(cutRecords(method, other)).toBe(other);
-  }
-  const grant = LeaseGrantRequest.encode({ id, ttl: 5 }).finish();
-  expect(() => cutRecords('LeaseGrant', grant)).toThrow('reserved');
+test('of an operation that is given twice, etcd gets only the one that was checked', () => {
+  const [first, second] = [key, 'a'].map((each) =>
+    encode(TxnRequest, { success: [{ requestPut: { key: each } }] }).subarray(2),
+  ) as [Uint8Array, Uint8Array];
+  const cut = cutRecords('Txn', encode(TxnRequest, { success: [Buffer.concat([first, second])] }));
+  expect([...cut.subarray(2)]).toEqual([...second]);
 });
+
+test('every range ends before the records, also in a watch and deep in a transaction', () => {
+  const all = { key: 'a', rangeEnd: '\0' };
+  const cut = { key: 'a', rangeEnd: RECORDS.toString('latin1') };
+  const txnOf = (keys: typeof all) => ({
+    compare: [keys],
+    success: [{ requestRange: keys }],
+    failure: [{ requestTxn: { compare: [keys], success: [{ requestDeleteRange: keys }] } }],
+  });
+  const txn = cutRecords('Txn', encode(TxnRequest, txnOf(all)));
+  expect(decode(TxnRequest, txn)).toMatchObject(txnOf(cut));
+  const watch = cutRecords('Watch', encode(WatchRequest, { createRequest: all }));
+  expect(decode(WatchRequest, watch).createRequest).toMatchObject(cut);
+});
+
+test('etcd gets the exact numbers of a transaction, and fields that the proxy does not know', () => {
+  const unknownField = Uint8Array.of(0xf8, 0x01, 7);
+  const limit = encode(RangeRequest, { key: 'a', limit: (2n ** 63n - 1n) as never });
+  const txn = encode(TxnRequest, {
+    success: [{ requestRange: Buffer.concat([limit, unknownField]) }],
+  });
+  expect([...cutRecords('Txn', txn)]).toEqual([...txn]);
+});
+
+test.each(['LeaseGrant', 'LeaseRevoke', 'LeaseKeepAlive', 'LeaseTimeToLive'] as const)(
+  '%s cannot use the lease of a proxy',
+  (name) => {
+    const withId = (ID: number | bigint) => encode(METHODS[name].request, { ID });
+    expect(() => cutRecords(name, withId(FIRST_LEASE + 5))).toThrow('reserved');
+    for (const other of [7587869831234567890n, -FIRST_LEASE].map(withId)) {
+      expect(cutRecords(name, other)).toBe(other);
+    }
+  },
+);

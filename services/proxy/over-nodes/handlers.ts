@@ -4,7 +4,10 @@ import { decode, encode, type Int64 } from '../../../core/protobuf/index.js';
 import {
   ListLeasesRequest,
   ListLeasesResponse,
+  RangeRequest,
   RangeStreamResponse,
+  SortOrder,
+  SortTarget,
   type LeaseDescription,
 } from '../../../proto/generated/messages.js';
 import { decoding } from '../api/dispatch.js';
@@ -46,6 +49,9 @@ export function nodeHandlers(
 /** As in etcd, only the last message has a header, `more` and `count`. */
 function rangeStream(cluster: NodeCluster): ServerStreamHandler {
   return async (request, call, responses) => {
+    if (isRearranged(decode(RangeRequest, request))) {
+      throw apiError('unimplemented', 'RangeStream has no order and no filters');
+    }
     let hasBegun = false;
     const last = await cluster.readInParts(request, call, (pairs, isFirst) => {
       // The range began again at a newer revision, because the old one was compacted.
@@ -57,6 +63,14 @@ function rangeStream(cluster: NodeCluster): ServerStreamHandler {
     });
     responses.write(encode(RangeStreamResponse, { rangeResponse: last }));
   };
+}
+
+/** etcd refuses such a stream too. */
+function isRearranged(range: RangeRequest): boolean {
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = range;
+  const bounds = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
+  const isSorted = range.sortTarget !== SortTarget.KEY || range.sortOrder === SortOrder.DESCEND;
+  return isSorted || bounds.some((bound) => bound !== 0);
 }
 
 function leaseLeases(cluster: NodeCluster): UnaryHandler {

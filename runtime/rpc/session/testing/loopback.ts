@@ -72,6 +72,7 @@ export const requestOf = (id: number, payload = new Uint8Array([id])): Request =
   lowestAwaited: 1,
   timeoutMs: 0,
   minRevision: 0,
+  method: 3,
   payload,
   credit: 0,
 });

@@ -2,24 +2,22 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
-import protobuf from 'protobufjs';
-import { TooComplex } from '../../../runtime/rpc/transport/message-cost.js';
-import { messageTypes } from '../../../runtime/telemetry/index.js';
-import { encodeJson, InvalidJson, ObjectSplitter } from './gateway-json.js';
-import { GATEWAY_PATHS } from './gateway-paths.js';
+import { ALL_METHODS } from '../../../../core/api/methods.js';
+import type { MessageType } from '../../../../core/protobuf/index.js';
+import { TooComplex } from '../../../../runtime/rpc/transport/message-cost.js';
+import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
+import { referenceOf } from './testing/reference.js';
 
-const PACKAGES: Record<string, string> = { lock: 'v3lockpb', election: 'v3electionpb' };
-
-function typeOf(path: string): protobuf.Type {
-  const prefix = PACKAGES[path.split('/')[0] ?? ''] ?? 'etcdserverpb';
-  const types = messageTypes(`/${prefix}.${GATEWAY_PATHS[path] ?? ''}`);
-  if (types === null) throw new Error(`there is no ${path}`);
-  return types.request;
+function typeOf(path: string): MessageType {
+  const method = ALL_METHODS.find(({ http }) => http?.includes(path));
+  if (method === undefined) throw new Error(`there is no ${path}`);
+  return method.request;
 }
 
-function read(type: protobuf.Type, text: string): unknown {
-  const message = type.decode(encodeJson(type, text));
-  return type.toObject(message, { longs: String, bytes: String });
+function read(type: MessageType, text: string): unknown {
+  const reference = referenceOf(type);
+  const message = reference.decode(encodeJson(type, text));
+  return reference.toObject(message, { longs: String, bytes: String });
 }
 
 test.each<[string, string, object]>([
@@ -72,12 +70,17 @@ test.each<[string, string]>([
 });
 
 test('each field of each request takes a value of its type, and no other', () => {
-  const types = new Set(Object.keys(GATEWAY_PATHS).map(typeOf));
-  const values: Record<string, string> = { bytes: '"YQ=="', string: '"a b"', bool: 'true' };
+  const types = new Set(ALL_METHODS.map(({ request }) => request));
+  const values: Record<string, string> = {
+    bytes: '"YQ=="',
+    string: '"a b"',
+    bool: 'true',
+    message: '{}',
+  };
   for (const type of types) {
-    for (const { name, type: kind, resolvedType, repeated } of type.fieldsArray) {
-      if (resolvedType instanceof protobuf.Type) types.add(resolvedType);
-      const right = resolvedType instanceof protobuf.Type ? '{}' : (values[kind] ?? '1');
+    for (const { protoName: name, kind, type: inner, isRepeated: repeated } of type.fields) {
+      if (inner !== null) types.add(inner());
+      const right = values[kind] ?? '1';
       const json = (value: string) => `{"${name}":${repeated ? `[${value}]` : value}}`;
       expect(read(type, json(right))).toHaveProperty(name);
       for (const wrong of ['{}', '[]', 'true', '1'].filter((other) => other !== right))

@@ -1,13 +1,14 @@
-import { once, type EventEmitter } from 'node:events';
+import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
-import { KVService, WatchService } from '../../../proto/generated/etcd/rpc.js';
-import { listen } from '../../../runtime/rpc/transport/connection-gate.js';
-import { RequestMemory } from '../../../runtime/rpc/transport/request-memory.js';
-import { etcdGateway } from './gateway.js';
+import { METHODS } from '../../../../core/api/methods.js';
+import { encode } from '../../../../core/protobuf/index.js';
+import { listen } from '../../../../runtime/rpc/transport/connection-gate.js';
+import { RequestMemory } from '../../../../runtime/rpc/transport/request-memory.js';
+import type { Endpoint } from '../dispatch.js';
+import type { UnaryHandler as Handler } from '../handler.js';
+import { jsonGateway } from './server.js';
 
-type Handler = (call: EventEmitter, respond: (error: null, value: unknown) => void) => void;
-
-const silent = (): void => undefined;
+const silent: Handler = () => new Promise(() => undefined);
 
 /** Sends the text to a gateway whose puts and watches go to `handler`. */
 async function afterSending<Result>(
@@ -16,11 +17,17 @@ async function afterSending<Result>(
   handler: Handler,
   then: (client: Socket) => Promise<Result>,
 ): Promise<Result> {
-  const services = [
-    [KVService, { put: handler }],
-    [WatchService, { watch: handler }],
-  ] as const;
-  const gateway = etcdGateway(services, new RequestMemory(1_000), () => false, limitMs);
+  const endpoints: Endpoint[] = [
+    { method: METHODS.Put, kind: 'unary', handle: handler },
+    {
+      method: METHODS.Watch,
+      kind: 'duplex',
+      handle: async (requests, call, responses) => {
+        for await (const request of requests) responses.write(await handler(request, call));
+      },
+    },
+  ];
+  const gateway = jsonGateway(endpoints, new RequestMemory(1_000), () => false, limitMs);
   const server = createServer((socket) => gateway.emit('connection', socket));
   const client = connect(await listen(server, { host: '127.0.0.1', port: 0 }), '127.0.0.1');
   try {
@@ -55,16 +62,15 @@ test('a stream of lines that form no object is refused, and not parsed again wit
 });
 
 const PUT = 'POST /v3/kv/put HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\n{}';
-const bug = (): never => {
-  throw new Error('a bug');
-};
+const bug: Handler = () => Promise.reject(new Error('a bug'));
+const unreadable: Handler = () => Promise.resolve(Uint8Array.of(0xff));
 
-test('an error in a handler, in a listener or in a response ends only that request', async () => {
-  const answers = await Promise.all([
-    answerTo(PUT, 30_000, bug),
-    answerTo(PUT, 30_000, (_, respond) => setImmediate(() => respond(null, null))),
-    answerTo(`${post('watch')}\r\n{}`, 30_000, (call) => call.on('data', bug)),
-  ]);
+test('an error in a handler or in a response ends only that request', async () => {
+  const answers = await Promise.all(
+    [PUT, `${post('watch')}\r\n{}`].flatMap((text) =>
+      [bug, unreadable].map((handler) => answerTo(text, 30_000, handler)),
+    ),
+  );
   for (const answer of answers) expect(answer).toMatch(/^HTTP\/1.1 500/);
 });
 
@@ -79,12 +85,11 @@ test.each(['kv/put', 'watch'])(
 
 test('a client that does not read its answer loses it', async () => {
   const value = Buffer.alloc(8 * 1024 * 1024);
-  const prevKv = { key: value, value, createRevision: 0, modRevision: 0, version: 0, lease: 0 };
-  let ended = silent;
+  let ended = (): void => undefined;
   const end = new Promise<void>((resolve) => (ended = resolve));
-  const handler: Handler = (call, respond) => {
-    call.on('cancelled', ended);
-    respond(null, { prevKv });
+  const handler: Handler = (_request, { signal }) => {
+    signal.addEventListener('abort', ended);
+    return Promise.resolve(encode(METHODS.Put.response, { prevKv: { key: value, value } }));
   };
   const text = await afterSending(PUT, 3_000, handler, async (client) => {
     await end;

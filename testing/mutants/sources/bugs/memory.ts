@@ -5,7 +5,7 @@ export const MEMORY: readonly SourceBug[] = [
   {
     name: 'unary-answer-collected-first',
     what: 'The proxy collects a whole answer before it checks the size.',
-    file: 'services/proxy/unary-answers.ts',
+    file: 'services/proxy/api/unread-responses.ts',
     edits: [
       {
         text: 'reply.outcome === Outcome.ok ?',
@@ -13,7 +13,7 @@ export const MEMORY: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'services/proxy/unary-answers.test.ts',
+      file: 'services/proxy/api/unread-responses.test.ts',
       name: 'an answer that is too long is refused and cancelled as soon as it is, and the rest is dropped',
     },
   },

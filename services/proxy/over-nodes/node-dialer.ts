@@ -5,20 +5,14 @@ import {
   PeerKind,
   type DialedSession,
   type SessionEvents,
-} from '../../runtime/rpc/session/index.js';
-import type { NodeState, Welcome } from '../../core/call/frames.js';
-import type { DialFailure } from '../../core/call/outage.js';
-import { PROGRAM, greetingVersions } from '../../core/call/versions.js';
-import { shortListText } from '../../runtime/config/index.js';
-import type { TlsIdentity } from '../../runtime/tls/index.js';
-import type { Log } from '../../runtime/telemetry/index.js';
-
-export interface NodeEvents {
-  readonly connected: (welcome: Welcome) => void;
-  readonly lost: () => void;
-  readonly state: SessionEvents['state'];
-  readonly replies: SessionEvents['replies'];
-}
+} from '../../../runtime/rpc/session/index.js';
+import type { NodeState, Welcome } from '../../../core/call/frames.js';
+import type { DialFailure } from '../../../core/call/outage.js';
+import { PROGRAM, greetingVersions } from '../../../core/call/versions.js';
+import { shortListText } from '../../../runtime/config/index.js';
+import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
+import type { NodeEvents } from '../backend.js';
 
 const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 250;

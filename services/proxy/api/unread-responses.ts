@@ -1,19 +1,24 @@
 /**
- * Limits the memory for answers to callers without a session: the unary API and the page. They get each answer in one
- * piece, so the proxy must hold all of it. There is a limit for each answer, and one for all answers together. An
- * answer counts from its first part until its caller has received it.
+ * Limits the memory for responses to callers without a session stream: clients of the API, and the dashboard. They get each response
+ * in one piece, so the proxy must hold all of it. A response counts from its first part until its caller has received it.
  */
-import type { Link, Transport } from '../client/index.js';
-import { MESSAGE_BYTES_MAX } from '../../runtime/rpc/session/index.js';
-import { emptyRequest, Outcome, RequestKind, type Reply, failure } from '../../core/call/frames.js';
+import type { Link, Transport } from '../../client/index.js';
+import { MESSAGE_BYTES_MAX } from '../../../runtime/rpc/session/index.js';
+import {
+  emptyRequest,
+  Outcome,
+  RequestKind,
+  type Reply,
+  failure,
+} from '../../../core/call/frames.js';
 
-/** The largest message that a gRPC client accepts by default, and the largest that we send. */
+/** The limit for one response to the dashboard. */
 export const ANSWER_BYTES_MAX = MESSAGE_BYTES_MAX;
 export const HELD_BYTES_MAX = 64 * 1024 * 1024;
 /** The limit for one address, so that callers who read slowly do not block the others. */
 const HELD_BYTES_PER_ADDRESS_MAX = HELD_BYTES_MAX / 2;
 
-export class UnaryAnswers {
+export class UnreadResponses {
   readonly #byAddress = new Map<string, number>();
   bytes = 0;
 
@@ -87,12 +92,12 @@ export class UnaryAnswers {
 
 /** The long answers that are arriving over one link. */
 class PartialAnswers {
-  readonly #held: UnaryAnswers;
+  readonly #held: UnreadResponses;
   readonly #cancel: (id: number) => void;
   /** Bytes so far, by request id; null: the answer was refused, and the rest of it is dropped. */
   readonly #answers = new Map<number, number | null>();
 
-  constructor(held: UnaryAnswers, cancel: (id: number) => void) {
+  constructor(held: UnreadResponses, cancel: (id: number) => void) {
     this.#held = held;
     this.#cancel = cancel;
   }

@@ -5,23 +5,23 @@ import {
   nodeListOf,
   type NodeAddress,
   type ProxyConfig,
-} from '../../runtime/config/index.js';
-import { HostNames } from '../../runtime/rpc/session/index.js';
+} from '../../../runtime/config/index.js';
+import { HostNames } from '../../../runtime/rpc/session/index.js';
 import {
   ConnectionWatch,
   type MissingConnection,
-} from '../../runtime/rpc/transport/connection-watch.js';
-import type { ConnectionProblems, NodeState, Request, Welcome } from '../../core/call/frames.js';
-import type { TlsIdentity } from '../../runtime/tls/index.js';
-import type { RouterEvent } from './core/types.js';
-import type { Api } from './api/dispatch.js';
-import type { ApiDependencies, Backend } from './backend.js';
-import { ClusterFacts } from './over-nodes/cluster-facts.js';
-import { NodeCluster } from './over-nodes/cluster.js';
-import { nodeHandlers } from './over-nodes/handlers.js';
-import type { KnownNode } from './over-nodes/members.js';
+} from '../../../runtime/rpc/transport/connection-watch.js';
+import type { ConnectionProblems, NodeState, Request, Welcome } from '../../../core/call/frames.js';
+import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import type { RouterEvent } from '../core/types.js';
+import type { Api } from '../api/dispatch.js';
+import type { ApiDependencies, Backend } from '../backend.js';
+import { ClusterFacts } from './cluster-facts.js';
+import { NodeCluster } from './cluster.js';
+import { nodeHandlers } from './handlers.js';
+import type { KnownNode } from './members.js';
 import { NodeDialer } from './node-dialer.js';
-import type { Log } from '../../runtime/telemetry/index.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
 
 /** Used until a node has reported how long an idle session lives. */
 const SESSION_TIMEOUT_MS = 60_000;

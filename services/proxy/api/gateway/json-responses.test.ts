@@ -1,0 +1,19 @@
+import fc from 'fast-check';
+import { ALL_METHODS } from '../../../../core/api/methods.js';
+import { encode } from '../../../../core/protobuf/index.js';
+import { anyMessage } from '../../../../core/protobuf/testing/arbitraries.js';
+import { jsonOf } from './json-responses.js';
+import { referenceOf } from './testing/reference.js';
+
+test.each(ALL_METHODS)('the JSON of a response of $name is that of protobufjs', ({ response }) => {
+  const reference = referenceOf(response);
+  fc.assert(
+    fc.property(anyMessage(response), (message) => {
+      const encoded = encode(response, message as never);
+      const options = { longs: String, enums: String, bytes: String };
+      const expected = reference.toObject(reference.decode(Buffer.from(encoded)), options);
+      expect(JSON.parse(jsonOf(response, encoded))).toEqual(expected);
+    }),
+    { numRuns: 10 },
+  );
+});

@@ -16,7 +16,10 @@ import type { EncodedRequest, Settlement } from '../../services/client/core/sess
 import { PropertyBroken } from './invariants/broken.js';
 import type { Action, Answer, Status } from './oracle/history.js';
 
-type Done = Extract<Settlement, { outcome: 'ok' }>;
+type Done = Pick<
+  Extract<Settlement, { outcome: 'ok' }>,
+  'payload' | 'messages' | 'servedBy' | 'readGone'
+>;
 
 export const PAIR_KEYS = ['/a', '/b'] as const;
 /** More keys than a node deletes in one event if the limit for one event is low (`sliceUnits`). */

@@ -10,6 +10,9 @@ import { Process } from './process.js';
 import type { WireMessage, Signal, Environment, Timer } from './process.js';
 import type { Random } from './random.js';
 
+/** In a world with users, these clients have the certificate of root. */
+const ROOT = { certificate: 'root' };
+
 export abstract class ClientProcess extends Process {
   private session: ClientSession | null = null;
   private stream: number | null = null;
@@ -115,7 +118,18 @@ export abstract class ClientProcess extends Process {
   ): void {
     const { timeoutMs = 0, minRevision = 0, requestId = null, streams = false } = settings;
     const callId = this.nextCallId++;
-    const call = { callId, kind, method, payload, timeoutMs, minRevision, requestId, streams };
+    const caller = this.world.plan.hasUsers === true ? ROOT : undefined;
+    const call = {
+      callId,
+      kind,
+      method,
+      payload,
+      caller,
+      timeoutMs,
+      minRevision,
+      requestId,
+      streams,
+    };
     this.session?.handle({ type: 'calls', calls: [call] }, this.clock);
   }
 

@@ -75,6 +75,10 @@ export interface Plan {
   readonly leaseHolders: number;
   /** Clients that watch keys. */
   readonly watchers: number;
+  /** Clients that speak etcd's API to the proxies: how many of each kind. Absent: none. */
+  readonly etcdClients?: EtcdClients | undefined;
+  /** An administrator enables authentication, and an intruder tests it. Absent: no. */
+  readonly hasUsers?: boolean;
   /** The share of clients that connect to the nodes instead of a proxy. */
   readonly directChance: number;
   /** Include large deletions and large binary values. */
@@ -83,6 +87,15 @@ export interface Plan {
   readonly sliceUnits: number;
   /** Encode all messages with the production codecs. */
   readonly transcode: boolean;
+}
+
+export interface EtcdClients {
+  /** They make the same calls as the other clients. */
+  readonly callers?: number;
+  /** Each has one stream with several watches. */
+  readonly watchers?: number;
+  /** They compete for a lock or in an election. */
+  readonly contenders?: number;
 }
 
 /** Values that are set instead of drawn from the seed. */
@@ -106,6 +119,7 @@ export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
   const faultsMs = fixed.faultsMs ?? random.integer(4_000, 15_000);
   const spares = fixed.spares ?? (nodes > 1 && random.chance(0.5) ? 3 : 0);
   const electionTimeoutMsMin = fixed.electionTimeoutMsMin ?? random.pick([300, 500, 1_000]);
+  const capacity = ownRandom(seed, 'capacity').pick([0, 0, 0, 0, 15_000, 40_000]);
   return {
     seed,
     nodes,
@@ -161,9 +175,23 @@ export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
     ...(ownRandom(seed, 'requests').chance(0.25) && { requestsMax: seed % 2 === 0 ? 2 : 8 }),
     leaseHolders: ownRandom(seed, 'leases').pick([0, 0, 2, 4]),
     watchers: ownRandom(seed, 'watchers').pick([0, 0, 1, 3]),
-    capacity: ownRandom(seed, 'capacity').pick([0, 0, 0, 0, 15_000, 40_000]),
+    capacity,
+    // A caller that chooses the faults looks for something else, unless it asks for these clients.
+    ...(overrides.kinds === undefined && drawEtcdClients(seed, fixed.capacity ?? capacity)),
     ...fixed,
   };
+}
+
+/** A cluster that is full can't add users. */
+function drawEtcdClients(seed: number, capacity: number): Pick<Plan, 'etcdClients' | 'hasUsers'> {
+  const random = ownRandom(seed, 'etcd');
+  if (!random.chance(0.3)) return {};
+  const etcdClients = {
+    callers: random.pick([0, 1, 2]),
+    watchers: random.pick([0, 1, 2]),
+    contenders: random.pick([0, 2, 3]),
+  };
+  return { etcdClients, hasUsers: capacity === 0 && random.chance(0.4) };
 }
 
 /** A source for later additions, so that they do not change the earlier draws. */

@@ -15,6 +15,8 @@ import type { NodeId } from '../../core/raft/index.js';
 import type { NodeState, Reply, Request, Welcome } from '../../core/call/frames.js';
 import type { Program, Versions } from '../../core/call/versions.js';
 import type { DiskCompletion } from '../../core/storage/index.js';
+import type { Candidates } from './etcd-api/candidates.js';
+import type { CallMessage } from './etcd-api/messages.js';
 import { PropertyBroken } from './invariants/index.js';
 import type { Network, Side, Stream } from './network.js';
 import type { Plan } from './plan.js';
@@ -47,7 +49,8 @@ export type WireMessage =
   | { readonly type: 'peer'; readonly message: PeerPayload }
   | { readonly type: 'requests'; readonly requests: readonly Request[] }
   | { readonly type: 'replies'; readonly replies: readonly Reply[] }
-  | { readonly type: 'state'; readonly state: NodeState };
+  | { readonly type: 'state'; readonly state: NodeState }
+  | CallMessage;
 
 export type Timer =
   | { readonly kind: 'redial'; readonly to: number }
@@ -55,7 +58,9 @@ export type Timer =
   /** A caller's pause is over, and it makes its next call. */
   | { readonly kind: 'call'; readonly caller: number }
   /** A client has finished with a message of this watch. */
-  | { readonly kind: 'read'; readonly callId: number };
+  | { readonly kind: 'read'; readonly callId: number }
+  /** From `Process.after`. */
+  | { readonly kind: 'callback'; readonly run: () => void };
 
 /** An event for a process. */
 export type Signal =
@@ -113,6 +118,8 @@ export interface Environment {
   count(what: string): void;
   /** A proxy has taken requests back from a node, and sends them to another. */
   requestsMove?(): void;
+  /** Checks the locks and elections of the proxies. */
+  readonly candidates?: Candidates;
 }
 
 /** The minimum time before a process is woken again, ms. */
@@ -277,6 +284,11 @@ export abstract class Process {
   protected requestsOnWire(requests: readonly Request[]): readonly Request[] {
     const { wire } = this.world;
     return requests.map((request) => wire?.request(request) ?? { ...request });
+  }
+
+  /** The process gets this timer, and must run it. */
+  protected after(ms: number, run: () => void): void {
+    this.world.schedule(this, ms, { type: 'timer', timer: { kind: 'callback', run } });
   }
 
   /** Adds a line for detailed traces. */

@@ -1,4 +1,6 @@
 /** A proxy process: runs the production router with its sessions to the nodes and the streams of its clients. */
+import type { Welcome } from '../../core/call/frames.js';
+import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
 import { checkUnanswered, requestsMaxOf } from './invariants/unanswered.js';
 import { Router, ROUTER_DEFAULTS } from './state-machines.js';
@@ -21,6 +23,8 @@ const REDIAL_MS_MAX = 250;
 
 export class SimulatedProxy extends Process {
   router: Router | null = null;
+  /** Null: the process is down, or no client speaks etcd's API. */
+  private api: ApiServer | null = null;
   private readonly sessions: NodeSession[] = [];
   /** The connection of a client has the number of its stream. */
   private readonly clients = new Set<number>();
@@ -52,19 +56,20 @@ export class SimulatedProxy extends Process {
   }
 
   accept(): WireMessage | null {
+    return { type: 'welcome', welcome: this.welcome() };
+  }
+
+  private welcome(): Welcome {
     const { plan, clusterId } = this.world;
     return {
-      type: 'welcome',
-      welcome: {
-        protocol: PROGRAM.protocolMax,
-        release: PROGRAM.release,
-        clusterId,
-        name: this.name,
-        nodeId: 0,
-        requestsMax: requestsMaxOf(plan),
-        bytesMax: ROUTER_DEFAULTS.bytesPerConnection,
-        sessionTimeoutMs: plan.sessionTimeoutMs,
-      },
+      protocol: PROGRAM.protocolMax,
+      release: PROGRAM.release,
+      clusterId,
+      name: this.name,
+      nodeId: 0,
+      requestsMax: requestsMaxOf(plan),
+      bytesMax: ROUTER_DEFAULTS.bytesPerConnection,
+      sessionTimeoutMs: plan.sessionTimeoutMs,
     };
   }
 
@@ -90,10 +95,8 @@ export class SimulatedProxy extends Process {
           });
         },
         toClient: (connection, replies) => {
-          this.send(connection, 1, {
-            type: 'replies',
-            replies: this.repliesOnWire(replies),
-          });
+          if (connection < 0) this.api?.replies(connection, replies);
+          else this.send(connection, 1, { type: 'replies', replies: this.repliesOnWire(replies) });
         },
 
         report: (report) => {
@@ -102,11 +105,23 @@ export class SimulatedProxy extends Process {
       },
       this.world.rules.router,
     );
+    if (plan.etcdClients !== undefined || plan.hasUsers === true) this.api = this.makeApi();
     for (const session of this.sessions) this.dial(session);
+  }
+
+  private makeApi(): ApiServer {
+    return new ApiServer(this.world, {
+      name: this.name,
+      clock: () => this.clock,
+      welcome: () => this.welcome(),
+      route: (event) => this.handle(event),
+      nodes: () => this.router?.nodes ?? [],
+    });
   }
 
   protected die(): void {
     this.router = null;
+    this.api = null;
     this.clients.clear();
     for (const session of this.sessions) {
       session.stream = null;
@@ -117,13 +132,21 @@ export class SimulatedProxy extends Process {
 
   protected tick(): void {
     this.handle({ type: 'tick' });
+    this.api?.tick();
+    this.api?.runTasks();
   }
 
   protected deadline(): number {
-    return this.router?.deadline() ?? Infinity;
+    return Math.min(this.router?.deadline() ?? Infinity, this.api?.deadline() ?? Infinity);
   }
 
   protected take(signal: Exclude<Signal, { type: 'wake' }>): void {
+    if ('stream' in signal && signal.stream.greeting.type === 'call') this.api?.take(signal);
+    else this.takeForRouter(signal);
+    this.api?.runTasks();
+  }
+
+  private takeForRouter(signal: Exclude<Signal, { type: 'wake' }>): void {
     switch (signal.type) {
       case 'opened':
         this.opened(signal.stream, signal.side);

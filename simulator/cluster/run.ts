@@ -150,8 +150,9 @@ function live(world: World): void {
   world.trace.say(world.now, 'world', 'all is healed');
   world.faults.healRest();
   world.operator.paused = false;
-  const { clients, leaseHolders, watchers } = world;
-  for (const client of [...clients, ...leaseHolders, ...watchers]) client.calling = false;
+  const { clients, leaseHolders, watchers, etcdClients } = world;
+  for (const client of [...clients, ...leaseHolders, ...watchers, ...etcdClients])
+    client.calling = false;
   for (const watcher of watchers) watcher.readNow();
   let looks = 0;
   const done = runUntil(world, () => ++looks % 16 === 0 && isSettled(world));
@@ -161,7 +162,7 @@ function live(world: World): void {
   mustExpire(world);
   for (const client of world.clients) client.calling = true;
   mustServe(world);
-  if (world.watchers.length > 0) {
+  if (watchers.length + world.streamWatchers.length > 0) {
     world.workload.endWithCrowd();
     runUntil(world, () => world.workload.isOver);
   }
@@ -236,7 +237,10 @@ const AFTER_FAULTS_MS = 20_000;
 
 /** Watches are live: each gets each change, and the end of each revision, without a further write. */
 function mustDeliver(world: World, withinMs: number): void {
-  const behind = (): string[] => world.watchers.flatMap(({ busy, name }) => (busy ? name : []));
+  const behind = (): string[] => [
+    ...world.watchers.flatMap(({ busy, name }) => (busy ? name : [])),
+    ...world.streamWatchers.flatMap(({ isBehind, name }) => (isBehind ? name : [])),
+  ];
   let looks = 0;
   if (behind().length === 0) return;
   world.run(world.now + withinMs, () => ++looks % 16 === 0 && behind().length === 0);
@@ -249,7 +253,7 @@ function mustDeliver(world: World, withinMs: number): void {
 const ENDED_WITHIN_MS = 10_000;
 
 function mustEndWatches(world: World): void {
-  for (const watcher of world.watchers) watcher.leave();
+  for (const watcher of [...world.watchers, ...world.streamWatchers]) watcher.leave();
   const open = (): number =>
     world.nodes.reduce((sum, { replica }) => sum + (replica?.load.watches ?? 0), 0);
   let looks = 0;
@@ -262,6 +266,7 @@ function mustEndWatches(world: World): void {
 function isSettled(world: World): boolean {
   if (!world.operator.idle || world.clients.some(({ busy }) => busy)) return false;
   if (world.leaseHolders.some(({ busy }) => busy)) return false;
+  if (world.etcdClients.some(({ busy }) => busy)) return false;
   const replicas = world.soundMembers.map(({ replica }) => replica);
   const [first] = replicas;
   if (first === null || first === undefined) return false;
@@ -291,7 +296,7 @@ function standing(world: World): string {
   });
   const namesOfBusy = (clients: readonly { busy: boolean; name: string }[]): string =>
     clients.flatMap(({ busy, name }) => (busy ? name : [])).join(', ');
-  const others = namesOfBusy([...world.leaseHolders, ...world.watchers]);
+  const others = namesOfBusy([...world.leaseHolders, ...world.watchers, ...world.etcdClients]);
   return (
     `not converged after healing: ${nodes.join('; ')}; calls open at: ${namesOfBusy(world.clients) || 'nobody'}` +
     (others === '' ? '' : `; and at ${others}`) +

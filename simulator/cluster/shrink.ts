@@ -48,6 +48,8 @@ const SIMPLER: readonly Partial<Plan>[] = [
   { snapshotEntries: 1_000, snapshotQuietMs: 60_000 },
   { historyRevisions: 10_000 },
   { capacity: 0 },
+  { hasUsers: false },
+  { etcdClients: undefined, hasUsers: false },
   { diskMsMean: 1 },
   { conditions: { delayMin: 1, delayMean: 0.5, spikeChance: 0, spikeMs: 20, keepAliveMs: 3_000 } },
 ];

@@ -5,6 +5,7 @@
 import type { NodeId } from '../../core/raft/index.js';
 import { SimulatedClient, type ClientObserver } from './client.js';
 import { kindsOf, ownRandom } from './plan.js';
+import { Candidates, makeApiClients, StreamWatcher, type ApiClient } from './etcd-api/index.js';
 import { Flooder } from './flooder.js';
 import { Faults } from './faults/faults.js';
 import type { FaultEvent } from './faults/fault-context.js';
@@ -51,6 +52,12 @@ export class World extends Simulation<WorldEvent> {
   readonly flooder: Flooder | null;
   readonly leaseHolders: readonly LeaseHolder[];
   readonly watchers: readonly Watcher[];
+  readonly etcdClients: readonly ApiClient[];
+  /** Those of `etcdClients` that watch. */
+  readonly streamWatchers: readonly StreamWatcher[];
+  readonly candidates = new Candidates(this.reference, (what) => {
+    this.count(what);
+  });
   private readonly leaseTerms: LeaseTerms;
   readonly invariants: Invariants;
   readonly faults: Faults;
@@ -96,6 +103,9 @@ export class World extends Simulation<WorldEvent> {
     this.flooder = kindsOf(plan).has('flood') ? this.makeFlooder() : null;
     this.leaseHolders = this.makeLeaseHolders();
     this.watchers = this.makeWatchers();
+    this.etcdClients = makeApiClients(this, this.leaseTerms, () => this.observer.newestRevision);
+    for (const client of this.etcdClients) this.put(client);
+    this.streamWatchers = this.etcdClients.filter((client) => client instanceof StreamWatcher);
     this.losses = new Losses(this.memberships());
     this.operator = this.makeOperator();
     this.faults = new Faults(this, this, (delay, event) => {
@@ -137,7 +147,14 @@ export class World extends Simulation<WorldEvent> {
   begin(): void {
     for (const node of this.allNodes) node.peers.meet(this.allNodes);
     const { nodes, proxies, clients, leaseHolders, watchers } = this;
-    const all = [...nodes, ...proxies, ...clients, ...leaseHolders, ...watchers];
+    const all = [
+      ...nodes,
+      ...proxies,
+      ...clients,
+      ...leaseHolders,
+      ...watchers,
+      ...this.etcdClients,
+    ];
     for (const process of all) process.start();
     this.faults.begin();
     this.later(this.examineEveryMs, { type: 'examine' });

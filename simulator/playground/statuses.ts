@@ -98,6 +98,10 @@ function wordsOf(message: WireMessage): { readonly kind: string; readonly text: 
     case 'peer-greeting':
     case 'greeting':
     case 'welcome':
+    case 'call':
+    case 'call-data':
+    case 'call-read':
+    case 'call-end':
       return { kind: message.type, text: '' };
   }
 }

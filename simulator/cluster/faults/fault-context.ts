@@ -35,6 +35,8 @@ export interface Targets {
   readonly nodes: readonly SimulatedNode[];
   readonly proxies: readonly SimulatedProxy[];
   readonly clients: readonly SimulatedClient[];
+  /** Their links fail like all others, but they do not crash. */
+  readonly etcdClients: readonly Process[];
   /** Null: this world has no flooder. */
   readonly flooder: Flooder | null;
   readonly losses: Losses;
@@ -53,7 +55,8 @@ export class FaultContext {
   ) {}
 
   everybody(): readonly Process[] {
-    return [...this.targets.nodes, ...this.targets.proxies, ...this.targets.clients];
+    const { nodes, proxies, clients, etcdClients } = this.targets;
+    return [...nodes, ...proxies, ...clients, ...etcdClients];
   }
 
   /** Null: the process is no longer in service. */

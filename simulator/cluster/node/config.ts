@@ -4,6 +4,7 @@ import type { Welcome } from '../../../core/call/frames.js';
 import { PROGRAM } from '../../../core/call/versions.js';
 import type { ReplicaConfig, ReplicaRules } from '../state-machines.js';
 import { requestsMaxOf } from '../invariants/unanswered.js';
+import { LOGIN_TIMEOUT_MS } from '../etcd-api/users.js';
 import { kindsOf, type Plan } from '../plan.js';
 
 export interface Named {
@@ -70,6 +71,7 @@ export function replicaConfigOf(
       },
       history: { revisions: plan.historyRevisions, bytesMax: 1 << 24, sparedMs: 0 },
       sessionTimeoutMs: plan.sessionTimeoutMs,
+      ...(plan.hasUsers === true && { loginTimeoutMs: LOGIN_TIMEOUT_MS }),
     },
     diskStallMs: plan.electionTimeoutMsMin,
     limits: {

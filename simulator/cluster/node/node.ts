@@ -15,6 +15,7 @@ import { NodeSessions } from './sessions.js';
 import { NodeStart } from './start.js';
 import type { Greeting } from './peer-links.js';
 import { NodePeers, type PeersOwner } from './peers.js';
+import { simulatedPasswords } from '../etcd-api/users.js';
 import { PropertyBroken } from '../invariants/index.js';
 import { Process } from '../process.js';
 import type { WireMessage, Signal, Environment } from '../process.js';
@@ -256,6 +257,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       case 'timer':
         if (signal.timer.kind === 'exit') this.crash('exits');
         else if (signal.timer.kind === 'redial') this.peers.redial(signal.timer.to);
+        else if (signal.timer.kind === 'callback') signal.timer.run();
         return;
       case 'opened':
         if (signal.stream.kind === 'peer') this.peers.opened(signal.stream, signal.side);
@@ -319,6 +321,9 @@ export class SimulatedNode extends Process implements PeersOwner {
         },
       },
       digest: (token) => token,
+      passwords: simulatedPasswords(this.incarnationName, (ms, result) => {
+        this.after(ms, () => this.step({ type: 'password', result }));
+      }),
       report: (report) => {
         this.watch.reported(this, report);
         this.say(describeReport(report).text);

@@ -8,6 +8,7 @@ import type {
   Change,
   Command,
   HistoryPosition,
+  Pair,
   RangeResult,
 } from '../../../core/kv/index.js';
 import { decodeCommand, productionRules, Store } from '../../../core/kv/index.js';
@@ -54,6 +55,11 @@ export class ReferenceStore {
       next = read.next;
     }
     return changes.filter(({ pair }) => pair.modRevision <= revision);
+  }
+
+  /** The keys that begin with `name/`, at this revision (0: the newest). */
+  pairsBelow(name: string, revision: number): readonly Pair[] {
+    return (this.store.read(rangeOf(name, true, revision)) as RangeResult).pairs;
   }
 
   committed(entry: Entry): void {

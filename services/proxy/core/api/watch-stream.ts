@@ -225,10 +225,13 @@ export class WatchStream implements CallMachine {
     const isProgressDue = request.progressNotify && now - watch.sentAt >= config.progressEveryMs;
     if (events.length === 0 && (isFirst || !isProgressDue)) return;
     watch.sentAt = now;
+    // A watch that begins in the future is ahead of the cluster.
+    const revision =
+      events.length > 0 ? watch.revision : Math.min(watch.revision, headers.revision);
     // All fragments follow each other: etcd's Go client drops the responses of other watches that come between them.
     const fragments = request.fragment ? fragmentsOf(events, config.fragmentBytesMax) : [events];
     for (const part of fragments) {
-      this.#write({ watchId, fragment: part !== fragments.at(-1) }, watch.revision, part);
+      this.#write({ watchId, fragment: part !== fragments.at(-1) }, revision, part);
     }
   }
 
@@ -245,7 +248,6 @@ export class WatchStream implements CallMachine {
     if (this.#awaited === null || this.#awaited.size > 0) return;
     this.#awaited = null;
     if (this.#byId.size === 0) return;
-    // A watch that begins in the future is ahead of the cluster.
     let { revision } = this.#dependencies.headers;
     for (const watch of this.#byId.values()) revision = Math.min(revision, watch.revision);
     this.#write({ watchId: NO_WATCH }, revision);

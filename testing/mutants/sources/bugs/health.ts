@@ -116,11 +116,18 @@ export const HEALTH: readonly SourceBug[] = [
   {
     name: 'old-term-in-watch',
     what: 'A watch that repeats old events gets them with the term of that time.',
-    file: 'services/proxy/etcd/watch-codec.ts',
-    edits: [{ text: 'common?.term !== term', replacement: 'common === undefined' }],
+    file: 'services/proxy/core/api/watch-stream.ts',
+    edits: [
+      {
+        text: 'response.header = this.#dependencies.headers.header(revision);',
+        replacement:
+          'const shared: object & { header?: never } = events[0] ?? {};\n' +
+          'response.header = shared.header ??= this.#dependencies.headers.header(revision);',
+      },
+    ],
     test: {
-      file: 'services/proxy/etcd/cluster-facts.test.ts',
-      name: 'is the current one, also for events that another watch got earlier',
+      file: 'services/proxy/core/api/watch-stream.test.ts',
+      name: 'watches share equal events, and each response has the current term',
     },
   },
 ];

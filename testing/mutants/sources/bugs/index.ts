@@ -1,5 +1,6 @@
 import type { SourceBug } from '../bug.js';
 import { AVAILABILITY } from './availability.js';
+import { ETCD_API } from './etcd-api.js';
 import { HEALTH } from './health.js';
 import { MEMORY } from './memory.js';
 import { OVER_ETCD } from './over-etcd.js';
@@ -11,4 +12,5 @@ export const SOURCE_BUGS: readonly SourceBug[] = [
   ...WRITES,
   ...HEALTH,
   ...OVER_ETCD,
+  ...ETCD_API,
 ];

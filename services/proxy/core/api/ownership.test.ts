@@ -1,0 +1,68 @@
+import {
+  LeaseGrantResponse,
+  LockRequest,
+  LockResponse,
+  RangeResponse,
+  ResignRequest,
+  TxnResponse,
+  WatchResponse,
+} from '../../../../proto/generated/messages.js';
+import { RecordedCall } from '../../testing/recorded-call.js';
+import { OWNERSHIP } from './ownership.js';
+import { ProcedureCall } from './procedure.js';
+
+const callOf = (method: keyof typeof OWNERSHIP): RecordedCall =>
+  new RecordedCall((ports) => new ProcedureCall(ports, (request) => OWNERSHIP[method](request)));
+
+function lock(lease: number): RecordedCall {
+  const call = callOf('Lock');
+  call.request(LockRequest, { name: 'a', lease });
+  return call;
+}
+
+test('a candidate without a lease gets one, and reads again when its watch is compacted', () => {
+  const call = lock(0);
+  expect(call.sent).toMatchObject([{ method: 'LeaseGrant', request: { TTL: 60 } }]);
+  call.respond(LeaseGrantResponse, { ID: 2n ** 63n - 1n });
+  call.respond(TxnResponse, { succeeded: true });
+  const key = 'a/7fffffffffffffff';
+  call.respond(RangeResponse, { kvs: [{ key: 'a/1' }, { key }] });
+  expect(call.watches).toEqual(['watch 4']);
+  call.respond(WatchResponse, { canceled: true, compactRevision: 9 }, 4);
+  call.respond(RangeResponse, { header: { revision: 9 }, kvs: [{ key }] });
+  expect(call.responses(LockResponse)).toMatchObject([{ header: { revision: 9 }, key }]);
+  expect(call.ended).toBeNull();
+});
+
+test('a call that is cancelled while its key is put waits for that, and deletes only what it has put', () => {
+  const call = lock(7);
+  call.tell('cancelled');
+  call.respond(TxnResponse, { header: { revision: 5 }, succeeded: true });
+  const request = {
+    compare: [{ key: 'a/7', modRevision: 5 }],
+    success: [{ requestDeleteRange: { key: 'a/7' } }],
+  };
+  expect(call.sent).toMatchObject([{ isSteady: true }, { isSteady: true, request }]);
+  call.fail(call.sent[1]?.id ?? 0, 'timeout');
+  expect(call.ended?.code).toBe('cancelled');
+});
+
+test('a cancelled call leaves the key of an earlier call with the same lease', () => {
+  const call = lock(7);
+  call.respond(TxnResponse, { succeeded: false });
+  call.tell('cancelled');
+  expect(call.sent.map(({ method }) => method)).toEqual(['Txn', 'Range']);
+  expect(call.ended?.code).toBe('cancelled');
+});
+
+test("the errors have etcd's texts", () => {
+  const expired = lock(7);
+  expired.respond(TxnResponse, { succeeded: false });
+  expired.respond(RangeResponse, {});
+  const resign = callOf('Resign');
+  resign.request(ResignRequest, {});
+  expect([expired.ended?.message, resign.ended?.message]).toEqual([
+    'mutex: session is expired',
+    '"leader" field must be provided',
+  ]);
+});

@@ -1,0 +1,77 @@
+/** The client and the back end of one machine of core/api, played by a test. */
+import type { Method } from '../../../core/api/methods.js';
+import { decode, encode, type Encodable, type MessageType } from '../../../core/protobuf/index.js';
+import type { CallMachine, CallPorts, Failure } from '../core/api/index.js';
+
+export class RecordedCall implements CallPorts {
+  readonly machine: CallMachine;
+  readonly written: (readonly Uint8Array[])[] = [];
+  /** The requests to the back end, decoded. */
+  readonly sent: { id: number; method: string; request: unknown; isSteady: boolean }[] = [];
+  /** The calls of the ports for watches, such as `taken 1`. */
+  readonly watches: string[] = [];
+  /** Undefined: the call goes on. */
+  ended: Failure | null | undefined;
+  hasRoom = true;
+  now = 0;
+
+  constructor(make: (ports: CallPorts) => CallMachine) {
+    this.machine = make(this);
+  }
+
+  request<Views>(type: MessageType<unknown, Views>, request: NoInfer<Encodable<Views>>): void {
+    this.machine.handle({ type: 'request', message: encode(type, request) }, this.now);
+  }
+
+  /** Gives the result of a request; by default of the last one. */
+  respond<Views>(
+    type: MessageType<unknown, Views>,
+    response: NoInfer<Encodable<Views>>,
+    id = this.sent.at(-1)?.id ?? 0,
+  ): void {
+    const result = { outcome: 'ok', payload: encode(type, response) } as const;
+    this.machine.handle({ type: 'result', id, result }, this.now);
+  }
+
+  fail(id: number, code: string, message = code): void {
+    const result = { outcome: 'refused', code, message } as const;
+    this.machine.handle({ type: 'result', id, result }, this.now);
+  }
+
+  tell(type: 'drained' | 'cancelled' | 'requests-ended'): void {
+    this.machine.handle({ type }, this.now);
+  }
+
+  responses<Strings>(type: MessageType<Strings>): Strings[] {
+    return this.written.map((parts) => decode(type, Buffer.concat(parts)));
+  }
+
+  write(parts: readonly Uint8Array[]): boolean {
+    this.written.push(parts);
+    return this.hasRoom;
+  }
+
+  end(failure: Failure | null): void {
+    this.ended = failure;
+  }
+
+  send(id: number, method: Method, request: Uint8Array, isSteady: boolean): void {
+    this.sent.push({ id, method: method.name, request: decode(method.request, request), isSteady });
+  }
+
+  watch(id: number): void {
+    this.watches.push(`watch ${id}`);
+  }
+
+  taken(id: number): void {
+    this.watches.push(`taken ${id}`);
+  }
+
+  askProgress(id: number): void {
+    this.watches.push(`progress ${id}`);
+  }
+
+  cancel(id: number): void {
+    this.watches.push(`cancel ${id}`);
+  }
+}

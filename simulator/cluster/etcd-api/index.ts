@@ -1,0 +1,61 @@
+/** The clients of etcd's API in one world. */
+import type { LeaseTerms } from '../invariants/lease-terms.js';
+import type { History, ReferenceStore } from '../oracle/index.js';
+import { ownRandom } from '../plan.js';
+import type { Environment, Process } from '../process.js';
+import type { Workload } from '../workload.js';
+import { Administrator } from './administrator.js';
+import { ApiCaller } from './caller.js';
+import type { Candidates } from './candidates.js';
+import type { ApiClient, ClientSetup } from './client.js';
+import { Contender } from './contender.js';
+import { Intruder } from './intruder.js';
+import { StreamWatcher } from './stream-watcher.js';
+
+export { Candidates } from './candidates.js';
+export type { ApiClient } from './client.js';
+export { StreamWatcher } from './stream-watcher.js';
+
+interface ApiWorld extends Environment {
+  readonly proxies: readonly Process[];
+  readonly workload: Workload;
+  readonly history: History;
+  readonly reference: ReferenceStore;
+  readonly candidates: Candidates;
+}
+
+/** Above the numbers of all other processes. */
+const FIRST_NUMBER = 100;
+
+/** They have their own random numbers. `newestRevision`: the highest one that any node has applied. */
+export function makeApiClients(
+  world: ApiWorld,
+  terms: LeaseTerms,
+  newestRevision: () => number,
+): ApiClient[] {
+  const { plan, proxies, workload, history, reference, candidates } = world;
+  const { callers = 0, watchers = 0, contenders = 0 } = plan.etcdClients ?? {};
+  const random = ownRandom(plan.seed, 'etcd clients');
+  const clients: ApiClient[] = [];
+  const setup = (name: string): ClientSetup => {
+    return { world, number: FIRST_NUMBER + clients.length, name, proxies, random: random.fork() };
+  };
+  for (let at = 1; at <= callers; at++) {
+    clients.push(new ApiCaller(setup(`etcd-caller${at}`), workload, history, newestRevision));
+  }
+  for (let at = 1; at <= watchers; at++) {
+    clients.push(new StreamWatcher(setup(`etcd-watcher${at}`), reference));
+  }
+  // The first three compete for the same name.
+  const kinds = random.shuffle<'lock' | 'election'>(['lock', 'election']);
+  for (let at = 1; at <= contenders; at++) {
+    const kind = kinds[at <= 3 ? 0 : 1] ?? 'lock';
+    clients.push(new Contender(setup(`contender${at}`), kind, candidates, terms));
+  }
+  if (plan.hasUsers === true) {
+    const administrator = new Administrator(setup('administrator'));
+    clients.push(administrator);
+    clients.push(new Intruder(setup('intruder'), administrator));
+  }
+  return clients;
+}

@@ -1,0 +1,118 @@
+/** A session inside a proxy. It calls the router directly, as services/proxy/own-client.ts does. */
+import { errorRule } from '../../../core/api/errors.js';
+import type { Method } from '../../../core/api/methods.js';
+import { RequestKind, type Caller, type Welcome } from '../../../core/call/frames.js';
+import { decode } from '../../../core/protobuf/index.js';
+import type { SessionEvent, Settlement } from '../../../services/client/core/session-types.js';
+import type { Result } from '../../../services/proxy/core/api/index.js';
+import type { RouterEvent } from '../../../services/proxy/core/types.js';
+import type { Environment } from '../process.js';
+import { ClientSession, SESSION_DEFAULTS } from '../state-machines.js';
+
+/** What a session needs of its proxy. */
+export interface SessionHost {
+  clock(): number;
+  welcome(): Welcome;
+  route(event: RouterEvent): void;
+  /** Runs this after the current event of a state machine, and before the next event of the process. */
+  soon(task: () => void): void;
+}
+
+interface Listener {
+  readonly message?: (payload: Uint8Array) => void;
+  readonly result: (result: Result) => void;
+}
+
+export class OwnSession {
+  private readonly session: ClientSession;
+  private readonly listeners = new Map<number, Listener>();
+  private lastCallId = 0;
+
+  /** `connection`: negative, because the ids of streams are positive. `writes`: it writes for all clients of the proxy. */
+  constructor(
+    { plan, rules }: Environment,
+    private readonly host: SessionHost,
+    readonly connection: number,
+    writes: boolean,
+  ) {
+    const config = {
+      ...SESSION_DEFAULTS,
+      endpoints: 1,
+      timeoutMs: plan.callTimeoutMs,
+      sessionTimeoutMs: plan.sessionTimeoutMs,
+      isProxy: writes,
+    };
+    const route = (event: RouterEvent): void => host.soon(() => host.route(event));
+    this.session = new ClientSession(
+      config,
+      {
+        dial: () => {
+          route({ type: 'client-opened', connection });
+          this.handle({ type: 'connected', welcome: host.welcome() });
+        },
+        hangUp: () => route({ type: 'client-closed', connection }),
+        send: (requests) => route({ type: 'client-requests', connection, requests }),
+        message: (callId, _number, payload) =>
+          host.soon(() => this.listeners.get(callId)?.message?.(payload)),
+        settle: (callId, settlement) =>
+          host.soon(() => {
+            this.listeners.get(callId)?.result(resultOf(settlement));
+            this.listeners.delete(callId);
+          }),
+        closed: () => undefined,
+      },
+      rules.session,
+    );
+  }
+
+  deadline(): number {
+    return this.session.deadline();
+  }
+
+  handle(event: SessionEvent): void {
+    this.host.soon(() => this.session.handle(event, this.host.clock()));
+  }
+
+  /** Returns the id of the call. */
+  call(method: Method, payload: Uint8Array, caller: Caller, listener: Listener): number {
+    const { route: rule } = method;
+    const route = typeof rule === 'string' ? rule : rule(decode(method.request, payload) as never);
+    if (route === 'proxy') throw new Error(`the simulated proxy does not have ${method.name}`);
+    const callId = ++this.lastCallId;
+    this.listeners.set(callId, listener);
+    const call = {
+      callId,
+      kind: RequestKind[route],
+      method: method.number,
+      payload,
+      caller,
+      timeoutMs: 0,
+      minRevision: 0,
+      requestId: null,
+      streams: route === 'watch',
+    };
+    this.handle({ type: 'calls', calls: [call] });
+    return callId;
+  }
+}
+
+/** As a client of etcd gets it. */
+function resultOf(settlement: Settlement): Result {
+  if (settlement.outcome !== 'ok') {
+    const { outcome, code, message } = settlement;
+    const text = outcome === 'unknown' ? null : errorRule(code)?.etcdText;
+    return { outcome, code, message: text ?? (outcome === 'unknown' ? 'timed out' : message) };
+  }
+  if (settlement.readGone) return { outcome: 'unknown', code: 'read-gone', message: 'timed out' };
+  return { outcome: 'ok', payload: joined([...settlement.messages, settlement.payload]) };
+}
+
+export function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
+}

@@ -1,0 +1,135 @@
+/** One call of etcd's API at a proxy: connects its machine to the client and to the sessions, as services/proxy/api/machines.ts does. */
+import { METHODS, type Method, type MethodName } from '../../../core/api/methods.js';
+import { NO_BYTES, type Caller } from '../../../core/call/frames.js';
+import type {
+  CallEvent,
+  CallMachine,
+  CallPorts,
+  Failure,
+  Result,
+} from '../../../services/proxy/core/api/index.js';
+import type { WireMessage } from '../process.js';
+import { joined } from './own-session.js';
+import type { ApiServer } from './server.js';
+
+/** With this many responses that the client has not read, a stream is full. */
+const UNREAD_MAX = 3;
+
+export class ServedCall implements CallPorts {
+  private readonly machine: CallMachine;
+  /** From the client, while the machine takes no requests. */
+  private readonly waiting: CallEvent[] = [];
+  /** By the machine's id: the id in the session. Steady requests are not here. */
+  private readonly requests = new Map<number, number>();
+  private readonly watches = new Map<number, number>();
+  private firstRequest: Uint8Array = NO_BYTES;
+  private unread = 0;
+  private isFull = false;
+  private isOver = false;
+  /** The back end did not carry out a transaction, or did not say so. */
+  private hasFailedTxn = false;
+
+  constructor(
+    private readonly server: ApiServer,
+    private readonly stream: number,
+    private readonly method: MethodName,
+    private readonly caller: Caller,
+  ) {
+    this.machine = server.machineFor(method, this, caller);
+  }
+
+  receive(message: WireMessage): void {
+    if (message.type === 'call-data') {
+      if (this.firstRequest === NO_BYTES) this.firstRequest = message.data;
+      this.waiting.push({ type: 'request', message: message.data });
+    } else if (message.type === 'call-end') this.waiting.push({ type: 'requests-ended' });
+    else if (--this.unread === 0 && this.isFull) {
+      this.isFull = false;
+      this.handle({ type: 'drained' });
+    }
+    this.passRequests();
+  }
+
+  /** The stream to the client has ended. */
+  lose(): void {
+    this.waiting.length = 0;
+    if (!this.isOver) this.handle({ type: 'cancelled' });
+  }
+
+  write(parts: readonly Uint8Array[]): boolean {
+    this.toClient({ type: 'call-data', data: joined(parts) });
+    if (++this.unread === UNREAD_MAX) this.server.world.count('etcd call: the client is slow');
+    this.isFull ||= this.unread >= UNREAD_MAX;
+    return !this.isFull;
+  }
+
+  end(failure: Failure | null): void {
+    this.isOver = true;
+    for (const id of this.watches.keys()) this.cancel(id);
+    for (const callId of this.requests.values()) {
+      this.server.requests.handle({ type: 'cancel', callId });
+    }
+    this.toClient({ type: 'call-end', failure });
+    if (failure !== null && !this.hasFailedTxn) {
+      this.server.world.candidates?.failed(this.method, this.firstRequest);
+    }
+  }
+
+  send(id: number, method: Method, request: Uint8Array, isSteady: boolean): void {
+    const { requests, loginPauses, host } = this.server;
+    const isLogin = method === METHODS.Authenticate;
+    if (isLogin) loginPauses.began(this.caller, request, host.clock());
+    const result = (given: Result): void => {
+      this.requests.delete(id);
+      if (isLogin) loginPauses.ended(this.caller, request, given, host.clock());
+      this.hasFailedTxn ||= method === METHODS.Txn && given.outcome !== 'ok';
+      this.handle({ type: 'result', id, result: given });
+      this.passRequests();
+    };
+    const callId = requests.call(method, request, this.caller, { result });
+    if (!isSteady) this.requests.set(id, callId);
+  }
+
+  watch(id: number, request: Uint8Array): void {
+    const callId = this.server.watches.call(METHODS.Watch, request, this.caller, {
+      message: (payload) => this.handle({ type: 'message', id, payload }),
+      result: (result) => this.handle({ type: 'result', id, result }),
+    });
+    this.watches.set(id, callId);
+  }
+
+  taken(id: number): void {
+    this.tellWatch('taken', id);
+  }
+
+  askProgress(id: number): void {
+    this.tellWatch('ask-progress', id);
+  }
+
+  cancel(id: number): void {
+    this.tellWatch('cancel', id);
+    this.watches.delete(id);
+  }
+
+  private tellWatch(type: 'taken' | 'ask-progress' | 'cancel', id: number): void {
+    const callId = this.watches.get(id);
+    if (callId !== undefined) this.server.watches.handle({ type, callId });
+  }
+
+  private passRequests(): void {
+    while (!this.isOver && this.machine.takesRequests) {
+      const event = this.waiting.shift();
+      if (event === undefined) return;
+      this.handle(event);
+    }
+  }
+
+  private handle(event: CallEvent): void {
+    this.machine.handle(event, this.server.host.clock());
+  }
+
+  private toClient(message: WireMessage): void {
+    const { network, now } = this.server.world;
+    network.send(this.stream, 1, message, now);
+  }
+}

@@ -1,0 +1,138 @@
+/** etcd's API at one proxy: what all its calls share. The machines of services/proxy/core/api decide. */
+import { METHODS, type MethodName } from '../../../core/api/methods.js';
+import type { Caller, Reply } from '../../../core/call/frames.js';
+import {
+  isMachineMethod,
+  LoginCall,
+  LoginTurns,
+  machineFor,
+  WatchUpdates,
+  type CallMachine,
+  type CallPorts,
+  type WatchDependencies,
+} from '../../../services/proxy/core/api/index.js';
+import { ProcedureCall } from '../../../services/proxy/core/api/procedure.js';
+import type { RouterView } from '../../../services/proxy/core/types.js';
+import { PropertyBroken } from '../invariants/index.js';
+import type { Environment, Signal } from '../process.js';
+import { LoginPauses } from './login-pauses.js';
+import { TOO_MUCH_UNREAD, WATCH_CONFIG } from './messages.js';
+import { OwnSession, type SessionHost } from './own-session.js';
+import { ServedCall } from './served-call.js';
+
+/** Small, so that slow clients reach it. */
+const UNREAD_BYTES_MAX = 20_000;
+
+export interface ServerHost extends Omit<SessionHost, 'soon'> {
+  readonly name: string;
+  nodes(): RouterView['nodes'];
+}
+
+export class ApiServer {
+  /** The session for requests, and the one for watches. */
+  readonly requests: OwnSession;
+  readonly watches: OwnSession;
+  readonly loginPauses = new LoginPauses();
+  /** By the id of their stream. */
+  private readonly calls = new Map<number, ServedCall>();
+  private readonly tasks: (() => void)[] = [];
+  private readonly logins: LoginTurns;
+  private readonly shared: WatchDependencies;
+  private loginsAt = Infinity;
+  private unreadBytes = 0;
+  /** The newest revision in a header that this proxy has made. */
+  private answered = 0;
+
+  constructor(
+    readonly world: Environment,
+    readonly host: ServerHost,
+  ) {
+    const inner = { ...host, soon: (task: () => void) => void this.tasks.push(task) };
+    this.requests = new OwnSession(world, inner, -1, true);
+    this.watches = new OwnSession(world, inner, -2, false);
+    this.logins = new LoginTurns({
+      wakeAt: (time) => {
+        if (time < Infinity) world.count('etcd login: waits after a wrong password');
+        this.loginsAt = time;
+      },
+      wrongPassword: () => world.count('etcd login: wrong password'),
+    });
+    this.shared = this.watchDependencies();
+  }
+
+  deadline(): number {
+    return Math.min(this.requests.deadline(), this.watches.deadline(), this.loginsAt);
+  }
+
+  tick(): void {
+    this.requests.handle({ type: 'tick' });
+    this.watches.handle({ type: 'tick' });
+    this.logins.tick(this.host.clock());
+  }
+
+  /** Must follow each event of the proxy. */
+  runTasks(): void {
+    for (const task of this.tasks) task();
+    this.tasks.length = 0;
+    if (this.calls.size > 0 || this.unreadBytes === 0) return;
+    const text = `${this.host.name} has no calls, but counts ${this.unreadBytes} bytes as unread`;
+    throw new PropertyBroken('unread', text);
+  }
+
+  /** The router has replies for one of the sessions. */
+  replies(connection: number, replies: readonly Reply[]): void {
+    const session = connection === this.requests.connection ? this.requests : this.watches;
+    session.handle({ type: 'replies', replies });
+  }
+
+  /** An event of the stream of a call. */
+  take(signal: Extract<Signal, { readonly stream: unknown }>): void {
+    const { id, greeting, ends } = signal.stream;
+    if (signal.type === 'received') {
+      for (const message of signal.messages) this.calls.get(id)?.receive(message);
+    } else if (signal.type === 'ended') {
+      this.calls.get(id)?.lose();
+      this.calls.delete(id);
+    } else if (greeting.type === 'call') {
+      const { method, token } = greeting;
+      const caller = { address: `10.0.0.${ends[0]}`, token: token === '' ? undefined : token };
+      this.calls.set(id, new ServedCall(this, id, method, caller));
+    }
+  }
+
+  /** Logins take turns as in front of etcd. All other methods without a machine are passed on. */
+  machineFor(method: MethodName, ports: CallPorts, { address = '' }: Caller): CallMachine {
+    if (isMachineMethod(method)) return machineFor(method, ports, this.shared, address);
+    if (method === METHODS.Authenticate.name) return new LoginCall(ports, this.logins, { address });
+    return new ProcedureCall(ports, function* (request) {
+      const response = yield { type: 'send', method, request, isSteady: false };
+      yield { type: 'respond', response };
+    });
+  }
+
+  private watchDependencies(): WatchDependencies {
+    const newest = (): number =>
+      Math.max(this.answered, ...this.host.nodes().map(({ state }) => state?.revision ?? 0));
+    return {
+      config: WATCH_CONFIG,
+      headers: {
+        header: (revision) => {
+          this.answered = Math.max(this.answered, revision);
+          return { clusterId: 1, memberId: 1, revision, raftTerm: 1 };
+        },
+        get revision() {
+          return newest();
+        },
+      },
+      updates: new WatchUpdates((one, other) => one.every((byte, at) => byte === other[at])),
+      unread: {
+        problem: (bytes) =>
+          this.unreadBytes > 0 && this.unreadBytes + bytes > UNREAD_BYTES_MAX
+            ? TOO_MUCH_UNREAD
+            : null,
+        hold: (bytes) => void (this.unreadBytes += bytes),
+        release: (bytes) => void (this.unreadBytes -= bytes),
+      },
+    };
+  }
+}

@@ -1,0 +1,112 @@
+/** Bugs in watch streams, locks, elections and logins. Each proves one check of the simulator's clients of etcd's API. */
+import type { SourceBug } from '../bug.js';
+
+const file = 'simulator/cluster/etcd-api/courses.long.test.ts';
+const WATCHES = { file, name: 'watch streams send each event once, in order and in time' };
+const LOCKS = {
+  file,
+  name: 'candidates win one at a time and in order, and cancelled ones leave no key',
+};
+const LOGINS = {
+  file,
+  name: 'logins end and are renewed, guesses wait, and nobody gets more than their rights',
+};
+
+export const ETCD_API: readonly SourceBug[] = [
+  {
+    name: 'progress-ahead-of-events',
+    what: 'A stream reports the newest revision of the cluster as its progress, although a watch is behind.',
+    file: 'services/proxy/core/api/watch-stream.ts',
+    edits: [{ text: 'revision = Math.min(revision, watch.revision);', replacement: 'void watch;' }],
+    test: WATCHES,
+  },
+  {
+    name: 'full-stream-stalls-watch',
+    what: 'A watch gets no credit for the message that fills its stream, so it stops after a few of them.',
+    file: 'services/proxy/core/api/watch-stream.ts',
+    edits: [
+      {
+        text: 'this.#ports.taken(watch.callId);',
+        replacement: 'else this.#ports.taken(watch.callId);',
+      },
+    ],
+    test: WATCHES,
+  },
+  {
+    name: 'revision-sent-in-pieces',
+    what: 'The parts of a large revision reach the client as separate responses.',
+    file: 'services/proxy/core/api/watch-stream.ts',
+    edits: [{ text: 'completeEvents(watch.kept, update);', replacement: 'update.events;' }],
+    test: WATCHES,
+  },
+  {
+    name: 'fragments-too-large',
+    what: 'A fragment has more events than fit into it.',
+    file: 'services/proxy/core/api/watch-updates.ts',
+    edits: [{ text: 'bytes + event.length > bytesMax', replacement: 'bytes > bytesMax' }],
+    test: WATCHES,
+  },
+  {
+    name: 'unread-events-count-forever',
+    what: 'What a client has not read still counts after its stream has ended.',
+    file: 'services/proxy/core/api/watch-stream.ts',
+    edits: [{ text: 'this.#drain(now);\n    this.#ports.end', replacement: 'this.#ports.end' }],
+    test: WATCHES,
+  },
+  {
+    name: 'lock-won-out-of-turn',
+    what: 'The candidates are ordered by their keys, and not by their age.',
+    file: 'services/proxy/core/api/ownership.ts',
+    edits: [{ text: 'SortTarget.CREATE', replacement: 'SortTarget.KEY' }],
+    test: LOCKS,
+  },
+  {
+    name: 'cancelled-candidate-stays',
+    what: 'The request that deletes the key of a cancelled candidate is cancelled too.',
+    file: 'services/proxy/core/api/ownership.ts',
+    edits: [{ text: '{ key } }] }, true);', replacement: '{ key } }] });' }],
+    test: LOCKS,
+  },
+  {
+    name: 'candidate-not-woken',
+    what: 'A candidate misses the first change after its read, and waits forever.',
+    file: 'services/proxy/core/api/ownership.ts',
+    edits: [{ text: '(header?.revision ?? 0) + 1', replacement: '(header?.revision ?? 0) + 2' }],
+    test: LOCKS,
+  },
+  {
+    name: 'observer-misses-values',
+    what: 'Observe sends each leader, but not its new values.',
+    file: 'services/proxy/core/api/ownership.ts',
+    edits: [{ text: ' || kv.modRevision !== sent.modRevision', replacement: '' }],
+    test: LOCKS,
+  },
+  {
+    name: 'guesses-do-not-wait',
+    what: 'In front of etcd, the next login does not wait after a wrong password.',
+    file: 'services/proxy/core/api/logins.ts',
+    edits: [{ text: 'done(turn, wasWrong, now)', replacement: 'done(turn, false, now)' }],
+    test: LOGINS,
+  },
+  {
+    name: 'cancelled-guess-not-counted',
+    what: 'A guesser can cancel a login before it counts as wrong.',
+    file: 'services/proxy/core/api/logins.ts',
+    edits: [{ text: 'request, true);', replacement: 'request, false);' }],
+    test: LOGINS,
+  },
+  {
+    name: 'own-login-not-renewed',
+    what: 'The proxy logs in at etcd only once.',
+    file: 'services/proxy/core/over-etcd/own-user.ts',
+    edits: [{ text: 'this.#token === token', replacement: "this.#token === ''" }],
+    test: LOGINS,
+  },
+  {
+    name: 'login-outlives-password',
+    what: 'A login goes on after the password is set again.',
+    file: 'core/kv/auth.ts',
+    edits: [{ text: " || change === 'set-password';", replacement: ';' }],
+    test: LOGINS,
+  },
+];

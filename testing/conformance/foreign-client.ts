@@ -1,4 +1,4 @@
-/** Third-party clients. Each makes calls of relevo.v1.Kv in another language. */
+/** Third-party clients. Each makes unary calls of the API in another language. */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,10 @@ const PYTHON_CLIENT = join(ROOT, 'testing/conformance/python/kv_client.py');
 const CALL_MS_MAX = 30_000;
 
 export interface ForeignCall {
+  /** Such as `etcdserverpb.KV/Put`. */
   readonly method: string;
+  /** The metadata `relevo-request-id`. */
+  readonly requestId?: string;
   /** In protobuf's JSON form. */
   readonly request: Readonly<Record<string, unknown>>;
 }
@@ -24,6 +27,8 @@ export interface Answer {
   readonly code?: string;
   /** The trailer `relevo-outcome`. */
   readonly outcome?: string;
+  /** The trailer `relevo-code`. */
+  readonly reason?: string;
   readonly message?: string;
 }
 
@@ -39,28 +44,28 @@ export const goClient: ForeignClient = {
   missing: null,
   async call(address, calls) {
     const answers: Answer[] = [];
-    for (const { method, request } of calls) {
-      answers.push(await curl(`http://${address}/relevo.v1.Kv/${method}`, JSON.stringify(request)));
-    }
+    for (const call of calls) answers.push(await curl(address, call));
     return answers;
   },
 };
 
-async function curl(url: string, data: string): Promise<Answer> {
+async function curl(address: string, { method, request, requestId }: ForeignCall): Promise<Answer> {
   const options = ['--schema', 'proto', '--protocol', 'grpc', '--http2-prior-knowledge', '-v'];
   const { failed, stdout, stderr } = await run(process.execPath, [
     BUF,
     'curl',
     ...options,
+    ...(requestId === undefined ? [] : ['-H', `relevo-request-id: ${requestId}`]),
     '-d',
-    data,
-    url,
+    JSON.stringify(request),
+    `http://${address}/${method}`,
   ]);
   if (!failed) return { response: JSON.parse(stdout) as Record<string, unknown> };
   const status = /\{\s*"code"[^]*\}\s*$/.exec(stderr)?.[0] ?? '{"code": "?", "message": "?"}';
   const { code, message } = JSON.parse(status) as { code: string; message: string };
   const outcome = /^buf: < .*relevo-outcome: (\S+)/im.exec(stderr)?.[1] ?? '';
-  return { code: code.toUpperCase(), outcome, message };
+  const reason = /^buf: < .*relevo-code: (\S+)/im.exec(stderr)?.[1] ?? '';
+  return { code: code.toUpperCase(), outcome, reason, message };
 }
 
 const python = pythonWithGrpc();

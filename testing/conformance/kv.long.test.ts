@@ -1,4 +1,4 @@
-/** R6: the unary service, called by clients in other languages that know only the .proto files. */
+/** R6: the API, called by clients in other languages that know only the .proto files. */
 import process from 'node:process';
 import { withCluster } from '../cluster/temporary.js';
 import { goClient, pythonClient, type Answer, type ForeignCall } from './foreign-client.js';
@@ -9,43 +9,42 @@ const CLIENTS = [
   { language: 'Python', client: pythonClient },
 ];
 
-const CALLS = {
-  put: { method: 'Put', request: { key: bytes('ключ'), value: bytes('значение') } },
-  putEmpty: { method: 'Put', request: { key: bytes('empty'), value: '' } },
-  putBytes: { method: 'Put', request: { key: 'AP8B', value: '/wA=' } },
-  putAgain: {
-    method: 'Put',
-    request: { key: bytes('ключ'), value: bytes('2'), returnPrevious: true },
-  },
-  get: { method: 'Get', request: { key: bytes('ключ') } },
-  getEmpty: { method: 'Get', request: { key: bytes('empty') } },
-  getMissing: { method: 'Get', request: { key: bytes('missing') } },
-  getBytes: { method: 'Get', request: { key: 'AP8B', stale: false } },
-  range: { method: 'Range', request: { key: 'AA==', rangeEnd: 'AA==', limit: '2' } },
-  txn: {
-    method: 'Txn',
-    request: {
-      compares: [
-        {
-          key: bytes('ключ'),
-          target: 'COMPARE_TARGET_VERSION',
-          result: 'COMPARE_RESULT_EQUAL',
-          number: '2',
-        },
-      ],
-      success: [{ put: { key: bytes('by txn'), value: bytes('yes') } }],
-      failure: [{ delete: { key: bytes('empty') } }],
-    },
-  },
-  remove: { method: 'Delete', request: { key: bytes('empty'), returnPrevious: true } },
-  getRemoved: { method: 'Get', request: { key: bytes('empty') } },
-  noKey: { method: 'Put', request: { key: '', value: bytes('x') } },
-  longKey: { method: 'Put', request: { key: bytes('k'.repeat(5_000)), value: '' } },
-  future: { method: 'Get', request: { key: bytes('ключ'), revision: '4000000' } },
-  after: { method: 'Get', request: { key: bytes('by txn') } },
-} satisfies Record<string, ForeignCall>;
+const kv = (name: string, request: ForeignCall['request']): ForeignCall => ({
+  method: `etcdserverpb.KV/${name}`,
+  request,
+});
 
-describe('relevo.v1.Kv', () => {
+/** `session`: from OpenSession. */
+function callsOf(session: string): Record<string, ForeignCall> {
+  const numbered = kv('Put', { key: bytes('ключ'), value: bytes('2'), prevKv: true });
+  return {
+    put: kv('Put', { key: bytes('ключ'), value: bytes('значение') }),
+    putEmpty: kv('Put', { key: bytes('empty'), value: '' }),
+    putBytes: kv('Put', { key: 'AP8B', value: '/wA=' }),
+    putAgain: { ...numbered, requestId: `${session}:1` },
+    repeated: { ...numbered, requestId: `${session}:1` },
+    badId: { ...numbered, requestId: session },
+    endedSession: { ...numbered, requestId: '99999999:1' },
+    get: kv('Range', { key: bytes('ключ') }),
+    getEmpty: kv('Range', { key: bytes('empty') }),
+    getMissing: kv('Range', { key: bytes('missing') }),
+    getBytes: kv('Range', { key: 'AP8B' }),
+    range: kv('Range', { key: 'AA==', rangeEnd: 'AA==', limit: '2' }),
+    txn: kv('Txn', {
+      compare: [{ key: bytes('ключ'), target: 'VERSION', result: 'EQUAL', version: '2' }],
+      success: [{ requestPut: { key: bytes('by txn'), value: bytes('yes') } }],
+      failure: [{ requestDeleteRange: { key: bytes('empty') } }],
+    }),
+    remove: kv('DeleteRange', { key: bytes('empty'), prevKv: true }),
+    getRemoved: kv('Range', { key: bytes('empty') }),
+    noKey: kv('Put', { key: '', value: bytes('x') }),
+    longKey: kv('Put', { key: bytes('k'.repeat(5_000)), value: '' }),
+    future: kv('Range', { key: bytes('ключ'), revision: '4000000' }),
+    after: kv('Range', { key: bytes('by txn') }),
+  };
+}
+
+describe('keys over gRPC', () => {
   test.each(CLIENTS)(
     'R6 R57 a client in $language',
     async ({ language, client }) => {
@@ -61,8 +60,12 @@ describe('relevo.v1.Kv', () => {
         return;
       }
       await withCluster({}, async ({ cluster }) => {
-        const names = Object.keys(CALLS);
-        const answers = await client.call(cluster.endpoints[0] ?? '', Object.values(CALLS));
+        const [address = ''] = cluster.endpoints;
+        const open = { method: 'relevo.v1.Extensions/OpenSession', request: {} };
+        const [opened] = await client.call(address, [open]);
+        const calls = callsOf(opened?.response?.['session'] as string);
+        const names = Object.keys(calls);
+        const answers = await client.call(address, Object.values(calls));
         expect(answers.length).toBe(names.length);
         check(Object.fromEntries(names.map((name, position) => [name, answers[position] ?? {}])));
       });
@@ -79,35 +82,41 @@ function check(answers: Answers): void {
   checkReads(answers);
   checkErrors(answers);
   // The service still works after the previous errors.
-  expect(answers['after']?.response).toMatchObject({ pair: { value: bytes('yes') } });
+  expect(answers['after']?.response).toMatchObject({ kvs: [{ value: bytes('yes') }] });
 }
 
-function checkWrites({ put, putAgain, txn, remove }: Answers): void {
-  expect(Number(put?.response?.['revision'])).toBeGreaterThan(0);
-  expect(putAgain?.response).toMatchObject({
-    previous: { value: bytes('значение'), version: '1' },
-  });
+function checkWrites({ put, putAgain, repeated, txn, remove }: Answers): void {
+  expect(put?.response).toMatchObject({ header: { revision: '2' } });
+  for (const answer of [putAgain, repeated]) {
+    expect(answer?.response).toMatchObject({
+      header: { revision: '5' },
+      prevKv: { value: bytes('значение'), version: '1' },
+    });
+  }
   expect(txn?.response).toMatchObject({ succeeded: true });
-  expect(remove?.response).toMatchObject({ deleted: '1', previous: [{ key: bytes('empty') }] });
+  expect(remove?.response).toMatchObject({ deleted: '1', prevKvs: [{ key: bytes('empty') }] });
 }
 
 function checkReads({ get, getEmpty, getMissing, getBytes, range, getRemoved }: Answers): void {
-  expect(get?.response).toMatchObject({ found: true, pair: { value: bytes('2'), version: '2' } });
-  expect(get?.response?.['servedBy']).toMatch(/./);
+  expect(get?.response).toMatchObject({ kvs: [{ value: bytes('2'), version: '2' }] });
+  expect(get?.response).toHaveProperty('header.memberId');
   // The value exists and is empty. JSON leaves out empty and false fields.
-  expect(getEmpty?.response).toMatchObject({ found: true, pair: { key: bytes('empty') } });
-  expect(getMissing?.response).not.toHaveProperty('found');
-  expect(getMissing?.response).not.toHaveProperty('pair');
-  expect(getRemoved?.response).not.toHaveProperty('found');
-  expect(getBytes?.response).toMatchObject({ pair: { key: 'AP8B', value: '/wA=' } });
+  expect(getEmpty?.response).toMatchObject({ kvs: [{ key: bytes('empty') }] });
+  for (const answer of [getMissing, getRemoved]) {
+    expect(Object.keys(answer?.response ?? {})).toEqual(['header']);
+  }
+  expect(getBytes?.response).toMatchObject({ kvs: [{ key: 'AP8B', value: '/wA=' }] });
   expect(range?.response).toMatchObject({ count: '3', more: true });
-  expect(range?.response?.['pairs']).toHaveLength(2);
+  expect(range?.response?.['kvs']).toHaveLength(2);
 }
 
-function checkErrors({ noKey, longKey, future }: Answers): void {
-  expect(noKey).toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'refused' });
-  expect(noKey?.message).toContain('key');
-  expect(longKey).toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'refused' });
-  expect(longKey?.message).toContain('4096');
-  expect(future).toMatchObject({ code: 'OUT_OF_RANGE', outcome: 'refused' });
+function checkErrors({ noKey, longKey, future, badId, endedSession }: Answers): void {
+  expect([noKey, longKey, future, badId, endedSession]).toMatchObject([
+    { code: 'INVALID_ARGUMENT', outcome: 'refused', reason: 'empty-key' },
+    { code: 'INVALID_ARGUMENT', outcome: 'refused', reason: 'too-large' },
+    { code: 'OUT_OF_RANGE', outcome: 'refused', reason: 'revision-in-future' },
+    { code: 'INVALID_ARGUMENT', outcome: 'refused', reason: 'invalid' },
+    { code: 'FAILED_PRECONDITION', outcome: 'refused', reason: 'session-expired' },
+  ]);
+  expect(noKey?.message).toBe('etcdserver: key is not provided');
 }

@@ -233,7 +233,7 @@ class Author {
   /** They cost little, because they are one request. One that is refused would hide all others. */
   #manyRanges(): Fields[] {
     const length = this.#random.integer(10, 50);
-    return Array.from({ length }, () => ({ request_range: { key: 'a', ...this.#range(0.002) } }));
+    return Array.from({ length }, () => ({ request_range: { key: 'a', ...this.#rangeInTxn(0.002) } }));
   }
 
   #manyOperations(): Fields[] {
@@ -248,8 +248,14 @@ class Author {
     if (kind < 5 && (isOuter || this.#innerDelete)) {
       return { request_delete_range: this.#deletionInTxn() };
     }
-    if (kind < 10) return { request_range: this.#range() };
+    if (kind < 10) return { request_range: this.#rangeInTxn() };
     return { request_txn: this.#txn(depth - 1) };
+  }
+
+  /** Without a negative revision. Only in a transaction does etcd take that for a compacted one. */
+  #rangeInTxn(revisionChance?: number): Fields {
+    const { revision = 0, ...rest } = this.#range(revisionChance);
+    return Number(revision) > 0 ? { ...rest, revision } : rest;
   }
 
   /** Mostly a key that the transaction has not written yet: it may change a key only once. */

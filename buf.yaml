@@ -5,7 +5,7 @@ lint:
   use:
     - STANDARD
   except:
-    # The two directions of a stream carry frames, not a request and its response. `Kv` is the name that people type
+    # The two directions of a stream carry frames, not a request and its response. People type the names of services
     # into grpcurl.
     - RPC_REQUEST_RESPONSE_UNIQUE
     - RPC_REQUEST_STANDARD_NAME

@@ -23,7 +23,8 @@ if (major < NODE_MAJOR_MIN) {
   process.exit(2);
 }
 installIfNeeded(process.argv.includes('--dev'));
-void buildIfStale();
+// Code that uses a new message can't be built before that message is generated.
+if (!process.argv.includes('--no-build')) void buildIfStale();
 
 function installIfNeeded(needsDev) {
   const lock = createHash('sha256').update(readFileSync('package-lock.json')).digest('hex');

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Program } from '../../core/call/versions.js';
 import { becomes, NEW, OLD, STRANGE } from '../releases/programs.js';
+import { until } from '../../tools/cluster/until.js';
 
 const run = promisify(execFile);
 const COMMAND = join(import.meta.dirname, '../../services/client/bin/relevo.js');
@@ -76,14 +77,6 @@ async function said(): Promise<object[]> {
   }));
 }
 
-async function until(holds: () => Promise<boolean> | boolean): Promise<void> {
-  const end = Date.now() + 20_000;
-  while (!(await holds())) {
-    if (Date.now() > end) throw new Error(`not within 20 s: ${String(holds)}`);
-    await sleep(20);
-  }
-}
-
 function logOf(dataDirectory: string): string {
   const folder = join(dataDirectory, 'log');
   return readdirSync(folder)
@@ -146,7 +139,10 @@ test('from one release to the next: followers first, the leader last, and nothin
   expect(versions.reduce((sum, version) => sum + version, 0)).toBe(acknowledged);
   // The next format level is written only when all nodes can read it.
   const [fresh] = [{ release: '0.9.0', protocolMax: 2, formatLevel: LEVEL }];
-  await until(async () => JSON.stringify(await said()) === JSON.stringify([fresh, fresh, fresh]));
+  await until(
+    'all nodes say the same',
+    async () => JSON.stringify(await said()) === JSON.stringify([fresh, fresh, fresh]),
+  );
   const logs = cluster.nodes.map(({ dataDirectory }) => logOf(dataDirectory));
   for (const log of logs) expect(log.split(`"format":{"level":${LEVEL}}`)).toHaveLength(2);
   await relevo.close();
@@ -157,7 +153,7 @@ test("a node that cannot read the cluster's format refuses to start, and a rolli
   becomes(cluster.process('cy'), OLD);
   await cluster.start('cy');
   const { process } = cluster.node('cy');
-  await until(() => process.state === 'stopped');
+  await until('the node has stopped', () => process.state === 'stopped');
   expect(process.exit?.code).toBe(2);
   const words = new RegExp(
     `reads formats up to level 1, and the cluster writes level ${LEVEL}, .*start a release`,
@@ -183,7 +179,7 @@ test('releases that share no version of the protocol refuse each other, and say 
   await cluster.start('cy');
   const spoken =
     /release 5.0.0\) speaks versions 5 to 6 .*release 0.9.0\) versions 1 to 2: upgrade by way/;
-  await until(() => told('cy', /refused by peer/).length === 2);
+  await until('both peers have refused cy', () => told('cy', /refused by peer/).length === 2);
   // Each has tried again twice by then.
   await sleep(5_000);
   const proxy = cluster.proxies[0]?.name ?? '';

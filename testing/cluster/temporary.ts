@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { ConnectOptions, Relevo } from '../../services/client/index.js';
 import {
   Cluster,
+  until,
   type ClusterOptions,
   type ClusterProcess,
   type PortRange,
@@ -47,7 +47,6 @@ const PORTS_OF_CLUSTER = 40;
 const PARTS = 25;
 const WORKERS = 7;
 
-const POLL_MS = 20;
 const CLOSE_MS_MAX = 1_000;
 
 /** Runs `body` with a cluster of which no process runs yet. */
@@ -162,16 +161,4 @@ export async function untilLive(cluster: Cluster, name: string): Promise<void> {
 const lastLines = ({ settings }: ClusterProcess): string =>
   readFileSync(settings.logFile, 'utf8').slice(-2_000);
 
-/** Polls until the condition holds. Rejects after `limitMs`. */
-export async function until(
-  what: string,
-  holds: () => Promise<boolean> | boolean,
-  limitMs = 45_000,
-): Promise<void> {
-  const end = performance.now() + limitMs;
-  while (!(await holds())) {
-    if (performance.now() > end)
-      throw new Error(`after ${limitMs} ms it does not hold that ${what}`);
-    await pause(POLL_MS);
-  }
-}
+export { until };

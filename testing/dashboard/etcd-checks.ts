@@ -84,7 +84,7 @@ async function seesFailures(
   const client = await EtcdConnection.open(address);
   const restart = async (): Promise<void> => {
     await page.getByText(/^\d+ waiting$/).waitFor();
-    for (const name of [first, second]) await etcd.startMember(placeOf(name));
+    for (const name of [first, second]) await etcd.member(placeOf(name)).start();
   };
   await Promise.all([client.put(Buffer.from('x'), Buffer.from('1')), restart()]);
   client.close();

@@ -1,14 +1,14 @@
 /** Plays the kept programs and then random ones, and reports what differs. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from '../nemesis/arena/repository.js';
+import { REPOSITORY } from '../harness/repository.js';
 import { compare, shrink, type Difference, type IsKnown } from './difference.js';
 import { operationsIn, type Program } from './program.js';
 import { randomProgram } from './random-program.js';
 import type { System } from './system.js';
 
 const KEPT = join(REPOSITORY, 'testing', 'etcd', 'kept');
-/** After so many differences of different kinds, the rest would be more of the same. */
+/** The check stops after this many kinds of differences. */
 const KINDS_MAX = 20;
 
 export interface Amount {

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { loadSync, type MethodDefinition } from '@grpc/proto-loader';
 import { EtcdConnection } from '../../tools/bench/etcd-connection.js';
-import { REPOSITORY } from '../nemesis/arena/repository.js';
+import { REPOSITORY } from '../harness/repository.js';
 
 /** The unary methods that a program may call, with their paths. */
 export const PATHS = {

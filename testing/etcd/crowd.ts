@@ -12,11 +12,11 @@ import { Command, InvalidArgumentError } from 'commander';
 import { EtcdCluster } from '../../tools/bench/etcd-cluster.js';
 import { usageOf } from '../../tools/bench/process-usage.js';
 import { Cluster } from '../../tools/cluster/index.js';
-import { REPOSITORY } from '../nemesis/arena/repository.js';
+import { REPOSITORY } from '../harness/repository.js';
 import { definitionOf } from './connection.js';
 import type { WatchResponse } from './watches.js';
 
-/** etcd's clients put about so many watches into one stream. */
+/** etcd's clients put about this many watches into one stream. */
 const WATCHES_OF_STREAM = 100;
 const CALLERS = 100;
 const SAMPLES = 200;
@@ -122,7 +122,7 @@ class Crowd {
   readonly #streams: ClientDuplexStream<object, WatchResponse>[] = [];
   #created = 0;
   #events = 0;
-  /** Why a watch has ended, although nobody wanted that. */
+  /** Why a watch has ended unexpectedly. */
   #problem: string | null = null;
 
   constructor(address: string) {
@@ -141,7 +141,7 @@ class Crowd {
     }
   }
 
-  /** Puts the key, and returns the time until so many events have arrived, in ms. */
+  /** Puts the key, and returns the time until the events have arrived, in ms. */
   async eventsOf(key: string, count: number): Promise<number> {
     const wanted = this.#events + count;
     const began = performance.now();

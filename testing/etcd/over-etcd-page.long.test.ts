@@ -10,7 +10,7 @@ import { TERMS } from '../../runtime/tls/testing/certificates.js';
 import { EtcdCluster } from '../../tools/bench/etcd-cluster.js';
 import { choosePort } from '../../tools/cluster/ports.js';
 import { until } from '../cluster/temporary.js';
-import { REPOSITORY } from '../nemesis/arena/repository.js';
+import { REPOSITORY } from '../harness/repository.js';
 import { EtcdMember } from './etcd-member.js';
 
 const version = EtcdCluster.installed();

@@ -14,7 +14,7 @@ export interface Request {
   readonly method: Method | 'Watch';
   /** The message, without fields that have their default value. */
   readonly request: Fields;
-  /** Who sends it, after a login with the password `PASSWORD`; absent: nobody. */
+  /** The user that sends it, after a login with the password `PASSWORD`; absent: no login. */
   readonly user?: string;
 }
 

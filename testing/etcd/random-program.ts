@@ -298,7 +298,7 @@ class Author {
   }
 
   #grant(): Fields {
-    // Who checks the rights first gives another error.
+    // A server that checks the rights first gives another error.
     const TTL = this.#random.chance(this.#hasUsers ? 0 : 0.03)
       ? TTL_TOO_LARGE
       : this.#random.pick(TTLS);

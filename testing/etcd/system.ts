@@ -183,7 +183,7 @@ export class Server implements System {
   }
 }
 
-/** Whoever shortens a program may remove the password of root. Then nobody could disable authentication again. */
+/** Shrinking a program may remove the password of root. Authentication could then not be disabled again. */
 function safe({ method, request }: Request): Fields {
   const isRoot = method === 'UserAdd' && request['name'] === 'root';
   return isRoot ? { name: 'root', password: PASSWORD } : request;

@@ -8,7 +8,7 @@ import { REACH } from './run/stages.js';
 
 const WIRING = fileURLToPath(new URL('./wiring/', import.meta.url));
 
-/** Whatever stands between quotes in the wiring. */
+/** All quoted strings in the wiring. */
 function quotedInWiring(): ReadonlySet<string> {
   const texts = readdirSync(WIRING).map((file) => readFileSync(`${WIRING}${file}`, 'utf8'));
   return new Set(
@@ -23,7 +23,7 @@ describe('the catalogue', () => {
   });
 
   test('has each step that is wired', () => {
-    // What begins like a step is one, but for the core's own words for its messages.
+    // A string that begins like a step must be a step, unless it is the name of a message of the core.
     const beginnings = new Set(STEP_NAMES.map((step) => step.replace(/-.*/, '-')));
     const messages = ['vote-request', 'vote-reply', 'snapshot-chunk', 'snapshot-reply'];
     const alike = [...quotedInWiring()].filter((word) =>

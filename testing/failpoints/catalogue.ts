@@ -24,7 +24,7 @@ export type Stage =
   | 'hand-elsewhere'
   /** Another node, which leads, is killed. */
   | 'leader-dies'
-  /** The leader writes what nobody hears of, and is replaced. */
+  /** The leader writes entries that reach no other node, and is replaced. */
   | 'cut'
   /** A follower (the node itself, or another one if the node leads) misses what is no longer kept. */
   | 'behind'

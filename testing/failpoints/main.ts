@@ -75,7 +75,7 @@ async function run(options: Options): Promise<number> {
     console.log(`FAILED ${nameOfCase(one)}: ${objection ?? ''}\n  ${replayOf(one)}`);
   }
   console.log(closingLine(results, seconds));
-  // What went wrong is to be looked at.
+  // Keep the data of a failed run.
   if (failed.length === 0) rmSync(directory, { recursive: true, force: true });
   else console.log(`logs and data are kept in ${directory}`);
   return failed.length === 0 ? 0 : 1;

@@ -30,7 +30,7 @@ export const ORDER_SIGNAL = 'SIGUSR2';
 
 export const orderFile = (folder: string, process: string): string => `${folder}/${process}.order`;
 
-/** What a process took and reached, one line each, written before it does anything else. */
+/** The orders that a process accepted and the points that it reached, one line each. It writes them at once. */
 export const hitsFile = (folder: string, process: string): string => `${folder}/${process}.hits`;
 
 export function orderText(order: Order): string {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { IDENTITY, snapshotPath } from '../../core/storage/paths.js';
 import { Random } from '../../simulator/cluster/random.js';
-import { REPOSITORY } from '../nemesis/arena/repository.js';
+import { REPOSITORY } from '../harness/repository.js';
 import { attackCalls } from './attacks/calls.js';
 import { attackHttp } from './attacks/http.js';
 import { Round, type Attack } from './attacks/round.js';

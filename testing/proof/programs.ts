@@ -40,10 +40,9 @@ export const PROGRAMS: readonly Program[] = [
   },
   {
     name: 'faults',
-    file: 'dist/testing/faults/main.js',
+    file: 'dist/testing/harness/main.js',
     checks: 'real processes under load and faults',
   },
-  { name: 'nemesis', file: 'dist/testing/nemesis/main.js', checks: 'many faults at the same time' },
   {
     name: 'failpoints',
     file: 'dist/testing/failpoints/main.js',

@@ -36,7 +36,7 @@ function script(name: string, lane: Lane, called: string, short: string | null, 
   return { name, lane, short: short === null ? null : run(called, short), long: run(called, long) };
 }
 
-/** A stage that is one command of `npm run proof -- faults`. */
+/** A stage that is one case of the harness. */
 function fault(name: string, lane: Lane, short: string | null, long = ''): Stage {
   const options = (own: string): string => `${name} ${own}`.trim();
   return script(name, lane, 'faults', short === null ? null : options(short), options(long));
@@ -64,10 +64,10 @@ const ALONE: readonly Stage[] = [
   {
     name: 'series-24',
     lane: 'alone',
-    short: `${ON_NODE_24} ${run('faults', 'series --runs 1 --rate 300 --kinds kill-leader,stop-leader,kill-proxy,freeze-leader')}`,
+    short: `${ON_NODE_24} ${run('faults', 'series --runs 1 --rate 360 --faults kill-leader,stop-leader,kill-proxy,freeze-leader')}`,
     long: `${ON_NODE_24} ${run('faults', 'series --runs 1')}`,
   },
-  fault('series', 'alone', '--runs 1 --rate 300 --kinds hang-leader-disk', '--runs 3'),
+  fault('series', 'alone', '--runs 1 --rate 360 --faults hang-leader-disk', '--runs 3'),
   script(
     'abuse',
     'alone',
@@ -84,12 +84,7 @@ const ALONE: readonly Stage[] = [
   fault('deletion', 'alone', '--keys 30000'),
   fault('members', 'alone', ''),
   fault('full-disk', 'alone', ''),
-  fault(
-    'over-etcd',
-    'alone',
-    '--kills 2 --freezes 1 --cuts 1 --proxy-kills 2 --callers 20',
-    '--kills 20 --freezes 5 --cuts 5 --proxy-kills 10 --seed $SEED',
-  ),
+  fault('over-etcd', 'alone', '', '--runs 7 --seed $SEED'),
   {
     name: 'quota',
     lane: 'alone',
@@ -124,13 +119,15 @@ const PAIRED: readonly Stage[] = [
     long: run('test:long', `--runInBand ${REPORT}`),
   },
   script('patroni', 'paired', 'patroni', '--short'),
-  script(
+  // One client of each kind, so the short form checks etcd's API too.
+  fault(
     'nemesis',
     'paired',
-    'nemesis',
-    '--minutes 0.3 --seed 33 --clients 2 --think 800',
-    '--minutes 6 --seed $SEED --think 400',
+    '--seconds 18 --seed 33 --clients relevo,etcd-api --rate 320',
+    '--seconds 360 --seed $SEED --rate 1300',
   ),
+  fault('nemesis-etcd-api', 'paired', null, '--seconds 180 --seed $SEED --rate 600'),
+  fault('calibration', 'paired', null, '--seed $SEED'),
   script(
     'scenarios',
     'paired',
@@ -168,7 +165,7 @@ const PAIRED: readonly Stage[] = [
       run('etcd-check', '--operations 30000 --over --seed $SEED'),
     ),
   },
-  fault('etcd-resets', 'paired', '--operations 4000', '--seed $SEED'),
+  fault('etcd-resets', 'paired', '--seconds 6 --rate 700', '--seed $SEED'),
   script('etcd-move', 'paired', 'etcd-move', ''),
   script('backups', 'paired', 'backup-check', '--cluster 8 --file 32'),
   script('power-cuts', 'paired', 'storage-proof', 'cuts --cycles 10', 'cuts --seed $SEED'),

@@ -1,51 +1,36 @@
-/** Three etcd members with default settings, for comparisons. */
+/** Real members of etcd, with default settings. They end with this process, even if it is killed. */
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
-import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { join, resolve } from 'node:path';
+import process from 'node:process';
+import { ClusterProcess, until, type Placement } from '../cluster/index.js';
+import { choosePort } from '../cluster/ports.js';
 import { EtcdConnection } from './etcd-connection.js';
-import { EtcdProcess } from './etcd-process.js';
 
-const READY_MS_MAX = 20_000;
-
-/** Where a member runs. */
-export interface EtcdHost {
-  /** `host:port` for clients, and for the other members. */
-  readonly client: string;
-  readonly peer: string;
-  /** A command prefix that replaces itself with the program, such as `nsenter`. */
-  readonly launcher: readonly string[];
-}
+/** Becomes etcd. A background shell kills etcd when the pipe from the parent closes, and removes the folder `$0`, if any. */
+const GUARD = 'exec 3<&0; { read _ <&3; kill -9 $$; test -z "$0" || rm -rf "$0"; } & exec "$@"';
 
 export interface EtcdClusterOptions {
   readonly program?: string;
-  /** Default: three free places on this host. */
-  readonly hosts?: readonly EtcdHost[];
-  /** More arguments for each member, by its index. */
+  /** One for each member; null: on this host. Default: three members on this host. */
+  readonly placements?: readonly (Placement | null)[];
+  /** More arguments for each member, by its position from 0. */
   readonly flags?: (at: number) => readonly string[];
+  /** Clients use TLS, for which `flags` must name the files. `start` then does not wait for the members. */
+  readonly tls?: boolean;
+  /** Remove all data as soon as one member ends. */
+  readonly isTemporary?: boolean;
 }
 
 export class EtcdCluster {
-  readonly version: string;
-  readonly addresses: readonly string[];
-  /** Contains the data and the log of each member. */
-  readonly directory: string;
-  readonly #commands: readonly (readonly string[])[];
-  readonly #members: EtcdProcess[] = [];
-
   private constructor(
-    version: string,
-    addresses: readonly string[],
-    commands: readonly (readonly string[])[],
-    directory: string,
-  ) {
-    this.version = version;
-    this.addresses = addresses;
-    this.directory = directory;
-    this.#commands = commands;
-  }
+    readonly version: string,
+    /** `host:port` of each member, for clients. */
+    readonly addresses: readonly string[],
+    readonly members: readonly ClusterProcess[],
+    /** Contains the data and the log of each member. */
+    readonly directory: string,
+  ) {}
 
   /** Returns the version of the program, or null if there is none. */
   static installed(program = 'etcd'): string | null {
@@ -53,80 +38,44 @@ export class EtcdCluster {
     return /etcd Version: (\S+)/.exec(result.stdout)?.[1] ?? null;
   }
 
-  /** `root`: a folder on a real disk. The data of the members goes there, and `stop` removes it. */
+  /** `root`: the data of the members goes into a new folder there, which `stop` removes. */
   static async start(
     root: string,
     version: string,
-    { program = 'etcd', hosts, flags = () => [] }: EtcdClusterOptions = {},
+    options: EtcdClusterOptions = {},
   ): Promise<EtcdCluster> {
     mkdirSync(root, { recursive: true });
-    const directory = mkdtempSync(join(root, 'etcd-'));
-    const places = hosts ?? (await freeHosts(3));
-    const list = places.map(({ peer }, i) => `m${i}=http://${peer}`).join(',');
-    const commands = places.map(({ client, peer, launcher }, i) => [
-      ...launcher,
-      program,
-      '--name',
-      `m${i}`,
-      '--data-dir',
-      join(directory, `m${i}`),
-      '--listen-client-urls',
-      `http://${client}`,
-      '--advertise-client-urls',
-      `http://${client}`,
-      '--listen-peer-urls',
-      `http://${peer}`,
-      '--initial-advertise-peer-urls',
-      `http://${peer}`,
-      '--initial-cluster',
-      list,
-      '--initial-cluster-state',
-      'new',
-      ...flags(i),
-    ]);
-    const clients = places.map(({ client }) => client);
-    const cluster = new EtcdCluster(version, clients, commands, directory);
-    await Promise.all(commands.map((_, member) => cluster.startMember(member)));
-    await cluster.#ready();
+    const directory = mkdtempSync(resolve(root, 'etcd-'));
+    const plans = await planMembers(options.placements ?? [null, null, null]);
+    const members = plans.map((plan) => memberProcess(plan, plans, directory, options));
+    const addresses = plans.map(({ client }) => client);
+    const cluster = new EtcdCluster(version, addresses, members, directory);
+    try {
+      await Promise.all(members.map((member) => member.start()));
+      if (options.tls !== true) await Promise.all(addresses.map(untilItAnswers));
+    } catch (error) {
+      await cluster.stop(true);
+      throw new Error(`etcd did not start; see ${directory}`, { cause: error });
+    }
     return cluster;
   }
 
   get processIds(): readonly number[] {
-    return this.#members.map(({ pid }) => pid);
+    return this.members.map(({ pid }) => pid ?? NaN);
   }
 
   /** `at`: from 0. */
-  member(at: number): EtcdProcess {
-    const member = this.#members[at];
+  member(at: number): ClusterProcess {
+    const member = this.members[at];
     if (member === undefined) throw new RangeError(`there is no member ${at}`);
     return member;
   }
 
-  /** Starts a member, or restarts it with its data. */
-  async startMember(at: number): Promise<void> {
-    const logFile = join(this.directory, `m${at}.log`);
-    this.#members[at] = await EtcdProcess.start(this.#commands[at] ?? [], { logFile });
-  }
-
-  /** `keeps`: do not remove the data and the logs. */
+  /** `keeps`: the data and the logs stay. */
   async stop(keeps = false): Promise<void> {
-    await Promise.all(this.#members.map((member) => member.kill()));
+    const running = this.members.filter(({ state }) => state !== 'stopped');
+    await Promise.all(running.map((member) => member.kill()));
     if (!keeps) rmSync(this.directory, { recursive: true, force: true });
-  }
-
-  async #ready(): Promise<void> {
-    const deadline = Date.now() + READY_MS_MAX;
-    for (const address of this.addresses) {
-      while (!(await answers(address))) {
-        if (Date.now() > deadline) {
-          await this.stop(true);
-          throw new Error(
-            `etcd at ${address} did not answer within ${READY_MS_MAX} ms; see ${this.directory}`,
-          );
-        }
-        await sleep(200);
-      }
-    }
   }
 }
 
@@ -145,24 +94,57 @@ export async function answers(address: string): Promise<boolean> {
   }
 }
 
-async function freeHosts(count: number): Promise<EtcdHost[]> {
-  const ports = await freePorts(2 * count);
-  return Array.from({ length: count }, (_, i) => ({
-    client: `127.0.0.1:${ports[i]}`,
-    peer: `127.0.0.1:${ports[count + i]}`,
-    launcher: [],
-  }));
+export function untilItAnswers(address: string): Promise<void> {
+  return until(`${address} answers`, () => answers(address));
 }
 
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(
-    servers.map((server) => {
-      server.close();
-      return once(server, 'close');
-    }),
-  );
-  return ports;
+interface MemberPlan {
+  readonly name: string;
+  readonly client: string;
+  readonly peerUrl: string;
+  readonly placement: Placement | null;
+}
+
+async function planMembers(placements: readonly (Placement | null)[]): Promise<MemberPlan[]> {
+  const taken = new Set<number>();
+  const plans: MemberPlan[] = [];
+  for (const placement of placements) {
+    const freeAddress = async (): Promise<string> => {
+      const port = await choosePort(0, 'random', taken);
+      taken.add(port);
+      return `${placement?.address ?? '127.0.0.1'}:${port}`;
+    };
+    const [client, peer] = [await freeAddress(), await freeAddress()];
+    plans.push({ name: `m${plans.length}`, client, peerUrl: `http://${peer}`, placement });
+  }
+  return plans;
+}
+
+function memberProcess(
+  plan: MemberPlan,
+  all: readonly MemberPlan[],
+  directory: string,
+  { program = 'etcd', flags = () => [], tls = false, isTemporary = false }: EtcdClusterOptions,
+): ClusterProcess {
+  const { name, client, peerUrl, placement } = plan;
+  const clientUrl = `${tls ? 'https' : 'http'}://${client}`;
+  return new ClusterProcess({
+    name,
+    kind: 'node',
+    launcher: [...(placement?.launcher ?? []), 'sh', '-c', GUARD, isTemporary ? directory : ''],
+    program,
+    nativeArguments: [
+      `--name=${name}`,
+      `--data-dir=${placement?.dataDirectory ?? join(directory, name)}`,
+      `--listen-client-urls=${clientUrl}`,
+      `--advertise-client-urls=${clientUrl}`,
+      `--listen-peer-urls=${peerUrl}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-cluster=${all.map((each) => `${each.name}=${each.peerUrl}`).join(',')}`,
+      ...flags(all.indexOf(plan)),
+    ],
+    environment: placement?.environment ?? {},
+    workingDirectory: process.cwd(),
+    logFile: join(directory, `${name}.log`),
+  });
 }

@@ -3,17 +3,10 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { choosePort } from '../cluster/ports.js';
-import { ClusterProcess } from '../cluster/index.js';
+import { ClusterProcess, type Placement } from '../cluster/index.js';
 import type { EtcdCluster } from './etcd-cluster.js';
 
 const PROGRAM = fileURLToPath(new URL('../../services/proxy/main.js', import.meta.url));
-
-/** Where it runs, if not in the network of this process. */
-export interface ProxyHost {
-  readonly address: string;
-  /** A command prefix that replaces itself with the program, such as `nsenter`. */
-  readonly launcher: readonly string[];
-}
 
 export interface ProxyPlace {
   /** For clients: `host:port`. */
@@ -28,9 +21,9 @@ export async function proxyFor(
   etcd: EtcdCluster,
   name: string,
   settings: Readonly<Record<string, string>> = {},
-  host?: ProxyHost,
+  host?: Placement,
 ): Promise<ProxyPlace> {
-  const port = host === undefined ? await choosePort(0, 'random', new Set()) : 2379;
+  const port = await choosePort(0, 'random', new Set());
   const httpPort = await choosePort(0, 'random', new Set([port]));
   const directory = join(etcd.directory, name);
   mkdirSync(directory);
@@ -45,7 +38,11 @@ export async function proxyFor(
       PROXY_NAME: name,
       PROXY_PORT: String(port),
       PROXY_HTTP_PORT: String(httpPort),
-      ...(host !== undefined && { PROXY_HOST: '0.0.0.0', PLAINTEXT: 'all' }),
+      ...(host !== undefined && {
+        ...host.environment,
+        PROXY_HOST: host.address,
+        PLAINTEXT: 'all',
+      }),
       ...settings,
     },
     workingDirectory: directory,

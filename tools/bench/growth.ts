@@ -11,6 +11,7 @@ import { GrowthCluster } from './growth-cluster.js';
 import { CALLERS, Load } from './growth-load.js';
 import { loopDelay, sumOfMetric } from './metrics.js';
 import { usageOf } from './process-usage.js';
+import { until } from '../cluster/until.js';
 
 export interface GrowthOptions {
   readonly keys: number;
@@ -167,7 +168,7 @@ async function compare(
   { seconds: window, say }: GrowthOptions,
 ): Promise<Finding[]> {
   const sums = [few, many].map((cluster) => ({ cluster, operations: 0, cpuMs: 0 }));
-  await until(() => !many.writesSnapshot(), SNAPSHOT_AWAITED_MS);
+  await until('no snapshot is being written', () => !many.writesSnapshot(), SNAPSHOT_AWAITED_MS);
   // The large cluster has compiled its code while it was filled.
   const warming = new Load(few);
   await pause(WARM_UP_MS);
@@ -182,7 +183,11 @@ async function compare(
       sum.operations += load.operations - before.operations;
       await load.stop();
       // A snapshot that goes on must not slow the other cluster.
-      await until(() => !sum.cluster.writesSnapshot(), SNAPSHOT_AWAITED_MS);
+      await until(
+        'no snapshot is being written',
+        () => !sum.cluster.writesSnapshot(),
+        SNAPSHOT_AWAITED_MS,
+      );
       sum.cpuMs += sum.cluster.cpuMs() - before.cpuMs;
     }
   }
@@ -234,7 +239,7 @@ async function memory(many: GrowthCluster): Promise<Finding[]> {
 async function snapshot(many: GrowthCluster, options: GrowthOptions): Promise<Finding[]> {
   const without = createHistogram();
   const during = createHistogram();
-  await until(() => !many.writesSnapshot(), SNAPSHOT_AWAITED_MS);
+  await until('no snapshot is being written', () => !many.writesSnapshot(), SNAPSHOT_AWAITED_MS);
   await loopDelay(many.running);
   const quiet = new Load(many);
   await pause(500);
@@ -244,12 +249,12 @@ async function snapshot(many: GrowthCluster, options: GrowthOptions): Promise<Fi
   await quiet.stop();
   const before = await loopDelay(many.running);
   options.say('waiting    for a snapshot, without load ...');
-  await until(() => many.writesSnapshot(), SNAPSHOT_AWAITED_MS);
+  await until('a snapshot is being written', () => many.writesSnapshot(), SNAPSHOT_AWAITED_MS);
   await loopDelay(many.running);
   const started = performance.now();
   const busy = new Load(many);
   busy.sink = during;
-  await until(() => !many.writesSnapshot(), SNAPSHOT_AWAITED_MS);
+  await until('no snapshot is being written', () => !many.writesSnapshot(), SNAPSHOT_AWAITED_MS);
   const took = performance.now() - started;
   await busy.stop();
   const meanwhile = await loopDelay(many.running);
@@ -272,15 +277,6 @@ async function snapshot(many: GrowthCluster, options: GrowthOptions): Promise<Fi
 
 const delayText = ({ p99Ms, maxMs }: { p99Ms: number; maxMs: number }): string =>
   `${p99Ms.toFixed(1)} / ${maxMs.toFixed(0)} ms`;
-
-async function until(condition: () => boolean, msMax: number): Promise<void> {
-  const end = performance.now() + msMax;
-  while (!condition()) {
-    if (performance.now() > end)
-      throw new Error(`the expected event did not happen within ${seconds(msMax)}`);
-    await pause(LOOK_EVERY_MS);
-  }
-}
 
 /** Measures the first period without requests and without a snapshot. */
 async function idle(many: GrowthCluster): Promise<Finding[]> {

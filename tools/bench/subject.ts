@@ -1,9 +1,8 @@
 /** The systems of a benchmark: Relevo, etcd, and etcd behind a proxy. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster } from '../cluster/index.js';
-import { answers, EtcdCluster } from './etcd-cluster.js';
+import { EtcdCluster, untilItAnswers } from './etcd-cluster.js';
 import { proxyFor } from './etcd-proxy.js';
 
 export interface Subject {
@@ -69,7 +68,7 @@ export async function startProxyFor(
 ): Promise<Subject> {
   const { address, process } = await proxyFor(etcd, name, settings);
   await process.start();
-  while (!(await answers(address))) await pause(50);
+  await untilItAnswers(address);
   const processes = [{ name: 'proxy', pid: process.pid ?? 0 }, ...membersOf(etcd)];
   return { name, isRelevo: false, endpoints: [address], processes, stop: () => process.stop() };
 }

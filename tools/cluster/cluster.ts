@@ -11,6 +11,7 @@ import { ensureCertificates, tlsFolder } from './certificates.js';
 import { ClusterError } from './error.js';
 import {
   draftLayout,
+  hostOf,
   nameOfNode,
   nodeDirectory,
   nodeSettings,
@@ -72,11 +73,10 @@ export class Cluster {
     this.#layout = layout;
     this.wiped = wiped;
     this.reused = layout.reused;
-    const { host } = layout.record;
     this.nodes = layout.record.nodes.map((node) => this.#nodeOf(node));
     this.proxies = layout.proxies.map((proxy) => ({
       ...proxy,
-      address: `${reachedAt(proxy.host ?? host, host)}:${String(proxy.port)}`,
+      address: `${reachedAt(proxy.host, hostOf(layout, proxy.name))}:${String(proxy.port)}`,
       process: this.#newProcess(proxySettings(layout, proxy)),
     }));
   }
@@ -123,8 +123,7 @@ export class Cluster {
 
   /** Settings with which a client finds this cluster. Their prefixed names have precedence over all others. */
   get environment(): Readonly<Record<'RELEVO_NODES' | 'RELEVO_CLUSTER_NAME', string>> {
-    const { record } = this.#layout;
-    return { RELEVO_NODES: nodesSetting(record), RELEVO_CLUSTER_NAME: record.clusterName };
+    return { RELEVO_NODES: nodesSetting(this.#layout), RELEVO_CLUSTER_NAME: this.name };
   }
 
   get name(): string {
@@ -254,7 +253,7 @@ export class Cluster {
     const layout = this.#layout;
     return {
       ...node,
-      address: `${layout.record.host}:${String(node.port)}`,
+      address: `${hostOf(layout, node.name)}:${String(node.port)}`,
       dataDirectory: nodeDirectory(layout, node),
       process: this.#newProcess(nodeSettings(layout, node)),
     };
@@ -375,8 +374,8 @@ function recordOf({ id, name, port, peerPort, httpPort }: NodeRecord): NodeRecor
 }
 
 /** The host to connect to. A process that listens on all addresses is reachable on this host's own address. */
-function reachedAt(host: string, own: string): string {
-  return host === '0.0.0.0' || host === '::' ? own : host;
+function reachedAt(host: string | null, own: string): string {
+  return host === null || host === '0.0.0.0' || host === '::' ? own : host;
 }
 
 function describeDeath({ name, exit, settings }: ClusterProcess): string {

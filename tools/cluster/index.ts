@@ -10,6 +10,13 @@ export { Load, type LoadOptions } from './load.js';
 export { LoadRecord, type Failure, type Gap } from './load-record.js';
 export { LogReader, type LogLine } from './log-reader.js';
 export type { PortChoice, PortRange } from './ports.js';
-export { ClusterProcess, PARENT_PIPE, type ProcessExit, type ProcessState } from './process.js';
+export {
+  ClusterProcess,
+  PARENT_PIPE,
+  type Placement,
+  type ProcessExit,
+  type ProcessState,
+} from './process.js';
 export { smoke, type SmokeOptions, type SmokeReport } from './smoke.js';
+export { poll, until } from './until.js';
 export { judge, readReplica, type Replica, type Verdict } from './verdict.js';

@@ -25,7 +25,7 @@ import {
   type NodePorts,
   type PortChoice,
 } from './ports.js';
-import type { ProcessSettings } from './process.js';
+import type { Placement, ProcessSettings } from './process.js';
 import {
   LOG_FOLDER,
   newRecord,
@@ -68,6 +68,8 @@ export interface LayoutOptions {
   readonly control?: Control;
   /** Enables fault injection in the nodes, without control by the dashboard. */
   readonly breakable?: boolean;
+  /** By the name of the process: for tests that give it its own network, clock or disk. */
+  readonly placements?: ReadonlyMap<string, Placement>;
 }
 
 export interface ProxyPorts {
@@ -127,7 +129,16 @@ export function draftLayout(options: LayoutOptions, isFresh: boolean): Layout {
 }
 
 export function nodeDirectory(layout: Layout, node: NodeRecord): string {
-  return join(layout.dataDirectory, node.name);
+  const placement = layout.options.placements?.get(node.name);
+  return placement?.dataDirectory ?? join(layout.dataDirectory, node.name);
+}
+
+/** The address of the host of a node or proxy. */
+export function hostOf(
+  { record, options }: Pick<Layout, 'record' | 'options'>,
+  name: string,
+): string {
+  return options.placements?.get(name)?.address ?? record.host;
 }
 
 /** The longest election timeout of all nodes, ms. */
@@ -154,7 +165,7 @@ export function nodeSettings(layout: Layout, node: NodeRecord): ProcessSettings 
     NODE_ID: String(node.id),
     NODE_NAME: node.name,
     CLUSTER_STATE: layout.record.formed ? 'existing' : 'new',
-    HOST: layout.record.host,
+    HOST: hostOf(layout, node.name),
     PORT: String(node.port),
     PEER_PORT: String(node.peerPort),
     HTTP_PORT: String(node.httpPort),
@@ -173,18 +184,25 @@ export function proxySettings(layout: Layout, proxy: ProxyPorts): ProcessSetting
     }),
     BACKEND: 'relevo',
     PROXY_NAME: proxy.name,
-    PROXY_HOST: proxy.host ?? layout.record.host,
+    PROXY_HOST: proxy.host ?? hostOf(layout, proxy.name),
     PROXY_PORT: String(proxy.port),
     PROXY_HTTP_PORT: String(proxy.httpPort),
     PROXY_ENDPOINTS: layout.proxies
-      .map(({ host, port }) => proxyEndpoint(host ?? layout.record.host, port))
+      .map(({ name, host, port }) => proxyEndpoint(host ?? hostOf(layout, name), port))
       .join(','),
   });
 }
 
 /** The value of the setting NODES. */
-export function nodesSetting({ host, nodes }: ClusterRecord): string {
-  return nodeListText(nodes.map(({ id, port, peerPort }) => ({ id, host, port, peerPort })));
+export function nodesSetting(layout: Pick<Layout, 'record' | 'options'>): string {
+  return nodeListText(
+    layout.record.nodes.map(({ id, name, port, peerPort }) => ({
+      id,
+      host: hostOf(layout, name),
+      port,
+      peerPort,
+    })),
+  );
 }
 
 /** The first name that no other node has. */
@@ -212,11 +230,12 @@ function settings(
   folder: string,
   environment: Readonly<Record<string, string>>,
 ): ProcessSettings {
-  const { tls } = layout.options;
+  const { tls, placements } = layout.options;
+  const placement = placements?.get(name);
   const own: Readonly<Record<string, string>> = {
     LOG_FORMAT: 'json',
     CLUSTER_NAME: layout.record.clusterName,
-    NODES: nodesSetting(layout.record),
+    NODES: nodesSetting(layout),
     ...(tls === true && { TLS_DIR: tlsFolder(layout.dataDirectory, kind, name) }),
     ...environment,
   };
@@ -224,9 +243,11 @@ function settings(
   return {
     name,
     kind,
+    launcher: placement?.launcher ?? [],
     program: join(programRoot(), folder, 'main.js'),
     environment: {
       ...given(layout.options.environment ?? {}, overruled),
+      ...placement?.environment,
       ...own,
     },
     workingDirectory: layout.options.workingDirectory ?? layout.dataDirectory,
@@ -283,7 +304,7 @@ function checkReuse(
   }
   const { clusterName } = local;
   const nodes = nodesGiven(options, local);
-  const made = nodesSetting(record);
+  const made = nodesSetting({ record, options });
   const problem =
     nodes !== null && nodeListText(nodes) !== made
       ? `the nodes ${made}, but NODES is ${nodeListText(nodes)}`

@@ -14,6 +14,17 @@ export const PARENT_PIPE = 'RELEVO_PARENT_PIPE';
 /** Time limit for a clean stop. Nodes and proxies normally need less. */
 const STOP_MS_MAX = 5_000;
 
+/** Where a process runs, if it has its own network, clock or disk. */
+export interface Placement {
+  /** The IP address on which it listens. */
+  readonly address: string;
+  /** As in `ProcessSettings`. */
+  readonly launcher: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+  /** Null: the usual folder. */
+  readonly dataDirectory: string | null;
+}
+
 export interface ProcessSettings {
   readonly name: string;
   readonly kind: 'node' | 'proxy' | 'client';
@@ -21,6 +32,8 @@ export interface ProcessSettings {
   readonly launcher?: readonly string[];
   /** The JavaScript file to run. */
   readonly program: string;
+  /** If given, `program` is an executable that needs no Node, and gets these arguments. */
+  readonly nativeArguments?: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   readonly workingDirectory: string;
   /** The file to which standard output and standard error are appended. */
@@ -164,7 +177,9 @@ export class ClusterProcess {
 
   #spawn(): ChildProcess {
     const { program, launcher = [], environment, workingDirectory, logFile } = this.settings;
-    const [command, ...args] = [...launcher, process.execPath, program];
+    const { nativeArguments: native } = this.settings;
+    const own = native === undefined ? [process.execPath, program] : [program, ...native];
+    const [command = '', ...args] = [...launcher, ...own];
     mkdirSync(dirname(logFile), { recursive: true, mode: DIRECTORY_MODE });
     const log = openSync(logFile, 'a', FILE_MODE);
     try {

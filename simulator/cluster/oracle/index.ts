@@ -27,15 +27,20 @@ export function judge(
   reference: ReferenceStore,
   final: ReadonlyMap<string, Status>,
 ): Judgement {
-  const subjects = history.bySubject();
-  let checked = 0;
-  let undecided = 0;
   const objection =
     referenceObjection(history, reference) ??
     sessionOrderViolation(history.calls) ??
-    exactlyOnceViolation(subjects, final);
-  if (objection !== null) return { objection, checked, undecided };
-  for (const [subject, calls] of subjects) {
+    exactlyOnceViolation(history.bySubject(), final);
+  return objection === null
+    ? judgeLinearizability(history)
+    : { objection, checked: 0, undecided: 0 };
+}
+
+/** Searches for an order of the calls to each key. It uses only values and versions, and trusts no revision. */
+export function judgeLinearizability(history: History): Judgement {
+  let checked = 0;
+  let undecided = 0;
+  for (const [subject, calls] of history.bySubject()) {
     const relevant = calls.filter(isRelevant);
     const verdict = checkLinearizable(registerModel, relevant.map(operationOf));
     if (verdict.kind === 'illegal') {

@@ -1,7 +1,7 @@
 /** The clients: how to get each of them, and how to start its program. */
 import { execSync } from 'node:child_process';
 import { join } from 'node:path';
-import { REPOSITORY } from '../../nemesis/arena/repository.js';
+import { REPOSITORY } from '../../harness/repository.js';
 
 export const SOURCES = join(REPOSITORY, 'testing', 'etcd', 'clients');
 

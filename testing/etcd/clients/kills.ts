@@ -9,7 +9,7 @@ import { problemsOf, type Report } from './verdict.js';
 
 export interface Result {
   readonly client: Client;
-  /** After so many kills, the client continued. */
+  /** The number of kills after which the client continued. */
   readonly kills: number;
   readonly report: Report | null;
   readonly problems: readonly string[];

@@ -9,10 +9,12 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
-import { Cluster } from '../../../tools/cluster/index.js';
-import { REPOSITORY } from '../../nemesis/arena/repository.js';
-import { EtcdCluster } from '../../../tools/bench/etcd-cluster.js';
-import { Arena } from '../../faults/over-etcd/arena.js';
+import { REPOSITORY } from '../../harness/repository.js';
+import { CASES } from '../../harness/cases.js';
+import { nodeThatIs } from '../../harness/faults/fault.js';
+import { Hardware } from '../../harness/hosts/hardware.js';
+import { startSystem } from '../../harness/systems/index.js';
+import type { System } from '../../harness/systems/system.js';
 import { ApiServer, TOKEN } from './api-server.js';
 import { Load, type Report } from './load.js';
 
@@ -54,7 +56,7 @@ async function main({ kills, over }: Options): Promise<number> {
   // The checks of the client must find mistakes.
   if (!go('test', '-vet=off', './client')) return 1;
 
-  const store = over === undefined ? await startRelevo() : await startEtcd(over);
+  const store = await startStore(over);
   try {
     return print(await runThroughKills(store, kills), kills);
   } finally {
@@ -62,45 +64,12 @@ async function main({ kills, over }: Options): Promise<number> {
   }
 }
 
-/** Where the API servers keep their objects. */
-interface Store {
-  /** Of the proxies. */
-  readonly endpoints: readonly string[];
-  /** `whileDown`: before the leader is started again. */
-  killLeader(whileDown: () => Promise<void>): Promise<void>;
-  stop(): Promise<unknown>;
-}
-
-async function startRelevo(): Promise<Store> {
-  const dataDirectory = mkdtempSync(join(ROOT, 'relevo-kubernetes-'));
-  process.on('exit', () => rmSync(dataDirectory, { recursive: true, force: true }));
-  const cluster = await Cluster.start({ dataDirectory, ports: 'random', proxies: 2 });
-  return {
-    endpoints: cluster.endpoints,
-    killLeader: async (whileDown) => {
-      const leader = await cluster.leader();
-      if (leader === null) throw new Error('there is no leader before a kill');
-      await cluster.kill(leader);
-      await whileDown();
-      await cluster.start(leader);
-      await cluster.waitUntilReady();
-    },
-    stop: () => cluster.stopAll(),
-  };
-}
-
-async function startEtcd(etcd: string): Promise<Store> {
-  const version = String(EtcdCluster.installed(etcd));
-  const options = { etcd, version, hasNetworks: false, isDirect: false };
-  const arena = await Arena.build({ root: ROOT, ...options });
-  return {
-    endpoints: arena.endpoints.map(({ address }) => address),
-    killLeader: async (whileDown) => {
-      await arena.killLeader(whileDown);
-      await arena.waitUntilReady();
-    },
-    stop: () => arena.stop(false),
-  };
+/** Three nodes of Relevo, or three members of this etcd, behind two proxies. */
+async function startStore(etcd: string | undefined): Promise<System> {
+  const directory = mkdtempSync(join(ROOT, 'relevo-kubernetes-'));
+  process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
+  const hardware = await Hardware.build({ nodes: 3, proxies: 2, clients: 0 }, new Set(), directory);
+  return startSystem(etcd === undefined ? CASES.kills : { ...CASES['over-etcd'], etcd }, hardware);
 }
 
 function go(...words: readonly string[]): boolean {
@@ -109,7 +78,7 @@ function go(...words: readonly string[]): boolean {
   return spawnSync('go', words, settings).status === 0;
 }
 
-async function runThroughKills(store: Store, kills: number): Promise<Report> {
+async function runThroughKills(store: System, kills: number): Promise<Report> {
   const servers: ApiServer[] = [];
   let load: Load | null = null;
   try {
@@ -132,7 +101,9 @@ async function runThroughKills(store: Store, kills: number): Promise<Report> {
     await running.progress();
     for (let kill = 1; kill <= kills; kill += 1) {
       await pause(BEFORE_MS);
-      await store.killLeader(() => running.progress());
+      await (await nodeThatIs('leader', store)).kill();
+      await running.progress();
+      await store.recover();
     }
     return await running.end();
   } finally {

@@ -1,9 +1,9 @@
 /** What must hold, one check after the other. Each returns what was measured, or throws. */
 import { strict as assert } from 'node:assert';
 import { setTimeout as pause } from 'node:timers/promises';
-import { until } from './databases.js';
 import { ttlMs } from './page.js';
 import type { World } from './world.js';
+import { poll } from '../../../tools/cluster/until.js';
 
 export interface Check {
   readonly name: string;
@@ -34,7 +34,7 @@ async function form(world: World): Promise<string> {
   for (const host of databases.hosts) host.start();
   const { primary, synchronous } = await databases.whole(FORMATION_MS_MAX);
   await world.startWriter(primary);
-  const first = await until(FORMATION_MS_MAX, () => world.writer.acknowledged[0] ?? null);
+  const first = await poll(FORMATION_MS_MAX, () => world.writer.acknowledged[0] ?? null);
   assert(first !== null, 'no row was written');
   return `${primary.name} is the primary, ${synchronous.name} its synchronous replica`;
 }
@@ -75,7 +75,7 @@ async function killReplica(world: World): Promise<string> {
     synchronous.kill();
     // It may have confirmed a row that the writer has not reported yet.
     const enough = writer.acknowledged.length + 5;
-    const row = await until(TTL_MS, () => writer.acknowledged[enough] ?? null);
+    const row = await poll(TTL_MS, () => writer.acknowledged[enough] ?? null);
     assert(row !== null, 'no write succeeded without the replica');
     synchronous.start();
   });
@@ -84,7 +84,7 @@ async function killReplica(world: World): Promise<string> {
 /** Waits until the primary has renewed its lock, as it does every `loop_wait`. */
 async function renewal(world: World): Promise<void> {
   const before = await world.lock();
-  const after = await until(TTL_MS, async () => {
+  const after = await poll(TTL_MS, async () => {
     const lock = await world.lock();
     return lock.renewedAt > before.renewedAt ? lock : null;
   });
@@ -117,9 +117,9 @@ async function killPrimary(world: World): Promise<string> {
   before.primary.kill();
   const limitMs = TTL_MS + PROMOTION_MS;
   // The writer reports in order: what it was told before its first error came from the old primary.
-  await until(limitMs, () => writer.errors[errors] ?? null);
+  await poll(limitMs, () => writer.errors[errors] ?? null);
   const acknowledged = [...writer.acknowledged];
-  const next = await until(limitMs, () => writer.acknowledged[acknowledged.length] ?? null);
+  const next = await poll(limitMs, () => writer.acknowledged[acknowledged.length] ?? null);
   const tookMs = performance.now() - killedAt;
   assert(next !== null, `no write succeeded within ${secondsOf(limitMs)}`);
   const present = await world.rows();

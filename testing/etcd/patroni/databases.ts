@@ -1,6 +1,6 @@
 /** The three hosts with PostgreSQL, as Patroni sees them. */
-import { setTimeout as pause } from 'node:timers/promises';
 import type { DatabaseHost } from './database-host.js';
+import { poll } from '../../../tools/cluster/until.js';
 
 /** What Patroni's REST API says of its own server. */
 export interface DatabaseState {
@@ -23,8 +23,6 @@ export interface Formation {
   readonly synchronous: DatabaseHost;
 }
 
-const POLL_MS = 100;
-
 export class Databases {
   readonly hosts: readonly DatabaseHost[];
 
@@ -41,7 +39,7 @@ export class Databases {
   /** Waits until one host is the primary, and all others stream from it. */
   async whole(limitMs: number): Promise<Formation> {
     let states: readonly (DatabaseState | null)[] = [];
-    const formation = await until(limitMs, async () => {
+    const formation = await poll(limitMs, async () => {
       states = await Promise.all(this.hosts.map((host) => host.ask<DatabaseState>('patroni')));
       return this.#formationOf(states);
     });
@@ -53,7 +51,7 @@ export class Databases {
   /** Waits until `failsafe_mode` works: each host has read the setting, and the list of all hosts. */
   async failsafe(limitMs: number): Promise<void> {
     for (const host of this.hosts) {
-      const known = await until(limitMs, async () => {
+      const known = await poll(limitMs, async () => {
         const list = (await host.ask<object>('failsafe')) ?? {};
         return this.hosts.every(({ name }) => name in list) ? list : null;
       });
@@ -72,18 +70,4 @@ export class Databases {
     if (streaming.length !== this.hosts.length - 1) return null;
     return { primary, timeline, synchronous: this.host(synchronous.application_name) };
   }
-}
-
-/** Asks again and again until there is an answer. Null: there was none in time. */
-export async function until<Answer>(
-  limitMs: number,
-  ask: () => Promise<Answer | null> | Answer | null,
-): Promise<Answer | null> {
-  const end = performance.now() + limitMs;
-  while (performance.now() < end) {
-    const answer = await ask();
-    if (answer !== null) return answer;
-    await pause(POLL_MS);
-  }
-  return null;
 }

@@ -1,7 +1,7 @@
 /** The commands and the configuration in docs/patroni.md. The test runs them with its own addresses and folders. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from '../../nemesis/arena/repository.js';
+import { REPOSITORY } from '../../harness/repository.js';
 
 export interface DatabasePlace {
   readonly name: string;
@@ -18,7 +18,7 @@ export interface Places {
   readonly binaries: string;
 }
 
-/** What the page has for the hosts of a reader. */
+/** The placeholders that the page uses for the reader's hosts. */
 const DATABASES = ['10.0.1.31', '10.0.2.31', '10.0.3.31'];
 const ENDPOINTS = 'proxy-1.relevo.internal:2379,proxy-2.relevo.internal:2379';
 const FOLDERS = ['/etc/patroni', '/var/lib/postgresql', '/var/run/postgresql'];

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { REPOSITORY } from '../../nemesis/arena/repository.js';
+import { REPOSITORY } from '../../harness/repository.js';
 import type { Kit } from '../clients/clients.js';
 import { prepare } from '../clients/program.js';
 
@@ -27,7 +27,7 @@ export interface Programs {
   readonly postgresql: string;
   /** The folder with Patroni and the writer. */
   readonly python: string;
-  /** Who runs them; empty: the user of this process. */
+  /** The user that runs them; empty: the user of this process. */
   readonly user: { readonly uid?: number; readonly gid?: number };
 }
 

@@ -6,12 +6,13 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import type { Relevo } from '../../../services/client/index.js';
 import { Cluster } from '../../../tools/cluster/index.js';
-import { REPOSITORY } from '../../nemesis/arena/repository.js';
+import { REPOSITORY } from '../../harness/repository.js';
 import { DatabaseHost } from './database-host.js';
-import { Databases, until } from './databases.js';
+import { Databases } from './databases.js';
 import { connectionOf, exampleOf, type Places } from './page.js';
 import type { Programs } from './programs.js';
 import { Writer } from './writer.js';
+import { poll } from '../../../tools/cluster/until.js';
 
 const run = promisify(execFile);
 const NAMES = ['pg-1', 'pg-2', 'pg-3'];
@@ -79,7 +80,7 @@ export class World {
         this.#sql(`${connection} host=${address} target_session_attrs=any`, 'SELECT 1').catch(
           () => null,
         );
-      if ((await until(REPLAY_MS_MAX, knows)) === null)
+      if ((await poll(REPLAY_MS_MAX, knows)) === null)
         throw new Error(`${address} has not got the new database`);
     }
     await this.#sql(connection, 'CREATE TABLE written (number integer PRIMARY KEY)');

@@ -15,7 +15,7 @@ export interface CaseResult extends Omit<TrafficResult, 'wrong'> {
 }
 
 const CLOSE_MS_MAX = 1_000;
-/** After a held step, and after a start, there is load for so long. */
+/** How long the load continues after a held step, and after a start. */
 const AFTER_MS = 100;
 
 export class CaseRunner {
@@ -42,7 +42,7 @@ export class CaseRunner {
       const objection = error instanceof Error ? error.message : String(error);
       result = { ...nothing, objection };
     }
-    // What went wrong is not to follow the next case.
+    // A failure must not affect the next case.
     if (result.objection !== null) await this.end();
     return { ...result, seconds: (performance.now() - begunMs) / 1_000 };
   }
@@ -132,7 +132,7 @@ export class CaseRunner {
   }
 }
 
-/** Whoever has the part now, or will have it. */
+/** The process that has the role now, or will have it. */
 async function victimOf(
   one: Case,
   failpointCluster: FailpointCluster,
@@ -140,7 +140,7 @@ async function victimOf(
 ): Promise<string> {
   if (one.as === 'proxy') return client.peer?.name ?? '';
   const stage = stageOf(one);
-  // Whose tail is to be cut leads first; who is to lead follows first.
+  // A node whose tail must be cut leads first. A node that must become leader follows first.
   const leads = stage === 'cut' || (one.as === 'leader' && stage !== 'hand-to');
   return leads ? failpointCluster.leader() : (await failpointCluster.followers())[0];
 }

@@ -11,7 +11,7 @@ export interface Case {
   readonly seed: number;
 }
 
-/** These are passed hundreds of times a second: any of the first so many is as good as another. */
+/** These steps occur hundreds of times a second, so the case picks one of the first occurrences. */
 const FREQUENT =
   /^(log-write|log-sync|send-append|send-heartbeat|send-read|send-answer|apply-write|publish|proxy)/;
 const NTH_MAX_FREQUENT = 40;
@@ -32,7 +32,7 @@ export function orderOf({ point, how, as, seed }: Case, id: number): Order {
   return { ...point, how, as, nth, ms, isMuted: false, id };
 }
 
-/** What has to be done besides the load. Whose votes are asked for depends on who is to lead. */
+/** The actions besides the load. They depend on which node must become leader. */
 export function stageOf({ point, as }: Case): Stage {
   const { stage } = STEPS[point.step];
   if (as === 'candidate' && stage === 'hand-elsewhere') return 'hand-to';
@@ -46,7 +46,7 @@ export const nameOfCase = ({ point, how, as }: Case): string => `${nameOf(point)
 
 /** How much of all that there is one seed tries. */
 export interface Share {
-  /** Each point is held with one seed in so many; 1: with every seed. */
+  /** Each point is held with one of this many seeds; 1: with every seed. */
   readonly delays: number;
   /** On every part that takes the step, or on one of them, another one with the next seed. */
   readonly parts: 'all' | 'one';

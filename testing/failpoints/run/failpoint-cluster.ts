@@ -14,6 +14,7 @@ import {
   orderText,
   type Order,
 } from '../order.js';
+import { until } from '../../../tools/cluster/until.js';
 
 const ENTRIES = fileURLToPath(new URL('../entries', import.meta.url));
 const POLL_MS = 5;
@@ -29,7 +30,7 @@ const ENVIRONMENT = {
   SESSION_TIMEOUT: '3s',
 };
 
-/** What a node says of how far it is. */
+/** The progress that a node reports. */
 export interface Progress {
   readonly last: number;
   readonly snapshot: number;
@@ -148,7 +149,7 @@ export class FailpointCluster {
     return [one, other];
   }
 
-  /** What can't be handed over just now stays: whoever asks looks who leads. */
+  /** The transfer may fail, so the caller must check which node leads. */
   async handOver(to: string): Promise<void> {
     const { id } = this.cluster.node(to);
     await this.#status.transfer(id, HAND_OVER_MS_MAX).catch(() => null);
@@ -174,20 +175,5 @@ export class FailpointCluster {
     if (!existsSync(file)) return 0;
     const lines = readFileSync(file, 'utf8').split('\n');
     return lines.filter((line) => line.startsWith(`${what} ${String(id)} `)).length;
-  }
-}
-
-/** Asks again and again; rejects after `limitMs`. */
-export async function until(
-  what: string,
-  holds: () => boolean | Promise<boolean>,
-  limitMs = 15_000,
-): Promise<void> {
-  const end = performance.now() + limitMs;
-  while (!(await holds())) {
-    if (performance.now() > end) {
-      throw new Error(`after ${String(limitMs)} ms it does not hold that ${what}`);
-    }
-    await pause(POLL_MS);
   }
 }

@@ -2,7 +2,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Point, Stage } from '../catalogue.js';
 import type { Order } from '../order.js';
-import { until, type FailpointCluster } from './failpoint-cluster.js';
+import { type FailpointCluster } from './failpoint-cluster.js';
+import { until } from '../../../tools/cluster/until.js';
 
 /** Resolves when the failpoint was reached. */
 export type Reach = (
@@ -12,7 +13,7 @@ export type Reach = (
 ) => Promise<void>;
 
 const REACH_MS_MAX = 15_000;
-/** A stage that may miss its step (who is elected is chance) is set again so often. */
+/** How often a stage is repeated if it misses its step, because elections are random. */
 const TRIES = 8;
 const TRY_MS = 2_000;
 /** Beyond what a follower finds in the others' memory (TRAILING_ENTRIES), and what it took unseen. */
@@ -171,7 +172,7 @@ async function otherThan(
 ): Promise<string> {
   const found = failpointCluster.cluster.nodes.find(({ name }) => !names.includes(name));
   if (found !== undefined) return found.name;
-  // The leader changed meanwhile: whoever asks tries again.
+  // The leader has changed meanwhile. The caller tries again.
   await pause(TRY_MS / 10);
   return names[0] ?? '';
 }

@@ -11,7 +11,7 @@ import { emptyReply, NO_BYTES, Outcome, RequestKind } from '../../../core/call/f
 import { LoadRecord } from '../../../tools/cluster/load-record.js';
 
 const VISIT_EVERY_MS = 100;
-/** Every so many visits one client leaves without closing its session. */
+/** One of this many clients leaves without closing its session. */
 const ORPHAN_EVERY = 3;
 const LARGE_EVERY_MS = 40;
 const LARGE_BYTES = 64 * 1024;
@@ -83,7 +83,7 @@ export class TransientClients {
   }
 }
 
-/** Opens a session and hangs up. Where nobody answers, nothing is left behind. */
+/** Opens a session and disconnects. Without a response, no session is left. */
 function leaveOrphan(address: string): Promise<void> {
   return new Promise((resolve) => {
     const leave = (): void => {

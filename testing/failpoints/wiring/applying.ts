@@ -29,7 +29,7 @@ const methodOf = <Name extends 'apply' | 'install'>(name: Name): Applier[Name] =
 export function decorateApplier(trigger: Trigger): void {
   const apply = methodOf('apply');
   Applier.prototype.apply = function (this: Applier, entry, known) {
-    // To know the step costs a decoding, which nobody pays for whom it is not about.
+    // Finding the step needs a decoding, so do it only if the failpoint is about such a step.
     const step = trigger.isAboutApplying ? stepOf(entry, known) : null;
     if (step !== null) trigger.stall(step, 'before');
     const result = apply.call(this, entry, known);

@@ -100,7 +100,7 @@ export class FailpointDisk implements NodeDisk {
     return result;
   }
 
-  /** A write that syncs itself is parted only where the failpoint stands inside it. */
+  /** A write with its own sync is split only if the failpoint is inside it. */
   async #writeLog(request: DiskRequest): Promise<DiskResult> {
     await this.#trigger.hold('log-write', 'before');
     if (request.op === 'append-sync' && this.#trigger.isAbout('log-write')) {
@@ -137,7 +137,7 @@ function* alone(operation: DiskOperation): Steps<DiskResult> {
   return yield operation;
 }
 
-/** About the middle, and not between two lines: what stands there is to be a torn tail. */
+/** Near the middle, and inside a line, so that the file has a torn tail. */
 function amidLine(data: Uint8Array): number {
   const middle = Math.ceil(data.length / 2);
   return data[middle - 1] === LINE_FEED ? middle - 1 : middle;

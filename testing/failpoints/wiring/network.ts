@@ -38,7 +38,7 @@ export class FailpointNetwork implements Network {
     this.#updates = new Stream(trigger);
   }
 
-  /** What is held or muted counts as sent: it may be lost, as anything sent may. */
+  /** Held or muted messages count as sent, because any sent message may be lost. */
   send(to: NodeId, message: PeerMessage): boolean {
     if (this.#trigger.isMuted) return true;
     const step = this.#stepOf(message);

@@ -14,7 +14,7 @@ export interface Sending {
   readonly unsent: () => number;
 }
 
-/** What is pushed in a turn is on the stream after so many more. */
+/** After this many turns of the event loop, a pushed message is on the stream. */
 const TURNS = 3;
 
 export class Stream {
@@ -63,7 +63,7 @@ export class Stream {
     }
   }
 
-  /** What was let go may have been held again. */
+  /** A released message may have been held again. */
   #mayNotGoOn(): boolean {
     return this.#isHeld;
   }

@@ -44,7 +44,7 @@ export class Trigger {
     return this.#isMuted;
   }
 
-  /** As the replica reports it. `leader`: whom it hears; null for nobody. */
+  /** As the replica reports it. `leader`: null if it knows none. */
   roleChanged(role: string, leader: number | null): void {
     this.#leads = role === 'leader';
     if (!this.#leads && leader !== null) this.#isMuted = false;
@@ -80,7 +80,7 @@ export class Trigger {
     if (ms > 0) await pause(ms);
   }
 
-  /** The same within one turn of the event loop: the whole process stands still. */
+  /** The same within one turn of the event loop: the whole process is blocked. */
   stall(step: StepName, side: Side): void {
     const ms = this.pass(step, side);
     if (ms > 0) standStill(ms);

@@ -1,0 +1,44 @@
+/** A case of the harness: system, clients, load, faults and checks, as data. */
+import type { CheckName } from './checks/index.js';
+import type { FaultName } from './faults/index.js';
+import type { Need } from './hosts/needs.js';
+import type { ClientKind, Mix } from './load/plan.js';
+
+export type Settings = Readonly<Record<string, string>>;
+
+export interface Case {
+  readonly about: string;
+
+  /** `over-etcd`: Relevo's proxies in front of etcd. */
+  readonly system: 'relevo' | 'over-etcd' | 'etcd';
+  readonly nodes: number;
+  /** The additional settings of each proxy in front of etcd. For Relevo, only their number counts. */
+  readonly proxies: readonly Settings[];
+  /** For all of Relevo's processes. */
+  readonly settings: Settings;
+  /** The heap limit of Relevo's processes, in MiB; 0: the default of Node. */
+  readonly heap: number;
+  /** The program of etcd. */
+  readonly etcd: string;
+  /** In addition to what the faults need. */
+  readonly needs: readonly Need[];
+
+  /** One process for each entry. Empty: the case has no recorded load. */
+  readonly clients: readonly ClientKind[];
+  readonly mix: Mix;
+  /** Calls per second, of all clients together. */
+  readonly rate: number;
+
+  readonly faults: readonly FaultName[];
+  /** 0: the faults occur one after the other, `runs` times. Otherwise this many occur at once, at random, for `seconds`. */
+  readonly lanes: number;
+  readonly runs: number;
+  readonly seconds: number;
+  readonly seed: number;
+  /** For `delete-many`: how many keys. */
+  readonly keys: number;
+  /** For `fill-quota`: the size of each value, in bytes. */
+  readonly value: number;
+
+  readonly checks: readonly CheckName[];
+}

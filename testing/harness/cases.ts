@@ -1,0 +1,188 @@
+/** The cases. A row states only how it differs from `DEFAULTS`. The command line can override most columns. */
+import process from 'node:process';
+import type { Case } from './case.js';
+import { AIMED_FAULTS, RANDOM_FAULTS, type FaultName } from './faults/index.js';
+import type { Mix } from './load/plan.js';
+
+/** 100 callers that mostly write, and wait long enough for any failover. */
+const WRITERS: Mix = {
+  connections: 4,
+  slots: { once: 17, counter: 6, register: 2, pair: 0 },
+  timeoutsMs: [30_000],
+  staleShare: 0,
+};
+
+/** Callers that share few keys. */
+const SHARED_KEYS: Mix = { ...WRITERS, slots: { once: 1, counter: 3, register: 8, pair: 0 } };
+
+/** Every kind of call, also with time limits that are too short. */
+const EVERYTHING: Mix = {
+  connections: 1,
+  slots: { once: 0, counter: 24, register: 80, pair: 24 },
+  timeoutsMs: [500, 2_000, 5_000, 15_000, 15_000],
+  staleShare: 0.1,
+};
+
+const CORRECT = ['linearizable', 'exactly-once', 'equal-replicas'] as const;
+const UNNOTICED = [...CORRECT, 'revisions', 'no-other-keys', 'no-failed-call'] as const;
+const TWO_PROXIES = [{}, {}];
+
+const DEFAULTS: Omit<Case, 'about' | 'faults'> = {
+  system: 'relevo',
+  nodes: 3,
+  proxies: [{}],
+  settings: {},
+  heap: 0,
+  etcd: process.env['ETCD'] ?? 'etcd',
+  needs: [],
+  clients: ['relevo'],
+  mix: WRITERS,
+  rate: 1_200,
+  lanes: 0,
+  runs: 1,
+  seconds: 60,
+  seed: 1,
+  keys: 1_000_000,
+  value: 1_000,
+  checks: UNNOTICED,
+};
+
+const NEMESIS: Omit<Case, 'about'> = {
+  ...DEFAULTS,
+  nodes: 5,
+  proxies: TWO_PROXIES,
+  // Frequent snapshots and a short log, so that nodes which were away need a snapshot transfer.
+  settings: { SNAPSHOT_ENTRIES: '4000', TRAILING_ENTRIES: '500', QUIET_SNAPSHOT: '2s' },
+  needs: ['disk'],
+  clients: ['relevo', 'etcd-api', 'relevo', 'etcd-api'],
+  mix: EVERYTHING,
+  rate: 5_000,
+  faults: Object.keys(RANDOM_FAULTS) as FaultName[],
+  lanes: 2,
+  checks: ['committed-log', 'equal-replicas', 'no-other-keys'],
+};
+
+const OVER_ETCD: Omit<Case, 'about'> = {
+  ...DEFAULTS,
+  system: 'over-etcd',
+  proxies: TWO_PROXIES,
+  clients: ['etcd-api'],
+  mix: SHARED_KEYS,
+  rate: 600,
+  faults: [
+    'kill-leader',
+    'kill-proxy',
+    'freeze-leader',
+    'isolate-leader',
+    'kill-leader',
+    'kill-proxy',
+  ],
+  checks: [...CORRECT, 'revisions', 'no-failed-call'],
+};
+
+export const CASES = {
+  series: {
+    ...DEFAULTS,
+    about: 'one fault after the other: no call fails, and writes pause only briefly',
+    proxies: TWO_PROXIES,
+    rate: 1_800,
+    faults: Object.keys(AIMED_FAULTS) as FaultName[],
+    runs: 3,
+    checks: [...UNNOTICED, 'short-pauses', 'rate'],
+  },
+  kills: {
+    ...DEFAULTS,
+    about: 'random kills, restarts and freezes',
+    proxies: TWO_PROXIES,
+    mix: SHARED_KEYS,
+    faults: ['kill', 'kill', 'restart', 'freeze'],
+    lanes: 1,
+    checks: [...CORRECT, 'revisions', 'followers-read'],
+  },
+  blackout: {
+    ...DEFAULTS,
+    about: 'all nodes are killed at once, with as many writes in flight as possible',
+    rate: Infinity,
+    faults: ['blackout'],
+    runs: 3,
+    checks: [...CORRECT, 'revisions', 'no-other-keys'],
+  },
+  members: {
+    ...DEFAULTS,
+    about: 'nodes are replaced, added, removed and moved',
+    faults: ['replace-wiped-node', 'grow', 'shrink', 'move-nodes'],
+  },
+  'majority-lost': {
+    ...DEFAULTS,
+    about: 'two of three disks are lost, and the commands of the runbook restore the service',
+    mix: { ...WRITERS, timeoutsMs: [5_000] },
+    faults: ['lose-majority'],
+    checks: ['exactly-once', 'equal-replicas', 'no-other-keys'],
+  },
+  'full-disk': {
+    ...DEFAULTS,
+    about: 'the disk of a node is full for a while, and the node recovers by itself',
+    faults: ['fill-follower-disk', 'fill-leader-disk'],
+  },
+  deletion: {
+    ...DEFAULTS,
+    about: 'one call deletes very many keys, and other writes pause only briefly',
+    faults: ['delete-many'],
+    checks: [...UNNOTICED, 'short-pauses'],
+  },
+  quota: {
+    ...DEFAULTS,
+    about: 'endless puts are refused at the quota, and every node can restart',
+    heap: 320,
+    clients: [],
+    faults: ['fill-quota'],
+    checks: [],
+  },
+  'long-life': {
+    ...DEFAULTS,
+    about: 'memory, files and latency stay flat for hours',
+    clients: [],
+    faults: ['live-long'],
+    seconds: 7_200,
+    checks: [],
+  },
+  nemesis: {
+    ...NEMESIS,
+    about: 'every kind of fault, several at once, with both kinds of clients',
+  },
+  'nemesis-etcd-api': {
+    ...NEMESIS,
+    about: "the same, and all calls use etcd's API",
+    clients: ['etcd-api', 'etcd-api', 'etcd-api', 'etcd-api'],
+  },
+  'over-etcd': { ...OVER_ETCD, about: 'no call fails while the leader of etcd or a proxy fails' },
+  'etcd-resets': {
+    ...OVER_ETCD,
+    about: 'each write is applied once while the connections to etcd are reset all the time',
+    nodes: 1,
+    proxies: [{ BATCH_PUTS: 'false' }, { BATCH_PUTS: 'true' }],
+    rate: 2_000,
+    faults: ['reset-etcd'],
+    seconds: 120,
+    checks: [...CORRECT, 'etcd-history', 'no-failed-call'],
+  },
+  'etcd-alone': {
+    ...OVER_ETCD,
+    about: 'for comparison with over-etcd: the report counts the calls that fail without proxies',
+    system: 'etcd',
+    proxies: [],
+    faults: ['kill-leader', 'freeze-leader', 'isolate-leader'],
+    checks: CORRECT,
+  },
+  calibration: {
+    ...NEMESIS,
+    about: "the checker finds that etcd's serializable reads are stale",
+    system: 'etcd',
+    proxies: [],
+    needs: [],
+    clients: ['etcd-serializable', 'etcd-serializable'],
+    rate: 800,
+    faults: ['freeze', 'partition', 'kill'],
+    checks: ['not-linearizable'],
+  },
+} as const satisfies Record<string, Case>;

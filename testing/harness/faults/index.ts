@@ -1,0 +1,61 @@
+/** The faults, by the names that cases and `--faults` use. */
+import type { Case } from '../case.js';
+import type { Need } from '../hosts/needs.js';
+import { deleteMany } from '../procedures/deletion.js';
+import { fillDiskOf } from '../procedures/full-disk.js';
+import { liveLong } from '../procedures/long-life.js';
+import { loseMajority } from '../procedures/majority-lost.js';
+import { grow, moveNodes, replaceWipedNode, shrink } from '../procedures/members.js';
+import { fillQuota } from '../procedures/quota.js';
+import { AIMED_FAULTS, isolateLeader, resetEtcd } from './aimed-faults.js';
+import { clockJump } from './clock-faults.js';
+import { failingDisk, fullDisk, slowDisk, stalledDisk } from './disk-faults.js';
+import type { Fault } from './fault.js';
+import { clog, cutNetwork, delay, loss, narrow, reset } from './network-faults.js';
+import { blackout, freeze, kill, powerCut, restart } from './process-faults.js';
+
+export { AIMED_FAULTS };
+
+/** These choose their victims and their strength at random, and can overlap. */
+export const RANDOM_FAULTS = {
+  kill,
+  restart,
+  freeze,
+  blackout,
+  power: powerCut,
+  partition: cutNetwork,
+  loss,
+  reset,
+  clog,
+  delay,
+  narrow,
+  'slow-disk': slowDisk,
+  'stalled-disk': stalledDisk,
+  'failing-disk': failingDisk,
+  'full-disk': fullDisk,
+  clock: clockJump,
+};
+
+const ALL = {
+  ...RANDOM_FAULTS,
+  ...AIMED_FAULTS,
+  'isolate-leader': isolateLeader,
+  'reset-etcd': resetEtcd,
+  'replace-wiped-node': replaceWipedNode,
+  grow,
+  shrink,
+  'move-nodes': moveNodes,
+  'lose-majority': loseMajority,
+  'fill-follower-disk': fillDiskOf('follower'),
+  'fill-leader-disk': fillDiskOf('leader'),
+  'delete-many': deleteMany,
+  'fill-quota': fillQuota,
+  'live-long': liveLong,
+};
+
+export type FaultName = keyof typeof ALL;
+export const FAULTS: Readonly<Record<FaultName, Fault>> = ALL;
+
+export function needsOf({ needs, faults }: Case): ReadonlySet<Need> {
+  return new Set([...needs, ...faults.flatMap((name) => FAULTS[name].needs ?? [])]);
+}

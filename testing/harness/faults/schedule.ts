@@ -1,0 +1,90 @@
+/** When the faults of a case occur: one after the other, or at random and several at a time. */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Random } from '../../../simulator/cluster/random.js';
+import { shapesFor } from '../hosts/partitions.js';
+import { monotonicMs } from '../load/record.js';
+import { Deck } from './deck.js';
+import { FaultBudget } from './fault-budget.js';
+import type { Run, World } from './fault.js';
+import { FAULTS, type FaultName } from './index.js';
+
+export interface FaultEvent {
+  readonly kind: FaultName;
+  readonly text: string;
+  /** On the clock of the calls. */
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+const REST_MS_MAX = 1_800;
+const STORM_CHANCE = 0.12;
+/** A process that has just started is slower than it will be, so the load gets several seconds to reach its rate. */
+const RATE_TRIES = 10;
+const RATE_SHARE_MIN = 2 / 3;
+
+/** Resolves when all faults have occurred and are healed. */
+export async function injectFaults(run: Run, random: Random): Promise<FaultEvent[]> {
+  const { row, system } = run;
+  const budget = new FaultBudget(system.nodes.length, system.proxies.length);
+  const deck = new Deck(row.faults, random.fork());
+  const shapes = new Deck(shapesFor(system.hosts), random.fork());
+  const newWorld = (): World => ({ ...run, random: random.fork(), budget, shapes });
+  if (row.lanes === 0) return inTurn(newWorld());
+  const endMs = monotonicMs() + row.seconds * 1_000;
+  const lanes = Array.from({ length: row.lanes }, () => atRandom(newWorld(), deck, endMs));
+  return (await Promise.all(lanes)).flat();
+}
+
+/** Each fault meets a healthy system under load. */
+async function inTurn(world: World): Promise<FaultEvent[]> {
+  const { row, system, load } = world;
+  const events: FaultEvent[] = [];
+  for (const kind of Array.from({ length: row.runs }, () => row.faults).flat()) {
+    await warmUp(world, kind);
+    const event = await inject(world, kind, Infinity);
+    if (event === null) throw new Error(`${kind} found no victim`);
+    await system.waitUntilReady();
+    await load.untilWritesSucceed();
+    events.push({ ...event, toMs: monotonicMs() });
+  }
+  return events;
+}
+
+async function warmUp({ row, load, problems }: World, kind: FaultName): Promise<void> {
+  const rateMin = row.checks.includes('rate') ? row.rate * RATE_SHARE_MIN : 0;
+  for (let tries = 0; tries < RATE_TRIES; tries += 1) {
+    if ((await load.measureRate()) >= rateMin) return;
+  }
+  problems.push(`before ${kind}, fewer than ${Math.round(rateMin)} calls per second succeeded`);
+}
+
+/** The faults come from a shuffled deck, so each occurs once before any occurs twice. */
+async function atRandom(world: World, deck: Deck<FaultName>, endMs: number): Promise<FaultEvent[]> {
+  const { random, budget } = world;
+  const events: FaultEvent[] = [];
+  for (;;) {
+    await pauseAtMostUntil(random.between(0, REST_MS_MAX), endMs);
+    if (monotonicMs() >= endMs) return events;
+    const kind = deck.deal();
+    budget.storm = random.chance(STORM_CHANCE);
+    const event = await inject(world, kind, endMs);
+    if (event === null) deck.putBack(kind);
+    else events.push(event);
+  }
+}
+
+/** Injects one fault, lets it last, and heals it. Null: it found no victim. */
+async function inject(world: World, kind: FaultName, endMs: number): Promise<FaultEvent | null> {
+  const fromMs = monotonicMs();
+  const active = await FAULTS[kind].strike(world);
+  if (active === null) return null;
+  await pauseAtMostUntil(world.random.between(...FAULTS[kind].holdsMs), endMs);
+  await active.heal();
+  const toMs = monotonicMs();
+  console.error(`${kind}: ${active.text}; ${((toMs - fromMs) / 1_000).toFixed(1)} s`);
+  return { kind, text: active.text, fromMs, toMs };
+}
+
+function pauseAtMostUntil(ms: number, endMs: number): Promise<void> {
+  return pause(Math.max(0, Math.min(ms, endMs - monotonicMs())));
+}

@@ -1,0 +1,49 @@
+/** One call as a line of JSON. Times are milliseconds of the machine's monotonic clock, which all processes share. */
+import type { Action } from '../../../simulator/cluster/oracle/history.js';
+import type { StoreAnswer } from '../clients/store.js';
+
+/** How often a client process writes its calls to its file. */
+export const FLUSH_MS = 100;
+
+export interface RecordedCall {
+  readonly caller: number;
+  readonly action: Action;
+  readonly invokedAt: number;
+  readonly returnedAt: number;
+  /** `none`: it was not done, and never will be. */
+  readonly outcome: 'ok' | 'none' | 'unknown';
+  /** The code of the error; empty if the call succeeded. */
+  readonly code: string;
+  /** The message of the error. */
+  readonly message?: string;
+  /** `session:sequence` of a write with unknown outcome; empty if there is none. */
+  readonly requestId: string;
+  readonly answer: StoreAnswer | null;
+}
+
+export function monotonicMs(): number {
+  return Number(process.hrtime.bigint()) / 1e6;
+}
+
+export function isAcknowledgedWrite({ action, outcome, answer }: RecordedCall): boolean {
+  return outcome === 'ok' && action.kind !== 'get' && answer?.succeeded !== false;
+}
+
+/** The longest time without an acknowledged write that overlaps this period, in milliseconds. */
+export function longestPauseMs(
+  calls: readonly RecordedCall[],
+  { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
+): number {
+  const times = Float64Array.from(
+    calls.filter(isAcknowledgedWrite),
+    (call) => call.returnedAt,
+  ).sort();
+  let longest = 0;
+  let previous = Math.min(times[0] ?? fromMs, fromMs);
+  for (const time of times) {
+    if (time >= fromMs) longest = Math.max(longest, time - previous);
+    if (time >= toMs) return longest;
+    previous = time;
+  }
+  return Math.max(longest, toMs - previous);
+}

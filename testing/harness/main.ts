@@ -1,0 +1,63 @@
+/** `npm run proof -- faults CASE`: runs one row of `cases.ts`. Exit status 0: passed; 1: failed; 77: this machine can't run it. */
+import process from 'node:process';
+import { Command, InvalidArgumentError } from 'commander';
+import type { Case } from './case.js';
+import { CASES } from './cases.js';
+import { FAULTS, needsOf } from './faults/index.js';
+import { isInside, prepareInside, runInside } from './hosts/namespaces.js';
+import { missingFor, needsNamespaces } from './hosts/needs.js';
+import { CLIENT_KINDS } from './load/plan.js';
+import { runCase } from './run.js';
+
+const NOT_RUN = 77;
+
+const program = new Command('faults').description('Real processes under load and faults.');
+for (const [name, row] of Object.entries<Case>(CASES)) {
+  program
+    .command(name)
+    .description(row.about)
+    .option('--seed <n>', 'of the faults and the calls', whole, row.seed)
+    .option('--nodes <n>', 'how many nodes', whole, row.nodes)
+    .option('--clients <list>', 'one process for each', listOf(CLIENT_KINDS), row.clients)
+    .option('--rate <n>', 'calls per second', whole, row.rate)
+    .option('--faults <list>', 'which faults', listOf(Object.keys(FAULTS)), row.faults)
+    .option('--runs <n>', 'how often, for faults that occur in turn', whole, row.runs)
+    .option('--seconds <n>', 'how long, for random or lasting faults', whole, row.seconds)
+    .option('--keys <n>', 'how many keys delete-many deletes', whole, row.keys)
+    .option('--value <bytes>', 'the size of the values of fill-quota', whole, row.value)
+    .option('--heap <mib>', "the heap limit of Relevo's processes", whole, row.heap)
+    .option('--etcd <path>', 'the program of etcd', row.etcd)
+    .action(async (options: Partial<Case>) => {
+      // After an error, processes may be left. They end with this one.
+      process.exit(await main(name, { ...row, ...options }));
+    });
+}
+await program.parseAsync();
+
+async function main(name: string, row: Case): Promise<number> {
+  const needs = needsOf(row);
+  if (isInside()) await prepareInside();
+  else {
+    const missing = missingFor(needs, row.system === 'relevo' ? null : row.etcd);
+    if (missing.length > 0) {
+      console.error(`NOT RUN: ${missing.join('; ')}`);
+      return NOT_RUN;
+    }
+    if (needsNamespaces(needs)) return runInside();
+  }
+  const replay = `npm run proof -- faults ${process.argv.slice(2).join(' ')}`;
+  return (await runCase(name, row, replay)) ? 0 : 1;
+}
+
+function whole(text: string): number {
+  if (/^[1-9]\d*$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Give a whole number above 0.');
+}
+
+function listOf(known: readonly string[]): (text: string) => readonly string[] {
+  return (text) => {
+    const names = text.split(',');
+    if (names.every((name) => known.includes(name))) return names;
+    throw new InvalidArgumentError(`Give some of ${known.join(',')}.`);
+  };
+}

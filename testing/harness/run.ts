@@ -1,0 +1,66 @@
+/** Runs one case: starts the system and the load, injects the faults, checks the result, and reports. */
+import { mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Random } from '../../simulator/cluster/random.js';
+import type { Case } from './case.js';
+import { violationsOf, type Evidence } from './checks/index.js';
+import { FAULTS, needsOf } from './faults/index.js';
+import { injectFaults } from './faults/schedule.js';
+import { Hardware } from './hosts/hardware.js';
+import { Load } from './load/load.js';
+import { monotonicMs } from './load/record.js';
+import { report } from './report/statistics.js';
+import { REPOSITORY } from './repository.js';
+import { startSystem } from './systems/index.js';
+import type { System } from './systems/system.js';
+
+/** After random faults, the load continues this long on the healed system. */
+const CALM_MS = 2_000;
+
+/** Returns whether the case passed. Otherwise its data and calls are kept. `replay`: the command that repeats it. */
+export async function runCase(name: string, row: Case, replay: string): Promise<boolean> {
+  const directory = join(REPOSITORY, 'results', 'faults', `${name}-${row.seed}`);
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  const size = { nodes: row.nodes, proxies: row.proxies.length, clients: row.clients.length };
+  const hardware = await Hardware.build(size, needsOf(row), directory);
+  let system: System | null = null;
+  let isPassed = false;
+  try {
+    system = await startSystem(row, hardware);
+    const evidence = await exercise(row, system);
+    const violations = await violationsOf(evidence);
+    report({ name, replay, directory, evidence, violations });
+    isPassed = violations.length === 0;
+  } finally {
+    await system?.stop();
+    await hardware.remove(!isPassed);
+    if (isPassed) {
+      for (const folder of ['data', 'calls'])
+        rmSync(join(directory, folder), { recursive: true, force: true });
+    } else console.error(`logs, data and calls are kept in ${directory}\nagain: ${replay}`);
+  }
+  return isPassed;
+}
+
+async function exercise(row: Case, system: System): Promise<Evidence> {
+  const random = new Random(row.seed);
+  const load = new Load(row, system, random);
+  const problems: string[] = [];
+  for (const fault of new Set(row.faults)) await FAULTS[fault].prepare?.(system, row);
+  const startMs = monotonicMs();
+  await load.start();
+  const events = await injectFaults({ row, system, load, problems }, random.fork());
+  const healedMs = monotonicMs();
+  await system.recover();
+  const recoveredMs = monotonicMs() - healedMs;
+  if (row.lanes > 0) await pause(CALM_MS);
+  await load.stop();
+  const endMs = monotonicMs();
+  // A proxy may still hold a write whose caller has given up.
+  await Promise.all(system.proxies.map((proxy) => proxy.stop()));
+  const replicas = row.clients.length === 0 ? [] : await system.readReplicas();
+  const calls = load.calls();
+  return { row, system, calls, events, replicas, problems, startMs, endMs, recoveredMs };
+}

@@ -42,6 +42,8 @@ export function longPauses({ calls, events }: Pick<Evidence, 'calls' | 'events'>
 /** Otherwise the history says nothing about reads from followers. */
 export function followersRead({ calls }: Pick<Evidence, 'calls'>): string[] {
   const reads = calls.filter(({ action, outcome }) => action.kind === 'get' && outcome === 'ok');
-  const nodes = new Set(reads.map(({ answer }) => answer?.servedBy));
+  const nodes = new Set(reads.map(({ answer }) => answer?.servedBy ?? 0));
+  // The responses of the etcd API do not name the node.
+  nodes.delete(0);
   return nodes.size > 1 ? [] : ['one node answered all reads'];
 }

@@ -25,7 +25,10 @@ export const AIMED_FAULTS = {
   'kill-proxy': ending('proxy', (machine) => machine.kill()),
   'freeze-leader': lasting('leader', ({ process }) => {
     process.pause();
-    return Promise.resolve(() => Promise.resolve(process.resume()));
+    return Promise.resolve(() => {
+      process.resume();
+      return Promise.resolve();
+    });
   }),
   flood: procedure(floodWithSessions),
   'older-follower-disk': procedure(restoreOlderDisk),

@@ -233,7 +233,9 @@ class Author {
   /** They cost little, because they are one request. One that is refused would hide all others. */
   #manyRanges(): Fields[] {
     const length = this.#random.integer(10, 50);
-    return Array.from({ length }, () => ({ request_range: { key: 'a', ...this.#rangeInTxn(0.002) } }));
+    return Array.from({ length }, () => ({
+      request_range: { key: 'a', ...this.#rangeInTxn(0.002) },
+    }));
   }
 
   #manyOperations(): Fields[] {

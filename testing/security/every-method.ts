@@ -1,6 +1,6 @@
 /**
  * Calls every method in the table of methods for a key, a lease and a user that are not the caller's. The requests are made from
- * the descriptions of the messages. So a new method must refuse them, unless it is listed here.
+ * the descriptions of the messages. So a new method must refuse them, unless users.test.ts lists it.
  */
 import { Client, status, type ServiceError } from '@grpc/grpc-js';
 import {
@@ -26,28 +26,38 @@ import {
   encodeRequest,
   networkTransport,
 } from '../../services/client/index.js';
-import { OTHER, type Ask, type Asks, type Caller } from './ways-in.js';
-
-/** Methods that need no login. */
-export const FOR_ANYBODY: readonly MethodName[] = [];
-/** Methods that every user may call. */
-export const FOR_EVERY_USER: readonly MethodName[] = [];
+import { isRefusal, OTHER, type Caller } from './ways-in.js';
 
 const TIMEOUT_MS = 10_000;
+/** The fields that do not accept any text. */
+const TEXTS: Partial<Record<string, string>> = {
+  purpose: 'hash',
+  hashedPassword: '',
+  peerURLs: 'http://127.0.0.1:16790',
+};
 
-/** At a proxy as calls of gRPC, at a node on the session stream. `lease`: the key `OTHER` is attached to it. */
-export function everyMethod(at: 'proxy' | 'node', lease: Int64): Asks {
-  // A login proves a password, and no right.
-  const methods = ALL_METHODS.filter(
-    ({ route }) => route !== 'login' && (at === 'proxy' || route !== 'proxy'),
-  );
+/**
+ * The methods that are not refused for lack of a login or a right. At a proxy they are calls of gRPC, and at a node
+ * requests on the session stream. `lease`: the key `OTHER` is attached to it.
+ */
+export async function allowedMethods(
+  caller: Caller,
+  at: 'proxy' | 'node',
+  lease: Int64,
+): Promise<MethodName[]> {
+  const allowed: MethodName[] = [];
   const ask = at === 'proxy' ? askProxy : askNode;
-  return Object.fromEntries(
-    methods.map((method): [string, Ask] => [
-      method.name,
-      (caller) => ask(caller, method, messageOf(method.request, lease)),
-    ]),
-  );
+  for (const method of ALL_METHODS) {
+    // A login proves a password, and no right.
+    if (method.route === 'login' || (at === 'node' && method.route === 'proxy')) continue;
+    try {
+      await ask(caller, method, messageOf(method.request, lease));
+      allowed.push(method.name);
+    } catch (error) {
+      if (!isRefusal(error)) allowed.push(method.name);
+    }
+  }
+  return allowed.sort();
 }
 
 /** Of a oneof it has the first field, and of a list one element. */
@@ -66,10 +76,10 @@ function messageOf(type: MessageType, lease: Int64): object {
 
 function valueOf({ kind, name }: Field, lease: Int64): unknown {
   if (kind === 'bytes') return name === 'rangeEnd' ? '' : OTHER;
-  if (kind === 'string') return { purpose: 'hash', hashedPassword: '' }[name] ?? 'other';
+  if (kind === 'string') return TEXTS[name] ?? 'other';
   if (kind === 'id') return name === 'watchId' ? 0 : lease;
   if (kind === 'bool') return name === 'keys' || name === 'secrets';
-  return kind === 'enum' ? 0 : 1;
+  return kind === 'enum' || /^(min|max)/.test(name) ? 0 : 1;
 }
 
 /** On the wire, each kind of call is a pair of streams. The first response or the status decides. */

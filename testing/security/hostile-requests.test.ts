@@ -84,11 +84,23 @@ test('a compressed transaction of two million compares is refused before its str
 
 test.each([
   ['watch', '}\n'.repeat(18), 400],
-  ['watch', '{"create_request":{"key":"Yg==","range_end":"YQ=="}}\nx', 200],
   ['lease/keepalive', '{"ID":-1}\nx', 400],
   ['election/observe', '{"name":1}', 400],
 ])('a stream of the gateway with wrong text ends: %s (%#)', async (path, body, code) => {
   expect(await exchange(proxy().port, post(path, body))).toContain(`HTTP/1.1 ${code}`);
+});
+
+test('a stream of the gateway ends if wrong text follows after its first response', async () => {
+  const socket = connect(proxy().port, '127.0.0.1').on('error', () => undefined);
+  const request = post('watch', '{"create_request":{"key":"Yg==","range_end":"YQ=="}}\nx');
+  socket.write(request.slice(0, -1));
+  let response = '';
+  for await (const data of socket) {
+    if (response === '') socket.write('x');
+    response += String(data);
+    if (response.endsWith('\r\n0\r\n\r\n')) break;
+  }
+  expect(response).toMatch(/^HTTP\/1.1 200.*invalid JSON/s);
 });
 
 test.each([

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { RelevoError } from '../../services/client/index.js';
-import { sharedCluster } from '../cluster/temporary.js';
-import { everyMethod, FOR_ANYBODY, FOR_EVERY_USER } from './every-method.js';
+import { sharedCluster, until } from '../cluster/temporary.js';
+import { allowedMethods } from './every-method.js';
 import { all, DASHBOARD, MAY_NOT, MAY_READ, OTHER, OWN, tried, type Caller } from './ways-in.js';
 
 /** All nodes write to it. */
@@ -24,6 +24,16 @@ async function refusedTo(name: string | undefined): Promise<string[]> {
     })
     .map(({ act, subject }) => `${act} ${subject}`.trim());
 }
+
+/** All other methods refuse a request for what is not the caller's. `Snapshot` only says that it does not exist. */
+const FOR_ANYBODY = {
+  node: ['AuthStatus', 'DescribeAuth'],
+  proxy: ['AuthStatus', 'DescribeAuth', 'Snapshot'],
+};
+const FOR_EVERY_USER = {
+  node: ['LeaseGrant'],
+  proxy: ['Alarm', 'LeaseGrant', 'MemberList', 'OpenSession', 'Status'],
+};
 
 const forbidden = { ...MAY_NOT, ...DASHBOARD };
 
@@ -56,22 +66,25 @@ test('a user who may only read a prefix is refused everything else, everywhere',
   const ada = await callerFor('ada', 'pw');
   expect(await tried(MAY_READ, ada)).toEqual(all(MAY_READ, 'done'));
   expect(await tried(forbidden, ada)).toEqual(all(forbidden, 'refused'));
-  expect(await refusedTo('ada')).toHaveLength(Object.keys(forbidden).length);
+  // A node may write its line after the caller has got the refusal.
+  const count = Object.keys(forbidden).length;
+  await until(
+    'all refusals are in the audit log',
+    async () => (await refusedTo('ada')).length >= count,
+  );
+  expect(await refusedTo('ada')).toHaveLength(count);
   expect(await refusedTo('ada')).toContain('delete "app/a"');
   expect(await refusedTo(undefined)).toContain('list files');
   const root = await callerFor('root', 'secret');
   const { lease } = await root.proxy.lease.grant(600);
   await root.proxy.put(OTHER, '1', { lease });
-  for (const at of ['proxy', 'node'] as const) {
-    const asks = everyMethod(at, lease);
-    const allowed = async (caller: Caller): Promise<string[]> =>
-      Object.entries(await tried(asks, caller)).flatMap(([name, outcome]) =>
-        outcome === 'done' ? [name] : [],
-      );
-    const among = (names: readonly string[]) =>
-      Object.keys(asks).filter((name) => names.includes(name));
-    expect(await allowed(nobody)).toEqual(among(FOR_ANYBODY));
-    expect(await allowed(ada)).toEqual(among([...FOR_ANYBODY, ...FOR_EVERY_USER]));
+  for (const at of ['node', 'proxy'] as const) {
+    const [forAnybody, forUsers] = [
+      FOR_ANYBODY[at],
+      [...FOR_ANYBODY[at], ...FOR_EVERY_USER[at]].sort(),
+    ];
+    expect(await allowedMethods(nobody, at, lease)).toEqual(forAnybody);
+    expect(await allowedMethods(ada, at, lease)).toEqual(forUsers);
   }
   expect(await tried(forbidden, root)).toEqual(all(forbidden, 'done'));
 

@@ -7,6 +7,7 @@ import { LockClient } from '../../proto/generated/etcd/lock.js';
 import { KVClient, PutRequest, RangeRequest } from '../../proto/generated/etcd/rpc.js';
 import { AdminClient } from '../../proto/generated/relevo/v1/admin.js';
 import { ObserverClient } from '../../proto/generated/relevo/v1/observe.js';
+import { CODE_TRAILER } from '../../runtime/rpc/errors.js';
 import { metadataOf } from '../../runtime/rpc/login.js';
 import { dialSecurity } from '../../runtime/rpc/transport/security.js';
 import { openClient } from '../../runtime/rpc/transport/target.js';
@@ -31,8 +32,8 @@ export interface Caller {
   };
 }
 
-export type Ask = (caller: Caller) => Promise<unknown>;
-export type Asks = Readonly<Record<string, Ask>>;
+type Ask = (caller: Caller) => Promise<unknown>;
+type Asks = Readonly<Record<string, Ask>>;
 
 export const OWN = 'app/a';
 export const OTHER = 'secret/b';
@@ -201,11 +202,15 @@ async function told(ask: Ask, caller: Caller): Promise<string> {
     await ask(caller);
     return 'done';
   } catch (error) {
-    const { code, details } = error as Partial<ServiceError>;
-    // The error texts of etcd.
-    if (REFUSALS.has(code) || details === 'etcdserver: user name is empty') return 'refused';
+    if (isRefusal(error)) return 'refused';
     throw error;
   }
+}
+
+/** Whether the caller lacks a login or a right. The first has no gRPC status of its own, as in etcd. */
+export function isRefusal(error: unknown): boolean {
+  const { code, metadata } = error as Partial<ServiceError>;
+  return REFUSALS.has(code) || REFUSALS.has(metadata?.get(CODE_TRAILER)[0]);
 }
 
 export const all = (asks: object, outcome: 'done' | 'refused'): Record<string, string> =>

@@ -15,10 +15,9 @@ import { ReplyCount } from './reply-count.js';
 // As numbers, because that is what arrives.
 const DEADLINE_EXCEEDED: number = status.DEADLINE_EXCEEDED;
 const UNAVAILABLE: number = status.UNAVAILABLE;
-const INVALID_ARGUMENT: number = status.INVALID_ARGUMENT;
 const RESOURCE_EXHAUSTED: number = status.RESOURCE_EXHAUSTED;
 
-/** The number of keys in a large range. They are written before the attacks begin. */
+/** The prefix of a large range. Its keys are written before the attacks begin. */
 export const LARGE_PREFIX = 'large/';
 /** The prefix of a range that fits into no message. */
 export const HUGE_PREFIX = 'huge/';
@@ -167,11 +166,11 @@ const abandoned: Attack = {
   },
 };
 
-/** Many ranges at once that are longer than one message, from callers that expect a single response. */
+/** Many ranges at once that are longer than a proxy holds for one address, from callers that expect a single response. */
 const unaryFlood: Attack = {
   name: 'unary-ranges',
   against: ['proxy'],
-  // The proxy receives 128 MiB of answers before it has refused all.
+  // The proxy refuses a range only when the parts that it holds reach the limit.
   p99MsFloor: 500,
   async play(target) {
     const connections = Array.from({ length: READERS }, () => new GrpcConnection(target));
@@ -184,13 +183,9 @@ const unaryFlood: Attack = {
     );
     const ends = await endsOf(calls, UNREAD_MS_MAX);
     for (const connection of connections) connection.destroy();
-    const isRefused = ({ code }: { readonly code: number }): boolean =>
-      code === INVALID_ARGUMENT || code === RESOURCE_EXHAUSTED;
-    const wrong = ends.find((end) => !isRefused(end));
-    const told = ends.find(({ code }) => code === INVALID_ARGUMENT)?.details;
-    return finding(`${calls.length} unary ranges of ${HUGE_MIB} MiB at once`, told, {
+    const wrong = ends.find(({ code }) => code !== RESOURCE_EXHAUSTED);
+    return finding(`${calls.length} unary ranges of ${HUGE_MIB} MiB at once`, ends[0]?.details, {
       [`a range ended with ${wrong?.code} ${wrong?.details}`]: wrong !== undefined,
-      'no error of a range says what to do instead': told?.includes('set a limit') !== true,
     });
   },
 };

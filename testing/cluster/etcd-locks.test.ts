@@ -25,12 +25,12 @@ import { Connection } from '../etcd/connection.js';
 import { EtcdMember } from '../etcd/etcd-member.js';
 import { sharedCluster, until } from './temporary.js';
 
-/** The generated clients can't read ids of 64 bits. */
+const LARGEST_LEASE = String(2n ** 63n - 1n);
 const LOADED = loadSync([...ETCD_FILES], { includeDirs: [protoDirectory()], longs: String });
 
 describe("in front of Relevo's nodes", () => {
   const shared = sharedCluster({ nodes: 1 });
-  testServices(() => shared().cluster.endpoints[0] ?? '', String(Number.MAX_SAFE_INTEGER));
+  testServices(() => shared().cluster.endpoints[0] ?? '');
 });
 
 const isInstalled = EtcdMember.version('etcd') !== null;
@@ -48,7 +48,7 @@ const title = isInstalled
     await proxy?.stop();
     rmSync(folder, { recursive: true });
   });
-  testServices(() => proxy?.address ?? '', String(2n ** 63n - 1n));
+  testServices(() => proxy?.address ?? '');
 });
 
 function call<Response>(
@@ -66,8 +66,7 @@ function hexOf(lease: string): string {
   return BigInt(lease).toString(16);
 }
 
-/** `largestLease`: the largest id that a lease can have. */
-function testServices(address: () => string, largestLease: string): void {
+function testServices(address: () => string): void {
   const clients: Pick<Client, 'close'>[] = [];
   let connection: Connection;
   beforeAll(async () => {
@@ -168,8 +167,8 @@ function testServices(address: () => string, largestLease: string): void {
   });
 
   test('the JSON gateway has both services, and ids of leases stay exact', async () => {
-    const [lease, name, value] = [await grant(largestLease), base64('json'), base64('ada')];
-    const key = base64(`json/${hexOf(largestLease)}`);
+    const [lease, name, value] = [await grant(LARGEST_LEASE), base64('json'), base64('ada')];
+    const key = base64(`json/${hexOf(LARGEST_LEASE)}`);
     const header = { revision: expect.stringMatching(/^[1-9]/) as string };
     expect(await post('election/campaign', { name, lease, value })).toMatchObject({
       header,

@@ -81,7 +81,7 @@ test('a watch of the first, a middle or the last key gets one whole response, al
   );
   await write(...keys.map((key) => put(key, 200_000)));
   const responses = await Promise.all([...keys, ...keys].map(next));
-  responses.sort((a, b) => a.watchId - b.watchId);
+  responses.sort((a, b) => Number(a.watchId) - Number(b.watchId));
   expect(responses.map(keysOf)).toEqual([...keys, ...keys].map((key) => [key]));
   expect(responses.filter(({ fragment }) => fragment)).toEqual([]);
 });

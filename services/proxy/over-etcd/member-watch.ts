@@ -17,7 +17,10 @@ export function watchAtMember(
 ): MemberWatch {
   const ports: MemberWatchPorts = {
     send: (message) => void stream.write(message),
-    read: (isReading) => void (isReading ? stream.resume() : stream.pause()),
+    read: (isReading) => {
+      if (isReading) stream.resume();
+      else stream.pause();
+    },
     close: () => stream.cancel(),
     reply,
     saw,

@@ -72,7 +72,7 @@ describe('examples', () => {
   });
 
   test('keys can be sorted by their values without showing them', () => {
-    const pairs = [...'adcb'].map((key) => ({ key, value: '' }));
+    const pairs = ['a', 'd', 'c', 'b'].map((key) => ({ key, value: '' }));
     expect(driver.read(all({ sortTarget: 'value', keysOnly: true }))).toMatchObject({ pairs });
   });
 });

@@ -10,7 +10,8 @@ import type { Steps, WorkCounter } from './work.js';
 export type Rank = number | ByteString;
 
 /** The work of comparisons. Powers of two, so that fractions of units add up exactly. */
-const COMPARISONS_PER_UNIT = 16;
+const NUMBERS_COMPARED_PER_UNIT = 16;
+const STRINGS_COMPARED_PER_UNIT = 4;
 export const BYTES_COMPARED_PER_UNIT = 2048;
 
 export class ItemHeap {
@@ -89,6 +90,6 @@ export class ItemHeap {
 
 /** The most work that it takes to compare this rank with another one. */
 export function unitsOfComparison(rank: Rank): number {
-  const bytes = typeof rank === 'number' ? 0 : rank.length;
-  return 1 / COMPARISONS_PER_UNIT + bytes / BYTES_COMPARED_PER_UNIT;
+  if (typeof rank === 'number') return 1 / NUMBERS_COMPARED_PER_UNIT;
+  return 1 / STRINGS_COMPARED_PER_UNIT + rank.length / BYTES_COMPARED_PER_UNIT;
 }

@@ -195,7 +195,7 @@ describe('bounds', () => {
   test('each part of a long sorted answer does bounded work, and the memory limits each pass', () => {
     const { keys, units, total } = inParts(store, all({ sortTarget: 'value' }), KEYS / 4);
     expect(new Set(keys).size).toBe(KEYS);
-    expect(Math.max(...units)).toBeLessThan(100 * SELECTING_FACTOR + 110);
+    expect(Math.max(...units)).toBeLessThan(100 * SELECTING_FACTOR + 120);
     expect(total).toBeGreaterThan(4 * KEYS);
   });
 

@@ -33,7 +33,7 @@ export class AnswerReader {
 
   *#selected(range: Range, at: RangeQuery['at'], revision: number): Steps<RangeResult> {
     const { counter } = this.#keyspace;
-    // So many pairs are too large for the answer, even if they are empty.
+    // An answer with this number of pairs is too large, even if they are empty.
     const tooMany = Math.floor(Math.max(0, this.#bytesLeft) / BYTES_OF_NUMBERS) + 1;
     const size = range.limit === 0 ? tooMany : Math.min(range.limit, tooMany);
     const query = { at, after: undefined, size };

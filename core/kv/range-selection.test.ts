@@ -145,7 +145,7 @@ describe('compared with the simple model', () => {
             expect({ ...part, pairs }).toEqual(expected);
             return;
           }
-          expect(part.more).toBe(false);
+          expect([part.more, slice < 1_000]).toEqual([false, true]);
           if (part.pairs.length === 0) seen.emptyParts++;
           driver.do(later[slice % later.length] as Operation);
           const action = choices.below(12);

@@ -1,4 +1,4 @@
-/** `npm run source-mutants` plants bugs that these tests must find. */
+/** The bugs in testing/mutants/sources/bugs/etcd-api.ts must make these tests fail. */
 import { run } from '../index.js';
 import { COURSES } from './courses.js';
 

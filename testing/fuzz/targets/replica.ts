@@ -6,7 +6,7 @@ import {
   type ReplicaEvent,
 } from '../../../services/node/index.js';
 import { InvariantBroken, nodeId } from '../../../core/raft/index.js';
-import { awaitsReply } from '../../../core/call/frames.js';
+import { awaitsReply, RequestKind } from '../../../core/call/frames.js';
 import { Storage, type DiskCompletion } from '../../../core/storage/index.js';
 import {
   decodeRequests,
@@ -206,7 +206,8 @@ function hear(living: ReplicaHarness, piece: Uint8Array): boolean {
     for (const { id, kind, timeoutMs } of requests) {
       if (!awaitsReply(kind)) continue;
       living.owed.set(id, (living.owed.get(id) ?? 0) + 1);
-      if (timeoutMs > PATIENCE_MS) living.patient.add(id);
+      // A watch has no time limit.
+      if (timeoutMs > PATIENCE_MS || kind === RequestKind.watch) living.patient.add(id);
     }
     living.handle({ type: 'requests', connection: CONNECTION, requests });
   }

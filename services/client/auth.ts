@@ -29,7 +29,9 @@ const PERMISSION_TYPES = new Map<Access, number>([
  * Users, and roles that permit to read or write some keys. Nothing is checked until `enable`. The user root has the role
  * root, which permits everything, also to change users and roles.
  */
-export class Auth {
+export type Auth = Pick<AuthCalls, keyof AuthCalls>;
+
+export class AuthCalls {
   readonly #calls: Calls;
 
   /** @internal */

@@ -24,7 +24,9 @@ const RETRY_MS = 200;
 const FIRST_MS = 30_000;
 
 /** Keys that are attached to a lease are deleted when it ends: after its time to live without a keep-alive, or earlier. */
-export class Leases {
+export type Leases = Pick<LeaseCalls, keyof LeaseCalls>;
+
+export class LeaseCalls {
   readonly #calls: Calls;
 
   /** @internal */

@@ -1,13 +1,13 @@
 /** The library's API. Each method builds a request of etcd's API, calls `callMethod`, and shapes the response. */
 import { RangeResponse } from '../../proto/generated/messages.js';
-import { Auth } from './auth.js';
+import { AuthCalls, type Auth } from './auth.js';
 import { callMethod } from './call-method.js';
 import { Calls, type MessageReader } from './calls.js';
 import { SESSION_DEFAULTS } from './core/session-types.js';
 import { parseEndpoints } from './endpoints.js';
 import { RelevoError } from './error.js';
 import { readHistory } from './history.js';
-import { Leases } from './leases.js';
+import { LeaseCalls, type Leases } from './leases.js';
 import { Login } from './login.js';
 import {
   bytesOf,
@@ -70,8 +70,8 @@ export class Relevo {
 
   private constructor(calls: Calls) {
     this.#calls = calls;
-    this.lease = new Leases(calls);
-    this.auth = new Auth(calls);
+    this.lease = new LeaseCalls(calls);
+    this.auth = new AuthCalls(calls);
   }
 
   /**

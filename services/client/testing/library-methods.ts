@@ -12,9 +12,9 @@ import {
   type Request,
 } from '../../../core/call/frames.js';
 import { encode } from '../../../core/protobuf/index.js';
-import { Auth } from '../auth.js';
+import { AuthCalls } from '../auth.js';
 import { Relevo, type Transport } from '../index.js';
-import { Leases } from '../leases.js';
+import { LeaseCalls } from '../leases.js';
 
 /** One for each type of argument. */
 const SAMPLES: readonly unknown[] = [
@@ -36,8 +36,8 @@ export interface LibraryMethod {
 
 export const LIBRARY_METHODS: readonly LibraryMethod[] = [
   ...methodsOf('', Relevo.prototype, (client) => client),
-  ...methodsOf('lease.', Leases.prototype, (client) => client.lease),
-  ...methodsOf('auth.', Auth.prototype, (client) => client.auth),
+  ...methodsOf('lease.', LeaseCalls.prototype, (client) => client.lease),
+  ...methodsOf('auth.', AuthCalls.prototype, (client) => client.auth),
 ];
 
 function methodsOf(

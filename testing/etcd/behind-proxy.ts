@@ -3,6 +3,7 @@ import { loadProxyConfig } from '../../runtime/config/index.js';
 import { startProxy } from '../../services/proxy/process.js';
 import { choosePort } from '../../tools/cluster/ports.js';
 import type { EtcdMember } from './etcd-member.js';
+import { PASSWORD } from './program.js';
 
 /** `directory`: without an `.env` that would count. The proxy ends with `stop`, and the member before it. */
 export async function behindProxy(
@@ -19,7 +20,8 @@ export async function behindProxy(
     '--proxy-http-port',
     String(httpPort),
   ];
-  const config = loadProxyConfig(words, {}, directory);
+  // Without a user, the proxy can't read the status of etcd while a program has users, and would soon take the member for lost.
+  const config = loadProxyConfig(words, { BACKEND_USER: `root:${PASSWORD}` }, directory);
   const proxy = await startProxy(config, () => undefined);
   const stop = async (): Promise<void> => {
     await proxy.stop();

@@ -27,9 +27,19 @@ export function outcomeName(outcome: Outcome): OutcomeName {
   }
 }
 
+/** The same number in the enum of grpc-js; UNKNOWN if it has none. */
+export function grpcStatus(number: number): status {
+  return STATUSES.get(number) ?? status.UNKNOWN;
+}
+
+const STATUSES = new Map<number, status>(
+  Object.values(status).flatMap((each) => (typeof each === 'string' ? [] : [[each, each]])),
+);
+
 /** If this release does not know the code, the outcome alone decides. */
 export function statusOf(code: string, outcome: OutcomeName): status {
-  const known: status | undefined = errorRule(code)?.status;
+  const rule = errorRule(code);
+  const known = rule && grpcStatus(rule.status);
   switch (outcome) {
     case 'ok':
       return status.OK;

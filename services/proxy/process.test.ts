@@ -96,7 +96,7 @@ describe('a proxy before one real node', () => {
     request: NewRequest<Name> | Uint8Array,
     requestId?: string,
   ): Promise<ResponseOf<Name>> {
-    const method = METHODS[name as MethodName];
+    const method = METHODS[name];
     const metadata = new Metadata();
     if (requestId !== undefined) metadata.set('relevo-request-id', requestId);
     const same = (raw: Buffer): Buffer => raw;

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Client, credentials, status, type ServiceError } from '@grpc/grpc-js';
+import { credentials, status, type Client, type ServiceError } from '@grpc/grpc-js';
 import type { KeyValue } from '../../proto/generated/etcd/kv.js';
 import {
   ClusterClient,

@@ -6,7 +6,7 @@ import type {
   ServerUnaryCall,
   UntypedHandleCall,
 } from '@grpc/grpc-js';
-import { unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
+import { grpcStatus, unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
 import { callerOf } from '../../../runtime/rpc/login.js';
 import { bufferOf } from '../../../runtime/rpc/transport/generated-codecs.js';
 import type { Endpoint } from './dispatch.js';
@@ -51,7 +51,7 @@ export function callOf(grpc: GrpcCall): OpenCall {
 
 export function grpcErrorOf(error: unknown): UnaryError {
   const failure = failureOf(error);
-  return { ...unaryError(failure), code: failure.status };
+  return { ...unaryError(failure), code: grpcStatus(failure.status) };
 }
 
 function unaryHandler(handle: UnaryHandler) {

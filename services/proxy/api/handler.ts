@@ -61,7 +61,7 @@ export type Handlers<Names extends MethodName> = { readonly [Name in Names]: Han
 export interface Cluster {
   /**
    * Sends one request of a method that has a route. Resolves with the whole response, as the client may get it: with a complete
-   * header. Rejects with a `RelevoError`. It leaves no listener on the signal.
+   * header. Throws, or rejects with, a `RelevoError` or a `MalformedMessage`. It leaves no listener on the signal.
    */
   send(method: Method, request: Uint8Array, call: Call): Promise<Uint8Array>;
   /**

@@ -45,14 +45,10 @@ export class NodeCluster implements Cluster {
   }
 
   send(method: Method, request: Uint8Array, call: Call): Promise<Uint8Array> {
-    try {
-      if (method.name === 'Range') return this.#range(request, call);
-      const envelope = envelopeOf(method, routeOf(method, request), request);
-      const response = this.#upstream.send(envelope, call, this.#responseOf);
-      return call.requestId === null ? response : response.catch(refuseIfExpired);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+    if (method.name === 'Range') return this.#range(request, call);
+    const envelope = envelopeOf(method, routeOf(method, request), request);
+    const response = this.#upstream.send(envelope, call, this.#responseOf);
+    return call.requestId === null ? response : response.catch(refuseIfExpired);
   }
 
   /**

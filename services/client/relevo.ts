@@ -49,7 +49,6 @@ import type {
   TxnOptions,
   TxnResult,
   WatchOptions,
-  WriteOptions,
 } from './types.js';
 import { Watch } from './watch.js';
 

@@ -34,13 +34,16 @@ export function bytesOf(data: Data, what: string): Uint8Array | string {
   throw new TypeError(`${what} has to be text or bytes, not ${type}`);
 }
 
-export function leaseIdOf(lease: LeaseId): LeaseId {
-  if (Number.isSafeInteger(lease)) return lease;
-  if (typeof lease === 'bigint' && lease === BigInt.asIntN(64, lease)) return int64Of(lease);
+/** Throws a TypeError unless the argument is an integer of 64 bits. `what` names it, such as `a lease`. */
+export function checkedInt64(value: number | bigint, what: string): number | bigint {
+  if (Number.isSafeInteger(value)) return value;
+  if (typeof value === 'bigint' && value === BigInt.asIntN(64, value)) return int64Of(value);
   throw new TypeError(
-    `a lease has to be a whole number of 64 bits, and a bigint from 2^53 on, not ${lease}`,
+    `${what} has to be a whole number of 64 bits, and a bigint from 2^53 on, not ${value}`,
   );
 }
+
+export const leaseIdOf = (lease: LeaseId): LeaseId => checkedInt64(lease, 'a lease');
 
 export function selectorOf(keys: Data | KeySelector): KeySelector {
   return typeof keys === 'string' || keys instanceof Uint8Array ? { key: keys } : keys;

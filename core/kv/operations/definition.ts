@@ -1,4 +1,4 @@
-/** What the file of an operation must define. `index.ts` lists all of them, and `operations.test.ts` checks each. */
+/** What the file of an operation must define. `table.ts` lists all of them, and `operations.test.ts` checks each. */
 import type { NewResponse, NodeMethodName, RequestOf } from '../../api/methods.js';
 import type { Auth } from '../auth.js';
 import type { Remembered } from '../cached-answer.js';
@@ -60,7 +60,10 @@ export interface WriteDefinition<
   Result extends WriteResult,
   Method extends NodeMethodName,
 > extends GuardedDefinition<Operation, Method> {
-  /** The leader refuses it until all nodes can read this level (`format-level.ts`). */
+  /**
+   * The leader refuses it until all nodes can read this level. Until the first release, a new operation has
+   * `FIRST_RELEASE_FORMAT`. After it, it needs a new level (docs/releases.md).
+   */
   readonly formatLevel: number;
   /** Its text in the log (`log-text.ts`). */
   readonly text: TextForm<Operation>;

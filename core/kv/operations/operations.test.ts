@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../api/methods.js';
-import { encode, fieldsOf } from '../../protobuf/index.js';
+import { encode, fieldsOf, type MessageType } from '../../protobuf/index.js';
 import { anyMessage } from '../../protobuf/testing/arbitraries.js';
 import { memoryOfAnswer, memoryOfDetails } from '../cached-answer.js';
 import { checkedText } from '../checked-command.js';
@@ -135,6 +135,13 @@ function pairsOf({ store }: Driver, key = EVERYTHING.key, end = EVERYTHING.end) 
   return result.kind === 'range' ? result.pairs.map((pair) => ({ ...pair })) : [];
 }
 
+function hasLeaseField({ fields }: MessageType, depth = 0): boolean {
+  return fields.some(
+    ({ name, type }) =>
+      name === 'lease' || (type !== null && depth < 2 && hasLeaseField(type(), depth + 1)),
+  );
+}
+
 const NODE_METHODS = ALL_METHODS.filter(({ route }) => route !== 'proxy');
 const CASES = NODE_METHODS.map((method) => {
   const samples = samplesOf(method, TELLING, 300);
@@ -223,6 +230,15 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', ({ metho
       expect(store.revision).toBe(revision + Math.min(1, changed.length));
       const history = store.changesFrom({ revision: revision + 1, key: '' }, Infinity);
       expect('changes' in history && history.changes.map(({ pair }) => pair.key)).toEqual(changed);
+    }
+  });
+
+  test('leaves the lease of a key alone, unless its request can name a lease', () => {
+    for (const operation of writes) {
+      const driver = usual();
+      run(driver, operation, root);
+      const isDetached = pairsOf(driver, 'c', null).some(({ lease }) => lease !== LEASE);
+      expect(isDetached && !hasLeaseField(method.request)).toBe(false);
     }
   });
 

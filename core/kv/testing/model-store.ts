@@ -159,11 +159,11 @@ export class ModelStore {
     if (operation.kind === 'compact') {
       return { outcome: this.#compact(operation), revision: this.revision, needs: null };
     }
-    if (operation.kind === 'auth') throw new Error('the model has no users');
     if (operation.kind === 'grant' || operation.kind === 'revoke') {
       const outcome = this.#leaseOperation(operation);
       return { outcome, revision: this.revision, needs: null };
     }
+    if (!isTransactional(operation)) throw new Error(`the model has no ${operation.kind}`);
     try {
       checkForm(operation);
       this.#checkState(operation, this.#now());
@@ -412,4 +412,8 @@ function writesOf(operation: Operation): (Put | Delete)[] {
 function clash(a: Put | Delete, b: Put | Delete): boolean {
   if (a.kind === 'put') return b.kind === 'put' ? a.key === b.key : covers(b, a.key);
   return b.kind === 'put' && covers(a, b.key);
+}
+
+function isTransactional(operation: WriteOperation): operation is Operation {
+  return ['put', 'range', 'delete', 'txn'].includes(operation.kind);
 }

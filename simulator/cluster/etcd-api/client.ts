@@ -206,7 +206,7 @@ export abstract class ApiClient extends Process {
       call.unsent = null;
     } else if (signal.type === 'ended') {
       this.calls.delete(id);
-      call.listener.ended(LOST);
+      call.listener.ended(call.unsent === null ? LOST : { ...LOST, outcome: 'not-done' });
     } else for (const message of signal.messages) this.receive(id, message);
   }
 

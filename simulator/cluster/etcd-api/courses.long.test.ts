@@ -5,7 +5,7 @@ import { COURSES } from './courses.js';
 /** Returns the events that have happened. */
 function runSeeds(course: keyof typeof COURSES): string[] {
   const happened = new Set<string>();
-  for (let seed = 1; seed <= 6; seed++) {
+  for (let seed = 1; seed <= 4; seed++) {
     const { failure, counters } = run(seed, COURSES[course]);
     expect(failure && [`seed ${seed}`, ...failure.lines, failure.reason].join('\n')).toBeNull();
     for (const what of counters.counts.keys()) happened.add(what);

@@ -2,6 +2,7 @@
  * However much clients request, a node stays within its limits. It expires idle sessions in small batches, because a
  * long event would delay heartbeats.
  */
+import { PROXY_OWNER } from '../../../core/kv/index.js';
 import { BOUNDS } from '../node/config.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
@@ -27,7 +28,8 @@ export class BoundedLoad implements Property {
       const text = `${name} has ${String(count)} ${what}, more than ${String(max)}`;
       throw new PropertyBroken('bounded load', text);
     };
-    check('sessions', sessions, BOUNDS.sessionsMax);
+    // A proxy gets its own session even if the clients have used up all others.
+    check('sessions', sessions - replica.store.sessionsOf(PROXY_OWNER), BOUNDS.sessionsMax);
     check('reads waiting', waitingReads, BOUNDS.waitingReadsMax);
     check('watches open', watches, BOUNDS.watchesMax);
     check('ranges open', openRanges, OPEN_RANGES_MAX);

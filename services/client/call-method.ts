@@ -5,7 +5,13 @@ import type { MessageType, ViewsOf } from '../../core/protobuf/index.js';
 import { DEFAULT_CALL, type Calls, type CallSettings } from './calls.js';
 import { encodeRequest } from './core/encoded-request.js';
 import { ONCE } from './core/session-types.js';
-import { decodeResponse, parseRequestId, writtenAt, type WithHeader } from './results.js';
+import {
+  decodeResponse,
+  parseRequestId,
+  writtenAt,
+  type Done,
+  type WithHeader,
+} from './results.js';
 import type { TxnOptions, Written } from './types.js';
 
 export interface Called<Response> {
@@ -28,13 +34,26 @@ export function callMethod<Name extends NodeMethodName>(
   options: TxnOptions,
   settings?: Partial<CallSettings>,
 ): Promise<Called<ViewsOf<(typeof METHODS)[Name]['response']>>> {
-  const encoded = encodeRequest(name, request, options.consistency === 'stale');
-  const usual = encoded.kind === RequestKind.write ? writeSettings(options) : readSettings(options);
   const type: MessageType<unknown, WithHeader> = METHODS[name].response;
-  return calls.call(encoded, settings === undefined ? usual : { ...usual, ...settings }, (done) => {
+  const read = (done: Done) => {
     const response = decodeResponse(type, done.payload);
     return { response, written: writtenAt(done, response), messages: done.messages };
-  });
+  };
+  return callAndRead(calls, name, request, options, read, settings);
+}
+
+/** The same for `put` and `get`, which make their result in `read`. An `async` function would add a fifth to their garbage. */
+export function callAndRead<Name extends NodeMethodName, Result>(
+  calls: Calls,
+  name: Name,
+  request: NoInfer<NewRequest<Name>>,
+  options: TxnOptions,
+  read: (done: Done) => Result,
+  settings?: Partial<CallSettings>,
+): Promise<Result> {
+  const encoded = encodeRequest(name, request, options.consistency === 'stale');
+  const usual = encoded.kind === RequestKind.write ? writeSettings(options) : readSettings(options);
+  return calls.call(encoded, settings === undefined ? usual : { ...usual, ...settings }, read);
 }
 
 function writeSettings({ timeoutMs, signal, requestId, once }: TxnOptions): CallSettings {

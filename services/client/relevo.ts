@@ -1,7 +1,7 @@
 /** The library's API. Each method builds a request of etcd's API, calls `callMethod`, and shapes the response. */
 import { RangeResponse } from '../../proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
-import { callMethod } from './call-method.js';
+import { callAndRead, callMethod } from './call-method.js';
 import { Calls, type MessageReader } from './calls.js';
 import { SESSION_DEFAULTS } from './core/session-types.js';
 import { parseEndpoints } from './endpoints.js';
@@ -23,7 +23,8 @@ import {
   decodeResponse,
   deletionOf,
   firstPair,
-  pairOf,
+  getResult,
+  putResult,
   rangePart,
 } from './results.js';
 import { identityFor } from './security.js';
@@ -130,18 +131,23 @@ export class Relevo {
   }
 
   /** Writes one key. */
-  async put(key: Data, value: Data, options: PutOptions = {}): Promise<PutResult> {
-    if (options.ttl !== undefined) return this.#putFor(options.ttl, key, value, options);
-    const request = putRequest(key, value, options);
-    const { response, written } = await callMethod(this.#calls, 'Put', request, options);
-    const { prevKv } = response;
-    return prevKv === undefined ? written : { ...written, previous: pairOf(prevKv) };
+  put(key: Data, value: Data, options: PutOptions = {}): Promise<PutResult> {
+    try {
+      if (options.ttl !== undefined) return this.#putFor(options.ttl, key, value, options);
+      return callAndRead(this.#calls, 'Put', putRequest(key, value, options), options, putResult);
+    } catch (error) {
+      return rejection(error);
+    }
   }
 
   /** Reads one key. Null: it does not exist. */
-  async get(key: Data, options: ReadOptions = {}): Promise<Pair | null> {
-    const request = { key: bytesOf(key, 'a key'), revision: options.revision };
-    return firstPair((await callMethod(this.#calls, 'Range', request, options)).response);
+  get(key: Data, options: ReadOptions = {}): Promise<Pair | null> {
+    try {
+      const request = { key: bytesOf(key, 'a key'), revision: options.revision };
+      return callAndRead(this.#calls, 'Range', request, options, getResult);
+    } catch (error) {
+      return rejection(error);
+    }
   }
 
   /** The same, with the revision of the store and the node that answered. */
@@ -226,3 +232,6 @@ export class Relevo {
     }
   }
 }
+
+const rejection = (error: unknown): Promise<never> =>
+  Promise.reject(error instanceof Error ? error : new Error(String(error)));

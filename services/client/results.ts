@@ -1,6 +1,7 @@
 /** Turns etcd's responses into the results of the library's methods. */
 import { decodeViews, MalformedMessage, type MessageType } from '../../core/protobuf/index.js';
 import {
+  PutResponse,
   RangeResponse,
   type DeleteRangeResponse,
   type KeyValue,
@@ -10,7 +11,7 @@ import {
 } from '../../proto/generated/messages.js';
 import type { RequestId, Settlement } from './core/session-types.js';
 import { RelevoError } from './error.js';
-import type { LeaseId, Pair, RangePart, TxnOperationResult, Written } from './types.js';
+import type { LeaseId, Pair, PutResult, RangePart, TxnOperationResult, Written } from './types.js';
 
 export type Done = Extract<Settlement, { outcome: 'ok' }>;
 
@@ -92,6 +93,21 @@ export function writtenAt(done: Done, response: WithHeader): Written {
     requestId: requestIdText(done.requestId),
   };
   return done.readGone ? { ...written, readGone: true } : written;
+}
+
+export function putResult(done: Done): PutResult {
+  const response = decodeResponse(PutResponse, done.payload);
+  const written = writtenAt(done, response);
+  return response.prevKv === undefined
+    ? written
+    : { ...written, previous: pairOf(response.prevKv) };
+}
+
+export function getResult(done: Done): Pair | null {
+  const response = decodeResponse(RangeResponse, done.payload);
+  // Without this, an empty payload would say that the key does not exist.
+  revisionOf(response);
+  return firstPair(response);
 }
 
 /** Null if the range is empty. */

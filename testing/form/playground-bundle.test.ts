@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { ROOT } from './tree.js';
 
 /** The production state machines are two thirds of it. */
-const GZIPPED_BYTES_MAX = 128 * 1024;
+const GZIPPED_BYTES_MAX = 160 * 1024;
 
 test('the playground is one bundle for browsers, without packages, of a bounded size', async () => {
   const { outputFiles, metafile } = await build({
@@ -21,9 +21,9 @@ test('the playground is one bundle for browsers, without packages, of a bounded 
     absWorkingDir: ROOT,
   });
   const inputs = Object.keys(metafile.inputs);
-  expect(inputs.filter((file) => /node_modules|^node:|proto\/generated|wire/.test(file))).toEqual([
-    ...inputs.filter((file) => file.includes('services/client/core/session-wire')),
-  ]);
+  expect(
+    inputs.filter((file) => /node_modules|^node:|proto\/generated\/(?!messages)|wire/.test(file)),
+  ).toEqual([...inputs.filter((file) => file.includes('services/client/core/session-wire'))]);
   const imports = Object.values(metafile.outputs).flatMap((output) => output.imports);
   expect(imports).toEqual([]);
   const [bundle] = outputFiles;

@@ -9,7 +9,10 @@ test.each([
   ['"membership":{"voters":[1,2],"learners":[3]}', 'the voters are 1, 2; the learners are 3'],
   ['"put":{"key":"x","value":"1"},"session":5,"seq":1,"low":1,"sum":7', 'put x = 1'],
   ['"put":{"key":"x","value":"a\\nb","lease":9},"user":"ada"', 'put x = a\\nb (lease 9) (by ada)'],
-  ['"put":{"key":"x","keep-value":true,"keep-lease":true}', 'put x (same value) (same lease)'],
+  [
+    '"put":{"key":"x","value":"","keep-value":true,"keep-lease":true}',
+    'put x (same value) (same lease)',
+  ],
   [`"put":{"key":"x","value":"a${'é'.repeat(50)}"}`, `put x = a${'é'.repeat(29)}... (101 bytes)`],
   ['"delete":{"key":"x"}', 'delete x'],
   ['"delete":{"key":"a/","end":"a0"}', 'delete the keys with the prefix a/'],

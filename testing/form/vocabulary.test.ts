@@ -51,8 +51,20 @@ const RULES: readonly Rule[] = [
     good: 'export interface AdminDependencies {}',
   },
   {
-    rule: 'no sentence begins with "Of what" or "So many": name the subject',
-    find: openings('Of what|So many'),
+    rule: 'nothing is named "news" or "means": write events, or dependencies',
+    find: identifiers(/\b(news|means)( [=:]|[,.:;)]\w)|\bMeans\b/, /^#?(news|[mM]eans)$/),
+    bad: 'const news = [];',
+    good: "const events = ['no news: it means nothing'];",
+  },
+  {
+    rule: 'no type is named only "Call": say which kind of call it is',
+    find: types('Call'),
+    bad: 'type Call = string;',
+    good: 'type LoginCall = string;',
+  },
+  {
+    rule: 'no sentence begins with "Whoever", "Who", "Of what" or "So many": name the subject',
+    find: openings('Whoever|Who|Of what|So many'),
     bad: '  /** A limit. So many may wait. */',
     good: '  /** At most this many may wait. */',
   },

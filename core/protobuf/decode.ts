@@ -109,6 +109,12 @@ class Reader {
   }
 
   tag(): number {
+    const first = this.#bytes[this.at] ?? 0;
+    // Nearly all tags have one byte.
+    if (first >= 8 && first < 0x80) {
+      this.at++;
+      return first;
+    }
     const tag = this.#varint();
     if (typeof tag === 'number' && tag >= 8 && tag < 2 ** 32) return tag;
     throw new MalformedMessage('a field in it has an invalid number');

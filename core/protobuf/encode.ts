@@ -60,9 +60,7 @@ class Writer {
 
   #field(field: Field, value: unknown): void {
     if (typeof value !== 'object' && typeof value !== 'string') {
-      if (this.#start < HEAD_BYTES_MAX) this.#grow(HEAD_BYTES_MAX);
-      this.#varint(typeof value === 'boolean' ? Number(value) : (value as Int64));
-      this.#varint(field.number * 8);
+      this.#head(field.number * 8, typeof value === 'boolean' ? Number(value) : (value as Int64));
       return;
     }
     const before = this.#end - this.#start;
@@ -71,9 +69,16 @@ class Writer {
       this.#data(field.kind === 'string' ? UTF8.encode(data as string) : data);
     } else if (field.type !== null && value !== null) this.message(field.type(), value);
     else throw new TypeError(`${field.protoName} is not of the type ${field.kind}`);
+    this.#head(field.number * 8 + 2, this.#end - this.#start - before);
+  }
+
+  /** Writes a tag, and the number or the length that follows it. Usually each has one byte. */
+  #head(tag: number, value: Int64): void {
     if (this.#start < HEAD_BYTES_MAX) this.#grow(HEAD_BYTES_MAX);
-    this.#varint(this.#end - this.#start - before);
-    this.#varint(field.number * 8 + 2);
+    if (typeof value === 'number' && (value & 0x7f) === value) this.#bytes[--this.#start] = value;
+    else this.#varint(value);
+    if (tag < 0x80) this.#bytes[--this.#start] = tag;
+    else this.#varint(tag);
   }
 
   #data(data: string | Uint8Array): void {

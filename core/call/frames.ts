@@ -34,7 +34,7 @@ export const NodeRole = {
 } as const;
 export type NodeRole = number;
 
-/** Who sends a request (session.proto, Caller). No member is an empty text. */
+/** The sender of a request (session.proto, Caller). No member is an empty text. */
 export interface Caller {
   /** The token of a login; undefined: nobody is logged in. */
   readonly token?: string | undefined;

@@ -12,7 +12,7 @@ export type Command =
       readonly operation: WriteOperation;
       /** A checksum of the request. A stored answer is only given for the same one. Absent: 0, and always without a session. */
       readonly sum?: number | undefined;
-      /** Who sent it; absent: nobody who is logged in. */
+      /** The user who sent it; absent: no user was logged in. */
       readonly user?: string;
     }
   /** `session`: the id of the session; absent: the epoch plus the index of this log entry. `owner`: as in `SessionView`. */

@@ -211,7 +211,7 @@ export interface SessionView {
   readonly opened: number;
   /** The index of its last write in the log, or of its opening. */
   readonly lastActivity: number;
-  /** Who may use it, such as `user:ada` or `proxy`; absent: it was opened without a user. */
+  /** Its only user, such as `user:ada` or `proxy`; absent: it was opened without a user. */
   readonly owner?: string | undefined;
 }
 

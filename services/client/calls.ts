@@ -91,7 +91,7 @@ export interface OpenWatch {
   askProgress(): void;
 }
 
-/** Who sends the requests of a client (`login.ts`). */
+/** The user of a client (`login.ts`). */
 export interface UserLogin {
   /** Undefined while authentication is not enabled. */
   readonly token: string | undefined;

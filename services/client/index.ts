@@ -1,5 +1,5 @@
 /** Relevo's client library: `const relevo = await Relevo.connect('127.0.0.1:2379')`. */
-export { Relevo, type RelevoClient } from './relevo.js';
+export * from './relevo.js';
 export type { Auth } from './auth.js';
 export type { Leases } from './leases.js';
 export { callMethod } from './call-method.js';

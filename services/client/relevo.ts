@@ -34,7 +34,6 @@ import type {
   ConnectOptions,
   Data,
   DeleteOptions,
-  DeleteResult,
   GetResult,
   HistoryOptions,
   KeyHistory,
@@ -44,14 +43,36 @@ import type {
   PutOptions,
   PutResult,
   RangeOptions,
-  RangeResult,
+  Served,
   ReadOptions,
   Txn,
   TxnOptions,
-  TxnResult,
+  TxnOperationResult,
+  Written,
   WatchOptions,
 } from './types.js';
 import { Watch } from './watch.js';
+
+export interface RangeResult extends Served {
+  readonly pairs: readonly Pair[];
+  /** Whether there are more pairs than `limit`. */
+  readonly more: boolean;
+  /** The number of keys in the range, whatever the limit. */
+  readonly count: number;
+}
+
+export interface DeleteResult extends Written {
+  readonly deleted: number;
+  /** Empty without `returnPrevious`. */
+  readonly previous: readonly Pair[];
+}
+
+export interface TxnResult extends Written {
+  /** Whether all compares held. */
+  readonly succeeded: boolean;
+  /** The results of the list that was carried out, in its order. */
+  readonly results: readonly TxnOperationResult[];
+}
 
 const CLOSE_MS = 5_000;
 

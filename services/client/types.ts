@@ -33,7 +33,7 @@ export interface ConnectOptions {
   readonly tls?: TlsFiles;
   /** Allows connections without TLS to other machines. Everybody on the way can then read and change the data. */
   readonly plaintext?: boolean;
-  /** Who sends the requests. Needed if the cluster has authentication enabled. */
+  /** The user of all requests. Needed if the cluster has authentication enabled. */
   readonly user?: User;
   /** Cancels the wait for the first connection, which otherwise takes up to `timeoutMs`. */
   readonly signal?: AbortSignal;
@@ -266,20 +266,6 @@ export interface GetResult extends Served {
   readonly pair: Pair | null;
 }
 
-export interface RangeResult extends Served {
-  readonly pairs: readonly Pair[];
-  /** Whether there are more pairs than `limit`. */
-  readonly more: boolean;
-  /** The number of keys in the range, whatever the limit. */
-  readonly count: number;
-}
-
-export interface DeleteResult extends Written {
-  readonly deleted: number;
-  /** Empty without `returnPrevious`. */
-  readonly previous: readonly Pair[];
-}
-
 /** If a key does not exist, its version, create, mod and lease are 0, and it equals no value. */
 export type Compare = KeySelector & {
   readonly result: 'equal' | 'not-equal' | 'greater' | 'less';
@@ -323,13 +309,6 @@ export type TxnOperationResult =
       readonly succeeded: boolean;
       readonly results: readonly TxnOperationResult[];
     };
-
-export interface TxnResult extends Written {
-  /** Whether all compares held. */
-  readonly succeeded: boolean;
-  /** The results of the list that was carried out, in its order. */
-  readonly results: readonly TxnOperationResult[];
-}
 
 /** `consistency` and `minRevision` apply only to a read-only transaction. */
 export interface TxnOptions extends WriteOptions {

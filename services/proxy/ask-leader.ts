@@ -4,7 +4,7 @@ import { status } from '@grpc/grpc-js';
 import { AdminFailed, askNode, timeLeft, type AdminCall } from '../../runtime/rpc/admin.js';
 import { CODE_TRAILER, OUTCOME_TRAILER, unaryError } from '../../runtime/rpc/errors.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
-import type { Call } from './api/handler.js';
+import type { ApiCall } from './api/handler.js';
 
 /**
  * Waits for at most ten seconds, and less than the deadline of the call. A `change` is sent again only if it was
@@ -13,7 +13,7 @@ import type { Call } from './api/handler.js';
 export type AskLeader = <Response>(
   kind: 'read' | 'change',
   ask: AdminCall<Response>,
-  call: Call,
+  call: ApiCall,
 ) => Promise<Response>;
 
 export interface LeaderAccess {

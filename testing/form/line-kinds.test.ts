@@ -1,4 +1,5 @@
 /** Every kind of line that a node writes is documented: for users, for developers, and in the data directory itself. */
+import { WRITES } from '../../core/kv/operations/table.js';
 import { repositoryFiles, textOf } from './tree.js';
 
 const DOCUMENTS = ['docs/files.md', 'core/storage/FORMAT.md', 'core/storage/initialise.ts'];
@@ -28,11 +29,13 @@ const entryKinds = (): string[] => [
   ...namesIn(['core/kv/command-encoding.ts'], /`"([\w-]+)":(?:\{|\$\{JSON\.stringify\(\{)/g),
 ];
 
-function unexplained(text: string): string[] {
+const WRITE_KINDS = WRITES.map(({ kind }) => kind);
+
+function unexplained(text: string, entries = entryKinds()): string[] {
   const hasEntry = (kind: string): boolean => new RegExp(`[ \`]"${kind}":`).test(text);
   return [
     ...lineKinds().filter((kind) => !text.includes(`{"${kind}":`)),
-    ...entryKinds().filter((kind) => !hasEntry(kind)),
+    ...entries.filter((kind) => !hasEntry(kind)),
   ];
 }
 
@@ -43,9 +46,16 @@ test.each(DOCUMENTS)('%s explains every kind of line and of entry', (document) =
   expect(textOf(document)).toContain('# revision');
 });
 
+test.each(DOCUMENTS.filter((name) => name.endsWith('.md')))(
+  '%s explains every write',
+  (document) => {
+    expect(unexplained(textOf(document), WRITE_KINDS)).toEqual([]);
+  },
+);
+
 test('the kinds are found in the code, and one that a document lacks is noticed', () => {
   expect(lineKinds()).toEqual(expect.arrayContaining(['note', 'end', 'old', 'role']));
-  expect(entryKinds()).toEqual(expect.arrayContaining(['empty', 'put', 'open-session', 'auth']));
+  expect(entryKinds()).toEqual(expect.arrayContaining(['empty', 'open-session', 'login']));
   const text = textOf('docs/files.md').replaceAll('{"old":', '').replaceAll('`"login":', '');
   expect(unexplained(text)).toEqual(['old', 'login']);
 });

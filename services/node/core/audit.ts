@@ -2,7 +2,12 @@
  * What the audit log says about requests: acts of administrators, deletions, logins, and refusals for lack of a right. It has keys, but never
  * values. Without users, only their changes are in it.
  */
-import { guardedDefinition, LOGIN_ENDED, writeDefinition } from '../../../core/kv/index.js';
+import {
+  guardedDefinition,
+  isWrite,
+  LOGIN_ENDED,
+  writeDefinition,
+} from '../../../core/kv/index.js';
 import type { Command, Guarded, Refused, Write } from '../../../core/kv/index.js';
 import type { AuditRecord, Ports } from './ports.js';
 
@@ -16,7 +21,7 @@ const ABOUT_RIGHTS: ReadonlySet<string> = new Set([
 
 export const isAboutRights = (code: string): boolean => ABOUT_RIGHTS.has(code);
 
-/** `refused`: null if it was done. Returns null for a refusal that is not about rights. */
+/** `refused`: null if it was done. Returns null if the audit log leaves this request out. */
 export function auditRecord(
   operation: Guarded,
   user: string | undefined,
@@ -24,6 +29,8 @@ export function auditRecord(
   refused: Refused | null,
 ): AuditRecord | null {
   if (refused !== null && !isAboutRights(refused.code)) return null;
+  if (refused === null && isWrite(operation) && !writeDefinition(operation).isAudited(operation))
+    return null;
   const definition = guardedDefinition(operation);
   const act = definition.act?.(operation) ?? operation.kind;
   const subject = definition.subject(operation, refused);
@@ -40,7 +47,6 @@ export function auditWrite(
   isRepeat = false,
 ): void {
   if (user === undefined && refused === null && operation.kind !== 'auth') return;
-  if (refused === null && !writeDefinition(operation).isAudited(operation)) return;
   const record = auditRecord(operation, user, address, refused);
   if (record !== null) audit?.(isRepeat && refused === null ? { ...record, isRepeat } : record);
 }

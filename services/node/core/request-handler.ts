@@ -430,7 +430,7 @@ export class RequestHandler {
     } else this.#propose(write, origin, caller.address);
   }
 
-  /** Who sends the request; undefined: nobody. Null: the entries that are left may have the login, or its end. */
+  /** The user of the request; undefined: nobody. Null: the entries that are left may have the login, or its end. */
   #userOf(caller: Caller, { store, caughtUp }: RequestContext): string | undefined | null {
     const { enabled } = store.auth;
     if (caller.token === undefined && !enabled) return undefined;

@@ -1,5 +1,5 @@
 /**
- * Who may open and use a session. A session belongs to the user who opened it, or to a proxy, which writes in it for many
+ * The rights to open and use a session. A session belongs to the user who opened it, or to a proxy, which writes in it for many
  * users. Another caller could take its next numbers, read its answers, or close it.
  *
  * With users, its id is also random. Without TLS, that is all that keeps a client from posing as a proxy at a node. Without

@@ -51,7 +51,7 @@ interface Topic {
   readonly watches: Set<OpenWatch>;
   /** What they get now. */
   changes: Change[];
-  /** Who has not got it yet; null: nothing is being sent. */
+  /** The watches that have not got it yet; null: nothing is being sent. */
   waiting: Iterator<OpenWatch> | null;
   /** The revision up to which they know everything. */
   told: number;

@@ -10,7 +10,7 @@ import {
 import type { UnreadResponses } from './unread-responses.js';
 import { apiError } from './errors.js';
 import type {
-  Call,
+  ApiCall,
   Cluster,
   DuplexHandler,
   Handlers,
@@ -66,13 +66,13 @@ export function endpointsOf(
 /** A handler for decoded messages. Bytes fields of the request are byte strings. */
 export function decoding<Request, Response>(
   method: Rpc<MessageType<Request>, MessageType<unknown, Response>>,
-  answer: (request: Request, call: Call) => Promise<NoInfer<Encodable<Response>>>,
+  answer: (request: Request, call: ApiCall) => Promise<NoInfer<Encodable<Response>>>,
 ): UnaryHandler {
   return async (request, call) =>
     encode(method.response, await answer(decode(method.request, request), call));
 }
 
-type AnyHandler = (input: never, call: Call, responses: Responses) => Promise<unknown>;
+type AnyHandler = (input: never, call: ApiCall, responses: Responses) => Promise<unknown>;
 
 /** The proxy's own handlers make any number of writes, so they can't keep the promise of a request id. */
 function withoutRequestId({ name }: Method, handler: AnyHandler): AnyHandler {

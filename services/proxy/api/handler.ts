@@ -8,8 +8,8 @@ import type { KnownCaller } from '../../../runtime/rpc/login.js';
 import type { MessageReader } from '../../client/calls.js';
 import type { CallSettings, CancelSignal, OpenWatch } from '../../client/index.js';
 
-/** Who calls, and for how long. `{ ...call, signal }` is a call for the same client with another end. */
-export interface Call {
+/** The caller and the time limit of a call. `{ ...call, signal }` is a call for the same client with another end. */
+export interface ApiCall {
   readonly caller: KnownCaller;
   /** In the time of `Date.now()`; Infinity: none. */
   readonly deadline: number;
@@ -28,12 +28,12 @@ export interface Responses {
 }
 
 /** A handler fails by throwing or rejecting with a `RelevoError` (errors.ts), or with a `MalformedMessage` for the request. */
-export type UnaryHandler = (request: Uint8Array, call: Call) => Promise<Uint8Array>;
+export type UnaryHandler = (request: Uint8Array, call: ApiCall) => Promise<Uint8Array>;
 
 /** The stream ends when the promise settles. */
 export type ServerStreamHandler = (
   request: Uint8Array,
-  call: Call,
+  call: ApiCall,
   responses: Responses,
 ) => Promise<void>;
 
@@ -43,7 +43,7 @@ export type ServerStreamHandler = (
  */
 export type DuplexHandler = (
   requests: AsyncIterable<Uint8Array>,
-  call: Call,
+  call: ApiCall,
   responses: Responses,
 ) => Promise<void>;
 
@@ -63,7 +63,7 @@ export interface Cluster {
    * Sends one request of a method that has a route. Resolves with the whole response, as the client may get it: with a complete
    * header. Throws, or rejects with, a `RelevoError` or a `MalformedMessage`. It leaves no listener on the signal.
    */
-  send(method: Method, request: Uint8Array, call: Call): Promise<Uint8Array>;
+  send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array>;
   /**
    * Begins one watch. `request`: a WatchRequest with a `createRequest`. The messages and the result are WatchResponses, as
    * session.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the client may not watch these keys.

@@ -15,9 +15,9 @@ import {
   type UnreadLimit,
 } from '../core/api/index.js';
 import { failureOf } from './errors.js';
-import type { Call, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
+import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
 
-type MakeMachine = (ports: CallPorts, call: Call) => CallMachine;
+type MakeMachine = (ports: CallPorts, call: ApiCall) => CallMachine;
 
 /** For both back ends. `unread`: limits the events that clients have not read. */
 export function machineHandlers(
@@ -31,7 +31,7 @@ export function machineHandlers(
   };
   const stream =
     (method: MachineMethodName) =>
-    (requests: AsyncIterable<Uint8Array> | Uint8Array, call: Call, responses: Responses) =>
+    (requests: AsyncIterable<Uint8Array> | Uint8Array, call: ApiCall, responses: Responses) =>
       new RunningCall(cluster, call, responses, maker(method)).run(requests);
   return {
     Watch: stream('Watch'),
@@ -76,7 +76,7 @@ interface RunningWatch {
 
 class RunningCall implements CallPorts {
   readonly #cluster: Cluster;
-  readonly #call: Call;
+  readonly #call: ApiCall;
   readonly #responses: Responses;
   readonly #machine: CallMachine;
   readonly #watches = new Map<number, RunningWatch>();
@@ -87,7 +87,7 @@ class RunningCall implements CallPorts {
   /** Lets the next request come. */
   #onReady: (() => void) | null = null;
 
-  constructor(cluster: Cluster, call: Call, responses: Responses, make: MakeMachine) {
+  constructor(cluster: Cluster, call: ApiCall, responses: Responses, make: MakeMachine) {
     this.#cluster = cluster;
     this.#call = call;
     this.#responses = responses;
@@ -128,7 +128,7 @@ class RunningCall implements CallPorts {
 
   readonly send: CallPorts['send'] = (id, method, request, isSteady) => {
     const { caller, deadline, signal } = this.#call;
-    const call: Call = isSteady
+    const call: ApiCall = isSteady
       ? { caller, deadline: Infinity, signal: new AbortController().signal, requestId: null }
       : { caller, deadline, signal, requestId: null };
     this.#report(id, () => this.#cluster.send(method, request, call));

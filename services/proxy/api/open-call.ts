@@ -2,7 +2,7 @@
 import type { KnownCaller } from '../../../runtime/rpc/login.js';
 import { parseRequestId, type CancelSignal } from '../../client/index.js';
 import { apiError } from './errors.js';
-import type { Call } from './handler.js';
+import type { ApiCall } from './handler.js';
 
 /** The name in gRPC's metadata, and of the HTTP header. */
 export const REQUEST_ID = 'relevo-request-id';
@@ -10,10 +10,10 @@ export const REQUEST_ID = 'relevo-request-id';
 const RESPONSES_KEPT = 100;
 
 /** It is its own signal, because an AbortController costs more than the rest of the call. */
-export class OpenCall implements Call, CancelSignal {
+export class OpenCall implements ApiCall, CancelSignal {
   readonly caller: KnownCaller;
   readonly deadline: number;
-  readonly requestId: Call['requestId'];
+  readonly requestId: ApiCall['requestId'];
   readonly signal: CancelSignal = this;
   aborted = false;
   readonly #listeners: (() => void)[] = [];
@@ -41,11 +41,11 @@ export class OpenCall implements Call, CancelSignal {
 }
 
 /** Until the deadline of the call, in milliseconds; 0: it has none. */
-export function timeoutOf({ deadline }: Pick<Call, 'deadline'>): number {
+export function timeoutOf({ deadline }: Pick<ApiCall, 'deadline'>): number {
   return Number.isFinite(deadline) ? Math.max(1, Math.ceil(deadline - Date.now())) : 0;
 }
 
-function requestIdIn(text: string): Call['requestId'] {
+function requestIdIn(text: string): ApiCall['requestId'] {
   try {
     const { session, sequence } = parseRequestId(text);
     return { session, sequence, lowestAwaited: Math.max(1, sequence - RESPONSES_KEPT) };

@@ -8,7 +8,7 @@ import { decode } from '../../../core/protobuf/index.js';
 import type { Calls, CallSettings, Done, EncodedRequest } from '../../client/index.js';
 import type { UnreadResponses } from './unread-responses.js';
 import { apiError } from './errors.js';
-import type { Call, Cluster } from './handler.js';
+import type { ApiCall, Cluster } from './handler.js';
 import { timeoutOf } from './open-call.js';
 
 /** The route in the table of methods. Throws a `MalformedMessage` if that depends on the request, which can't be read. */
@@ -39,7 +39,11 @@ export class Upstream {
   }
 
   /** For a response in one part. Resolves with what `read` returns. */
-  send<Result>(request: EncodedRequest, call: Call, read: (done: Done) => Result): Promise<Result> {
+  send<Result>(
+    request: EncodedRequest,
+    call: ApiCall,
+    read: (done: Done) => Result,
+  ): Promise<Result> {
     const { address } = call.caller;
     this.#checkRoom(0, address);
     const isWrite = request.kind === RequestKind.write;
@@ -51,13 +55,16 @@ export class Upstream {
   }
 
   /** For a response of any size. `take` gets the parts before the last one, which is the result. */
-  readInParts(request: EncodedRequest, call: Call, take: TakePart): Promise<Done> {
+  readInParts(request: EncodedRequest, call: ApiCall, take: TakePart): Promise<Done> {
     const settings = { ...settingsOf(call, false), onMessage: take };
     return this.#streams.call(request, settings, (done) => done);
   }
 
   /** Collects the parts before the last one, within the limits for unread responses. */
-  async collect(request: EncodedRequest, call: Call): Promise<[parts: Uint8Array[], last: Done]> {
+  async collect(
+    request: EncodedRequest,
+    call: ApiCall,
+  ): Promise<[parts: Uint8Array[], last: Done]> {
     const { address } = call.caller;
     this.#checkRoom(0, address);
     let parts: Uint8Array[] = [];
@@ -95,7 +102,7 @@ export class Upstream {
 export const beganAgain = (last: Done): boolean => last.messages.length === 0;
 
 /** A read can be repeated without a request id, so it needs none. */
-function settingsOf(call: Call, isWrite: boolean): CallSettings {
+function settingsOf(call: ApiCall, isWrite: boolean): CallSettings {
   const { caller, signal } = call;
   const requestId = isWrite ? call.requestId : null;
   return { timeoutMs: timeoutOf(call), minRevision: 0, requestId, signal, caller };

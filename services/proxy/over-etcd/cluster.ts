@@ -4,7 +4,7 @@ import { decodeViews } from '../../../core/protobuf/index.js';
 import type { ResponseHeader } from '../../../proto/generated/messages.js';
 import { ONCE, type Done } from '../../client/index.js';
 import { apiError } from '../api/errors.js';
-import type { Call, Cluster } from '../api/handler.js';
+import type { ApiCall, Cluster } from '../api/handler.js';
 import { REQUEST_ID } from '../api/open-call.js';
 import { envelopeOf, type Upstream } from '../api/upstream.js';
 import { ONLY_ETCD } from '../backend.js';
@@ -37,7 +37,7 @@ export class EtcdCluster implements Cluster {
     return this.#members.header(revision);
   }
 
-  async send(method: Method, given: Uint8Array, call: Call): Promise<Uint8Array> {
+  async send(method: Method, given: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     if (method.path.startsWith(OUR_PACKAGE)) throw apiError('unimplemented', ONLY_ETCD);
     if (call.requestId !== null) throw apiError('unimplemented', NO_REQUEST_IDS);
     const request = cutRecords(method.name, given);

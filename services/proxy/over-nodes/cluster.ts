@@ -12,7 +12,7 @@ import {
 } from '../../../proto/generated/messages.js';
 import { RelevoError, type Done, type EncodedRequest } from '../../client/index.js';
 import { apiError, statusError } from '../api/errors.js';
-import type { Call, Cluster } from '../api/handler.js';
+import type { ApiCall, Cluster } from '../api/handler.js';
 import { beganAgain, envelopeOf, routeOf, type TakePart, type Upstream } from '../api/upstream.js';
 import type { ClusterFacts } from './cluster-facts.js';
 
@@ -44,7 +44,7 @@ export class NodeCluster implements Cluster {
     return this.facts.header(this.facts.speaker?.nodeId ?? 0, revision);
   }
 
-  send(method: Method, request: Uint8Array, call: Call): Promise<Uint8Array> {
+  send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     if (method.name === 'Range') return this.#range(request, call);
     const envelope = envelopeOf(method, routeOf(method, request), request);
     const response = this.#upstream.send(envelope, call, this.#responseOf);
@@ -55,7 +55,7 @@ export class NodeCluster implements Cluster {
    * Reads a range of any size. `take` gets RangeResponses with nothing but pairs. Resolves with the last part, which is a complete
    * response. If the range has begun again with that part, `take` gets an empty first part before.
    */
-  async readInParts(request: Uint8Array, call: Call, take: TakePart): Promise<Uint8Array> {
+  async readInParts(request: Uint8Array, call: ApiCall, take: TakePart): Promise<Uint8Array> {
     const envelope = this.#rangeEnvelope(decode(RangeRequest, request), request);
     const last = await this.#upstream.readInParts(envelope, call, (part, isFirst) =>
       take(pairsOf(part), isFirst),
@@ -68,7 +68,7 @@ export class NodeCluster implements Cluster {
    * Rejects unless the caller has the right for this purpose. Any node may answer if the cluster has no users or no leader, so that
    * its status can be read in an outage.
    */
-  async checkRights(purpose: Purpose, call: Call): Promise<void> {
+  async checkRights(purpose: Purpose, call: ApiCall): Promise<void> {
     const { leader } = this.facts;
     const mayBeStale = leader === null || !leader.authEnabled || leader.problem !== '';
     const request = encode(CheckRightsRequest, { purpose });
@@ -76,7 +76,7 @@ export class NodeCluster implements Cluster {
     await this.#upstream.send(envelope, call, () => undefined);
   }
 
-  #range(request: Uint8Array, call: Call): Promise<Uint8Array> {
+  #range(request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const range = decode(RangeRequest, request);
     const envelope = this.#rangeEnvelope(range, request);
     if (range.rangeEnd === '') return this.#upstream.send(envelope, call, this.#responseOf);

@@ -16,7 +16,7 @@ import { AdminFailed } from '../../../runtime/rpc/admin.js';
 import { decoding } from '../api/dispatch.js';
 import { apiError } from '../api/errors.js';
 import { ETCD_VERSION } from '../api/gateway/pages.js';
-import type { Call } from '../api/handler.js';
+import type { ApiCall } from '../api/handler.js';
 import type { AskLeader } from '../ask-leader.js';
 import { pairsOf, type NodeCluster } from './cluster.js';
 import type { ClusterFacts } from './cluster-facts.js';
@@ -75,7 +75,11 @@ export function maintenanceHandlers(cluster: NodeCluster, askLeader: AskLeader) 
 }
 
 /** Of all pairs as of a revision; 0: the newest. It shows whether data have changed, but differs from the hash in etcd. */
-async function hashOf(cluster: NodeCluster, revision: number, call: Call): Promise<HashKVResponse> {
+async function hashOf(
+  cluster: NodeCluster,
+  revision: number,
+  call: ApiCall,
+): Promise<HashKVResponse> {
   await cluster.checkRights('hash', call);
   let hash = createHash('sha256');
   const all = encode(RangeRequest, { key: '\0', rangeEnd: '\0', revision });

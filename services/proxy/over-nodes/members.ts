@@ -18,7 +18,7 @@ import { AdminFailed, type AdminCall } from '../../../runtime/rpc/admin.js';
 import { UINT32_MAX } from '../../../runtime/rpc/transport/wire.js';
 import { decoding } from '../api/dispatch.js';
 import { apiError } from '../api/errors.js';
-import type { Call } from '../api/handler.js';
+import type { ApiCall } from '../api/handler.js';
 import type { AskLeader } from '../ask-leader.js';
 import type { NodeCluster } from './cluster.js';
 
@@ -67,7 +67,7 @@ export function memberHandlers(
     facts.states.some(({ nodeId, role }) => nodeId === id && role === NodeRole.learner);
   // As in etcd, these headers have no revision.
   const headed = (members: Member[]) => ({ header: cluster.header(0), members });
-  const change = async (wanted: MemberChange, call: Call): Promise<Member[]> => {
+  const change = async (wanted: MemberChange, call: ApiCall): Promise<Member[]> => {
     const ask: AdminCall<MemberList> = (leader, ...others) =>
       leader.changeMember(wanted, ...others);
     const { members } = await askLeader('change', ask, call);
@@ -76,7 +76,7 @@ export function memberHandlers(
       return memberOf({ id, name, peerAddress: endpointText(host, peerPort) }, learner);
     });
   };
-  const changeKnown = async (type: MemberChangeType, id: Int64, address: string, call: Call) => {
+  const changeKnown = async (type: MemberChangeType, id: Int64, address: string, call: ApiCall) => {
     // The leader checks them too, but etcd's clients need etcd's errors to log in again.
     await cluster.checkRights('change member', call);
     if (!isNodeId(id)) throw apiError('member-not-found');

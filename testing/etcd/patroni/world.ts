@@ -93,7 +93,7 @@ export class World {
     return new Set(text.trim().split('\n').map(Number));
   }
 
-  /** Who holds the leader lock, and the revision at which the holder last renewed it and noted its progress. */
+  /** The holder of the leader lock, and the revision at which it last renewed it and noted its progress. */
   async lock(): Promise<{ holder: string; renewedAt: number }> {
     const [leader, status] = await Promise.all(
       ['leader', 'status'].map((key) => this.#client.get(`/service/main/${key}`)),

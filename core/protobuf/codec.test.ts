@@ -130,8 +130,18 @@ test('depth and parts are limited', () => {
   }
   expect(() => decode(TxnRequest, deep)).toThrow(/levels/);
   const wide = bytes('0a00'.repeat(11));
-  expect(decode(TxnRequest, wide, 11).compare).toHaveLength(11);
-  expect(() => decode(TxnRequest, wide, 10)).toThrow(/too many parts/);
+  expect(decode(TxnRequest, wide, 44).compare).toHaveLength(11);
+  expect(() => decode(TxnRequest, wide, 43)).toThrow(/too many parts/);
+});
+
+test.each([
+  ['a field that comes again', '0a00'.repeat(3)],
+  ['an unknown field', '7800'.repeat(3)],
+  ['an element of a list', '2800'.repeat(3)],
+  ['a number of a packed list', '2a020000'],
+])('%s counts as a part', (_, hex) => {
+  expect(() => decode(WatchCreateRequest, bytes(hex), 3)).not.toThrow();
+  expect(() => decode(WatchCreateRequest, bytes(hex), 2)).toThrow(/too many parts/);
 });
 
 test('a message stays as it is while others of any size are encoded, also after an error', () => {

@@ -15,8 +15,9 @@ export class MalformedMessage extends Error {
 export const DEPTH_MAX = 400;
 
 /**
- * Bytes fields become byte strings, which are copies. Throws only `MalformedMessage`. `partsMax` limits the nested messages
- * and the elements of lists together: two bytes can become an object of several hundred.
+ * Bytes fields become byte strings, which are copies. Throws only `MalformedMessage`. `partsMax` limits the work and the
+ * memory, because two bytes can become an object of several hundred. Each field is one part, also if it is unknown or replaces an
+ * earlier one, and so is each number of a packed list. A nested message is four parts.
  */
 export function decode<Strings>(
   type: MessageType<Strings>,
@@ -67,6 +68,7 @@ export function fieldsOf(bytes: Uint8Array): EncodedField[] {
 
 type Properties = Record<string, unknown>;
 
+const PARTS_OF_MESSAGE = 4;
 const NO_BYTES = new Uint8Array(0);
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
@@ -91,6 +93,7 @@ class Reader {
   readInto(message: Properties, type: MessageType, end: number, depth: number): void {
     if (depth > DEPTH_MAX) throw new MalformedMessage(`it has more than ${DEPTH_MAX} levels`);
     while (this.at < end) {
+      if (--this.#partsLeft < 0) throw tooManyParts();
       const tag = this.tag();
       const field = type.byNumber[tag >>> 3];
       if (field === undefined) {
@@ -141,11 +144,13 @@ class Reader {
   #append(list: unknown[], field: Field, wireType: number, end: number, depth: number): void {
     if (wireType === DELIMITED && isNumber(field)) {
       const listEnd = this.#fieldEnd(end);
-      while (this.at < listEnd) this.#append(list, field, VARINT, listEnd, depth);
+      while (this.at < listEnd) {
+        if (--this.#partsLeft < 0) throw tooManyParts();
+        list.push(this.#value(field, VARINT, listEnd, depth, undefined));
+      }
       if (this.at > listEnd) throw new MalformedMessage('a list in it ends within a number');
       return;
     }
-    if (field.type === null) this.#countPart();
     list.push(this.#value(field, wireType, end, depth, undefined));
   }
 
@@ -158,7 +163,8 @@ class Reader {
     if (!isDelimited) return numberOf(kind, this.#varint());
     const fieldEnd = this.#fieldEnd(end);
     if (field.type !== null) {
-      this.#countPart();
+      this.#partsLeft -= PARTS_OF_MESSAGE - 1;
+      if (this.#partsLeft < 0) throw tooManyParts();
       const type = field.type();
       const message = earlier ?? type.create(this.#makesViews ? NO_BYTES : '');
       this.readInto(message as Properties, type, fieldEnd, depth + 1);
@@ -169,10 +175,6 @@ class Reader {
     if (kind === 'bytes' && !this.#makesViews) return copies.read(this.#bytes, start, fieldEnd);
     const view = this.#bytes.subarray(start, fieldEnd);
     return kind === 'bytes' ? view : UTF8.decode(view);
-  }
-
-  #countPart(): void {
-    if (--this.#partsLeft < 0) throw new MalformedMessage('it has too many parts; split it');
   }
 
   /** Reads the length of a field. */
@@ -202,6 +204,9 @@ class Reader {
     throw new MalformedMessage('a number in it does not end after ten bytes');
   }
 }
+
+const tooManyParts = (): MalformedMessage =>
+  new MalformedMessage('it has too many parts; split it');
 
 function clearOneof(message: Properties, type: MessageType, oneof: string): void {
   for (const field of type.fields) if (field.oneof === oneof) message[field.name] = undefined;

@@ -52,7 +52,7 @@ const METHOD_BY_KIND = new Map<string, Method>(
 );
 
 /** Enough for a transaction of 25,000 puts. etcd allows 128 by default. */
-const PARTS_MAX = 65_536;
+const PARTS_MAX = 262_144;
 
 /** The operation that a request asks for, or why it is refused. Never throws, whatever the bytes. */
 export function parseRequest(

@@ -100,6 +100,12 @@ test.each([
     'TxnRequest',
   ],
   ['very many parts', bytesOfTxn(Buffer.alloc(1_000_000, '\n\0')), 'malformed', 'too many parts'],
+  [
+    'one field very many times',
+    bytesOfTxn(encode(TxnRequest, { compare: [Buffer.alloc(1_000_000, '\x1a\0')] })),
+    'malformed',
+    'too many parts',
+  ],
 ])('the refusal names %s', (_, request, code, text) => {
   expect(admit(request, LIMITS)).toEqual({
     kind: 'refused',

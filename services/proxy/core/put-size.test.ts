@@ -28,3 +28,8 @@ test('nothing else has one, and nothing makes it fail', () => {
     }),
   );
 });
+
+test('a put that repeats a field very often is not read to its end', () => {
+  const payload = Buffer.alloc(4_000_000, '\x12\0');
+  expect(valueBytesOf({ method, payload })).toBeNull();
+});

@@ -3,6 +3,9 @@ import { METHODS } from '../../../core/api/methods.js';
 import type { Request } from '../../../core/call/frames.js';
 import { decodeViews, MalformedMessage } from '../../../core/protobuf/index.js';
 
+/** A put has six fields. */
+const PARTS_MAX = 64;
+
 /** In bytes; null if the request is not a put, or is malformed. */
 export function valueBytesOf({
   method,
@@ -10,7 +13,7 @@ export function valueBytesOf({
 }: Pick<Request, 'method' | 'payload'>): number | null {
   if (method !== METHODS.Put.number) return null;
   try {
-    return decodeViews(METHODS.Put.request, payload).value.length;
+    return decodeViews(METHODS.Put.request, payload, PARTS_MAX).value.length;
   } catch (error) {
     if (error instanceof MalformedMessage) return null;
     throw error;

@@ -53,7 +53,7 @@ export interface WatchDependencies {
 const NO_WATCH = -1;
 /** Each request causes a response. So a client that does not read may send only this many. */
 const REQUESTS_WHILE_FULL_MAX = 32;
-/** Limits the filters of a request. There are two different ones. */
+/** Limits the fields and the filters of a request. There are two different filters. */
 const REQUEST_PARTS_MAX = 1_024;
 
 interface Watch {

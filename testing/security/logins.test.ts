@@ -3,7 +3,12 @@ import { readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { Client, credentials, type MethodDefinition, type ServiceError } from '@grpc/grpc-js';
 import { hashSync } from 'bcryptjs';
+import { AdminService, HashKeysRequest } from '../../proto/generated/relevo/v1/admin.js';
+import { ObserverService } from '../../proto/generated/relevo/v1/observe.js';
+import { CODE_TRAILER, OUTCOME_TRAILER } from '../../runtime/rpc/errors.js';
+import { metadataOf } from '../../runtime/rpc/login.js';
 import { NodeObserver } from '../../runtime/rpc/observer.js';
 import { followersOf, leaderOf, sharedCluster, until } from '../cluster/temporary.js';
 
@@ -26,6 +31,7 @@ const NOBODY = 'etcdserver: user name is empty';
 
 interface Answer {
   readonly token?: string;
+  readonly session?: string;
   /** The message of an error. */
   readonly message?: string;
   /** The error of a stream. */
@@ -133,6 +139,72 @@ test.each<[string, object, string]>([
   },
   30_000,
 );
+
+/** Everybody may ask a node for the state of the cluster. A node that joins asks for the members, and has no login. */
+const PUBLIC_PATHS: readonly string[] = [AdminService.cluster.path, AdminService.listMembers.path];
+const OPERATOR_PATHS = [AdminService, ObserverService]
+  .flatMap((service) => Object.values<Pick<MethodDefinition<never, never>, 'path'>>(service))
+  .map(({ path }) => path)
+  .filter((path) => !PUBLIC_PATHS.includes(path));
+
+/** The code of the error with which the first node ends a call, or `done`. On the wire, a unary call is a stream too. */
+function codeAtNode(path: string, token: string | undefined): Promise<string> {
+  const { id: node = 0, address = '' } = shared().cluster.nodes[0] ?? {};
+  // The node that is named checks the rights for its hash.
+  const request =
+    path === AdminService.hashKeys.path
+      ? HashKeysRequest.encode({ node, revision: 1 }).finish()
+      : [];
+  const client = new Client(address, credentials.createInsecure());
+  const same = (message: Buffer): Buffer => message;
+  return new Promise<string>((resolve) => {
+    client
+      .makeServerStreamRequest(path, same, same, Buffer.from(request), metadataOf({ token }))
+      .on('data', () => resolve('done'))
+      .on('error', ({ metadata }: ServiceError) => resolve(String(metadata.get(CODE_TRAILER))));
+  }).finally(() => client.close());
+}
+
+test.each(OPERATOR_PATHS)(
+  '%s at a node needs the role root',
+  async (path) => {
+    const ada = await shared().connect(shared().cluster.nodes[0]?.name, { user: ADA });
+    // After a read, this node knows the login.
+    await ada.get('app/a');
+    expect([await codeAtNode(path, undefined), await codeAtNode(path, ada.token)]).toEqual([
+      'not-authenticated',
+      'permission-denied',
+    ]);
+  },
+  30_000,
+);
+
+test("a write with a request id gets etcd's errors about logins, and is applied once after a new one", async () => {
+  const token = await logIn(ADA);
+  const { session = '' } = await post('relevo/session/open', {}, token);
+  const put = async (login: object) => {
+    const response = await fetch(`http://${shared().cluster.endpoints[0] ?? ''}/v3/kv/put`, {
+      method: 'POST',
+      headers: { ...login, 'relevo-request-id': `${session}:1` },
+      body: JSON.stringify({ key: btoa('app/once') }),
+    });
+    const { message = 'done' } = (await response.json()) as Answer;
+    const { status, headers } = response;
+    return [status, message, headers.get(CODE_TRAILER), headers.get(OUTCOME_TRAILER)];
+  };
+  expect(await put({ authorization: token })).toContain('done');
+  expect(await put({ authorization: 'ended.1' })).toEqual([
+    401,
+    EXPIRED,
+    'login-expired',
+    'unknown',
+  ]);
+  expect(await put({})).toEqual([400, NOBODY, 'not-authenticated', 'unknown']);
+  expect(await put({ authorization: await logIn(ADA) })).toContain('done');
+  expect(await post('kv/range', { key: btoa('app/once') }, await logIn(ADA))).toMatchObject({
+    kvs: [{ version: '1' }],
+  });
+}, 30_000);
 
 test('only a user who may write its keys keeps a lease alive', async () => {
   const root = await shared().connect(undefined, { user: ROOT });

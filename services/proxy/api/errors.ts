@@ -29,8 +29,23 @@ export function statusError(
   return new RelevoError(`${STATUS_CODE}${status}`, outcome, text);
 }
 
+/**
+ * A write with a request id may have happened, but only the user of its session can find that out. Only etcd's own error makes a
+ * client log in again. Some then repeat the write by themselves, which is safe only with a request id.
+ */
+export class LoginBeforeRepeat extends Error {
+  override readonly name = 'LoginBeforeRepeat';
+
+  constructor(readonly code: 'login-expired' | 'not-authenticated') {
+    super(code);
+  }
+}
+
 /** What a client gets for anything that a handler throws. Logs the errors that are bugs. */
 export function failureOf(error: unknown): ApiFailure {
+  if (error instanceof LoginBeforeRepeat) {
+    return { ...failureOf(apiError(error.code)), outcome: 'unknown' };
+  }
   const { code: given, outcome, message } = relevoErrorOf(error);
   // A newer node may send a code that is not a valid value of a header.
   const code = /^[a-z0-9-]{1,64}$/.test(given) ? given : 'unknown';

@@ -11,7 +11,7 @@ import {
   ResponseHeader,
 } from '../../../proto/generated/messages.js';
 import { RelevoError, type Done, type EncodedRequest } from '../../client/index.js';
-import { apiError, statusError } from '../api/errors.js';
+import { apiError, LoginBeforeRepeat, statusError } from '../api/errors.js';
 import type { Call, Cluster } from '../api/handler.js';
 import { beganAgain, envelopeOf, routeOf, type TakePart, type Upstream } from '../api/upstream.js';
 import type { ClusterFacts } from './cluster-facts.js';
@@ -48,7 +48,7 @@ export class NodeCluster implements Cluster {
     if (method.name === 'Range') return this.#range(request, call);
     const envelope = envelopeOf(method, routeOf(method, request), request);
     const response = this.#upstream.send(envelope, call, this.#responseOf);
-    return call.requestId === null ? response : response.catch(refuseIfExpired);
+    return call.requestId === null ? response : response.catch(explainExpiry);
   }
 
   /**
@@ -124,9 +124,11 @@ function endOfHeader(response: Uint8Array): number {
   throw new RelevoError('malformed', 'unknown', text);
 }
 
-/** With the outcome `unknown`, the client would repeat the write for ever. */
-function refuseIfExpired(error: unknown): never {
-  if (!(error instanceof RelevoError) || error.code !== 'session-expired') throw error;
+/** For a write with a request id. Its client would take these errors for timeouts, and repeat the write for ever. */
+function explainExpiry(error: unknown): never {
+  const code = error instanceof RelevoError ? error.code : '';
+  if (code === 'login-expired' || code === 'not-authenticated') throw new LoginBeforeRepeat(code);
+  if (code !== 'session-expired') throw error;
   const text =
     'the session of this request id has ended, so this request was refused; it is not known whether an earlier one with the ' +
     'same id was carried out';

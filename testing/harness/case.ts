@@ -1,12 +1,11 @@
 /** A case of the harness: system, clients, load, faults and checks, as data. */
-import type { CheckName } from './checks/index.js';
-import type { FaultName } from './faults/index.js';
 import type { Need } from './hosts/needs.js';
 import type { ClientKind, Mix } from './load/plan.js';
 
 export type Settings = Readonly<Record<string, string>>;
 
-export interface Case {
+/** `Fault` and `Check`: the names that exist. Faults and checks themselves use a case, so this file can't import their lists. */
+export interface Case<Fault extends string = string, Check extends string = string> {
   readonly about: string;
 
   /** `over-etcd`: Relevo's proxies in front of etcd. */
@@ -29,7 +28,7 @@ export interface Case {
   /** Calls per second, of all clients together. */
   readonly rate: number;
 
-  readonly faults: readonly FaultName[];
+  readonly faults: readonly Fault[];
   /** 0: the faults occur one after the other, `runs` times. Otherwise this many occur at once, at random, for `seconds`. */
   readonly lanes: number;
   readonly runs: number;
@@ -40,5 +39,5 @@ export interface Case {
   /** For `fill-quota`: the size of each value, in bytes. */
   readonly value: number;
 
-  readonly checks: readonly CheckName[];
+  readonly checks: readonly Check[];
 }

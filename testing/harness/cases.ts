@@ -1,8 +1,11 @@
 /** The cases. A row states only how it differs from `DEFAULTS`. The command line can override most columns. */
 import process from 'node:process';
 import type { Case } from './case.js';
+import type { CheckName } from './checks/index.js';
 import { AIMED_FAULTS, RANDOM_FAULTS, type FaultName } from './faults/index.js';
 import type { Mix } from './load/plan.js';
+
+export type Row = Case<FaultName, CheckName>;
 
 /** 100 callers that mostly write, and wait long enough for any failover. */
 const WRITERS: Mix = {
@@ -27,7 +30,7 @@ const CORRECT = ['linearizable', 'exactly-once', 'equal-replicas'] as const;
 const UNNOTICED = [...CORRECT, 'revisions', 'no-other-keys', 'no-failed-call'] as const;
 const TWO_PROXIES = [{}, {}];
 
-const DEFAULTS: Omit<Case, 'about' | 'faults'> = {
+const DEFAULTS: Omit<Row, 'about' | 'faults'> = {
   system: 'relevo',
   nodes: 3,
   proxies: [{}],
@@ -47,7 +50,7 @@ const DEFAULTS: Omit<Case, 'about' | 'faults'> = {
   checks: UNNOTICED,
 };
 
-const NEMESIS: Omit<Case, 'about'> = {
+const NEMESIS: Omit<Row, 'about'> = {
   ...DEFAULTS,
   nodes: 5,
   proxies: TWO_PROXIES,
@@ -62,7 +65,7 @@ const NEMESIS: Omit<Case, 'about'> = {
   checks: ['committed-log', 'equal-replicas', 'no-other-keys'],
 };
 
-const OVER_ETCD: Omit<Case, 'about'> = {
+const OVER_ETCD: Omit<Row, 'about'> = {
   ...DEFAULTS,
   system: 'over-etcd',
   proxies: TWO_PROXIES,
@@ -185,4 +188,4 @@ export const CASES = {
     faults: ['freeze', 'partition', 'kill'],
     checks: ['not-linearizable'],
   },
-} as const satisfies Record<string, Case>;
+} as const satisfies Record<string, Row>;

@@ -1,7 +1,7 @@
 /** `npm run proof -- faults CASE`: runs one row of `cases.ts`. Exit status 0: passed; 1: failed; 77: this machine can't run it. */
 import process from 'node:process';
 import { Command, InvalidArgumentError } from 'commander';
-import type { Case } from './case.js';
+import type { Row } from './cases.js';
 import { CASES } from './cases.js';
 import { FAULTS, needsOf } from './faults/index.js';
 import { isInside, prepareInside, runInside } from './hosts/namespaces.js';
@@ -12,7 +12,7 @@ import { runCase } from './run.js';
 const NOT_RUN = 77;
 
 const program = new Command('faults').description('Real processes under load and faults.');
-for (const [name, row] of Object.entries<Case>(CASES)) {
+for (const [name, row] of Object.entries<Row>(CASES)) {
   program
     .command(name)
     .description(row.about)
@@ -27,14 +27,14 @@ for (const [name, row] of Object.entries<Case>(CASES)) {
     .option('--value <bytes>', 'the size of the values of fill-quota', whole, row.value)
     .option('--heap <mib>', "the heap limit of Relevo's processes", whole, row.heap)
     .option('--etcd <path>', 'the program of etcd', row.etcd)
-    .action(async (options: Partial<Case>) => {
+    .action(async (options: Partial<Row>) => {
       // After an error, processes may be left. They end with this one.
       process.exit(await main(name, { ...row, ...options }));
     });
 }
 await program.parseAsync();
 
-async function main(name: string, row: Case): Promise<number> {
+async function main(name: string, row: Row): Promise<number> {
   const needs = needsOf(row);
   if (isInside()) await prepareInside();
   else {

@@ -3,7 +3,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Random } from '../../simulator/cluster/random.js';
-import type { Case } from './case.js';
+import type { Row } from './cases.js';
 import { violationsOf, type Evidence } from './checks/index.js';
 import { FAULTS, needsOf } from './faults/index.js';
 import { injectFaults } from './faults/schedule.js';
@@ -19,7 +19,7 @@ import type { System } from './systems/system.js';
 const CALM_MS = 2_000;
 
 /** Returns whether the case passed. Otherwise its data and calls are kept. `replay`: the command that repeats it. */
-export async function runCase(name: string, row: Case, replay: string): Promise<boolean> {
+export async function runCase(name: string, row: Row, replay: string): Promise<boolean> {
   const directory = join(REPOSITORY, 'results', 'faults', `${name}-${row.seed}`);
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
@@ -30,7 +30,7 @@ export async function runCase(name: string, row: Case, replay: string): Promise<
   try {
     system = await startSystem(row, hardware);
     const evidence = await exercise(row, system);
-    const violations = await violationsOf(evidence);
+    const violations = await violationsOf(evidence, row.checks);
     report({ name, replay, directory, evidence, violations });
     isPassed = violations.length === 0;
   } finally {
@@ -44,14 +44,14 @@ export async function runCase(name: string, row: Case, replay: string): Promise<
   return isPassed;
 }
 
-async function exercise(row: Case, system: System): Promise<Evidence> {
+async function exercise(row: Row, system: System): Promise<Evidence> {
   const random = new Random(row.seed);
   const load = new Load(row, system, random);
   const problems: string[] = [];
   for (const fault of new Set(row.faults)) await FAULTS[fault].prepare?.(system, row);
   const startMs = monotonicMs();
   await load.start();
-  const events = await injectFaults({ row, system, load, problems }, random.fork());
+  const events = await injectFaults({ row, system, load, problems }, row.faults, random.fork());
   const healedMs = monotonicMs();
   await system.recover();
   const recoveredMs = monotonicMs() - healedMs;

@@ -8,9 +8,19 @@ import type {
   Failure,
   Result,
 } from '../../../services/proxy/core/api/index.js';
-import type { WireMessage } from '../process.js';
-import { joined } from './own-session.js';
-import type { ApiServer } from './server.js';
+import type { Environment, WireMessage } from '../process.js';
+import type { LoginPauses } from './login-pauses.js';
+import { joined, type OwnSession, type SessionHost } from './own-session.js';
+
+/** What a call needs of the proxy. */
+interface Server {
+  readonly world: Environment;
+  readonly host: Omit<SessionHost, 'soon'>;
+  readonly requests: OwnSession;
+  readonly watches: OwnSession;
+  readonly loginPauses: LoginPauses;
+  machineFor(method: MethodName, ports: CallPorts, caller: Caller): CallMachine;
+}
 
 /** With this many responses that the client has not read, a stream is full. */
 const UNREAD_MAX = 3;
@@ -30,7 +40,7 @@ export class ServedCall implements CallPorts {
   private hasFailedTxn = false;
 
   constructor(
-    private readonly server: ApiServer,
+    private readonly server: Server,
     private readonly stream: number,
     private readonly method: MethodName,
     private readonly caller: Caller,

@@ -92,7 +92,7 @@ export class ReferenceStore {
   private note({ session, sequence, operation }: Write, applied: Applied): void {
     const name = `${String(session)}:${String(sequence)}`;
     if (applied.kind === 'delete' && applied.deleted > 10) this.count('large deletion');
-    if (operation.kind === 'put' && (operation.value ?? '').length > 1_000) {
+    if (operation.kind === 'put' && operation.value.length > 1_000) {
       this.count('large binary value written');
     }
     if (applied.kind !== 'refused') {

@@ -40,11 +40,14 @@ export const CHECKS = {
 export type CheckName = keyof typeof CHECKS;
 
 /** Runs the checks of the case, and those that apply to every case. */
-export async function violationsOf(evidence: Evidence): Promise<string[]> {
-  const { row, system, problems, events } = evidence;
+export async function violationsOf(
+  evidence: Evidence,
+  checks: readonly CheckName[],
+): Promise<string[]> {
+  const { system, problems, events } = evidence;
   const violations = [...problems, ...everyClientWrote(evidence)];
   if (events.length === 0) violations.push('no fault occurred');
-  for (const name of row.checks) {
+  for (const name of checks) {
     const found: readonly string[] = await CHECKS[name](evidence);
     violations.push(...found.slice(0, 5).map((text) => `${name}: ${text}`));
   }

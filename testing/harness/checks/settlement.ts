@@ -67,7 +67,7 @@ class LoggedWrites {
       this.#requests.add(request);
       const put =
         operation.kind === 'txn' ? operation.success.find(({ kind }) => kind === 'put') : operation;
-      if (put?.kind === 'put') this.#note(put.value ?? '', request);
+      if (put?.kind === 'put') this.#note(put.value, request);
     }
   }
 

@@ -56,6 +56,6 @@ const ALL = {
 export type FaultName = keyof typeof ALL;
 export const FAULTS: Readonly<Record<FaultName, Fault>> = ALL;
 
-export function needsOf({ needs, faults }: Case): ReadonlySet<Need> {
+export function needsOf({ needs, faults }: Case<FaultName>): ReadonlySet<Need> {
   return new Set([...needs, ...faults.flatMap((name) => FAULTS[name].needs ?? [])]);
 }

@@ -23,23 +23,27 @@ const RATE_TRIES = 10;
 const RATE_SHARE_MIN = 2 / 3;
 
 /** Resolves when all faults have occurred and are healed. */
-export async function injectFaults(run: Run, random: Random): Promise<FaultEvent[]> {
+export async function injectFaults(
+  run: Run,
+  faults: readonly FaultName[],
+  random: Random,
+): Promise<FaultEvent[]> {
   const { row, system } = run;
   const budget = new FaultBudget(system.nodes.length, system.proxies.length);
-  const deck = new Deck(row.faults, random.fork());
+  const deck = new Deck(faults, random.fork());
   const shapes = new Deck(shapesFor(system.hosts), random.fork());
   const newWorld = (): World => ({ ...run, random: random.fork(), budget, shapes });
-  if (row.lanes === 0) return inTurn(newWorld());
+  if (row.lanes === 0) return inTurn(newWorld(), faults);
   const endMs = monotonicMs() + row.seconds * 1_000;
   const lanes = Array.from({ length: row.lanes }, () => atRandom(newWorld(), deck, endMs));
   return (await Promise.all(lanes)).flat();
 }
 
 /** Each fault meets a healthy system under load. */
-async function inTurn(world: World): Promise<FaultEvent[]> {
+async function inTurn(world: World, faults: readonly FaultName[]): Promise<FaultEvent[]> {
   const { row, system, load } = world;
   const events: FaultEvent[] = [];
-  for (const kind of Array.from({ length: row.runs }, () => row.faults).flat()) {
+  for (const kind of Array.from({ length: row.runs }, () => faults).flat()) {
     await warmUp(world, kind);
     const event = await inject(world, kind, Infinity);
     if (event === null) throw new Error(`${kind} found no victim`);

@@ -1,4 +1,5 @@
 /** What holds for every method of the library. The cases follow from its classes, and from the table of methods. */
+import { readFileSync } from 'node:fs';
 import { ALL_METHODS, methodWithNumber, type NodeMethodName } from '../../core/api/methods.js';
 import { RequestKind } from '../../core/call/frames.js';
 import { Relevo } from './index.js';
@@ -34,6 +35,15 @@ test('the library sends every method that our nodes answer', async () => {
   const sent = new Set(requests.map(({ method }) => methodWithNumber(method)?.name));
   const missing = ALL_METHODS.filter(({ name, route }) => route !== 'proxy' && !sent.has(name));
   expect(missing.map(({ name }) => name).sort()).toEqual(Object.keys(NOT_SENT).sort());
+});
+
+test('docs/clients.md shows every method of the client', () => {
+  const page = readFileSync(new URL('../../docs/clients.md', import.meta.url), 'utf8');
+  const methods = Object.entries(Object.getOwnPropertyDescriptors(Relevo.prototype))
+    .filter(([name, { value }]) => typeof value === 'function' && name !== 'constructor')
+    .map(([name]) => name);
+  expect(methods).toContain('put');
+  expect(methods.filter((name) => !new RegExp(`[.\`]${name}\\(`).test(page))).toEqual([]);
 });
 
 const attemptsWith = (method: LibraryMethod, args: readonly unknown[], options: object) =>

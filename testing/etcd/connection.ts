@@ -35,7 +35,10 @@ export const PATHS = {
 } as const;
 export type Method = keyof typeof PATHS;
 
-const LOADED = loadSync(join('etcd', 'rpc.proto'), {
+const FILES = ['rpc', 'lock', 'election'].map((name) => join('etcd', `${name}.proto`));
+const PACKAGES: Readonly<Record<string, string>> = { Lock: 'v3lockpb', Election: 'v3electionpb' };
+
+const LOADED = loadSync(FILES, {
   includeDirs: [join(REPOSITORY, 'proto')],
   keepCase: true,
   // Ids may be above 2^53.
@@ -49,9 +52,10 @@ type Definition = MethodDefinition<object, object>;
 /** `path`: such as `KV/Put`. */
 export function definitionOf(path: string): Definition {
   const [service = '', name = ''] = path.split('/');
-  const found = LOADED[`etcdserverpb.${service}`] as unknown as Record<string, Definition>;
+  const fullName = `${PACKAGES[service] ?? 'etcdserverpb'}.${service}`;
+  const found = LOADED[fullName] as unknown as Record<string, Definition>;
   const definition = found[name];
-  if (definition === undefined) throw new Error(`proto/etcd/rpc.proto has no ${path}`);
+  if (definition === undefined) throw new Error(`proto/etcd has no ${path}`);
   return definition;
 }
 

@@ -1,18 +1,17 @@
 /** A server with etcd's API that plays programs, each on an empty store. */
 import { StatusError } from '../../tools/bench/etcd-connection.js';
 import { Connection } from './connection.js';
+import { fromWire, toWire } from './json-form.js';
 import {
-  EXTREMES,
   isRead,
   isSerializable,
   KEYS,
-  LEASE_MAX,
   PASSWORD,
   type Fields,
-  type Json,
   type Program,
   type Request,
 } from './program.js';
+import { EVERYTHING, reset, type Changed } from './reset.js';
 import { Watches, type Watched, type WatchEvent } from './watches.js';
 
 /** An answer, or an error of gRPC. */
@@ -22,16 +21,6 @@ export interface System {
   readonly name: string;
   play(program: Program): Promise<readonly Answer[]>;
 }
-
-const REVISIONS = new Set(
-  ['revision', 'start_revision', 'create_revision', 'mod_revision', 'compact_revision'].concat(
-    ['mod', 'create'].flatMap((of) => [`min_${of}_revision`, `max_${of}_revision`]),
-  ),
-);
-const LEASES = new Set(['ID', 'lease']);
-const BYTES = new Set(['key', 'range_end', 'value']);
-const EVERYTHING = { key: Buffer.from([0]), range_end: Buffer.from([0]) };
-const OUT_OF_RANGE = 11;
 
 export class Server implements System {
   readonly name: string;
@@ -56,7 +45,9 @@ export class Server implements System {
   }
 
   async play(program: Program): Promise<readonly Answer[]> {
-    await this.#reset();
+    this.#base = await reset(this.#connection);
+    this.#newest = 1;
+    this.#logins.clear();
     const isWatched = program.some(({ method }) => method === 'Watch');
     const watches = isWatched ? new Watches(this.#address) : null;
     try {
@@ -127,39 +118,6 @@ export class Server implements System {
     return token;
   }
 
-  /** Removes all users and roles. */
-  async #resetUsers(): Promise<void> {
-    this.#logins.clear();
-    const disable = async (): Promise<void> => {
-      // Programs never change the password of root.
-      await this.#connection.call('AuthDisable', {}, await this.#login('root'));
-      this.#logins.clear();
-    };
-    // If authentication is enabled, this needs a user.
-    await this.#connection.call('UserList', {}).catch(disable);
-    const { users = [] } = (await this.#connection.call('UserList', {})) as { users?: string[] };
-    for (const name of users) await this.#connection.call('UserDelete', { name });
-    const { roles = [] } = (await this.#connection.call('RoleList', {})) as { roles?: string[] };
-    for (const role of roles) await this.#connection.call('RoleDelete', { role });
-  }
-
-  /** Removes all keys, leases, old revisions, users and roles. */
-  async #reset(): Promise<void> {
-    await this.#resetUsers();
-    const [{ header }, { leases }] = await Promise.all([
-      this.#connection.call('DeleteRange', EVERYTHING) as Promise<Changed>,
-      this.#connection.call('LeaseLeases', {}) as Promise<Leases>,
-    ]);
-    await Promise.all((leases ?? []).map((lease) => this.#connection.call('LeaseRevoke', lease)));
-    const { revision } = header;
-    await this.#connection.call('Compact', { revision }).catch((error: unknown) => {
-      const isCompacted = error instanceof StatusError && error.code === OUT_OF_RANGE;
-      if (!isCompacted) throw error;
-    });
-    this.#base = Number(revision) - 1;
-    this.#newest = 1;
-  }
-
   /** Asks a serializable read again until the answer is not older than the last write. */
   async #answer(request: Request): Promise<Answer> {
     const newest = this.#newest;
@@ -190,40 +148,6 @@ function safe({ method, request }: Request): Fields {
   return isRoot ? { name: 'root', password: PASSWORD } : request;
 }
 
-interface Changed {
-  readonly header: { readonly revision: string };
-}
-
-interface Leases {
-  readonly leases?: readonly { readonly ID: string }[];
-}
-
-function toWire(value: Json, base: number, name = ''): unknown {
-  if (typeof value === 'string') return BYTES.has(name) ? Buffer.from(value, 'latin1') : value;
-  if (typeof value === 'number') return REVISIONS.has(name) && value > 0 ? value + base : value;
-  if (typeof value === 'boolean') return value;
-  if (Array.isArray(value)) return value.map((each: Json) => toWire(each, base, name));
-  const fields = Object.entries(value).map(([of, each]) => [of, toWire(each, base, of)]);
-  return Object.fromEntries(fields);
-}
-
-/** Leaves out what differs between two servers: ids, terms, and the time that a lease has left. */
-function fromWire(value: unknown, base: number, name = ''): Json {
-  if (Buffer.isBuffer(value)) return value.toString('latin1');
-  if (typeof value === 'string') return numberOf(value, base, name);
-  if (Array.isArray(value)) {
-    const all = value.map((each: unknown) => fromWire(each, base, name));
-    return UNSORTED.has(name) ? all.sort(byText) : all;
-  }
-  if (typeof value !== 'object' || value === null) return value as Json;
-  const fields: Record<string, Json> = {};
-  for (const [of, each] of Object.entries(value)) {
-    if (!OWN.has(of)) fields[of] = fromWire(each, base, of);
-  }
-  if (fields['grantedTTL'] !== undefined) fields['TTL'] = Math.sign(Number(fields['TTL']));
-  return fields;
-}
-
 /** Relevo sends the events of one revision in the order of their keys, and etcd in that of the operations. */
 function byKey(events: readonly WatchEvent[]): WatchEvent[] {
   const revisions: WatchEvent[][] = [];
@@ -234,17 +158,3 @@ function byKey(events: readonly WatchEvent[]): WatchEvent[] {
   }
   return revisions.flatMap((each) => each.sort((a, b) => Buffer.compare(a.kv.key, b.kv.key)));
 }
-
-function numberOf(text: string, base: number, name: string): Json {
-  const value = Number(text);
-  if (Number.isNaN(value) || EXTREMES.some((extreme) => extreme === text)) return text;
-  if (LEASES.has(name) && value > LEASE_MAX) return 'chosen by the server';
-  return REVISIONS.has(name) && value > 0 ? value - base : value;
-}
-
-const byText = (one: Json, other: Json): number =>
-  JSON.stringify(one) < JSON.stringify(other) ? -1 : 1;
-
-const OWN = new Set(['cluster_id', 'member_id', 'raft_term', 'token', 'authRevision']);
-/** The keys of a lease, and all leases. */
-const UNSORTED = new Set(['keys', 'leases']);

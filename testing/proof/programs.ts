@@ -69,6 +69,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'etcd and Relevo give the same responses',
   },
   {
+    name: 'etcd-behaviours',
+    file: 'dist/testing/etcd/behaviours/main.js',
+    checks: 'what etcd promises to its clients also holds through a proxy in front of it',
+  },
+  {
     name: 'etcd-move',
     file: 'dist/testing/etcd/move.js',
     checks: 'data moves from etcd to Relevo and back',

@@ -165,6 +165,7 @@ const PAIRED: readonly Stage[] = [
       run('etcd-check', '--operations 30000 --over --seed $SEED'),
     ),
   },
+  script('etcd-behaviours', 'paired', 'etcd-behaviours', ''),
   fault('etcd-resets', 'paired', '--seconds 6 --rate 700', '--seed $SEED'),
   script('etcd-move', 'paired', 'etcd-move', ''),
   script('backups', 'paired', 'backup-check', '--cluster 8 --file 32'),

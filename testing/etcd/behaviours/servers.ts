@@ -1,0 +1,57 @@
+/** Starts the three kinds of servers that are compared. Each function stops them when `body` ends. */
+import { existsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { EtcdCluster, untilItAnswers } from '../../../tools/bench/etcd-cluster.js';
+import { proxyFor } from '../../../tools/bench/etcd-proxy.js';
+import { withCluster } from '../../cluster/temporary.js';
+import { PASSWORD } from '../program.js';
+import type { Setup } from './behaviour.js';
+
+/** `address`: `host:port`. */
+export type Body = (address: string) => Promise<void>;
+export type WithServer = (setup: Setup, body: Body) => Promise<void>;
+
+/** Data in memory, because nothing needs to survive a power failure here. */
+const ROOT = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
+
+export const withRelevo: WithServer = ({ members = 1, settings = {} }, body) =>
+  withCluster({ nodes: members, environment: settings }, ({ cluster }) =>
+    body(cluster.endpoints[0] ?? ''),
+  );
+
+export function withEtcd(program: string): WithServer {
+  return (setup, body) => withMembers(program, setup, (etcd) => body(etcd.addresses[0] ?? ''));
+}
+
+export function withProxyOverEtcd(program: string): WithServer {
+  return (setup, body) =>
+    withMembers(program, setup, async (etcd) => {
+      const settings = { BACKEND_USER: `root:${PASSWORD}`, ...setup.settings };
+      const proxy = await proxyFor(etcd, 'proxy', settings);
+      try {
+        await proxy.process.start();
+        await untilItAnswers(proxy.address);
+        await body(proxy.address);
+      } finally {
+        await proxy.process.kill();
+      }
+    });
+}
+
+async function withMembers(
+  program: string,
+  { members = 1, flags = [] }: Setup,
+  body: (etcd: EtcdCluster) => Promise<void>,
+): Promise<void> {
+  const etcd = await EtcdCluster.start(ROOT, String(EtcdCluster.installed(program)), {
+    program,
+    placements: Array.from({ length: members }, () => null),
+    flags: () => ['--bcrypt-cost=4', ...flags],
+    isTemporary: members === 1,
+  });
+  try {
+    await body(etcd);
+  } finally {
+    await etcd.stop();
+  }
+}

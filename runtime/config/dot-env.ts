@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { parse } from 'dotenv';
 import { ownerProblem } from '../lifecycle/file-owner.js';
 import type { Environment } from './environment.js';
+import { adviceForVariable } from './etcd-flags.js';
 import { namesOf, PREFIX } from './names.js';
 import { nearest } from './nearest.js';
 import type { Problem } from './problem.js';
@@ -75,6 +76,8 @@ export function readDotEnv(
 
 function unknownSetting(name: string): Pick<Problem, 'name' | 'expected'> | null {
   if (ALL_NAMES.includes(name)) return null;
+  const advice = adviceForVariable(name);
+  if (advice !== null) return { name, expected: advice };
   const near = nearest(name.toUpperCase(), ALL_NAMES);
   const remedy =
     near === null ? 'remove the line; .env.example lists all settings' : `did you mean ${near}?`;

@@ -4,6 +4,7 @@
  */
 import { DOT_ENV, readDotEnv, type DotEnvOwner } from './dot-env.js';
 import type { Environment } from './environment.js';
+import { adviceForFlag, ignoredEtcdVariables } from './etcd-flags.js';
 import { isServiceLink, namesOf, prefixedName } from './names.js';
 import { nearest } from './nearest.js';
 import type { Problem } from './problem.js';
@@ -20,7 +21,7 @@ export interface Sources {
   given(name: string): Given | undefined;
   /** Unknown flags, unknown names in .env, and an unreadable .env. */
   readonly problems: readonly Problem[];
-  /** Ignored variables among the requested ones, as sentences. */
+  /** Ignored variables, as sentences: those of etcd, and some of the requested ones. */
   readonly remarks: ReadonlySet<string>;
 }
 
@@ -41,7 +42,7 @@ export function openSources(
   const problems: Problem[] = [];
   const flags = readFlags(table, argv, problems);
   const file = readDotEnv(directory, dotEnv, problems);
-  const remarks = new Set<string>();
+  const remarks = new Set(ignoredEtcdVariables(environment));
   const given = (name: string): Given | undefined =>
     flags.get(name) ?? fromEnvironment(environment, name, remarks) ?? fromDotEnv(file, name);
   return { given, problems, remarks };
@@ -124,6 +125,8 @@ function unknown(flag: string, known: readonly string[]): Problem {
       expected: 'this is not a flag; write flags as --name value',
     };
   }
+  const advice = adviceForFlag(flag);
+  if (advice !== null) return { name: flag, given: '', expected: advice };
   const begun = known.find((each) => each.startsWith(flag) || flag.startsWith(each));
   const near = begun ?? nearest(flag, known);
   const hint = near === null ? 'see --help' : `did you mean ${near}? See --help`;

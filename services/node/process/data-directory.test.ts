@@ -37,3 +37,10 @@ test('what can not be made is refused with the setting, the path and the reason'
     /^DATA_DIR: can't make the data directory .*file\/a: .*ENOTDIR/,
   );
 });
+
+test('the data directory of etcd is refused, so that nobody takes an empty store for their data', async () => {
+  await mkdir(path.join(root, 'member', 'snap'), { recursive: true });
+  await writeFile(path.join(root, 'member', 'snap', 'db'), '');
+
+  await expect(makeDataDirectory(root)).rejects.toThrow(/has the data of etcd.*relevo restore/);
+});

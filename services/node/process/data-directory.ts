@@ -14,6 +14,12 @@ import { syncDirectory } from './disk.js';
  */
 export async function makeDataDirectory(directory: string): Promise<string[]> {
   const whole = resolve(directory);
+  if (holdsOnlyEtcd(whole)) {
+    throw new StartRefused(
+      `DATA_DIR: ${directory} has the data of etcd, and a node would start without it. Save a snapshot of etcd, and restore it ` +
+        'into a new folder with relevo restore (see docs/moving.md)',
+    );
+  }
   try {
     const synced = await makeWithParents(whole);
     return synced.length > 0 ? synced : await syncParent(whole);
@@ -22,6 +28,11 @@ export async function makeDataDirectory(directory: string): Promise<string[]> {
       ownerProblem(whole, 'write') ?? (error instanceof Error ? error.message : String(error));
     throw new StartRefused(`DATA_DIR: can't make the data directory ${directory}: ${reason}`);
   }
+}
+
+function holdsOnlyEtcd(directory: string): boolean {
+  const has = (...path: string[]): boolean => existsSync(join(directory, ...path));
+  return has('member', 'snap', 'db') && !has('identity.json');
 }
 
 /** Null unless files of the node belong to another user, as they do after one start as root. */

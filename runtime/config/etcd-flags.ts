@@ -1,0 +1,100 @@
+/**
+ * What takes the place of each flag of etcd 3.4 to 3.7, for people who start Relevo with etcd's flags or `ETCD_*` variables. Relevo never
+ * takes their values, because most need a decision. The table in docs/moving.md is this one.
+ */
+import type { Environment } from './environment.js';
+
+export interface EtcdFlags {
+  /** Without dashes in front. A `*` at the end stands for any rest. */
+  readonly flags: readonly string[];
+  /** Follows "in Relevo, ". Names of settings are in backticks. */
+  readonly advice: string;
+}
+
+const row = (flags: string, advice: string): EtcdFlags => ({ flags: flags.split(' '), advice });
+
+export const ETCD_FLAGS: readonly EtcdFlags[] = [
+  row('config-file', 'write the settings into the file .env'),
+  row('name', 'set `NODE_NAME`'),
+  row(
+    'data-dir wal-dir',
+    "set `DATA_DIR` to a new folder; `relevo restore` fills it from etcd's snapshot",
+  ),
+  row('initial-cluster initial-advertise-peer-urls discovery*', 'list the nodes in `NODES`'),
+  row('initial-cluster-token', 'set `CLUSTER_NAME`'),
+  row('initial-cluster-state', 'set `CLUSTER_STATE`'),
+  row('listen-peer-urls', 'set `HOST` and `PEER_PORT`'),
+  row(
+    'listen-client-urls listen-client-http-urls',
+    'set `PROXY_HOST` and `PROXY_PORT` on the proxy',
+  ),
+  row('advertise-client-urls', 'set `PROXY_ENDPOINTS` on the proxy'),
+  row(
+    'listen-metrics-urls metrics',
+    'set `HTTP_PORT` on a node, and `PROXY_HTTP_PORT` on the proxy',
+  ),
+  row('heartbeat-interval', 'set `HEARTBEAT`, with a unit'),
+  row('election-timeout', 'set `ELECTION_TIMEOUT`, with a unit'),
+  row('snapshot-count', 'set `SNAPSHOT_ENTRIES`'),
+  row('snapshot-catchup-entries', 'set `TRAILING_ENTRIES`'),
+  row('quota-backend-bytes', 'set `MAX_DATA_BYTES`'),
+  row('max-request-bytes', 'set `MAX_REQUEST_BYTES`'),
+  row('max-txn-ops', 'set `MAX_TXN_OPS`'),
+  row(
+    'auto-compaction-retention auto-compaction-mode',
+    'set `HISTORY_REVISIONS` or `HISTORY_BYTES`',
+  ),
+  row('auth-token-ttl', 'set `LOGIN_TIMEOUT`'),
+  row('host-whitelist', 'set `DASHBOARD_HOSTS` for the dashboard'),
+  row('auto-tls peer-auto-tls self-signed-cert-validity', 'run `relevo certs`, and set `TLS_DIR`'),
+  row('log-level debug log-package-levels', 'set `LOG_LEVEL`'),
+  row('log-format logger', 'set `LOG_FORMAT`'),
+  row(
+    'log-outputs enable-log-rotation log-rotation-config-json',
+    'the log goes to the standard output',
+  ),
+  row('force-new-cluster', 'run `relevo recover`'),
+  row(
+    'auth-token pre-vote strict-reconfig-check enable-grpc-gateway corrupt-check-time compact-hash-check-time initial-corrupt-check',
+    'this is always on, and a login is valid on every node',
+  ),
+  row('enable-v2* v2-deprecation proxy*', 'there is only the API of version 3'),
+  row('unsafe-no-fsync', 'every write is synced'),
+  row(
+    'backend-* compaction-* bootstrap-defrag-threshold-megabytes max-snapshots max-wals max-learners max-concurrent-streams ' +
+      'memory-mlock grpc-keepalive-* raft-* socket-reuse-* initial-election-tick-advance enable-lease-checkpoint feature-gates ' +
+      'downgrade-check-time warning-* bcrypt-cost enable-pprof enable-distributed-tracing distributed-tracing-*',
+    'there is no such setting; remove it',
+  ),
+];
+
+const VARIABLE_PREFIX = 'ETCD_';
+
+/** `flag`: such as `--name`. Returns a sentence without a full stop, or null if etcd has no such flag. */
+export function adviceForFlag(flag: string): string | null {
+  const name = flag.replace(/^--?(?:experimental-)?/, '');
+  const matches = (each: string): boolean =>
+    each.endsWith('*') ? name.startsWith(each.slice(0, -1)) : name === each;
+  const found = ETCD_FLAGS.find(({ flags }) => flags.some(matches));
+  return found === undefined
+    ? null
+    : `this is a setting of etcd; in Relevo, ${found.advice.replaceAll('`', '')}`;
+}
+
+/** Null for variables that etcd does not read either, such as `ETCD_VERSION`, or `ETCD_PORT` from a service of Kubernetes. */
+export function adviceForVariable(name: string): string | null {
+  if (!name.startsWith(VARIABLE_PREFIX)) return null;
+  return adviceForFlag(
+    `--${name.slice(VARIABLE_PREFIX.length).toLowerCase().replaceAll('_', '-')}`,
+  );
+}
+
+/** One sentence for each variable that etcd would read. It lacks the value, which may be a secret. */
+export function ignoredEtcdVariables(environment: Environment): readonly string[] {
+  return Object.keys(environment)
+    .sort()
+    .flatMap((name) => {
+      const advice = adviceForVariable(name);
+      return advice === null ? [] : [`${name} in the environment is ignored: ${advice}`];
+    });
+}

@@ -69,7 +69,8 @@ export const ERRORS = {
   'response-too-large': refused('resourceExhausted'),
 
   // The form of the request.
-  malformed: refused('invalidArgument'),
+  /** The bytes are not a message of this method. gRPC has this status for that. */
+  malformed: refused('internal'),
   invalid: refused('invalidArgument'),
   /** This server does not have the method, or the kind of request. */
   unimplemented: refused('unimplemented'),

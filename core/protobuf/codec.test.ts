@@ -13,7 +13,7 @@ import type { Field, MessageType } from './index.js';
 import { anyMessage } from './testing/arbitraries.js';
 
 const { Compare, LeaseGrantRequest, PutRequest, PutResponse, RangeRequest } = messages;
-const { RequestOp, TxnRequest, WatchCreateRequest } = messages;
+const { AuthUserGetRequest, RequestOp, TxnRequest, WatchCreateRequest } = messages;
 
 type Properties = Record<string, unknown>;
 interface Control {
@@ -121,6 +121,11 @@ test.each([
   ['a group', 'fb01'],
 ])('%s is malformed', (_, hex) => {
   expect(() => decode(RangeRequest, bytes(hex))).toThrow(MalformedMessage);
+});
+
+test('an operation that comes twice, and a name that is not UTF-8, are malformed', () => {
+  expect(() => decode(RequestOp, bytes('1203 0a0161 1203 120162'))).toThrow('comes twice');
+  expect(() => decode(AuthUserGetRequest, bytes('0a02 61ff'))).toThrow('not UTF-8');
 });
 
 test('depth and parts are limited', () => {

@@ -1,7 +1,8 @@
 /**
- * Decodes messages of Protocol Buffers. Source: the encoding guide of Protocol Buffers. Where decoders differ, this one
- * reads what etcd's reads: the last value of a field counts, repeated parts of a nested message are merged, and the last
- * field of a oneof replaces the others.
+ * Decodes messages of Protocol Buffers. Source: the encoding guide of Protocol Buffers. As in etcd's decoder, the
+ * last value of a field counts, repeated parts of a nested message are merged, and the last field of a oneof replaces the others.
+ * What releases of etcd read differently is refused: a wrong wire type, a group, a message of a oneof that comes twice, and text
+ * that is not UTF-8.
  */
 import { copies } from './byte-string.js';
 import { int64Of, type Field, type Int64, type MessageType } from './schema.js';
@@ -70,7 +71,7 @@ type Properties = Record<string, unknown>;
 
 const PARTS_OF_MESSAGE = 4;
 const NO_BYTES = new Uint8Array(0);
-const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });
+const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
 
 /** Wire types. */
 const VARINT = 0;
@@ -100,7 +101,7 @@ class Reader {
         this.skip(tag & 7, end);
         continue;
       }
-      if (field.oneof !== '') clearOneof(message, type, field.oneof);
+      if (field.oneof !== '') chooseOneof(message, type, field);
       if (field.isRepeated) {
         this.#append(message[field.name] as unknown[], field, tag & 7, end, depth);
       } else {
@@ -174,7 +175,7 @@ class Reader {
     this.at = fieldEnd;
     if (kind === 'bytes' && !this.#makesViews) return copies.read(this.#bytes, start, fieldEnd);
     const view = this.#bytes.subarray(start, fieldEnd);
-    return kind === 'bytes' ? view : UTF8.decode(view);
+    return kind === 'bytes' ? view : textOf(view, field);
   }
 
   /** Reads the length of a field. */
@@ -208,8 +209,19 @@ class Reader {
 const tooManyParts = (): MalformedMessage =>
   new MalformedMessage('it has too many parts; split it');
 
-function clearOneof(message: Properties, type: MessageType, oneof: string): void {
-  for (const field of type.fields) if (field.oneof === oneof) message[field.name] = undefined;
+function chooseOneof(message: Properties, type: MessageType, chosen: Field): void {
+  if (message[chosen.name] !== undefined && !isNumber(chosen)) {
+    throw new MalformedMessage(`its field ${chosen.protoName} comes twice`);
+  }
+  for (const { oneof, name } of type.fields) if (oneof === chosen.oneof) message[name] = undefined;
+}
+
+function textOf(bytes: Uint8Array, { protoName }: Field): string {
+  try {
+    return UTF8.decode(bytes);
+  } catch {
+    throw new MalformedMessage(`its field ${protoName} is not UTF-8`);
+  }
 }
 
 const isNumber = ({ kind }: Field): boolean =>

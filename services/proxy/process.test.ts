@@ -291,7 +291,7 @@ describe('a proxy before one real node', () => {
     '%s with %d bytes that are no message is refused as malformed',
     async (name, size) => {
       expect(await errorOf(unary(name, Buffer.alloc(size, 0xff)))).toMatchObject({
-        status: status.INVALID_ARGUMENT,
+        status: status.INTERNAL,
         outcome: 'refused',
         code: 'malformed',
       });

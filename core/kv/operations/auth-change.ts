@@ -92,7 +92,7 @@ function permissionChange(
 ): AuthChange | Refused {
   const access = ACCESSES[permType];
   if (access === undefined) {
-    return refused('malformed', `permission type ${permType} is not known; see Permission.`);
+    return refused('invalid', `permission type ${permType} is not known; see Permission.`);
   }
   const permission = { key, end: endFrom(rangeEnd), access };
   const problem = keyLengthProblem(key, limits) ?? keyLengthProblem(rangeEnd, limits);

@@ -102,7 +102,7 @@ export const checkRights: QueryDefinition<
     CheckRights: ({ purpose }) =>
       isPurpose(purpose)
         ? { kind: 'check-rights', purpose }
-        : refused('malformed', `the purpose ${shownText(purpose)} is not known.`),
+        : refused('invalid', `the purpose ${shownText(purpose)} is not known.`),
   },
   authorize: ({ purpose }, rights) => (PURPOSES[purpose] === 'root' ? rights.root() : null),
   act: ({ purpose }) => purpose,

@@ -26,7 +26,7 @@ export function parseCompare(request: CompareRequest, limits: RequestLimits): Co
   const target = TARGETS[request.target];
   if (result === undefined || target === undefined) {
     const message = `compare result ${request.result} with target ${request.target} is not known; see Compare.`;
-    return refused('malformed', message);
+    return refused('invalid', message);
   }
   const end = endFrom(request.rangeEnd);
   return target === 'value'

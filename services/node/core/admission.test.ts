@@ -64,7 +64,7 @@ test.each([
   [
     'an unknown compare',
     encodeRequest('Txn', { compare: [{ key: 'k', target: 9 }] }),
-    'malformed',
+    'invalid',
     'target 9',
   ],
   ['an empty operation', encodeRequest('Txn', { success: [{}] }), 'key-not-found', 'is empty'],

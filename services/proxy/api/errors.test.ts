@@ -38,7 +38,7 @@ test('an error of etcd keeps its status and its text', () => {
 
 test('unreadable bytes are refused, and a bug shows nothing of itself', () => {
   expect(failureOf(new MalformedMessage('it ends'))).toMatchObject({
-    status: status.INVALID_ARGUMENT,
+    status: status.INTERNAL,
     code: 'malformed',
     outcome: 'refused',
   });

@@ -32,12 +32,12 @@ test('a transaction cannot hide the key of a record behind a long tag', () => {
   }
 });
 
-test('of an operation that is given twice, etcd gets only the one that was checked', () => {
+test('an operation that is given twice is refused, because releases of etcd read it differently', () => {
   const [first, second] = [key, 'a'].map((each) =>
     encode(TxnRequest, { success: [{ requestPut: { key: each } }] }).subarray(2),
   ) as [Uint8Array, Uint8Array];
-  const cut = cutRecords('Txn', encode(TxnRequest, { success: [Buffer.concat([first, second])] }));
-  expect([...cut.subarray(2)]).toEqual([...second]);
+  const txn = encode(TxnRequest, { success: [Buffer.concat([first, second])] });
+  expect(() => cutRecords('Txn', txn)).toThrow(MalformedMessage);
 });
 
 test('every range ends before the records, also in a watch and deep in a transaction', () => {

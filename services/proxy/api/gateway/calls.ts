@@ -195,7 +195,7 @@ class RequestReader {
       }
     } catch (error) {
       if (!(error instanceof InvalidJson || error instanceof TooComplex)) throw error;
-      const code = error instanceof InvalidJson ? 'malformed' : 'too-large';
+      const code = error instanceof InvalidJson ? 'invalid' : 'too-large';
       this.#refuse(refusal(code, error.message, 400));
     }
   }
@@ -211,7 +211,7 @@ class RequestReader {
 /** The limits of the port report their errors as gRPC sends them. */
 function failureIn({ code: status, details: message, metadata }: CallStatus): Failure {
   const [outcome = 'refused'] = (metadata?.get(OUTCOME_TRAILER) ?? []) as Failure['outcome'][];
-  const [code = 'malformed'] = (metadata?.get(CODE_TRAILER) ?? []) as string[];
+  const [code = 'invalid'] = (metadata?.get(CODE_TRAILER) ?? []) as string[];
   return { status, outcome, code, message };
 }
 

@@ -153,6 +153,7 @@ export interface Welcome {
   bytesMax: number;
   sessionTimeoutMs: number;
   release: string;
+  requestBytesMax?: number | undefined;
 }
 
 export const NO_BYTES = new Uint8Array(0);

@@ -33,13 +33,22 @@ export type AuthLine =
 /** A user with more roles, or a role with more permissions, has several lines. So no line grows without a bound. */
 const ITEMS_PER_LINE = 16;
 
-const partCount = (list: readonly unknown[]): number =>
-  Math.ceil(list.length / ITEMS_PER_LINE) || 1;
+/** A permission with longer keys makes its role take one line for each permission. */
+const SHORT_KEYS_BYTES_MAX = 64 * 1024;
 
-function* partsOf<Item>(list: readonly Item[]): Iterable<readonly Item[]> {
-  for (let part = 0; part < partCount(list); part++) {
-    yield list.slice(part * ITEMS_PER_LINE, (part + 1) * ITEMS_PER_LINE);
-  }
+type Item = string | Permission;
+
+const isLong = (item: Item): boolean =>
+  typeof item !== 'string' && item.key.length + (item.end?.length ?? 0) > SHORT_KEYS_BYTES_MAX;
+
+const itemsPerLine = (list: readonly Item[]): number => (list.some(isLong) ? 1 : ITEMS_PER_LINE);
+
+const partCount = (list: readonly Item[]): number =>
+  Math.ceil(list.length / itemsPerLine(list)) || 1;
+
+function* partsOf<Each extends Item>(list: readonly Each[]): Iterable<readonly Each[]> {
+  const [size, parts] = [itemsPerLine(list), partCount(list)];
+  for (let part = 0; part < parts; part++) yield list.slice(part * size, (part + 1) * size);
 }
 
 /** All lines about users and roles; none if there never was a change. */

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
-import { checkedText } from './checked-command.js';
+import { checkedText, COMMAND_BYTES_MAX } from './checked-command.js';
 import { encodeCommand } from './command-encoding.js';
 import { Choices, someCommand } from './testing/commands.js';
 import { put, range, remove, txn } from './testing/driver.js';
 import type { Command } from './command.js';
 import type { WriteOperation } from './operations/index.js';
-import type { Compare, Operation } from './types.js';
+import type { Operation } from './types.js';
 
 const write = (operation: WriteOperation, session = 0, sequence = 0): Command => ({
   kind: 'write',
@@ -57,18 +57,17 @@ test('the largest put fits into a message between nodes, whatever its bytes are'
   expect(typeof checkedText(write(largest))).toBe('string');
 });
 
-test('a small request whose text would not fit into a message between nodes is refused', () => {
-  const compare: Compare = {
-    key: '\0',
-    end: null,
-    target: 'version',
-    result: 'not-equal',
-    number: 0,
-  };
-  const nested = [60, 58].reduce<Operation>(
-    (inner, count) =>
-      txn([], Array<Operation>(count).fill(inner), Array<Operation>(count).fill(inner)),
-    txn(Array<Compare>(16).fill(compare), []),
-  );
-  expect(checkedText(write(nested))).toMatchObject({ code: 'too-large' });
+test('a command whose text would not fit into a message between nodes is refused', () => {
+  const value = 'v'.repeat(COMMAND_BYTES_MAX / 64);
+  const puts = Array.from({ length: 64 }, (_, at) => put(`k${at}`, value));
+  expect(checkedText(write(txn([], puts)))).toMatchObject({ code: 'too-large' });
 });
+
+test.each(['\0', '"', '\n', '\xff', 'a\x01', 'aaaaa\x01'])(
+  'a value of %j takes at most twice its size in the log',
+  (unit) => {
+    const value = unit.repeat(10_000);
+    const text = checkedText(write(put('k', value)));
+    expect(typeof text === 'string' && text.length).toBeLessThan(2 * value.length + 200);
+  },
+);

@@ -3,16 +3,17 @@
  * leader applies its own object instead of the text. Without this check, one bug in the codec would stop all followers, or
  * give them another state than the leader's.
  */
+import { REQUEST_BYTES_CEILING } from '../api/sizes.js';
 import { fromText } from './byte-string.js';
 import { peekCommand } from './command-decoding.js';
 import { encodeCommand } from './command-encoding.js';
 import type { Command } from './command.js';
 
 /**
- * The longest text of a command, in bytes of UTF-8. An entry must fit into one message between nodes (16 MiB). The largest
- * put needs less: six characters for each byte of a request of 2 MiB.
+ * The longest text of a command, in bytes of UTF-8. The keys and values of the largest request take up to twice their size, and the
+ * rest is for the names of the fields. An entry must fit into one message between nodes.
  */
-export const COMMAND_BYTES_MAX = 14 * 1024 * 1024;
+export const COMMAND_BYTES_MAX = 3 * REQUEST_BYTES_CEILING;
 
 /** Why a command must not enter the log. `unreadable` is a bug of ours. The message quotes no key, value or name. */
 export interface CommandProblem {

@@ -9,7 +9,7 @@ import { ItemWalk } from './item-walk.js';
 import { KeyIndex } from './key-index.js';
 import { changesAfter } from './restored-changes.js';
 import type { ByteString, ChangesRead, KeyRange, LeaseId, Pair, HistoryPosition } from './types.js';
-import { KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from './work.js';
+import { BYTES_OF_UNIT, KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from './work.js';
 import { ShardedMap } from './sharded-map.js';
 
 export interface PairsFound {
@@ -45,6 +45,9 @@ export const BYTES_OF_NUMBERS = 40;
 
 /** What a key takes besides the bytes of key and value, measured with a million keys. */
 const MEMORY_OF_KEY = 200;
+
+/** V8 hashes a string of 16 KiB or more only by its length, so a Map of such keys is as slow as a list. */
+const CACHED_KEY_BYTES_MAX = 4 * 1024;
 
 export function bytesOfPair({ key, value }: Pair): number {
   return key.length + value.length + BYTES_OF_NUMBERS;
@@ -112,6 +115,7 @@ export class Keyspace {
   }
 
   #find(key: ByteString): Item | undefined {
+    if (key.length > CACHED_KEY_BYTES_MAX) return this.#live.get(key) ?? this.#deleted.get(key);
     const known = this.#found.get(key);
     if (known !== undefined) return known;
     let item = this.#live.get(key);
@@ -123,7 +127,7 @@ export class Keyspace {
 
   /** Sets a key as part of `revision`, which becomes visible when `changed` is called. Returns the previous pair. */
   put(key: ByteString, value: ByteString, lease: LeaseId, revision: number): Pair | undefined {
-    this.counter.total += 1 + unitsOf(value.length);
+    this.counter.total += 1 + unitsOf(value.length) + Math.floor(key.length / BYTES_OF_UNIT);
     const item = this.#find(key);
     const previous = item?.put(value, lease, revision);
     const changed = item ?? newItem(key, value, lease, revision);

@@ -74,12 +74,30 @@ export function operation<Value extends { readonly kind: string }>(
 /** Printable ASCII that JSON does not escape. */
 const UNESCAPED = /^[ !#-[\]-~]*$/;
 
-/** `"name":"text"`, or `"name64":"base64"` if the bytes are not valid UTF-8. */
+/** JSON takes six characters for a control character. A short text may have some, and stays readable. */
+const ESCAPES_LENGTH_MAX = 64;
+
+/**
+ * `"name":"text"`, or `"name64":"base64"` if the bytes are not valid UTF-8, or are mostly control characters. So the text is never
+ * much more than twice as long as the bytes.
+ */
 export function bytesMember(name: string, value: ByteString): string {
   if (UNESCAPED.test(value)) return `"${name}":"${value}"`;
   const text = toText(value);
-  if (text === null) return `"${name}64":"${toBase64(value)}"`;
+  if (text === null || hasLongEscapes(value)) return `"${name}64":"${toBase64(value)}"`;
   return `"${name}":${JSON.stringify(text)}`;
+}
+
+/** True if JSON would more than double the length. It reads no further than necessary. */
+function hasLongEscapes(value: ByteString): boolean {
+  let left = value.length + ESCAPES_LENGTH_MAX;
+  for (let at = 0; at < value.length && left >= 0; at++) {
+    const byte = value.charCodeAt(at);
+    if (byte === 0x22 || byte === 0x5c || byte === 0x09 || byte === 0x0a || byte === 0x0d)
+      left -= 1;
+    else if (byte < 0x20) left -= 5;
+  }
+  return left < 0;
 }
 
 export const bytes = (name: string): TextForm<ByteString> => ({

@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { LINE_BYTES_MAX } from './line-file.js';
 import { backupReader, backupWriter, type BackupHeader } from './backup.js';
 import { snapshotHeader } from './snapshot-file.js';
 import { crc32c } from './crc32c.js';
@@ -114,11 +115,11 @@ test('the reader keeps only the last line, so a file may be larger than any stri
 });
 
 test('the longest lines that the writer takes can be read, and a longer one is refused', () => {
-  const longest = 'x'.repeat(32 * 1024 * 1024 - 1);
+  const longest = 'x'.repeat(LINE_BYTES_MAX - 1);
   const bytes = file([longest, longest]);
   const reader = backupReader({ add: () => undefined });
   for (let at = 0; at < bytes.length; at += 1 << 20)
     reader.feed(bytes.subarray(at, at + (1 << 20)));
   expect(reader.end()).toMatchObject({ size: bytes.length });
-  expect(() => file([`${longest.slice(1)}é`])).toThrow('line 2 has 33554432 bytes');
+  expect(() => file([`${longest.slice(1)}é`])).toThrow(`line 2 has ${LINE_BYTES_MAX} bytes`);
 });

@@ -11,8 +11,8 @@ const encoder = new TextEncoder();
 
 /** Lines are collected up to about this number of characters before they are encoded. */
 const PART_CHARS = 64 * 1024;
-/** Limit for one line with its line feed, in bytes. Valid lines are shorter. V8 does not support strings of 512 MiB. */
-const LINE_BYTES_MAX = 32 * 1024 * 1024;
+/** Limit for one line with its line feed, in bytes. The largest key and value take 64 MiB. V8 does not support strings of 512 MiB. */
+export const LINE_BYTES_MAX = 72 * 1024 * 1024;
 /** The reader holds the last complete line, and the beginning of the next one. */
 const REST_BYTES_MAX = 2 * LINE_BYTES_MAX;
 

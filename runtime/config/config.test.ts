@@ -215,12 +215,6 @@ describe('contradictions', () => {
       'HOST',
       /10\.0\.0\.5, which is this node's address in NODES/,
     ],
-    [
-      'values larger than requests',
-      { MAX_VALUE_BYTES: '2MiB' },
-      'MAX_REQUEST_BYTES',
-      /1052672|2101248/,
-    ],
   ];
   test.each(cases)('%s', (_, environment, name, expected) => {
     const problems = problemsOf(() => node([], environment));
@@ -237,14 +231,14 @@ describe('contradictions', () => {
 });
 
 test('sizes and booleans can be written in several ways', () => {
-  const config = node(['--reflection', '--max-key-bytes', '1KiB', '--snapshot-bytes=1.5MiB'], {
+  const config = node(['--reflection', '--max-request-bytes', '1KiB', '--snapshot-bytes=1.5MiB'], {
     ALLOW_FORCED_ELECTION: 'yes',
     HISTORY_BYTES: '1gib',
   });
   expect(config).toMatchObject({
     reflection: true,
     allowForcedElection: true,
-    keyBytesMax: 1024,
+    requestBytesMax: 1024,
     snapshotBytes: 1_572_864,
     historyBytes: 2 ** 30,
   });

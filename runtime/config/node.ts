@@ -94,7 +94,6 @@ export function loadNodeConfig(
   checkEntry(reader, values, own, machine);
   checkPorts(reader, derived, own);
   checkTimes(reader, values, derived.heartbeatMs);
-  checkSizes(reader, values);
   reader.finish();
   const config = nodeConfig(values, derived, directory);
   return freeze({ ...config, remarks: [...reader.remarks, ...remarks] });
@@ -191,16 +190,6 @@ function checkTimes(reader: Reader, values: NodeValues, heartbeatMs: number): vo
       ? null
       : `expected at most ${most}ms, a third of the shortest ELECTION_TIMEOUT ` +
         `(${values.electionTimeout.min}ms); or raise ELECTION_TIMEOUT`,
-  );
-}
-
-function checkSizes(reader: Reader, values: NodeValues): void {
-  const { valueBytesMax, keyBytesMax, requestBytesMax } = NODE_SETTINGS;
-  reader.check([requestBytesMax, keyBytesMax, valueBytesMax], () =>
-    values.keyBytesMax + values.valueBytesMax < values.requestBytesMax
-      ? null
-      : `expected more than MAX_KEY_BYTES + MAX_VALUE_BYTES ` +
-        `(${values.keyBytesMax + values.valueBytesMax}); otherwise the largest value cannot be written`,
   );
 }
 

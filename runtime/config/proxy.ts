@@ -2,6 +2,7 @@
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { plaintextProblem } from '../tls/index.js';
+import { REQUEST_BYTES_CEILING } from '../../core/api/sizes.js';
 import { withFolderCluster } from './folder-cluster.js';
 import { freeze } from './freeze.js';
 import { thisMachine, type Machine } from './machine.js';
@@ -89,8 +90,12 @@ export function loadProxyConfig(
   const nodeList = nodeListText(values.nodes);
   const isOwn = ([key]: [string, unknown]): boolean => !(key in BACKEND_SETTINGS);
   const own = Object.fromEntries(Object.entries(values).filter(isOwn));
+  const leavesLimitToEtcd =
+    values.backend.addresses.length > 0 &&
+    sources.given(PROXY_SETTINGS.requestBytesMax.name) === undefined;
   return freeze({
     ...(own as Omit<ProxyValues, keyof BackendValues>),
+    requestBytesMax: leavesLimitToEtcd ? REQUEST_BYTES_CEILING : values.requestBytesMax,
     name: values.name ?? `proxy-${values.port}`,
     nodeList,
     tlsDirectory: values.tlsDirectory === null ? null : resolve(directory, values.tlsDirectory),

@@ -152,7 +152,7 @@ describe('a proxy before one real node', () => {
       outcome: 'refused',
       code: 'empty-key',
     });
-    const big = relevo.put('big', 'x'.repeat(1024 * 1024 + 1));
+    const big = relevo.put('big', 'x'.repeat(1.5 * 1024 * 1024));
     await expect(big).rejects.toMatchObject({ outcome: 'refused', code: 'too-large' });
     const aborted = AbortSignal.abort();
     const write = relevo.put('a', 'b', { signal: aborted });
@@ -218,24 +218,27 @@ describe('a proxy before one real node', () => {
     });
   });
 
-  test.each([2, 5, 40])(
+  test.each([1.6, 3, 40])(
     'a put of %d MiB is refused, with the outcome in a trailer',
     async (mib) => {
-      const value = Buffer.alloc(mib * 1024 * 1024);
-      const text = mib > 4 ? /4194304 bytes.*1572864/ : /^etcdserver: request is too large$/;
+      const value = Buffer.alloc(Math.floor(mib * 1024 * 1024));
+      const text =
+        mib > 2
+          ? /^grpc: received message larger than max \(\d+ vs. 2097152\)$/
+          : /^etcdserver: request is too large$/;
       expect(await errorOf(unary('Put', { key: 'huge', value }))).toEqual({
-        status: status.INVALID_ARGUMENT,
+        status: mib > 2 ? status.RESOURCE_EXHAUSTED : status.INVALID_ARGUMENT,
         details: expect.stringMatching(text) as string,
         outcome: 'refused',
-        code: 'too-large',
+        code: mib === 3 ? 'status-8' : 'too-large',
       });
       expect((await unary('Range', { key: 'huge' })).kvs).toEqual([]);
     },
   );
 
-  test('a put that is too large for the proxy is refused with the size of its value', async () => {
+  test('a put that is too large for the proxy is refused with its size and the setting', async () => {
     await expect(relevo.put('huge', 'x'.repeat(1_800_000))).rejects.toThrow(
-      /^the value has 1800000 bytes, more than MAX_VALUE_BYTES 1048576; store it in parts/,
+      /^the request has 18000\d\d bytes, more than MAX_REQUEST_BYTES 1572864; split it/,
     );
   });
 
@@ -336,7 +339,7 @@ describe('a proxy before one real node', () => {
   });
 
   test('a refused write is logged by its id, and never by its key or value', async () => {
-    const key = `secret-key-${'k'.repeat(5_000)}`;
+    const key = `secret-key-${'k'.repeat(1.5 * 1024 * 1024 - 30)}`;
     await expect(relevo.put(key, 'secret-value')).rejects.toMatchObject({ outcome: 'refused' });
     const lines = logged.filter(({ event }) => event === 'request refused');
     expect(lines.at(-1)?.data).toMatchObject({ kind: 'write', code: 'too-large', peer: 'ada' });

@@ -18,11 +18,10 @@ import {
 import { healthText, type ClusterView } from '../../runtime/rpc/admin.js';
 import { AdminService } from '../../proto/generated/relevo/v1/admin.js';
 import {
+  clientPortOptions,
   ClientStreams,
   ConnectionLimit,
   GrpcServer,
-  MESSAGE_BYTES_MAX,
-  SERVER_OPTIONS,
   SESSION_LIMITS,
   type RejectionReport,
 } from '../../runtime/rpc/session/index.js';
@@ -47,10 +46,11 @@ import { endpointsOf } from './api/dispatch.js';
 import { answerEtcdPage } from './api/gateway/pages.js';
 import { jsonGateway } from './api/gateway/server.js';
 import { serveGrpc } from './api/grpc.js';
+import { sizeChecked } from './api/request-size.js';
 import { explainRefusal } from './api/transport-errors.js';
 import { Upstream } from './api/upstream.js';
 import type { ApiDependencies, Backend } from './backend.js';
-import { HELD_BYTES_MAX, UnreadResponses } from './api/unread-responses.js';
+import { UnreadResponses } from './api/unread-responses.js';
 import { Nodes } from './over-nodes/nodes.js';
 import { onlyEtcd, OverEtcd } from './over-etcd/index.js';
 import { ClientSessions } from './over-nodes/client-sessions.js';
@@ -170,10 +170,13 @@ export class RunningProxy {
     this.#clientSessions = new ClientSessions(this.#ownClient);
     const nameOf = this.#nodes.nameOf.bind(this.#nodes);
     const askLeader = this.#leaderAsker();
-    const endpoints = endpointsOf(this.#nodes.api(this.#apiDependencies(held, askLeader)), held);
+    const api = this.#nodes.api(this.#apiDependencies(held, askLeader));
+    const endpoints = endpointsOf(api, held).map((each) =>
+      sizeChecked(each, config.requestBytesMax),
+    );
     const services = [...serveGrpc(this.#server, endpoints), ...OTHER_SERVICES];
     this.#openGateway = () =>
-      jsonGateway(endpoints, this.#server.memory, (request, response) =>
+      jsonGateway(endpoints, this.#server, (request, response) =>
         answerEtcdPage(request, response, () => this.notReady()),
       );
     const cluster = this.#cluster.bind(this);
@@ -300,13 +303,14 @@ export class RunningProxy {
   }
 
   #welcome(): Omit<Welcome, 'protocol' | 'release'> {
-    const { name, requestsPerConnection, bytesPerConnection } = this.#config;
+    const { name, requestsPerConnection, bytesPerConnection, requestBytesMax } = this.#config;
     return {
       clusterId: this.#nodes.clusterId,
       name,
       nodeId: 0,
       requestsMax: requestsPerConnection,
       bytesMax: bytesPerConnection,
+      requestBytesMax,
       sessionTimeoutMs: this.#nodes.sessionTimeoutMs,
     };
   }
@@ -387,24 +391,16 @@ function clientServer(
   http1: (socket: Socket) => void,
 ): GrpcServer {
   const { port, requestBytesMax, requestTimeoutMs, fastHttp2 } = config;
-  const sizes = { messageBytesMax: MESSAGE_BYTES_MAX, requestBytesMax };
-  return new GrpcServer(
-    {
-      ...SERVER_OPTIONS,
-      // etcd's clients accept messages of any size. UnreadResponses limits what this process holds.
-      'grpc.max_send_message_length': HELD_BYTES_MAX,
-    },
-    {
-      limits: { ...SESSION_LIMITS, ...clients },
-      identity,
-      http1,
-      fastHttp2,
-      shapeOf: requestShape,
-      bodyTimeoutMs: requestTimeoutMs,
-      explain: (refusal) => explainRefusal(refusal, sizes),
-      connectionRejected: (report) => log.line('warn', 'connections rejected', { port, ...report }),
-    },
-  );
+  return new GrpcServer(clientPortOptions(requestBytesMax), {
+    limits: { ...SESSION_LIMITS, ...clients },
+    identity,
+    http1,
+    fastHttp2,
+    shapeOf: requestShape,
+    bodyTimeoutMs: requestTimeoutMs,
+    explain: (refusal) => explainRefusal(refusal, requestBytesMax),
+    connectionRejected: (report) => log.line('warn', 'connections rejected', { port, ...report }),
+  });
 }
 
 /** Gives calls in flight a moment to end, then closes the server. */

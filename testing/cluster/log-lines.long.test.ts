@@ -48,7 +48,7 @@ describe('log lines', () => {
       const client = await connect();
       await client.put('a', '1');
       const leader = await leaderOf(cluster);
-      const refused = client.put('k'.repeat(5_000), 'secret-value');
+      const refused = client.put('k'.repeat(1.5 * 1024 * 1024 - 20), 'secret-value');
       await expect(refused).rejects.toMatchObject({ code: 'too-large' });
       for (const name of [leader, 'proxy']) {
         await until(`${name} has told of it`, () => remarksOf(cluster, name).length > 0);

@@ -38,7 +38,7 @@ function callsOf(session: string): Record<string, ForeignCall> {
     remove: kv('DeleteRange', { key: bytes('empty'), prevKv: true }),
     getRemoved: kv('Range', { key: bytes('empty') }),
     noKey: kv('Put', { key: '', value: bytes('x') }),
-    longKey: kv('Put', { key: bytes('k'.repeat(5_000)), value: '' }),
+    longKey: kv('Put', { key: bytes('k'.repeat(1_600_000)), value: '' }),
     future: kv('Range', { key: bytes('ключ'), revision: '4000000' }),
     after: kv('Range', { key: bytes('by txn') }),
   };

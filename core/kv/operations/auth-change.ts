@@ -4,7 +4,7 @@ import { Auth } from '../auth.js';
 import { PERMISSION_TEXT } from '../auth-lines.js';
 import { auditedKeys, describeKeys } from '../descriptions.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
-import { endFrom, keyLengthProblem, type RequestLimits } from '../limits.js';
+import { endFrom } from '../limits.js';
 import * as text from '../log-text.js';
 import { refused } from '../refusal.js';
 import { quotaProblem } from '../state.js';
@@ -35,13 +35,13 @@ export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
     UserRevokeRole: ({ name: user, role }) => changeOf('revoke-role', { user, role }),
     RoleAdd: ({ name: role }) => changeOf('add-role', { role }),
     RoleDelete: ({ role }) => changeOf('remove-role', { role }),
-    RoleGrantPermission: ({ name, perm }, limits) =>
+    RoleGrantPermission: ({ name, perm }) =>
       perm === undefined
         ? refused('permission-not-given', 'the request has no permission; give one.')
-        : permissionChange('grant-permission', name, perm, limits),
-    RoleRevokePermission: ({ role, key, rangeEnd }, limits) => {
+        : permissionChange('grant-permission', name, perm),
+    RoleRevokePermission: ({ role, key, rangeEnd }) => {
       const permType = ACCESSES.indexOf('read-write');
-      return permissionChange('revoke-permission', role, { permType, key, rangeEnd }, limits);
+      return permissionChange('revoke-permission', role, { permType, key, rangeEnd });
     },
   },
 
@@ -88,15 +88,13 @@ function permissionChange(
   change: AuthChange['change'],
   role: string,
   { permType, key, rangeEnd }: PermissionRequest,
-  limits: RequestLimits,
 ): AuthChange | Refused {
   const access = ACCESSES[permType];
   if (access === undefined) {
     return refused('invalid', `permission type ${permType} is not known; see Permission.`);
   }
   const permission = { key, end: endFrom(rangeEnd), access };
-  const problem = keyLengthProblem(key, limits) ?? keyLengthProblem(rangeEnd, limits);
-  return problem ?? changeOf(change, { role, permission });
+  return changeOf(change, { role, permission });
 }
 
 function describe({ change, user, role, permission }: AuthChange): string {

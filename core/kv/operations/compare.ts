@@ -1,7 +1,7 @@
 /** The comparisons of a transaction. `execution.ts` evaluates them. */
 import type { Compare as CompareRequest } from '../../../proto/generated/messages.js';
 import { describeKeys, describeValue } from '../descriptions.js';
-import { endFrom, keyProblem, type RequestLimits } from '../limits.js';
+import { endFrom, keyProblem } from '../limits.js';
 import { asInt64, int64Text } from '../json-members.js';
 import * as text from '../log-text.js';
 import { refused } from '../refusal.js';
@@ -18,9 +18,9 @@ const FIELDS = {
   lease: 'lease',
 } as const;
 
-export function parseCompare(request: CompareRequest, limits: RequestLimits): Compare | Refused {
+export function parseCompare(request: CompareRequest): Compare | Refused {
   const { key } = request;
-  const problem = keyProblem(key, limits);
+  const problem = keyProblem(key);
   if (problem !== null) return problem;
   const result = RESULTS[request.result];
   const target = TARGETS[request.target];

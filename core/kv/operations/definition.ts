@@ -24,7 +24,7 @@ export interface RequestDefinition<Operation extends Kinded, Method extends Node
   readonly kind: Operation['kind'];
   /**
    * For each of its methods: turns the request into the operation, or refuses it. The request is hostile. Its size is
-   * checked for you; the size of a key or a value is not (`limits.ts`).
+   * checked for you.
    */
   readonly parse: {
     readonly [Name in Method]: (

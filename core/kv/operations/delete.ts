@@ -12,8 +12,8 @@ export const deleteRange: WriteDefinition<Delete, DeleteResult, 'DeleteRange'> =
   kind: 'delete',
   formatLevel: FIRST_FORMAT,
   parse: {
-    DeleteRange: ({ key, rangeEnd, prevKv }, limits) =>
-      keyProblem(key, limits) ?? { kind: 'delete', key, end: endFrom(rangeEnd), prevKv },
+    DeleteRange: ({ key, rangeEnd, prevKv }) =>
+      keyProblem(key) ?? { kind: 'delete', key, end: endFrom(rangeEnd), prevKv },
   },
 
   authorize: (keys, rights) => rights.write(keys) ?? (keys.prevKv ? rights.read(keys) : null),

@@ -1,13 +1,14 @@
 /** From a request's bytes to its operation, and from a result to the response's bytes. All of it follows from `table.ts`. */
 import { METHODS, type Method, type NodeMethodName } from '../../api/methods.js';
+import { countedBytesOfWrite, receivedBytesMax } from '../../api/sizes.js';
 import { decode, encode, MalformedMessage, type MessageType } from '../../protobuf/index.js';
 import { LOGIN_ENDED } from '../auth.js';
-import { unpacked } from '../cached-answer.js';
 import { tooLarge, type RequestLimits } from '../limits.js';
 import { loginExpired, notAuthenticated, refused } from '../refusal.js';
 import { Rights } from '../rights.js';
 import type { State } from '../state.js';
 import type { Refused, Watch } from '../types.js';
+import { isReadOnly } from '../validation.js';
 import type {
   GuardedDefinition,
   QueryContext,
@@ -78,10 +79,25 @@ export function parseRequest(
     );
   }
   const operation = parse(request, limits);
-  const { requestBytesMax } = limits;
-  // An error about a key or a value is more useful than one about the whole request.
-  if (operation.kind === 'refused' || payload.length <= requestBytesMax) return operation;
-  return tooLarge('request', payload.length, `MAX_REQUEST_BYTES ${requestBytesMax}`, 'Split it.');
+  if (operation.kind === 'refused') return operation;
+  return sizeProblem(operation, payload.length, limits) ?? operation;
+}
+
+/** As in etcd, a request that only reads may be a little larger than a write. */
+function sizeProblem(
+  operation: AnyOperation,
+  bytes: number,
+  { requestBytesMax }: RequestLimits,
+): Refused | null {
+  const counted = countedBytesOfWrite(bytes);
+  if (counted <= requestBytesMax) return null;
+  const onlyReads =
+    operation.kind === 'range' || operation.kind === 'txn'
+      ? isReadOnly(operation)
+      : operation.kind === 'watch';
+  if (onlyReads && bytes <= receivedBytesMax(requestBytesMax)) return null;
+  const advice = 'Split it, or raise the limit on all nodes and proxies.';
+  return tooLarge('request', counted, `MAX_REQUEST_BYTES ${requestBytesMax}`, advice);
 }
 
 export const isWrite = (operation: AnyOperation): operation is WriteOperation =>
@@ -121,12 +137,6 @@ export function denialOf(
 /** The encoded response to an operation that was executed or read. */
 export function encodeResponse(operation: WriteOperation, result: WriteResult): Uint8Array {
   return encode(responseType(operation), writeDefinition(operation).respond(result, operation));
-}
-
-/** The result as a session would recall it: without the data that the write has read. */
-export function withoutData(operation: WriteOperation, result: WriteResult): WriteResult {
-  const definition = writeDefinition(operation);
-  return definition.recall(operation, unpacked(definition.remember(result)));
 }
 
 /** The encoded response to a query. Null: it can't be answered now. */

@@ -27,7 +27,7 @@ import {
 import type { AnyOperation, Query, WriteOperation } from './index.js';
 import { OTHERS, QUERIES, WRITES } from './table.js';
 
-const LIMITS = { keyBytesMax: 100, valueBytesMax: 100, requestBytesMax: 1e6, txnOperationsMax: 99 };
+const LIMITS = { requestBytesMax: 1e6, txnOperationsMax: 99 };
 const KEYS = ['a', 'b', 'c'];
 const LEASE = 1;
 
@@ -283,7 +283,7 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', ({ metho
     }
   });
 
-  test('obeys the limits of keys and values, and the quota', () => {
+  test('obeys the quota', () => {
     const sizesOf = ({ store }: Driver): number[] => [
       store.keyCount,
       store.pairBytes,
@@ -291,10 +291,6 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', ({ metho
       store.auth.memory,
     ];
     for (const operation of writes) {
-      const driver = usual();
-      run(driver, operation, root);
-      for (const { key, value } of pairsOf(driver))
-        expect(Math.max(key.length, value.length)).toBeLessThanOrEqual(100);
       const full = usual();
       full.apply({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity: 1 });
       const before = sizesOf(full);

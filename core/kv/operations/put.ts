@@ -3,7 +3,7 @@ import type { PutRequest } from '../../../proto/generated/messages.js';
 import { auditedKeys, describeKeys, describeValue } from '../descriptions.js';
 import { putKey, putProblem, transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
-import { keyProblem, valueProblem, type RequestLimits } from '../limits.js';
+import { keyProblem } from '../limits.js';
 import * as text from '../log-text.js';
 import { mayNotAttach, refused } from '../refusal.js';
 import { replay } from '../replay.js';
@@ -51,9 +51,9 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
   respond: ({ revision, previous }) => ({ header: { revision }, prevKv: previous ?? undefined }),
 };
 
-function parsePut(request: PutRequest, limits: RequestLimits): Put | Refused {
+function parsePut(request: PutRequest): Put | Refused {
   const { key, value, lease, prevKv, ignoreValue, ignoreLease } = request;
-  const problem = keyProblem(key, limits) ?? valueProblem(value, limits);
+  const problem = keyProblem(key);
   if (problem !== null) return problem;
   const parsed: Put = { kind: 'put', key, value, lease, prevKv };
   if (!ignoreValue && !ignoreLease) return parsed;

@@ -3,7 +3,7 @@ import type { RangeRequest } from '../../../proto/generated/messages.js';
 import { auditedKeys, describeKeys } from '../descriptions.js';
 import { transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
-import { endFrom, keyProblem, type RequestLimits } from '../limits.js';
+import { endFrom, keyProblem } from '../limits.js';
 import * as text from '../log-text.js';
 import { refused } from '../refusal.js';
 import { replay } from '../replay.js';
@@ -55,9 +55,9 @@ export const range: WriteDefinition<Range, RangeResult, 'Range'> = {
   },
 };
 
-function parseRange(request: RangeRequest, limits: RequestLimits): Range | Refused {
+function parseRange(request: RangeRequest): Range | Refused {
   const { key, keysOnly, countOnly, sortOrder, sortTarget } = request;
-  const problem = keyProblem(key, limits);
+  const problem = keyProblem(key);
   if (problem !== null) return problem;
   const end = endFrom(request.rangeEnd);
   const limit = Math.max(0, request.limit);

@@ -119,7 +119,7 @@ function parseTxn(
   }
   const compares: Compare[] = [];
   for (const each of request.compare) {
-    const compare = parseCompare(each, limits);
+    const compare = parseCompare(each);
     if ('kind' in compare) return compare;
     compares.push(compare);
   }

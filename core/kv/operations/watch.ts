@@ -1,7 +1,7 @@
 /** The changes of some keys, from a revision on. services/node/core/watches.ts serves it. */
 import { EventType, FilterType } from '../../../proto/generated/messages.js';
 import { auditedKeys } from '../descriptions.js';
-import { endFrom, keyLengthProblem } from '../limits.js';
+import { endFrom } from '../limits.js';
 import { refused } from '../refusal.js';
 import type { Change, Watch, WatchResult } from '../types.js';
 import type { GuardedDefinition, Response } from './definition.js';
@@ -9,13 +9,11 @@ import type { GuardedDefinition, Response } from './definition.js';
 export const watch: GuardedDefinition<Watch, 'Watch'> = {
   kind: 'watch',
   parse: {
-    Watch({ createRequest }, limits) {
+    Watch({ createRequest }) {
       if (createRequest === undefined) {
         return refused('invalid', 'a watch begins with a create_request (session.proto).');
       }
       const { key, rangeEnd, startRevision, filters, prevKv } = createRequest;
-      const problem = keyLengthProblem(key, limits) ?? keyLengthProblem(rangeEnd, limits);
-      if (problem !== null) return problem;
       return {
         kind: 'watch',
         // As in etcd, the empty key is the smallest one.

@@ -186,17 +186,13 @@ export const NODE_SETTINGS = {
     reason: 'The maximum size of the requests of these reads.',
     parser: parsers.byteCount(64 * KIB, 16 * GIB),
   }),
-  keyBytesMax: setting('MAX_KEY_BYTES', {
-    default: '4KiB',
-    reason: 'The maximum size of a key. All keys are in memory.',
-    parser: parsers.byteCount(1, 64 * KIB),
-  }),
   txnOperationsMax: setting('MAX_TXN_OPS', {
     unit: 'number of operations',
     default: '128',
     reason:
-      'The maximum number of operations in a transaction, in all its branches together. No ' +
-      'other write runs during a transaction. etcd has the same limit.',
+      'The maximum number of operations in each list of a transaction. A transaction within ' +
+      "another may have what is left. No other write runs during a transaction. It is etcd's " +
+      '--max-txn-ops.',
     parser: parsers.integer(1, 10_000),
   }),
   ...SERVICE_SETTINGS,

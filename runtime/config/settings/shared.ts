@@ -1,9 +1,10 @@
 /** Settings that several kinds of processes have. */
+import { REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
 import { PLAINTEXT } from '../../tls/index.js';
 import { nodes } from '../nodes.js';
 import * as parsers from '../parsers.js';
 import { derived, setting } from '../setting.js';
-import { GIB, KIB, MIB } from './units.js';
+import { GIB, KIB } from './units.js';
 
 /** They say which cluster a node or a proxy belongs to. */
 export const CLUSTER_SETTINGS = {
@@ -101,14 +102,10 @@ export const SERVICE_SETTINGS = {
   requestBytesMax: setting('MAX_REQUEST_BYTES', {
     default: '1.5MiB',
     reason:
-      'The maximum size of an operation, including a whole transaction. etcd has the same limit.',
-    parser: parsers.byteCount(KIB, 2 * MIB),
-  }),
-  valueBytesMax: setting('MAX_VALUE_BYTES', {
-    default: '1MiB',
-    reason:
-      'The maximum size of a value. Every value is sent to all nodes and written to their logs.',
-    parser: parsers.byteCount(1, 2 * MIB),
+      'The maximum size of a write, and so of a key with its value. Set it on all nodes and proxies. ' +
+      "It is etcd's --max-request-bytes. Other requests wait while a large one is written. A proxy " +
+      'in front of etcd leaves the limit to etcd, unless you set it.',
+    parser: parsers.byteCount(KIB, REQUEST_BYTES_CEILING),
   }),
   requestTimeoutMs: setting('REQUEST_TIMEOUT', {
     default: '30s',

@@ -3,7 +3,7 @@ import { status } from '@grpc/grpc-js';
 import type { DialFailure } from '../../../core/call/outage.js';
 import type { TlsIdentity } from '../../tls/index.js';
 import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
-import { PEER_CHANNEL_OPTIONS, streamEnd, type StreamEnd } from '../transport/channel.js';
+import { streamEnd, type StreamEnd } from '../transport/channel.js';
 import { HOST_NAMES, type HostNames } from '../transport/host-names.js';
 import { dialStream, type MessageStream } from '../transport/message-stream.js';
 import { peerSecurity } from '../transport/security.js';
@@ -126,8 +126,10 @@ export class PeerLink {
   send(message: Envelope): boolean {
     const bytes = envelopeBytes(message);
     const stream = this.#stream;
-    if (!stream?.isGreeted || this.pendingBytes + bytes > this.#options.pendingBytesMax)
-      return false;
+    const { pendingBytesMax } = this.#options;
+    // A message of any size can be sent while the link is at most half full.
+    const counted = Math.min(bytes, pendingBytesMax / 2);
+    if (!stream?.isGreeted || this.pendingBytes + counted > pendingBytesMax) return false;
     this.#queuedBytes += bytes;
     stream.sendOne(message);
     return true;
@@ -162,7 +164,7 @@ export class PeerLink {
       this.#wait(backoffMs(this.#failures, this.#options));
       return;
     }
-    const route = { address, path: PEER_PATH, channel: PEER_CHANNEL_OPTIONS, names };
+    const route = { address, path: PEER_PATH, names };
     const security = peerSecurity(identity, ours.toNodeId);
     const stream = dialStream<Envelope>(
       { ...route, security, greetingTimeoutMs, fastHttp2 },

@@ -2,10 +2,11 @@
 import { status } from '@grpc/grpc-js';
 import type { TlsIdentity } from '../../tls/index.js';
 import type { Greeting, Welcome } from '../../../proto/generated/relevo/v1/session.js';
+import { REQUEST_BYTES_DEFAULT } from '../../../core/api/sizes.js';
 import { protocolProblem } from '../../../core/call/versions.js';
 import {
   GREETING_TIMEOUT_MS,
-  ITEM_BYTES_MAX,
+  messageBytesMaxFor,
   streamEnd,
   type StreamEnd,
 } from '../transport/channel.js';
@@ -26,8 +27,12 @@ import {
   type Reply,
   type Request,
   failure,
+  sizeOf,
 } from '../../../core/call/frames.js';
 import { SESSION_PATH } from './server.js';
+
+/** More than the fields of a request that `sizeOf` does not count. */
+const ENVELOPE_BYTES_MAX = 4 * 1024;
 
 /** Events in the order in which they happened: `connected` comes first, `lost` last. */
 export interface SessionEvents {
@@ -43,8 +48,6 @@ export interface SessionEvents {
 export interface DialOptions {
   /** How long the other side's greeting may take; default 5,000. */
   readonly greetingTimeoutMs?: number;
-  /** A larger request gets the answer `refused` here, because the other side would end the stream. */
-  readonly requestBytesMax?: number;
   /** False: the stream goes through grpc-js. Default: true. */
   readonly fastHttp2?: boolean;
   /** Default: a plaintext connection. */
@@ -65,14 +68,19 @@ export function dialSession(
 ): DialedSession {
   const {
     greetingTimeoutMs = GREETING_TIMEOUT_MS,
-    requestBytesMax = ITEM_BYTES_MAX,
     identity = null,
     fastHttp2 = true,
     names,
   } = options;
   const security = dialSecurity(identity, address);
-  const fits = ({ payload }: Request): boolean => payload.length <= requestBytesMax;
-  /** Refuses the requests that are too large, and returns the others. */
+  let requestBytesMax = REQUEST_BYTES_DEFAULT;
+  const fits = (request: Request): boolean =>
+    sizeOf(request) + ENVELOPE_BYTES_MAX <= messageBytesMaxFor(requestBytesMax);
+  const connected = (welcome: Welcome): void => {
+    requestBytesMax = welcome.requestBytesMax ?? requestBytesMax;
+    events.connected(welcome);
+  };
+  /** Refuses the requests for which the other side would end the stream, and returns the others. */
   const withoutTooLarge = (requests: readonly Request[]): readonly Request[] => {
     if (requests.every(fits)) return requests;
     const refused = requests.filter((each) => !fits(each));
@@ -85,7 +93,7 @@ export function dialSession(
     { address, path: SESSION_PATH, security, names, greetingTimeoutMs, fastHttp2 },
     {
       encode: (requests, push) => encodeRequests(withoutTooLarge(requests), push),
-      received: (message) => receive(stream, message, greeting, events),
+      received: (message) => receive(stream, message, greeting, events, connected),
       ended: (reason) => events.lost(streamEnd(address, reason)),
     },
   );
@@ -98,6 +106,7 @@ function receive(
   message: Buffer,
   greeting: Greeting,
   events: SessionEvents,
+  connected: SessionEvents['connected'],
 ): void {
   let decoded: RepliesMessage;
   try {
@@ -116,7 +125,7 @@ function receive(
       return;
     }
     stream.greeted(welcome.nodeId === 0 ? 'proxy' : 'node', welcome.name);
-    events.connected(welcome);
+    connected(welcome);
   }
   // Each event handler may close the session.
   if (state !== null && !stream.isOver) events.state(state);
@@ -133,8 +142,6 @@ function problemOf({ protocol, name, release }: Welcome, ours: Greeting): string
 }
 
 function tooLarge(request: Request, max: number): Reply {
-  const message =
-    `the request has ${requestBytes(request)} bytes, more than the ${max} that a request may have; ` +
-    'split it; a single value may have MAX_VALUE_BYTES, 1 MiB unless the nodes are told otherwise';
+  const message = `the request has ${requestBytes(request)} bytes, more than MAX_REQUEST_BYTES ${max}; split it`;
   return failure(request.id, Outcome.refused, 'too-large', message);
 }

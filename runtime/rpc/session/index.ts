@@ -2,6 +2,7 @@
 export { CallError, ClientConnection } from '../http2/client-connection.js';
 export {
   CHANNEL_OPTIONS,
+  clientPortOptions,
   MESSAGE_BYTES_MAX,
   SERVER_OPTIONS,
   SESSION_LIMITS,

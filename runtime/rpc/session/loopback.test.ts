@@ -171,8 +171,8 @@ test('large answers go in several messages and arrive whole, in order', async ()
 
 test('a request over the limit is refused here, and the stream goes on', async () => {
   const { address, journal } = await serve();
-  const client = dial(address, GREETING, { requestBytesMax: 1_000 });
-  client.session.send([requestOf(1, new Uint8Array(1_001)), requestOf(2)]);
+  const client = dial(address, GREETING);
+  client.session.send([requestOf(1, new Uint8Array(4 * 1024 * 1024)), requestOf(2)]);
   await journal.until((all) => all.some(({ type }) => type === 'requests'));
   const got = await client.journal.until((all) => repliesIn(all).length === 1);
   expect(repliesIn(got)[0]).toMatchObject({ id: 1, outcome: Outcome.refused, code: 'too-large' });

@@ -6,13 +6,13 @@ import {
   Outcome,
   type Reply,
 } from '../../../core/call/frames.js';
-import { MESSAGE_BYTES_MAX } from '../transport/channel.js';
+import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel.js';
 import { decodeReplies, decodeRequests, encodeRequests, encodeSharedReplies } from './codec.js';
 
 function received(replies: readonly Reply[]): Reply[] {
   const messages: Buffer[] = [];
   encodeSharedReplies(replies, (message) => messages.push(message));
-  for (const { length } of messages) expect(length).toBeLessThanOrEqual(MESSAGE_BYTES_MAX);
+  for (const { length } of messages) expect(length).toBeLessThanOrEqual(SERVER_MESSAGE_BYTES_MAX);
   return messages.flatMap((message) => decodeReplies(message).replies);
 }
 
@@ -22,8 +22,8 @@ const ok = (id: number, change: Partial<Reply> = {}) => ({
 });
 
 test.each<[string, Partial<Reply>, string]>([
-  ['too large a payload', { payload: new Uint8Array(MESSAGE_BYTES_MAX) }, 'too-large'],
-  ['too large a position', { position: new Uint8Array(MESSAGE_BYTES_MAX) }, 'too-large'],
+  ['too large a payload', { payload: new Uint8Array(SERVER_MESSAGE_BYTES_MAX) }, 'too-large'],
+  ['too large a position', { position: new Uint8Array(SERVER_MESSAGE_BYTES_MAX) }, 'too-large'],
   ['a number above 32 bits', { number: 2 ** 32, more: true }, 'internal'],
   ['a session above 53 bits', { session: 2 ** 53 }, 'internal'],
   ['a negative node', { servedBy: -1 }, 'internal'],
@@ -41,7 +41,7 @@ test('a long text is cut, and its error stays the same', () => {
 });
 
 test('many replies that share the largest payload are split', () => {
-  const shared = { payload: new Uint8Array(MESSAGE_BYTES_MAX - 2_000), more: true };
+  const shared = { payload: new Uint8Array(SERVER_MESSAGE_BYTES_MAX - 2_000), more: true };
   const replies = received(Array.from({ length: 1_000 }, (_, at) => ok(at + 1, shared)));
   expect(replies.filter(({ more }) => more)).toHaveLength(1_000);
 });

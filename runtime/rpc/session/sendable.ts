@@ -4,12 +4,12 @@
  */
 import { failure, Outcome, type Reply } from '../../../core/call/frames.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
-import { MESSAGE_BYTES_MAX } from '../transport/channel.js';
+import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel.js';
 
 /** In characters. An honest error has a few hundred. */
 const TEXT_MAX = 2_000;
 /** The rest of a message is for the other fields. */
-const DATA_BYTES_MAX = MESSAGE_BYTES_MAX - 1_024;
+const DATA_BYTES_MAX = SERVER_MESSAGE_BYTES_MAX - 1_024;
 
 const isUint32 = (value: number): boolean => value >>> 0 === value;
 

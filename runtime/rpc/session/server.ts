@@ -135,11 +135,16 @@ function answer(
   /** How many requests may be in flight, as Welcome says. It also limits the requests of one message. */
   let requestsMax = 0;
   let encode = encodeReplies;
+  /** One message may be larger than the limit, and must not end the connection. */
+  let largestBytes = 0;
   const connection: SessionConnection = answerStream(call, greetingTimeoutMs, {
     encode: (replies, push) => {
-      encode(replies, push);
+      encode(replies, (message) => {
+        largestBytes = Math.max(largestBytes, message.length);
+        push(message);
+      });
       const { pendingBytes } = connection;
-      if (pendingBytes > pendingBytesMax) {
+      if (pendingBytes > pendingBytesMax + largestBytes) {
         endOverfull(connection, `the limit of ${pendingBytesMax}`);
       } else if (pendingBytes > UNREAD_BYTES) unread();
     },

@@ -1,5 +1,5 @@
 /** Encodes many items as one message. SessionRequests, SessionReplies and PeerMessages all have their items in field 2. */
-import { BATCH_BYTES_MAX, MESSAGE_BYTES_MAX } from './channel.js';
+import { BATCH_BYTES_MAX, SERVER_MESSAGE_BYTES_MAX } from './channel.js';
 import { varintBytes, writeVarint } from './wire.js';
 
 export const ITEM_TAG = 0x12;
@@ -32,7 +32,8 @@ export function encodeBatches<Item>(
       const isFull = sizes.length > 0 && total + framed > BATCH_BYTES_MAX;
       // A new batch would have to repeat the shared data, so a few more bytes are cheaper.
       if (isFull && !(repeats(at) && shared + framed <= BATCH_BYTES_MAX)) break;
-      if (sizes.length === BATCH_ITEMS_MAX || (isFull && total + framed > MESSAGE_BYTES_MAX)) break;
+      if (sizes.length === BATCH_ITEMS_MAX || (isFull && total + framed > SERVER_MESSAGE_BYTES_MAX))
+        break;
       if (isFull) shared += framed;
       sizes.push(size);
       total += framed;

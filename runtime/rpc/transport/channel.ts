@@ -6,6 +6,7 @@ import {
   type ChannelOptions,
   type ServerOptions,
 } from '@grpc/grpc-js';
+import { receivedBytesMax, REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
 import type { ConnectionGateLimits } from './connection-gate.js';
 import type { GrpcServerLimits } from './grpc-server.js';
 import type { SessionLimits } from './session-limits.js';
@@ -18,16 +19,20 @@ const MIB = 1024 * KIB;
 
 /** A batch is closed when it reaches this size. A larger item is sent alone. */
 export const BATCH_BYTES_MAX = MIB;
-/** The largest encoded request: an operation of 1.5 MiB and its frame, rounded up. */
-export const ITEM_BYTES_MAX = 2 * MIB;
-/** The largest message that a receiver accepts: a full batch, or one item of the largest size. */
+/** The largest message that a port for clients accepts, unless MAX_REQUEST_BYTES is raised. */
 export const MESSAGE_BYTES_MAX = 4 * MIB;
-
 /**
- * The same limit between nodes. It fits one log entry with the largest value, in which each byte may take six bytes
- * of JSON (`\\u0001`).
+ * The largest message from a node or a proxy. It fits the largest log entry, and the largest event with its previous pair and its
+ * position. No setting changes it, because data that was written under a higher limit must still be sent.
  */
-export const PEER_MESSAGE_BYTES_MAX = 16 * MIB;
+export const SERVER_MESSAGE_BYTES_MAX = 4 * REQUEST_BYTES_CEILING;
+/** As in etcd. */
+const RESPONSE_BYTES_MAX = 2 ** 31 - 1;
+
+/** The largest message that a port for clients accepts: a request, and a position that may contain the longest key. */
+export function messageBytesMaxFor(requestBytesMax: number): number {
+  return Math.max(MESSAGE_BYTES_MAX, 2 * receivedBytesMax(requestBytesMax));
+}
 
 /** How long it may take from dialling until the other side's greeting arrives. */
 export const GREETING_TIMEOUT_MS = 5_000;
@@ -42,7 +47,7 @@ const WINDOW_BYTES = 2 * MIB;
 /** For the calling side. */
 export const CLIENT_LIMITS = {
   windowBytes: WINDOW_BYTES,
-  messageBytesMax: MESSAGE_BYTES_MAX,
+  messageBytesMax: SERVER_MESSAGE_BYTES_MAX,
   // The trailers have the text of an error.
   headerListBytesMax: 64 * KIB,
   // The connections of a dead process are reset. Keepalive finds hosts and links that vanish.
@@ -63,8 +68,8 @@ export const CHANNEL_OPTIONS: ChannelOptions = {
   'grpc.service_config_disable_resolution': 1,
   'grpc.enable_retries': 0,
   'grpc.enable_channelz': 0,
-  'grpc.max_receive_message_length': MESSAGE_BYTES_MAX,
-  'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
+  'grpc.max_receive_message_length': SERVER_MESSAGE_BYTES_MAX,
+  'grpc.max_send_message_length': SERVER_MESSAGE_BYTES_MAX,
   'grpc-node.flow_control_window': WINDOW_BYTES,
 };
 
@@ -87,16 +92,20 @@ export const SERVER_OPTIONS: ServerOptions = {
   // leaves every connection open.
 };
 
-export const PEER_CHANNEL_OPTIONS: ChannelOptions = {
-  ...CHANNEL_OPTIONS,
-  'grpc.max_send_message_length': PEER_MESSAGE_BYTES_MAX,
-};
+/** For the port of a node or a proxy that is open to clients. `requestBytesMax`: MAX_REQUEST_BYTES. */
+export function clientPortOptions(requestBytesMax: number): ServerOptions {
+  return {
+    ...SERVER_OPTIONS,
+    'grpc.max_receive_message_length': messageBytesMaxFor(requestBytesMax),
+    'grpc.max_send_message_length': RESPONSE_BYTES_MAX,
+  };
+}
 
 export const PEER_SERVER_OPTIONS: ServerOptions = {
   ...SERVER_OPTIONS,
   // A peer needs one stream, and a second one while it replaces the first.
   'grpc.max_concurrent_streams': 4,
-  'grpc.max_receive_message_length': PEER_MESSAGE_BYTES_MAX,
+  'grpc.max_receive_message_length': SERVER_MESSAGE_BYTES_MAX,
 };
 
 /** Limits for each port that is open to clients, besides the number of connections. */

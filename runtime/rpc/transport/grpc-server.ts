@@ -57,6 +57,8 @@ type Serve = (socket: Socket, cut: (why: string) => void) => void;
 export class GrpcServer extends Server {
   /** What the requests at this port hold. */
   readonly memory: RequestMemory;
+  /** The largest message that it accepts. */
+  readonly messageBytesMax: number;
   readonly #gate: ConnectionGate;
   /** The names in each caller's certificate, by the `getPeer()` of its calls. */
   readonly #certified: Map<string, CertificateNames>;
@@ -89,6 +91,7 @@ export class GrpcServer extends Server {
       ],
     });
     this.memory = memory;
+    this.messageBytesMax = others.messageBytesMax;
     this.#certified = certified;
     const refusals = new RejectionLog(connectionRejected);
     const services = { methods: this.#methods, responseBytesMax, bodyTimeoutMs, explain, requests };

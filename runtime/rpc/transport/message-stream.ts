@@ -6,7 +6,6 @@ import {
   Client,
   Metadata,
   status,
-  type ChannelOptions,
   type ServerDuplexStream,
   type ServiceError,
 } from '@grpc/grpc-js';
@@ -254,8 +253,6 @@ export interface Dialling {
   readonly path: string;
   /** False: the call goes through grpc-js. */
   readonly fastHttp2: boolean;
-  /** For grpc-js. Default: CHANNEL_OPTIONS. */
-  readonly channel?: ChannelOptions;
   readonly security: Security;
   /** Default: the resolver that this process shares. */
   readonly names: HostNames | undefined;
@@ -285,10 +282,10 @@ export function dialStream<Item>(
 }
 
 function dialWithGrpcJs<Item>(
-  { address, path, channel, security, names, greetingTimeoutMs }: Dialling,
+  { address, path, security, names, greetingTimeoutMs }: Dialling,
   owner: StreamOwner<Item>,
 ): MessageStream<Item> {
-  const client = openClient(Client, address, security, names, channel);
+  const client = openClient(Client, address, security, names);
   const metadata = new Metadata({ waitForReady: false });
   const call = client.makeBidiStreamRequest(path, passThrough, passThrough, metadata);
   const stream = new MessageStream(call, address, greetingTimeoutMs, owner, {

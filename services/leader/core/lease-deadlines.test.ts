@@ -11,7 +11,7 @@ import { Expiry, leasesFor } from './expiry.js';
 import { leaseDeadlines } from './lease-deadlines.js';
 
 const WRITE = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
-const LIMITS = { keyBytesMax: 9, valueBytesMax: 9, requestBytesMax: 99, txnOperationsMax: 9 };
+const LIMITS = { requestBytesMax: 99, txnOperationsMax: 9 };
 
 /** Lease 7 has 10 seconds, and two keys. */
 function leaderWithLease() {

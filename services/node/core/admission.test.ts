@@ -5,7 +5,7 @@ import { TxnRequest } from '../../../proto/generated/messages.js';
 import { encodeRequest } from '../../client/core/encoded-request.js';
 import { admit } from './admission.js';
 
-const LIMITS = { keyBytesMax: 10, valueBytesMax: 100, requestBytesMax: 200, txnOperationsMax: 4 };
+const LIMITS = { requestBytesMax: 200, txnOperationsMax: 4 };
 
 const sized = (keyBytes: number, valueBytes: number) => ({
   key: 'a'.repeat(keyBytes),
@@ -23,18 +23,22 @@ const bytesOfTxn = (payload: Uint8Array) => ({
 test.each([
   [
     'a value',
-    put(sized(1, 101)),
+    put(sized(1, 179)),
     'too-large',
-    'the value has 101 bytes, the limit is MAX_VALUE_BYTES 100',
+    'the request has 201 bytes, the limit is MAX_REQUEST_BYTES 200',
   ],
-  ['a value that fills its request', put(sized(1, 900)), 'too-large', 'the value has 900 bytes'],
-  ['a key', put(sized(11, 1)), 'too-large', 'the key has 11 bytes, the limit is MAX_KEY_BYTES 10'],
-  ['a value in a transaction', txn(sized(1, 300)), 'too-large', 'the value has 300 bytes'],
+  ['a key', put(sized(179, 1)), 'too-large', 'the request has 201 bytes'],
+  [
+    'a key that is read',
+    encodeRequest('Range', sized(600_000, 0)),
+    'too-large',
+    'MAX_REQUEST_BYTES 200',
+  ],
   [
     'the sum of the parts',
     txn(sized(1, 90), sized(2, 90), sized(3, 90)),
     'too-large',
-    'the limit is MAX_REQUEST_BYTES 200. Split it.',
+    'the limit is MAX_REQUEST_BYTES 200. Split it',
   ],
   [
     'the number of operations',
@@ -133,4 +137,15 @@ test('an error quotes only the beginning of what it does not know', () => {
   expect(admit(request, LIMITS)).toMatchObject({
     message: expect.stringMatching(/^the purpose .{1,90} is not known/) as string,
   });
+});
+
+test('only the size of the request limits keys and values, and a read may be larger than a write', () => {
+  const read = { key: 'k'.repeat(500_000) };
+  const requests = [
+    put(sized(1, 178)),
+    put(sized(178, 1)),
+    encodeRequest('Range', read),
+    encodeRequest('Txn', { success: [{ requestRange: read }] }),
+  ];
+  expect(requests.map((each) => admit(each, LIMITS).kind)).toEqual(['put', 'put', 'range', 'txn']);
 });

@@ -44,8 +44,6 @@ class Bench {
       report: () => undefined,
     };
     const limits = {
-      keyBytesMax: 4_096,
-      valueBytesMax: MEBIBYTE,
       requestBytesMax: 2 * MEBIBYTE,
       txnOperationsMax: 128,
     };

@@ -16,7 +16,7 @@ import { RequestHandler } from './request-handler.js';
 
 const TIMEOUT_MS = 1_000;
 const LEADER = { sessionTimeoutMs: 1_000, loginTimeoutMs: TIMEOUT_MS } as LeaderConfig;
-const LIMITS = { keyBytesMax: 99, valueBytesMax: 99, requestBytesMax: 999, txnOperationsMax: 9 };
+const LIMITS = { requestBytesMax: 999, txnOperationsMax: 9 };
 const ADDRESS = '10.0.0.7';
 const verifierOf = (salt: string, cost = '04'): string => `$2b$${cost}$${salt.padEnd(53, '.')}`;
 

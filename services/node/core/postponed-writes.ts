@@ -25,7 +25,7 @@ export class PostponedWrites {
   /** Returns false if too many wait already. */
   add(write: PostponedWrite): boolean {
     const bytes = this.#bytes + sizeOf(write.request) + REQUEST_BYTES;
-    if (bytes > BYTES_MAX) return false;
+    if (bytes > BYTES_MAX && this.#writes.length > 0) return false;
     this.#bytes = bytes;
     this.#writes.push(write);
     return true;

@@ -34,7 +34,7 @@ const config = {
   diskStallMs: 1_000,
   trailingEntries: 0,
   trailingBytes: 0,
-  limits: { keyBytesMax: 100, valueBytesMax: 100, requestBytesMax: 1_000, txnOperationsMax: 1 },
+  limits: { requestBytesMax: 1_000, txnOperationsMax: 1 },
   leader: {
     snapshot: { entriesMax: 100, bytesMax: 1 << 20, quietMs: 1_000_000 },
     history: { revisions: 100, bytesMax: 1 << 20, sparedMs: 0 },

@@ -39,7 +39,7 @@ function configOf(clusterIsNew: boolean): ReplicaConfig {
       sessionTimeoutMs: 1_000,
     },
     diskStallMs: 1_000,
-    limits: { keyBytesMax: 1, valueBytesMax: 1, requestBytesMax: 1, txnOperationsMax: 1 },
+    limits: { requestBytesMax: 1, txnOperationsMax: 1 },
   };
 }
 

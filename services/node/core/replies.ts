@@ -1,5 +1,5 @@
 /** Collects the replies of one event, so that each connection gets them in one batch. */
-import { encodeResponse, unitsOf, watchResponse, withoutData } from '../../../core/kv/index.js';
+import { encodeResponse, unitsOf, watchResponse } from '../../../core/kv/index.js';
 import type {
   Applied,
   Command,
@@ -29,8 +29,6 @@ import type { WatchMessage } from './watch-feed.js';
 
 /** The approximate size of one part of a long reply. All parts show the same revision. */
 const PART_BYTES = 1 << 20;
-/** The largest payload of one reply. A gRPC message may have 4 MiB; a larger one would break its stream. */
-const PAYLOAD_BYTES_MAX = (4 << 20) - (64 << 10);
 
 /** The work for a new watch, in units. It counts twice: when the request is read, and when the watch begins. */
 export const NEW_WATCH_UNITS = 50;
@@ -102,12 +100,7 @@ export class Replies {
 
   /** Adds the encoded response to a read that can't be sent in parts. */
   whole(to: Reader, payload: Uint8Array): void {
-    if (payload.length <= PAYLOAD_BYTES_MAX) {
-      this.response(to, payload, to.linearizable);
-      return;
-    }
-    const message = `the answer has ${payload.length} bytes, more than the ${PAYLOAD_BYTES_MAX} that fit into one message. Ask for less at a time.`;
-    this.refused(to, { code: 'response-too-large', message });
+    this.response(to, payload, to.linearizable);
   }
 
   /** Adds one part of a long answer. */
@@ -188,18 +181,9 @@ export class Replies {
     return reply;
   }
 
-  /**
-   * An applied write must be reported as successful. If its result is too large for a message, the data read is left
-   * out.
-   */
   #written(to: Requester, operation: WriteOperation, result: WriteResult): void {
-    let sent = result;
-    let payload = encodeResponse(operation, sent);
-    if (payload.length > PAYLOAD_BYTES_MAX) {
-      sent = withoutData(operation, result);
-      payload = encodeResponse(operation, sent);
-    }
-    this.response(to, payload, true).readGone = 'readGone' in sent ? sent.readGone : undefined;
+    const reply = this.response(to, encodeResponse(operation, result), true);
+    reply.readGone = 'readGone' in result ? result.readGone : undefined;
   }
 
   #add(connection: ConnectionId, reply: Reply): void {

@@ -26,7 +26,7 @@ import { digest } from '../process/digest.js';
 
 const CLIENT = 7;
 const LEADER = { sessionTimeoutMs: 1_000 } as LeaderConfig;
-const LIMITS = { keyBytesMax: 9, valueBytesMax: 9, requestBytesMax: 999, txnOperationsMax: 9 };
+const LIMITS = { requestBytesMax: 999, txnOperationsMax: 9 };
 /** A request without its kind. */
 const messageOf: (
   ...call: Parameters<typeof encodeRequest>

@@ -7,8 +7,8 @@ import {
   PEER_SERVER_OPTIONS,
 } from '../../../runtime/rpc/peer/index.js';
 import {
+  clientPortOptions,
   GrpcServer,
-  SERVER_OPTIONS,
   SESSION_LIMITS,
   type RejectionReport,
 } from '../../../runtime/rpc/session/index.js';
@@ -43,7 +43,7 @@ export function grpcServers(config: NodeConfig, identities: Identities, log: Log
   if (limits.warning !== null) log('warn', 'few open files', { message: limits.warning });
   const connectionRejected = (port: number) => (report: RejectionReport) =>
     log('warn', 'connections rejected', { port, ...report });
-  const clients = new GrpcServer(SERVER_OPTIONS, {
+  const clients = new GrpcServer(clientPortOptions(config.requestBytesMax), {
     limits: { ...SESSION_LIMITS, ...limits.clients },
     identity: identities.server,
     fastHttp2: config.fastHttp2,

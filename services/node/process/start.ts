@@ -389,6 +389,7 @@ function welcomeOf(config: NodeConfig): Omit<Welcome, 'protocol' | 'release'> {
     nodeId: config.nodeId,
     requestsMax: config.requestsPerConnection,
     bytesMax: config.bytesPerConnection,
+    requestBytesMax: config.requestBytesMax,
     sessionTimeoutMs: config.sessionTimeoutMs,
   };
 }

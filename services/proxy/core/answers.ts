@@ -8,7 +8,6 @@ import {
 } from '../../../core/call/frames.js';
 import type { PendingRequest } from './pending-request.js';
 import { isSafeToRetry } from './request-type.js';
-import { valueBytesOf } from './put-size.js';
 import type { RouterConfig } from './types.js';
 
 /**
@@ -115,14 +114,7 @@ export function cancelled(id: number): Reply {
 
 export function tooLarge(request: Request, config: RouterConfig): Reply {
   const { id, payload, position } = request;
-  const valueBytes = valueBytesOf(request) ?? 0;
-  const bytes = payload.length + (position?.length ?? 0);
-  if (valueBytes > config.valueBytesMax) {
-    const text =
-      `the value has ${valueBytes} bytes, more than MAX_VALUE_BYTES ` +
-      `${config.valueBytesMax}; store it in parts, under several keys`;
-    return failure(id, Outcome.refused, 'too-large', text);
-  }
+  const bytes = Math.max(payload.length, position?.length ?? 0);
   const text =
     `the request has ${bytes} bytes, more than MAX_REQUEST_BYTES ` +
     `${config.requestBytesMax}; split it`;

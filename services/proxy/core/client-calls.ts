@@ -2,6 +2,7 @@
  * The calls of the clients: it keeps each client to its limits, passes messages on, and gives each call exactly one
  * result. Replies of one event go to each client in one batch.
  */
+import { receivedBytesMax } from '../../../core/api/sizes.js';
 import {
   Outcome,
   RequestKind,
@@ -80,7 +81,12 @@ export class ClientCalls {
   checkLimits(client: ClientLink, request: Request, now: number): Reply | null {
     const config = this.#config;
     const { id, payload, position } = request;
-    if (payload.length + (position?.length ?? 0) > config.requestBytesMax) {
+    // The node knows the exact limit of a write. As in etcd, a read may be larger.
+    const bytesMax =
+      request.kind === RequestKind.write
+        ? config.requestBytesMax
+        : receivedBytesMax(config.requestBytesMax);
+    if (payload.length > bytesMax || (position?.length ?? 0) > bytesMax) {
       return tooLarge(request, config);
     }
     if (this.stopped) return stopping(id);

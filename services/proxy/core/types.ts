@@ -41,8 +41,6 @@ export interface RouterConfig {
   /** For requests without a timeout of their own. */
   readonly requestTimeoutMs: number;
   readonly requestBytesMax: number;
-  /** The nodes enforce this limit. The router uses it only to explain why a request is too large. */
-  readonly valueBytesMax: number;
 }
 
 /** Defaults for everything except the nodes. The settings of a process replace some of them. */
@@ -67,7 +65,6 @@ export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
   watchesMax: 100_000,
   requestTimeoutMs: 30_000,
   requestBytesMax: 1.5 * 1024 * 1024,
-  valueBytesMax: 1024 * 1024,
 });
 
 /** The router only reads requests and replies and never changes them, so the caller may keep them. */

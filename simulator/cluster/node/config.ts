@@ -75,8 +75,6 @@ export function replicaConfigOf(
     },
     diskStallMs: plan.electionTimeoutMsMin,
     limits: {
-      keyBytesMax: 4_096,
-      valueBytesMax: 1 << 20,
       requestBytesMax: 1.5 * 1_048_576,
       txnOperationsMax: 128,
     },

@@ -5,8 +5,6 @@ import { requestOf } from '../actions.js';
 import type { Action } from '../oracle/history.js';
 
 const LIMITS = {
-  keyBytesMax: 99,
-  valueBytesMax: 99,
   requestBytesMax: 9_999,
   txnOperationsMax: 128,
 };

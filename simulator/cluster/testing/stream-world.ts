@@ -198,8 +198,6 @@ class World {
     };
     const config = { nodeId: nodeId(node), name: `n${node}`, seed: 5, readTimeoutMs: TIMEOUT_MS };
     const limits = {
-      keyBytesMax: 99,
-      valueBytesMax: 99,
       requestBytesMax: 999,
       txnOperationsMax: 9,
     };

@@ -13,15 +13,12 @@ import {
 } from '../../../core/kv/index.js';
 import { decode, type MessageType } from '../../../core/protobuf/index.js';
 import { admit } from '../../../services/node/core/admission.js';
-import { valueBytesOf } from '../../../services/proxy/core/put-size.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../mutations/wire.js';
 import { someEncodedRequest } from '../sources/payloads.js';
 import { checkSame, checkMessage, holds, type Target } from '../target.js';
 
 const LIMITS = {
-  keyBytesMax: 64,
-  valueBytesMax: 256,
   requestBytesMax: 2_000,
   txnOperationsMax: 8,
 };
@@ -41,11 +38,6 @@ export const payload: Target = {
   },
   take([envelope = new Uint8Array(0), bytes = new Uint8Array(0)]) {
     const [kind = 0, method = 0] = envelope;
-    const size = valueBytesOf({ method, payload: bytes });
-    holds(
-      size === null || size <= bytes.length,
-      () => `a value of ${size} bytes in ${bytes.length}`,
-    );
     const operation = admit({ kind, method, payload: bytes }, LIMITS);
     if (operation.kind === 'refused') {
       checkMessage(operation.message);

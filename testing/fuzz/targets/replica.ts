@@ -56,8 +56,6 @@ function configOf(): ReplicaConfig {
     },
     diskStallMs: 300,
     limits: {
-      keyBytesMax: 4_096,
-      valueBytesMax: 1 << 20,
       requestBytesMax: 1.5 * (1 << 20),
       txnOperationsMax: 128,
     },

@@ -203,6 +203,11 @@ export interface Welcome {
   sessionTimeoutMs: number;
   /** The release of the program that answers. */
   release: string;
+  /**
+   * MAX_REQUEST_BYTES of the program that answers. It ends the stream if a message has more than 4 MiB, and more than twice the
+   * sum of this and 512 KiB. Absent: 1.5 MiB.
+   */
+  requestBytesMax?: number | undefined;
 }
 
 export interface Reply {
@@ -845,6 +850,7 @@ function createBaseWelcome(): Welcome {
     bytesMax: 0,
     sessionTimeoutMs: 0,
     release: '',
+    requestBytesMax: undefined,
   };
 }
 
@@ -873,6 +879,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.release !== '') {
       writer.uint32(66).string(message.release);
+    }
+    if (message.requestBytesMax !== undefined) {
+      writer.uint32(72).uint32(message.requestBytesMax);
     }
     return writer;
   },
@@ -952,6 +961,14 @@ export const Welcome: MessageFns<Welcome> = {
             }
 
             message.release = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.requestBytesMax = reader.uint32();
             continue;
           }
         }

@@ -59,8 +59,6 @@ const CONFIG: ReplicaConfig = {
   },
   diskStallMs: HOUR_MS,
   limits: {
-    keyBytesMax: 4_096,
-    valueBytesMax: 1 << 20,
     requestBytesMax: 1.5 * (1 << 20),
     txnOperationsMax: 128,
   },

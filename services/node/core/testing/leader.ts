@@ -15,7 +15,7 @@ import type { RequestContext } from '../request-context.js';
 import { RequestHandler } from '../request-handler.js';
 
 const LEADER = { sessionTimeoutMs: 60_000 } as LeaderConfig;
-const LIMITS = { keyBytesMax: 99, valueBytesMax: 99, requestBytesMax: 999, txnOperationsMax: 9 };
+const LIMITS = { requestBytesMax: 999, txnOperationsMax: 9 };
 
 export class LoneLeader {
   readonly store = new Store();

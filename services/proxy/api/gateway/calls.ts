@@ -26,10 +26,9 @@ export interface Exchange {
   readonly response: ServerResponse;
   readonly output: GatewayResponse;
   readonly limits: RequestLimits;
+  /** The limit for the JSON text of one request. */
+  readonly bodyBytesMax: number;
 }
-
-/** More than the largest request, because base64 takes a third more. */
-const BODY_BYTES_MAX = 4 * 1024 * 1024;
 
 /** An error of the gateway itself, with its own text and HTTP status. */
 export function refusal(code: ErrorCode, message: string, http: number): Failure {
@@ -117,6 +116,7 @@ class RequestReader {
   readonly #endpoint: Endpoint;
   readonly #request: IncomingMessage;
   readonly #memory: CallMemory;
+  readonly #bodyBytesMax: number;
   readonly #refuse: (failure: Failure) => void;
   readonly #splitter = new ObjectSplitter();
   readonly #body = new CollectedText();
@@ -124,10 +124,11 @@ class RequestReader {
 
   /** After `refuse`, no message follows. */
   constructor(
-    { endpoint, request, response, limits }: Exchange,
+    { endpoint, request, response, limits, bodyBytesMax }: Exchange,
     refuse: (failure: Failure) => void,
   ) {
     this.#endpoint = endpoint;
+    this.#bodyBytesMax = bodyBytesMax;
     this.#request = request.setEncoding('latin1');
     this.#refuse = (failure) => {
       this.stop();
@@ -181,7 +182,7 @@ class RequestReader {
   }
 
   #hold(bytes: number): void {
-    if (bytes <= BODY_BYTES_MAX) this.#memory.buffered(bytes);
+    if (bytes <= this.#bodyBytesMax) this.#memory.buffered(bytes);
     else this.#refuse(refusal('too-large', ERRORS['too-large'].etcdText ?? '', 413));
   }
 

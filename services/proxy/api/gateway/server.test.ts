@@ -27,7 +27,12 @@ async function afterSending<Result>(
       },
     },
   ];
-  const gateway = jsonGateway(endpoints, new RequestMemory(1_000), () => false, limitMs);
+  const gateway = jsonGateway(
+    endpoints,
+    { memory: new RequestMemory(1_000), messageBytesMax: 10_000 },
+    () => false,
+    limitMs,
+  );
   const server = createServer((socket) => gateway.emit('connection', socket));
   const client = connect(await listen(server, { host: '127.0.0.1', port: 0 }), '127.0.0.1');
   try {

@@ -3,7 +3,7 @@
  * messages are those of proto/etcd as JSON: bytes in base64, 64-bit numbers as text, names as in the .proto files.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { RequestMemory } from '../../../../runtime/rpc/transport/request-memory.js';
+import type { GrpcServer } from '../../../../runtime/rpc/transport/grpc-server.js';
 import { requestShape } from '../../../../runtime/rpc/transport/shapes.js';
 import { guardedHttp } from '../../../../runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
@@ -14,13 +14,13 @@ import { GatewayResponse } from './responses.js';
 const REQUEST_MS_MAX = 30_000;
 
 /**
- * Give it connections with `emit('connection', socket)`. `memory`: that of the port. `others`: answers other paths, and
+ * Give it connections with `emit('connection', socket)`. The limits are those of the port, whose largest message has room for base64. `others`: answers other paths, and
  * returns false for those that it does not know. `requestMsMax`: the time for the body of a unary call. Headers get a third of
  * it, and a client that reads nothing gets half.
  */
 export function jsonGateway(
   endpoints: readonly Endpoint[],
-  memory: RequestMemory,
+  { memory, messageBytesMax }: Pick<GrpcServer, 'memory' | 'messageBytesMax'>,
   others: (request: IncomingMessage, response: ServerResponse) => boolean,
   requestMsMax = REQUEST_MS_MAX,
 ): Server {
@@ -47,7 +47,8 @@ export function jsonGateway(
       output.refuse(refusal('permission-denied', 'this API is not for web pages', 403));
     } else if (request.method !== 'POST') {
       output.refuse(refusal('unimplemented', 'use POST with a JSON body', 405));
-    } else answerCall({ endpoint, request, response, output, limits });
+    } else
+      answerCall({ endpoint, request, response, output, limits, bodyBytesMax: messageBytesMax });
   };
   const server = createServer(timeouts, guardedHttp('the JSON gateway', answer));
   // It has no port of its own. Node keeps track of connections, and checks their time limit, only after this event.

@@ -1,0 +1,29 @@
+/**
+ * The sizes of requests, as etcd limits them with `--max-request-bytes`. Keys and values have no limit of their own. Source:
+ * `processInternalRaftRequestOnce` and `MaxRequestBytesWithOverhead` in etcd's server.
+ */
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+export const REQUEST_BYTES_DEFAULT = 1.5 * MIB;
+
+/**
+ * The highest value of MAX_REQUEST_BYTES. The limits for log entries, for lines of files and for responses follow from this, and not
+ * from the setting. So a node can still read and send all its data after the setting was lowered.
+ */
+export const REQUEST_BYTES_CEILING = 32 * MIB;
+
+/** etcd puts a header with an id of this size in front of each write. One more byte is the tag of the request. */
+const ENTRY_HEADER_BYTES = 13 + 1;
+
+/** The limit for any request of the API, also for one that only reads. Above it, gRPC refuses the message. */
+export function receivedBytesMax(requestBytesMax: number): number {
+  return requestBytesMax + 512 * KIB;
+}
+
+/** The size of a write as etcd compares it with the limit. `bytes`: of the encoded request. */
+export function countedBytesOfWrite(bytes: number): number {
+  const lengthBytes = Math.max(1, Math.ceil((32 - Math.clz32(bytes)) / 7));
+  return ENTRY_HEADER_BYTES + lengthBytes + bytes;
+}

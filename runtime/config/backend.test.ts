@@ -21,7 +21,7 @@ function problemsOf(given: Readonly<Record<string, string>>): readonly Problem[]
 test.each([
   [{ BACKEND: OUTSIDE }, 'BACKEND', /etcds:.*PLAINTEXT=all/],
   [{ BACKEND: OUTSIDE, PLAINTEXT: 'all', BACKEND_CACERT: 'ca.pem' }, 'BACKEND', /etcds:/],
-  [{ BACKEND: 'etcds://a:1', BACKEND_CERT: 'c.pem' }, 'BACKEND_CERT', /BACKEND_KEY/],
+  [{ BACKEND: 'etcds://a:1', BACKEND_KEY: 'c.key' }, 'BACKEND_CERT', /BACKEND_KEY/],
   [{ BACKEND: '10.0.0.1:2379' }, 'BACKEND', /etcd:/],
 ])('%j is wrong', (given, name, expected) => {
   const [problem, ...others] = problemsOf(given);
@@ -32,6 +32,10 @@ test.each([
 
 test('with TLS or PLAINTEXT=all it may be on other machines', () => {
   const secure = backend({ BACKEND: 'etcds://a:1,b:2', BACKEND_CACERT: 'ca.pem' });
-  expect(secure).toMatchObject({ isSecure: true, authority: '/nowhere/ca.pem' });
-  expect(backend({ BACKEND: OUTSIDE, PLAINTEXT: 'all' })?.isSecure).toBe(false);
+  expect(secure?.tls?.files).toEqual({
+    authority: '/nowhere/ca.pem',
+    certificate: null,
+    key: null,
+  });
+  expect(backend({ BACKEND: OUTSIDE, PLAINTEXT: 'all' })?.tls).toBeNull();
 });

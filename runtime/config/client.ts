@@ -1,6 +1,6 @@
 /** A client's configuration. */
 import { join, resolve } from 'node:path';
-import { plaintextProblem } from '../tls/index.js';
+import { clientProfile, identityFiles, plaintextProblem, type Profile } from '../tls/index.js';
 import { DATA_FOLDER, folderCluster, type FolderCluster } from './folder-cluster.js';
 import { freeze } from './freeze.js';
 import { endpointOf } from './parsers.js';
@@ -10,8 +10,12 @@ import type { Environment } from './environment.js';
 import type { ValuesOf } from './setting.js';
 import { openSources } from './sources.js';
 
+type ClientValues = ValuesOf<typeof CLIENT_SETTINGS>;
+
 /** The settings (settings/client.ts) with their defaults. `tlsDirectory` is an absolute path. */
-export interface ClientConfig extends ValuesOf<typeof CLIENT_SETTINGS> {
+export interface ClientConfig extends Omit<ClientValues, 'authority' | 'certificate' | 'key'> {
+  /** Null: the connections have no TLS. */
+  readonly tls: Profile | null;
   /** The id or the name that the cluster must have; null: any cluster. */
   readonly clusterId: string | null;
   /** Why no cluster can be asked, and the remedy; null if one can. Not an error, as some commands need no cluster. */
@@ -37,21 +41,46 @@ export function loadClientConfig(
   const own: FolderCluster = isNamed ? { type: 'none' } : folderCluster(join(folder, DATA_FOLDER));
   const given = reader.read(CLIENT_SETTINGS);
   const values = own.type === 'running' ? { ...given, endpoints: own.endpoints } : given;
-  const { endpoints, tlsDirectory: tls, plaintext } = CLIENT_SETTINGS;
-  reader.check([endpoints, tls, plaintext], () =>
-    plaintextProblem(
-      values.endpoints.map((endpoint) => endpointOf(endpoint)?.host ?? endpoint),
-      values,
-    ),
+  const { authority, certificate, key, ...others } = values;
+  const { endpoints, tlsDirectory: folderSetting, plaintext } = CLIENT_SETTINGS;
+  const hosts = values.endpoints.map((endpoint) => endpointOf(endpoint)?.host ?? endpoint);
+  reader.check([endpoints, folderSetting, plaintext], () =>
+    (values.tlsDirectory ?? authority ?? certificate) === null
+      ? plaintextProblem(hosts, values.plaintext, 'RELEVO_CACERT')
+      : null,
+  );
+  reader.check([CLIENT_SETTINGS.key], () =>
+    key !== null && certificate === null ? 'it has no effect without RELEVO_CERT (--cert)' : null,
   );
   reader.finish();
   const ownTls = own.type === 'running' ? own.tlsDirectory : null;
-  const { tlsDirectory } = values;
+  const tlsDirectory = absolute(values.tlsDirectory, directory) ?? ownTls;
   return freeze({
-    ...values,
+    ...others,
     clusterId: own.type === 'running' ? own.clusterId : null,
     isTimeoutGiven: sources.given(CLIENT_SETTINGS.timeoutMs.name) !== undefined,
     silence: own.type === 'silent' ? own.problem : null,
-    tlsDirectory: tlsDirectory === null ? ownTls : resolve(directory, tlsDirectory),
+    tlsDirectory,
+    tls: tlsOf(values, tlsDirectory, directory),
   });
+}
+
+/** The files in `tlsDirectory` are the defaults of the single files. */
+function tlsOf(
+  values: ClientValues,
+  tlsDirectory: string | null,
+  directory: string,
+): Profile | null {
+  const folder = tlsDirectory === null ? null : identityFiles(tlsDirectory, 'client');
+  const authority = absolute(values.authority, directory) ?? folder?.authority ?? null;
+  const certificate = absolute(values.certificate, directory);
+  if (certificate !== null) {
+    return clientProfile({ authority, certificate, key: absolute(values.key, directory) });
+  }
+  if (authority === null) return null;
+  return clientProfile({ certificate: null, key: null, ...folder, authority });
+}
+
+function absolute(path: string | null, directory: string): string | null {
+  return path === null ? null : resolve(directory, path);
 }

@@ -282,6 +282,7 @@ test('a proxy and a client have settings of their own, and refuse unknown flags 
     timeoutMs: 5000,
     consistency: 'linearizable',
     tlsDirectory: null,
+    tls: null,
     plaintext: 'loopback',
     clusterId: null,
     silence: null,

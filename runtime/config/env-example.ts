@@ -6,6 +6,7 @@ import {
   NODE_SETTINGS,
   PROXY_SETTINGS,
   SERVICE_SETTINGS,
+  TLS_SETTINGS,
 } from './settings/index.js';
 
 type Settings = readonly Setting<unknown>[];
@@ -60,6 +61,7 @@ const PRECEDENCE = `# --- All other settings have defaults that usually fit ---
 export function envExample(): string {
   const first = Object.values(FIRST);
   const shared = Object.values({ ...CLUSTER_SETTINGS, ...SERVICE_SETTINGS });
+  const tls = Object.values(TLS_SETTINGS);
   return [
     HEAD,
     section('For several hosts', first),
@@ -67,7 +69,8 @@ export function envExample(): string {
     section('Cluster: the same values on all nodes and proxies', without(CLUSTER_SETTINGS, first)),
     section('Node', without(NODE_SETTINGS, shared)),
     section('Proxy', without(PROXY_SETTINGS, [...first, ...shared])),
-    section('Nodes and proxies', without(SERVICE_SETTINGS, first)),
+    section('Nodes and proxies', without(SERVICE_SETTINGS, [...first, ...tls])),
+    section('Nodes and proxies: your own certificates', tls),
     section('Client', without(CLIENT_SETTINGS, first)),
   ].join('\n');
 }

@@ -12,6 +12,7 @@ import {
   NODE_SETTINGS,
   PROXY_SETTINGS,
 } from './settings/index.js';
+import { CLIENT_PORT_FILES, PEER_FILES, PEER_NAMES } from './settings/tls.js';
 import { openSources } from './sources.js';
 
 const READ = {
@@ -39,6 +40,7 @@ export const CHOSEN_FOR_EACH: readonly string[] = [
   PROXY_SETTINGS.supervisorSocket,
   PROXY_SETTINGS.endpoints,
   ...Object.values(BACKEND_SETTINGS),
+  ...Object.values({ ...CLIENT_PORT_FILES, ...PEER_FILES, ...PEER_NAMES }),
 ].map(({ name }) => name);
 
 /** Null: the setting is not given. */

@@ -20,12 +20,12 @@ import {
   type NodeAddress,
 } from './nodes.js';
 import { withFolderCluster } from './folder-cluster.js';
-import { checkPlaintext } from './plaintext-check.js';
 import { Reader } from './reader.js';
 import { NODE_SETTINGS } from './settings/index.js';
 import type { ValuesOf } from './setting.js';
 import type { Environment } from './environment.js';
 import { openSources, type Sources } from './sources.js';
+import { checkNodeTls, tlsPaths } from './tls-check.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the folder. */
 const NAMING = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
@@ -57,8 +57,6 @@ export interface NodeConfig extends Omit<NodeValues, keyof Derived>, Derived {
   readonly electionTimeoutMsMin: number;
   /** If equal to the minimum, the timeout is fixed, and a lost connection does not start an early election. */
   readonly electionTimeoutMsMax: number;
-  /** An absolute path; null: plaintext connections. */
-  readonly tlsDirectory: string | null;
   /** Settings that are ignored or doubtful, as sentences for the log. */
   readonly remarks: readonly string[];
 }
@@ -89,14 +87,14 @@ export function loadNodeConfig(
   const own = ownEntry(values.nodes, values.nodeId, machine);
   const { port, remarks } = portOf(sources, values, own);
   const derived = derivedOf(values, own, port);
-  checkPlaintext(reader, values, [NODE_SETTINGS.host, values.host], values.nodes);
+  const aboutTls = checkNodeTls(reader, values, [NODE_SETTINGS.host, values.host], values.nodes);
   checkQuorum(reader, values);
   checkEntry(reader, values, own, machine);
   checkPorts(reader, derived, own);
   checkTimes(reader, values, derived.heartbeatMs);
   reader.finish();
   const config = nodeConfig(values, derived, directory);
-  return freeze({ ...config, remarks: [...reader.remarks, ...remarks] });
+  return freeze({ ...config, remarks: [...reader.remarks, ...remarks, ...aboutTls] });
 }
 
 function nodeConfig(
@@ -118,7 +116,7 @@ function nodeConfig(
     dataDirectory: resolve(directory, values.dataDirectory ?? `data/${name}`),
     electionTimeoutMsMin: electionTimeout.min,
     electionTimeoutMsMax: electionTimeout.max,
-    tlsDirectory: values.tlsDirectory === null ? null : resolve(directory, values.tlsDirectory),
+    ...tlsPaths(values, directory),
   };
 }
 

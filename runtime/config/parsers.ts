@@ -177,7 +177,8 @@ function msOf(text: string, otherUnit: string | null): number | null {
   return Number.isInteger(ms) ? ms : null;
 }
 
-function listOf(text: string, isValid: (item: string) => boolean): readonly string[] | null {
+/** Items that are separated by commas; null if one is not valid. */
+export function listOf(text: string, isValid: (item: string) => boolean): readonly string[] | null {
   const all = text.split(',').map((each) => each.trim());
   return all.every(isValid) ? all : null;
 }
@@ -186,7 +187,7 @@ function within(value: number, min: number, max: number): number | null {
   return value >= min && value <= max ? value : null;
 }
 
-function isHost(text: string): boolean {
+export function isHost(text: string): boolean {
   return isIP(text) !== 0 || /^[a-z0-9]([a-z0-9._-]{0,252}[a-z0-9])?$/i.test(text);
 }
 

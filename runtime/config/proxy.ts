@@ -1,20 +1,20 @@
 /** A proxy's configuration. */
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { plaintextProblem } from '../tls/index.js';
 import { REQUEST_BYTES_CEILING } from '../../core/api/sizes.js';
+import { clientProfile, plaintextProblem, type Profile } from '../tls/index.js';
 import { withFolderCluster } from './folder-cluster.js';
 import { freeze } from './freeze.js';
 import { thisMachine, type Machine } from './machine.js';
 import { nodeListText } from './nodes.js';
 import { publicHostText } from './own-entry.js';
 import { endpointText } from './parsers.js';
-import { checkPlaintext } from './plaintext-check.js';
 import { Reader } from './reader.js';
 import { BACKEND_SETTINGS, PROXY_SETTINGS } from './settings/index.js';
 import type { Environment } from './environment.js';
 import type { ValuesOf } from './setting.js';
 import { openSources } from './sources.js';
+import { checkProxyTls, tlsPaths } from './tls-check.js';
 
 type ProxyValues = ValuesOf<typeof PROXY_SETTINGS>;
 type BackendValues = ValuesOf<typeof BACKEND_SETTINGS>;
@@ -23,8 +23,6 @@ type BackendValues = ValuesOf<typeof BACKEND_SETTINGS>;
 export interface ProxyConfig extends Omit<ProxyValues, 'dashboard' | keyof BackendValues> {
   readonly name: string;
   readonly nodeList: string;
-  /** An absolute path; null: plaintext connections. */
-  readonly tlsDirectory: string | null;
   readonly dashboard: DashboardConfig;
   /** Null: the proxy stands in front of the nodes of Relevo. */
   readonly backend: EtcdBackend | null;
@@ -35,11 +33,8 @@ export interface ProxyConfig extends Omit<ProxyValues, 'dashboard' | keyof Backe
 /** An etcd cluster. Paths are absolute. */
 export interface EtcdBackend {
   readonly addresses: readonly string[];
-  /** Whether the connections use TLS. */
-  readonly isSecure: boolean;
-  readonly authority: string | null;
-  readonly certificate: string | null;
-  readonly key: string | null;
+  /** Null: the connections have no TLS. */
+  readonly tls: Profile | null;
   /** Whether puts that arrive together share a transaction. */
   readonly batchesPuts: boolean;
   /** Whether the proxy makes the cluster elect a new leader at once. */
@@ -77,7 +72,8 @@ export function loadProxyConfig(
   reader.check([PROXY_SETTINGS.httpPort, PROXY_SETTINGS.port], () =>
     values.port === values.httpPort ? 'expected a port other than PROXY_PORT' : null,
   );
-  checkPlaintext(reader, values, [PROXY_SETTINGS.host, values.host], values.nodes);
+  const nodes = values.backend.addresses.length === 0 ? values.nodes : [];
+  const aboutTls = checkProxyTls(reader, values, [PROXY_SETTINGS.host, values.host], nodes);
   reader.check([PROXY_SETTINGS.host], () => publicHostText(values.host, machine));
   checkBackend(reader, values);
   const { control, dashboardToken } = PROXY_SETTINGS;
@@ -98,8 +94,8 @@ export function loadProxyConfig(
     requestBytesMax: leavesLimitToEtcd ? REQUEST_BYTES_CEILING : values.requestBytesMax,
     name: values.name ?? `proxy-${values.port}`,
     nodeList,
-    tlsDirectory: values.tlsDirectory === null ? null : resolve(directory, values.tlsDirectory),
-    remarks: reader.remarks,
+    ...tlsPaths(values, directory),
+    remarks: [...reader.remarks, ...aboutTls],
     backend: backendOf(values, directory),
     dashboard: {
       isShown: values.dashboard,
@@ -118,7 +114,7 @@ function checkBackend(reader: Reader, values: ProxyValues): void {
   if (addresses.length === 0) return;
   const hosts = addresses.map((address) => address.replace(/:\d+$/, ''));
   reader.check([backend, plaintext], () =>
-    isSecure || plaintextProblem(hosts, { ...values, tlsDirectory: null }) === null
+    isSecure || plaintextProblem(hosts, values.plaintext, backend.name) === null
       ? null
       : 'connections to other machines must be encrypted; use etcds:// if your etcd has TLS. On a network that ' +
         'nobody else can reach, you can set PLAINTEXT=all instead',
@@ -133,7 +129,7 @@ function checkBackend(reader: Reader, values: ProxyValues): void {
       : 'certificates need an address that begins with etcds://',
   );
   reader.check([backendCertificate, backendKey], () =>
-    (values.backendCertificate === null) === (values.backendKey === null)
+    values.backendCertificate !== null || values.backendKey === null
       ? null
       : 'expected BACKEND_CERT and BACKEND_KEY together',
   );
@@ -143,11 +139,15 @@ function backendOf(values: ProxyValues, directory: string): EtcdBackend | null {
   if (values.backend.addresses.length === 0) return null;
   const pathOf = (path: string | null): string | null =>
     path === null ? null : resolve(directory, path);
-  return {
-    ...values.backend,
+  const files = {
     authority: pathOf(values.backendAuthority),
     certificate: pathOf(values.backendCertificate),
     key: pathOf(values.backendKey),
+  };
+  const { tlsMinVersion, cipherSuites } = values;
+  return {
+    addresses: values.backend.addresses,
+    tls: values.backend.isSecure ? clientProfile(files, { tlsMinVersion, cipherSuites }) : null,
     batchesPuts: values.batchPuts,
     nudges: values.nudge,
     fastHttp2: values.fastHttp2,

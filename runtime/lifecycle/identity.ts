@@ -1,30 +1,39 @@
-/** The TLS identity of a process, if TLS_DIR is set. */
-import type { RequestListener } from 'node:http';
-import type { Server, ServerOptions } from 'node:https';
-import { identityFiles, isLoopback, TlsIdentity, type Plaintext, type Role } from '../tls/index.js';
+/** The TLS identities of a process. */
+import { isLoopback, TlsIdentity, type Plaintext, type Profile } from '../tls/index.js';
 import type { Log } from '../telemetry/index.js';
 
 /** Null: connections are plaintext. Throws TlsProblem if the files are missing or invalid. */
-export function identityOf(directory: string | null, role: Role, log: Log): TlsIdentity | null {
-  if (directory === null) return null;
-  const files = identityFiles(directory, role);
-  return new TlsIdentity(files, {
+export function identityOf(profile: Profile | null, log: Log): TlsIdentity | null {
+  if (profile === null) return null;
+  const { certificate } = profile.files;
+  return new TlsIdentity(profile, {
     renewed: ({ expiresAt }) => {
-      const expires = new Date(expiresAt).toISOString();
-      log('info', 'certificate renewed', { certificate: files.certificate, expires });
+      const expires = expiresAt === null ? null : new Date(expiresAt).toISOString();
+      log('info', 'certificate renewed', { certificate, expires });
     },
     failed: (message) => {
-      log('warn', 'certificate not renewed', { certificate: files.certificate, message });
+      log('warn', 'certificate not renewed', { certificate, message });
     },
   });
 }
 
-/** Returns the function that creates the HTTPS server for health and metrics; undefined: they use plain HTTP. */
+/** `identityOf` for each role. Roles with the same profile share their identity. */
+export function identitiesOf<Role extends string>(
+  profiles: Readonly<Record<Role, Profile | null>>,
+  log: Log,
+): Record<Role, TlsIdentity | null> {
+  const roles = Object.entries<Profile | null>(profiles);
+  const distinct = [...new Set(roles.map(([, profile]) => profile))];
+  const opened = new Map(distinct.map((profile) => [profile, identityOf(profile, log)]));
+  const identities = roles.map(([role, profile]) => [role, opened.get(profile)]);
+  return Object.fromEntries(identities) as Record<Role, TlsIdentity | null>;
+}
+
+/** Returns the identity of the HTTP port for health and metrics; undefined: it uses plain HTTP. */
 export function secureHttp(
   identity: TlsIdentity | null,
   host: string,
   plaintext: Plaintext,
-): ((options: ServerOptions, listener: RequestListener) => Server) | undefined {
-  if (identity === null || plaintext !== 'loopback' || isLoopback(host)) return undefined;
-  return (options, listener) => identity.httpsServer(options, listener);
+): TlsIdentity | undefined {
+  return identity === null || plaintext !== 'loopback' || isLoopback(host) ? undefined : identity;
 }

@@ -1,7 +1,7 @@
 /** What every process shares: the event loop, start and stop, and the lock of a data directory. */
 export { bucketReading, type EventDurations } from './event-durations.js';
 export { addProcessMetrics } from './process-metrics.js';
-export { identityOf, secureHttp } from './identity.js';
+export { identitiesOf, identityOf, secureHttp } from './identity.js';
 export { EventLoop, type StateMachine } from './event-loop.js';
 export { followReadiness } from './readiness.js';
 export { StartRefused } from './exit.js';

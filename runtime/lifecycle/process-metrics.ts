@@ -25,9 +25,10 @@ export function addProcessMetrics(
     'relevo_certificate_expires_timestamp_seconds',
     'The time when the certificate for this role expires, in seconds since 1970.',
     () =>
-      Object.entries(identities).flatMap(([role, identity]) =>
-        identity === null ? [] : [{ labels: { role }, value: identity.material.expiresAt / 1_000 }],
-      ),
+      Object.entries(identities).flatMap(([role, identity]) => {
+        const expiresAt = identity?.material.expiresAt ?? null;
+        return expiresAt === null ? [] : [{ labels: { role }, value: expiresAt / 1_000 }];
+      }),
     ['role'],
   );
 }

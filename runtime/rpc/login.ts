@@ -51,7 +51,7 @@ export function callerOf(call: LoginCall): KnownCaller {
   return caller;
 }
 
-/** The name in the client's certificate; undefined: it has none, or is itself a node or proxy. */
+/** The user in the client's certificate; empty: none. Undefined: the caller has no TLS, or is itself a node or proxy. */
 export function certificateIn(metadata: Metadata): string | undefined {
   return metadata.get(CERTIFICATE)[0]?.toString();
 }

@@ -1,11 +1,10 @@
 /**
  * The HTTP port of every service: /livez (and its older name /healthz), /readyz and /metrics. With TLS, health checks
- * need no client certificate, because load balancers have none. Everything else needs one.
+ * need no client certificate, because load balancers have none. Everything else has the rules of the port for clients.
  */
 import {
   createServer,
   type IncomingMessage,
-  type RequestListener,
   type Server,
   type ServerOptions,
   type ServerResponse,
@@ -15,6 +14,7 @@ import { TLSSocket } from 'node:tls';
 import { listen } from '../rpc/transport/connection-gate.js';
 import { http1Refusal } from '../rpc/transport/first-bytes.js';
 import type { ConnectionLimit } from '../rpc/transport/connection-limit.js';
+import type { TlsIdentity } from '../tls/index.js';
 import { failResponse, guardedHttp } from './http-boundary.js';
 import type { Metrics } from './metrics.js';
 
@@ -26,8 +26,8 @@ export interface HttpPortOptions {
   readonly notReady: () => string | null;
   readonly metrics: Metrics;
   readonly limit?: ConnectionLimit;
-  /** Creates an HTTPS server. Default: plain HTTP. */
-  readonly secure?: ((options: ServerOptions, listener: RequestListener) => Server) | undefined;
+  /** For HTTPS. Default: plain HTTP. */
+  readonly secure?: TlsIdentity | undefined;
   /** Handles other paths, for example the dashboard's pages. Returns false for an unknown path. */
   readonly others?: (
     request: IncomingMessage,
@@ -66,7 +66,7 @@ const TIMEOUTS: ServerOptions = {
 
 /** Rejects with the system's error if it can't listen. */
 export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort> {
-  const create = options.secure ?? createServer;
+  const create = options.secure?.httpsServer.bind(options.secure) ?? createServer;
   const lives = new Map<string, NodeJS.Timeout>();
   const listener = guardedHttp('the HTTP port', (request, response) => {
     answer(options, request, response, (withinMs) => {
@@ -121,7 +121,7 @@ function answer(
   keepOpen: KeepOpen,
 ): void {
   const path = (request.url ?? '/').split('?', 1)[0] ?? '/';
-  if (!HEALTH_PATHS.has(path) && hasNoCertificate(request.socket)) {
+  if (!HEALTH_PATHS.has(path) && isRefused(request.socket, options)) {
     send(
       response,
       403,
@@ -161,8 +161,8 @@ function answer(
 /** The health checks, which need no client certificate. */
 const HEALTH_PATHS: ReadonlySet<string> = new Set(['/livez', '/healthz', '/readyz']);
 
-function hasNoCertificate(socket: Socket): boolean {
-  return socket instanceof TLSSocket && !socket.authorized;
+function isRefused(socket: Socket, { secure }: HttpPortOptions): boolean {
+  return socket instanceof TLSSocket && typeof secure?.admit(socket) !== 'object';
 }
 
 /** `caching`: how long a client may keep the answer, as in the header cache-control. */

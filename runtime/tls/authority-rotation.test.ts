@@ -2,8 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { cluster, issuedIn, read, TERMS } from './testing/certificates.js';
-import { identityFiles, readMaterial, type Role } from './index.js';
+import { cluster, issuedIn, read, TERMS, profileIn } from './testing/certificates.js';
+import { readMaterial, type Role } from './index.js';
 import { CertificateFolder, OutOfOrder, type RotationStep } from './authority/index.js';
 
 let directory = '';
@@ -34,10 +34,7 @@ const LEAVES: readonly (readonly [string, Role])[] = [
 
 /** How many authorities each process trusts; throws if a file is not what it has to be. */
 const trusted = (): number[] =>
-  LEAVES.map(
-    ([at, role]) =>
-      readMaterial(identityFiles(join(directory, at), role)).authoritiesExpireAt.length,
-  );
+  LEAVES.map(([at, role]) => readMaterial(profileIn(join(directory, at), role)).authorities.length);
 
 const contents = (): string[] =>
   readdirSync(directory, { recursive: true, withFileTypes: true })

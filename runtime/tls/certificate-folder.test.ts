@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DAY_MS, issuedIn, TERMS } from './testing/certificates.js';
 import { CertificateFolder, type Process } from './authority/index.js';
-import { certificateNames } from './names.js';
+import { commonNameOf, isMarked } from './names.js';
 
 let directory = '';
 const now = Date.now();
@@ -75,10 +75,9 @@ test('server certificates contain the host names, and peer certificates the node
 
 test('the client certificate of a proxy is marked, and that of a client has the name of a user', async () => {
   await ensure([P1, ME]);
-  const proxy = { nodeId: null, isService: true, name: 'proxy p1' };
-  expect(certificateNames(own('proxies/p1/client'))).toEqual(proxy);
-  const client = { nodeId: null, isService: false, name: 'me' };
-  expect(certificateNames(own('clients/me/client'))).toEqual(client);
+  const [proxy, client] = [own('proxies/p1/client'), own('clients/me/client')];
+  expect([isMarked(proxy), commonNameOf(proxy)]).toEqual([true, 'proxy p1']);
+  expect([isMarked(client), commonNameOf(client)]).toEqual([false, 'me']);
 });
 
 test('a second run changes nothing', async () => {

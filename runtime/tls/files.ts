@@ -1,34 +1,48 @@
 /** Reads and checks the PEM files of an identity. Errors name the remedy. */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
+import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { ownerProblem } from '../lifecycle/file-owner.js';
-
-/**
- * `peer`: for connections among nodes. `server`: for nodes and proxies, on the port for clients. `client`: for clients
- * and proxies, when they connect to such a port.
- */
-export type Role = 'peer' | 'server' | 'client';
+import { allows, isBelow, overlapOf, trustAnchor } from './chains.js';
+import { isMarked } from './names.js';
+import { protocolOptions, type Protocol } from './protocol.js';
+import { revokedSerials } from './revocation.js';
+import type { Trust } from './trust.js';
 
 /** The paths of the files. */
 export interface IdentityFiles {
-  /** The certificates of the trusted authorities: one, or several in a row. */
-  readonly authority: string;
-  /** The certificate of this process. */
-  readonly certificate: string;
-  readonly key: string;
+  /** The certificates of the trusted authorities. Null: a client trusts those of Node.js, and a server nobody. */
+  readonly authority: string | null;
+  /** The certificate of this process, followed by its intermediates. Null: a client without a certificate. */
+  readonly certificate: string | null;
+  /** Null: the key is in the file of the certificate. */
+  readonly key: string | null;
+  /** A certificate revocation list. */
+  readonly revoked?: string | null;
+  /** The authorities of the clients if this is a peer, and the reverse. Both must be separate. */
+  readonly apartFrom?: string | null;
+}
+
+/** All that a process needs for one side of its connections. */
+export interface Profile {
+  readonly files: IdentityFiles;
+  readonly trust: Trust;
+  readonly protocol: Protocol;
+  /** This side begins connections with its certificate. */
+  readonly dials?: boolean;
 }
 
 /** The content of the files. */
 export interface Material {
-  readonly authority: string;
-  readonly certificate: string;
-  readonly key: string;
-  /** When this process's certificate expires, ms since 1970. */
-  readonly expiresAt: number;
-  readonly subjectAltName: string;
-  /** When each trusted authority expires, ms since 1970. There are two during a rotation. */
-  readonly authoritiesExpireAt: readonly number[];
+  readonly options: SecureContextOptions;
+  /** Made from `options`. */
+  readonly context: SecureContext;
+  /** The serial numbers of revoked certificates. */
+  readonly revoked: ReadonlySet<string>;
+  /** When this process's certificate expires, ms since 1970; null: it has none. */
+  readonly expiresAt: number | null;
+  readonly authorities: readonly X509Certificate[];
 }
 
 /** Invalid or missing files. Each problem names a file and a remedy. */
@@ -40,48 +54,60 @@ export class TlsProblem extends Error {
   }
 }
 
-const REMEDY = 'create the files with `relevo certs`, and copy them to this host';
-
-export function identityFiles(directory: string, role: Role): IdentityFiles {
-  return {
-    authority: join(directory, role === 'peer' ? 'peer-ca.pem' : 'client-ca.pem'),
-    certificate: join(directory, `${role}.pem`),
-    key: join(directory, `${role}.key`),
-  };
-}
+export const LIST_NAMES =
+  'list the names of the nodes and proxies in PEER_CERT_ALLOWED_CN or PEER_CERT_ALLOWED_HOSTNAME';
+const REMEDY = 'check the path, or create the files with `relevo certs`';
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+const PRIVATE_KEY = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^]*?-----END \1-----/;
 
 /** Throws TlsProblem. `now`: ms since 1970. */
-export function readMaterial(files: IdentityFiles, now = Date.now()): Material {
+export function readMaterial(profile: Profile, now = Date.now()): Material {
+  const { files, protocol } = profile;
   const problems: string[] = [];
-  const authority = textOf(files.authority, problems);
-  const certificate = textOf(files.certificate, problems);
-  const key = textOf(files.key, problems);
-  const authorities = certificatesIn(files.authority, authority, problems);
-  const [own] = certificatesIn(files.certificate, certificate, problems);
-  if (own !== undefined) {
-    problems.push(...datesOf(files.certificate, own, now));
-    problems.push(...keyOf(files, own, key));
-    if (authorities.length > 0 && !authorities.some((each) => hasSigned(each, own))) {
-      problems.push(
-        `${files.certificate} is not signed by the authority in ${files.authority}; ` +
-          'use files from the same run of `relevo certs`',
-      );
-    }
-  }
-  if (authority === null || certificate === null || key === null || own === undefined) {
-    throw new TlsProblem(problems);
-  }
-  if (problems.length > 0) throw new TlsProblem(problems);
-  const expiresAt = Date.parse(own.validTo);
-  const authoritiesExpireAt = authorities.map(({ validTo }) => Date.parse(validTo));
-  const subjectAltName = own.subjectAltName ?? '';
-  return { authority, certificate, key, expiresAt, subjectAltName, authoritiesExpireAt };
+  const authorities = certificatesIn(files.authority, problems);
+  const chain = certificatesIn(files.certificate, problems);
+  const key = keyIn(files.key ?? files.certificate, problems);
+  const revoked = revokedIn(files.revoked ?? null, problems);
+  const others = certificatesIn(files.apartFrom ?? null, problems);
+  if (problems.length > 0) throw new TlsProblem([...new Set(problems)]);
+  const problem =
+    ownProblem(profile, chain, key, now) ??
+    signerProblem(files, chain, authorities) ??
+    overlapProblem(profile, authorities, others, chain.slice(1));
+  if (problem !== null) throw new TlsProblem([problem]);
+  const options: SecureContextOptions = {
+    ...protocolOptions(protocol),
+    ...(files.authority !== null && { ca: authorities.map(trustAnchor) }),
+    ...(key !== null && {
+      cert: chain.join(''),
+      key: key.export({ type: 'pkcs8', format: 'pem' }),
+    }),
+  };
+  const expiresAt = chain[0] === undefined ? null : Date.parse(chain[0].validTo);
+  return { options, context: contextOf(options, files), revoked, expiresAt, authorities };
 }
 
-/** Returns null and adds a problem if the file can't be read. */
-function textOf(path: string, problems: string[]): string | null {
+/** Whether the first certificate in the file has the URI of a node or proxy. False if it can't be read. */
+export function isMarkedFile(path: string | null): boolean {
+  const [own] = certificatesIn(path, []);
+  return own !== undefined && isMarked(own);
+}
+
+/** OpenSSL has rules of its own, for example for the size of keys. */
+function contextOf(options: SecureContextOptions, files: IdentityFiles): SecureContext {
   try {
-    return readFileSync(path, 'utf8');
+    return createSecureContext(options);
+  } catch (error) {
+    const path = files.certificate ?? files.authority ?? 'the settings';
+    throw new TlsProblem([`OpenSSL cannot use ${path} (${(error as Error).message})`]);
+  }
+}
+
+/** Returns null if there is no path. Also returns null, and adds a problem, if the file can't be read. */
+function bytesOf(path: string | null, problems: string[]): Buffer | null {
+  if (path === null) return null;
+  try {
+    return readFileSync(path);
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? String(error);
     const owner = code === 'EACCES' ? ownerProblem(path, 'read', dirname(path)) : null;
@@ -90,10 +116,9 @@ function textOf(path: string, problems: string[]): string | null {
   }
 }
 
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
-
-function certificatesIn(path: string, text: string | null, problems: string[]): X509Certificate[] {
-  if (text === null) return [];
+function certificatesIn(path: string | null, problems: string[]): X509Certificate[] {
+  const text = bytesOf(path, problems)?.toString('latin1');
+  if (text === undefined) return [];
   try {
     const found = (text.match(CERTIFICATE) ?? []).map((each) => new X509Certificate(each));
     if (found.length === 0) problems.push(`${path} contains no PEM certificate; ${REMEDY}`);
@@ -104,34 +129,88 @@ function certificatesIn(path: string, text: string | null, problems: string[]): 
   }
 }
 
-function datesOf(path: string, { validFrom, validTo }: X509Certificate, now: number): string[] {
-  if (now > Date.parse(validTo)) {
-    return [
-      `${path} expired on ${validTo}; renew it with \`relevo certs DIR\`, and copy it to this host`,
-    ];
+function keyIn(path: string | null, problems: string[]): KeyObject | null {
+  const text = bytesOf(path, problems)?.toString('latin1');
+  if (text === undefined) return null;
+  const [block = ''] = PRIVATE_KEY.exec(text) ?? [];
+  if (/^-----BEGIN ENCRYPTED|^Proc-Type:.*ENCRYPTED/m.test(block)) {
+    problems.push(
+      `the key in ${path} is encrypted; make a copy without the passphrase: openssl pkey -in ${path} -out NEW.key`,
+    );
+    return null;
   }
-  if (now < Date.parse(validFrom)) {
-    return [`${path} is not valid before ${validFrom}; check the clock of this host`];
-  }
-  return [];
-}
-
-function keyOf(
-  { certificate, key }: IdentityFiles,
-  own: X509Certificate,
-  text: string | null,
-): string[] {
-  if (text === null) return [];
   try {
-    if (own.checkPrivateKey(createPrivateKey(text))) return [];
-    return [
-      `${key} does not belong to ${certificate}; use files from the same run of \`relevo certs\``,
-    ];
+    return createPrivateKey(block);
   } catch {
-    return [`${key} contains no PEM private key without a passphrase; ${REMEDY}`];
+    problems.push(`${path} contains no PEM private key; name the file that has the key`);
+    return null;
   }
 }
 
-export function hasSigned(authority: X509Certificate, own: X509Certificate): boolean {
-  return own.checkIssued(authority) && own.verify(authority.publicKey);
+function revokedIn(path: string | null, problems: string[]): Set<string> {
+  const bytes = bytesOf(path, problems);
+  try {
+    if (bytes !== null) return revokedSerials(bytes);
+  } catch {
+    problems.push(`${path} is no certificate revocation list in PEM or DER; check the path`);
+  }
+  return new Set();
+}
+
+function ownProblem(
+  { files, dials = false }: Profile,
+  chain: readonly X509Certificate[],
+  key: KeyObject | null,
+  now: number,
+): string | null {
+  const [own] = chain;
+  if (own === undefined || key === null) return null;
+  const path = files.certificate;
+  const keyAt = chain.findIndex((each) => each.checkPrivateKey(key));
+  if (keyAt < 0) {
+    return `${files.key ?? 'the key'} does not belong to ${path}; use the key for which this certificate was made`;
+  }
+  if (keyAt > 0) {
+    return `${path} has the wrong order; put the certificate of this process first, and the intermediates after it`;
+  }
+  if (now > Date.parse(own.validTo)) {
+    return `${path} expired on ${own.validTo}; renew it, for example with \`relevo certs DIR\`, and copy it to this host`;
+  }
+  if (now < Date.parse(own.validFrom)) {
+    return `${path} is not valid before ${own.validFrom}; check the clock of this host`;
+  }
+  if (dials && !allows(own, 'client')) {
+    return (
+      `${path} is only for servers, but this process also connects to nodes with it; use one with the extended key usage ` +
+      'clientAuth, or set PEER_CLIENT_CERT_FILE'
+    );
+  }
+  return null;
+}
+
+/** Other certificates may be of another authority than those of the other side, as in etcd. */
+function signerProblem(
+  files: IdentityFiles,
+  chain: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): string | null {
+  const [own] = chain;
+  if (own === undefined || authorities.length === 0 || !isMarked(own)) return null;
+  if (isBelow(own, authorities, chain)) return null;
+  return `${files.certificate} is not signed by the authority in ${files.authority}; use files from the same run of \`relevo certs\``;
+}
+
+function overlapProblem(
+  { files, trust }: Profile,
+  own: readonly X509Certificate[],
+  others: readonly X509Certificate[],
+  intermediates: readonly X509Certificate[],
+): string | null {
+  const [peers, clients] = trust.kind === 'clients' ? [others, own] : [own, others];
+  const overlap = others.length === 0 ? null : overlapOf(peers, clients, intermediates);
+  if (overlap === null) return null;
+  return (
+    `a client could act as a node or as a proxy, and so as root: ${files.authority} and ${files.apartFrom} are not separate ` +
+    `authorities (${overlap}); ${LIST_NAMES}, or set PEER_TRUSTED_CA_FILE to an authority that signs only nodes and proxies`
+  );
 }

@@ -1,12 +1,32 @@
 /** The server side of TLS: takes a raw socket, and returns a decrypted one after it has checked the certificate. */
-import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { TlsIdentity } from './identity.js';
+import type { CertificateNames } from './trust.js';
+
+/** Nodes and proxies send this server name (SNI) to a node's port for clients. It selects the certificates of the cluster. */
+export const CLUSTER_SERVER_NAME = 'cluster.relevo.invalid';
+
+const NO_HTTP_2 =
+  'the client does not offer HTTP/2 (h2 in ALPN), which gRPC needs; use a gRPC client';
+
+const CALLERS = new WeakMap<Duplex, CertificateNames>();
+
+/** Who is at the other end of a connection that has passed a gate; undefined: it has no TLS. */
+export function callerNames(socket: Duplex): CertificateNames | undefined {
+  return CALLERS.get(socket);
+}
+
+/** `inner` is a connection in memory that carries a request of `socket`. It gets the same caller. */
+export function shareCaller(socket: Duplex, inner: Duplex): void {
+  const names = CALLERS.get(socket);
+  if (names !== undefined) CALLERS.set(inner, names);
+}
 
 export interface GateEvents {
-  /** The caller has a valid certificate. */
-  passed(socket: TLSSocket, certificate: X509Certificate): void;
+  /** The caller is accepted, and `callerNames` knows it. */
+  passed(socket: TLSSocket): void;
   /** The certificate was rejected. The encrypted connection is still open, so that the error can be sent. */
   refused(socket: TLSSocket, why: string): void;
   /** The handshake failed. The connection is closed. */
@@ -22,32 +42,19 @@ export interface TlsGateOptions {
 
 export class TlsGate {
   readonly #server: Server;
-  readonly #unfollow: () => void;
+  /** A server of its own, so that no step of a handshake can change which authorities it trusts. */
+  readonly #clusterServer: Server;
+  readonly #unfollow: (() => void)[] = [];
   readonly #handshakes = new Map<string, GateEvents>();
 
-  constructor(identity: TlsIdentity, { handshakeTimeoutMs, takesHttp1 }: TlsGateOptions) {
-    this.#server = createServer({
-      ...identity.serverOptions,
-      // The certificate is checked below, so that a rejected caller gets the reason.
-      rejectUnauthorized: false,
-      ALPNProtocols: takesHttp1 ? ['h2', 'http/1.1'] : ['h2'],
-      handshakeTimeout: handshakeTimeoutMs,
-    });
-    this.#unfollow = identity.follow(() => {
-      this.#server.setSecureContext(identity.serverOptions);
-    });
-    this.#server.on('secureConnection', (socket) => {
-      const events = this.#take(socket);
-      if (events === undefined) socket.destroy();
-      else checkCertificate(socket, events, takesHttp1);
-    });
-    this.#server.on('tlsClientError', (error, socket) => {
-      this.#take(socket)?.failed(`the TLS handshake failed (${error.message})`);
-    });
+  /** `cluster`: the identity for callers that ask for CLUSTER_SERVER_NAME; null: `identity`. */
+  constructor(identity: TlsIdentity, cluster: TlsIdentity | null, options: TlsGateOptions) {
+    this.#server = this.#serverOf(identity, options);
+    this.#clusterServer = cluster === null ? this.#server : this.#serverOf(cluster, options);
   }
 
-  /** Starts the handshake. From now on, only this class may read the socket. */
-  enter(socket: Socket, events: GateEvents): void {
+  /** Starts the handshake. From now on, only this class may read the socket. `hello`: the bytes that wait in it. */
+  enter(socket: Socket, hello: Buffer, events: GateEvents): void {
     const key = keyOf(socket);
     this.#handshakes.set(key, events);
     socket.once('close', () => {
@@ -55,12 +62,32 @@ export class TlsGate {
       this.#handshakes.delete(key);
       events.failed('the client disconnected during the TLS handshake');
     });
-    this.#server.emit('connection', socket);
+    // The name proves nothing, so it is not parsed: each server checks the certificate by its own rules.
+    const server = hello.includes(CLUSTER_SERVER_NAME) ? this.#clusterServer : this.#server;
+    server.emit('connection', socket);
   }
 
   close(): void {
-    this.#unfollow();
+    for (const unfollow of this.#unfollow) unfollow();
     this.#handshakes.clear();
+  }
+
+  #serverOf(identity: TlsIdentity, { handshakeTimeoutMs, takesHttp1 }: TlsGateOptions): Server {
+    const server = createServer({
+      ...identity.serverOptions,
+      ALPNProtocols: takesHttp1 ? ['h2', 'http/1.1'] : ['h2'],
+      handshakeTimeout: handshakeTimeoutMs,
+    });
+    this.#unfollow.push(identity.follow(() => server.setSecureContext(identity.serverOptions)));
+    server.on('secureConnection', (socket) => {
+      const events = this.#take(socket);
+      if (events === undefined) socket.destroy();
+      else checkCaller(socket, identity, events, takesHttp1);
+    });
+    server.on('tlsClientError', (error, socket) => {
+      this.#take(socket)?.failed(`the TLS handshake failed (${error.message})`);
+    });
+    return server;
   }
 
   #take(socket: Socket): GateEvents | undefined {
@@ -76,38 +103,18 @@ function keyOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): 
   return `${remoteAddress}:${remotePort} ${localAddress}:${localPort}`;
 }
 
-function checkCertificate(socket: TLSSocket, events: GateEvents, takesHttp1: boolean): void {
-  socket.on('error', () => undefined);
-  const certificate = socket.getPeerX509Certificate();
-  const why = certificateProblem(socket, certificate, takesHttp1);
-  if (why !== null || certificate === undefined) events.refused(socket, why ?? NO_CERTIFICATE);
-  else events.passed(socket, certificate);
-}
-
-const NO_CERTIFICATE =
-  'the client has no certificate; set TLS_DIR for it, to a folder made by `relevo certs`';
-
-function certificateProblem(
+function checkCaller(
   socket: TLSSocket,
-  certificate: X509Certificate | undefined,
+  identity: TlsIdentity,
+  events: GateEvents,
   takesHttp1: boolean,
-): string | null {
-  if (certificate === undefined) return NO_CERTIFICATE;
-  if (!socket.authorized) return because(String(socket.authorizationError), certificate);
-  if (takesHttp1 || socket.alpnProtocol === 'h2') return null;
-  return 'the client does not offer HTTP/2 (h2 in ALPN), which gRPC needs; use a gRPC client';
-}
-
-/** Explains OpenSSL's error code. */
-function because(code: string, { validFrom, validTo }: X509Certificate): string {
-  switch (code) {
-    case 'CERT_HAS_EXPIRED':
-      return `the certificate of the client expired on ${validTo}; renew it with \`relevo certs DIR\``;
-    case 'CERT_NOT_YET_VALID':
-      return `the certificate of the client is not valid before ${validFrom}; check the clocks of both hosts`;
-    case 'INVALID_PURPOSE':
-      return 'the client uses a certificate for servers; use the client certificate that `relevo certs` made';
-    default:
-      return `this port does not trust the authority of the client's certificate (${code}); use a certificate of this cluster`;
+): void {
+  socket.on('error', () => undefined);
+  const names = identity.admit(socket);
+  if (typeof names === 'string') events.refused(socket, names);
+  else if (!takesHttp1 && socket.alpnProtocol !== 'h2') events.refused(socket, NO_HTTP_2);
+  else {
+    CALLERS.set(socket, names);
+    events.passed(socket);
   }
 }

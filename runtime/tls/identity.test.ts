@@ -2,8 +2,16 @@ import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cluster, DAY_MS, forged, issuedIn, read, writeIssued } from './testing/certificates.js';
-import { identityFiles, readMaterial, TlsProblem } from './files.js';
+import {
+  cluster,
+  DAY_MS,
+  forged,
+  issuedIn,
+  profileIn,
+  read,
+  writeIssued,
+} from './testing/certificates.js';
+import { readMaterial, TlsProblem } from './files.js';
 import { TlsIdentity } from './identity.js';
 import { nodeOf, nodeUri } from './names.js';
 import { isLoopback, plaintextProblem } from './plaintext.js';
@@ -22,7 +30,7 @@ afterEach(() => {
 
 function problemsOf(role: 'peer' | 'server' | 'client', folder: string, now?: number): string {
   try {
-    readMaterial(identityFiles(own(folder), role), now);
+    readMaterial(profileIn(own(folder), role), now);
   } catch (error) {
     if (error instanceof TlsProblem) return error.message;
     throw error;
@@ -94,9 +102,10 @@ describe('an identity', () => {
   beforeEach(() => {
     events.length = 0;
     identity = new TlsIdentity(
-      identityFiles(own('clients/me'), 'client'),
+      profileIn(own('clients/me'), 'client'),
       {
-        renewed: ({ expiresAt }) => events.push(`renewed ${new Date(expiresAt).toISOString()}`),
+        renewed: ({ expiresAt }) =>
+          events.push(`renewed ${new Date(expiresAt ?? 0).toISOString()}`),
         failed: (message) => events.push(`failed ${message}`),
       },
       10,
@@ -123,17 +132,17 @@ describe('an identity', () => {
     expect(identity.material.expiresAt).toBe(before);
     writeFileSync(own('clients/me/client.pem'), issued.certificate);
     await until(() => identity.material.expiresAt !== before);
-    expect(identity.material.certificate).toBe(issued.certificate);
+    expect(identity.material.options.cert).toBe(issued.certificate);
     expect(followed).toBe(1);
     expect(events.at(-1)).toMatch(/^renewed/);
   });
 
   test('keeps the old files if the new ones are invalid, and reports that once', async () => {
-    const before = identity.material.certificate;
+    const before = identity.material.options.cert;
     writeFileSync(own('clients/me/client.pem'), 'noise');
     await until(() => events.length > 0);
     await sleep(100);
-    expect(identity.material.certificate).toBe(before);
+    expect(identity.material.options.cert).toBe(before);
     expect(events).toEqual([
       expect.stringMatching(/^failed .*client\.pem contains no PEM certificate/),
     ]);
@@ -162,9 +171,7 @@ test.each([
   ['ada.internal', false],
 ])('%s stays on this machine: %s', (host, stays) => {
   expect(isLoopback(host)).toBe(stays);
-  const plain = { tlsDirectory: null, plaintext: 'loopback' } as const;
-  expect(plaintextProblem([host], plain) === null).toBe(stays);
-  expect(plaintextProblem([host], { ...plain, plaintext: 'http' }) === null).toBe(stays);
-  expect(plaintextProblem([host], { ...plain, plaintext: 'all' })).toBeNull();
-  expect(plaintextProblem([host], { ...plain, tlsDirectory: '/etc/relevo/tls' })).toBeNull();
+  expect(plaintextProblem([host], 'loopback', 'CERT_FILE') === null).toBe(stays);
+  expect(plaintextProblem([host], 'http', 'CERT_FILE') === null).toBe(stays);
+  expect(plaintextProblem([host], 'all', 'CERT_FILE')).toBeNull();
 });

@@ -1,9 +1,13 @@
 /** The TLS identity of this process. It reloads its files, so that certificates can change without a restart. */
+import type { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { RequestListener } from 'node:http';
-import type { TlsOptions } from 'node:tls';
-import { readMaterial, type IdentityFiles, type Material } from './files.js';
+import type { TlsOptions, TLSSocket } from 'node:tls';
+import { titleOf } from './chains.js';
+import { readMaterial, type IdentityFiles, type Material, type Profile } from './files.js';
+import { serialOf } from './revocation.js';
+import { ANONYMOUS_CLIENT, judge, type CertificateNames } from './trust.js';
 
 export interface IdentityEvents {
   /** New files were loaded. New connections use them. */
@@ -15,23 +19,28 @@ export interface IdentityEvents {
 /** How often the files are checked. Within this time, both the certificate and the key are written. */
 const LOOK_EVERY_MS = 5_000;
 
+const NO_CERTIFICATE =
+  'the client has no certificate; give it one (TLS_DIR, or --cert and --key), or set CLIENT_CERT_AUTH=optional for the server';
+
 export class TlsIdentity {
-  readonly #files: IdentityFiles;
+  readonly profile: Profile;
   readonly #events: IdentityEvents;
   readonly #timer: NodeJS.Timeout;
   readonly #followers = new Set<() => void>();
   #material: Material;
+  /** Node hands out the intermediates of a connection only once. */
+  readonly #verdicts = new WeakMap<TLSSocket, CertificateNames | string>();
   #stamp: string;
   /** The last error. It is reported only if the next check finds it too, because a renewal may be half written. */
   #failing = '';
   #told = '';
 
   /** Throws TlsProblem if the files are invalid at the start. */
-  constructor(files: IdentityFiles, events: IdentityEvents, lookEveryMs = LOOK_EVERY_MS) {
-    this.#files = files;
+  constructor(profile: Profile, events: IdentityEvents, lookEveryMs = LOOK_EVERY_MS) {
+    this.profile = profile;
     this.#events = events;
-    this.#stamp = stampOf(files);
-    this.#material = readMaterial(files);
+    this.#stamp = stampOf(profile.files);
+    this.#material = readMaterial(profile);
     this.#timer = setInterval(() => {
       this.#look();
     }, lookEveryMs);
@@ -42,10 +51,26 @@ export class TlsIdentity {
     return this.#material;
   }
 
-  /** TLS options for a server. They request a certificate from the client; the server must check it. */
+  /** TLS options for a server. It must ask `admit` about each caller, so that a refused one gets the reason. */
   get serverOptions(): TlsOptions {
-    const { authority: ca, certificate: cert, key } = this.#material;
-    return { ca, cert, key, minVersion: 'TLSv1.3', requestCert: true };
+    const requestCert = this.profile.files.authority !== null;
+    return { ...this.#material.options, requestCert, rejectUnauthorized: false };
+  }
+
+  /** Who has made this handshake with `serverOptions`. Returns the reason as a text if the caller is refused. */
+  admit(socket: TLSSocket): CertificateNames | string {
+    const verdict = this.#verdicts.get(socket) ?? this.#admit(socket);
+    this.#verdicts.set(socket, verdict);
+    return verdict;
+  }
+
+  /** The reason if one of these certificates is revoked; else null. */
+  revocationIn(chain: readonly X509Certificate[]): string | null {
+    const { revoked } = this.#material;
+    const found = chain.find(({ serialNumber }) => revoked.has(serialOf(serialNumber)));
+    return found === undefined
+      ? null
+      : `the certificate ${titleOf(found)} is revoked; use a new one`;
   }
 
   /** Calls `renewed` whenever `material` changes. Returns a function that stops this. */
@@ -55,14 +80,10 @@ export class TlsIdentity {
   }
 
   /**
-   * Creates an HTTPS server that always uses the current files. It requests a client certificate but does not require
-   * one: the listener must check `socket.authorized`.
+   * Creates an HTTPS server that always uses the current files. The listener must ask `admit` about each caller.
    */
   httpsServer(options: ServerOptions, listener: RequestListener): Server {
-    const server = createServer(
-      { ...options, ...this.serverOptions, rejectUnauthorized: false },
-      listener,
-    );
+    const server = createServer({ ...options, ...this.serverOptions }, listener);
     const unfollow = this.follow(() => {
       server.setSecureContext(this.serverOptions);
     });
@@ -75,11 +96,24 @@ export class TlsIdentity {
     this.#followers.clear();
   }
 
+  #admit(socket: TLSSocket): CertificateNames | string {
+    const { trust } = this.profile;
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate === undefined) {
+      const isAllowed = trust.kind === 'clients' && trust.certificates !== 'required';
+      return isAllowed ? ANONYMOUS_CLIENT : NO_CERTIFICATE;
+    }
+    if (!socket.authorized) return because(String(socket.authorizationError), certificate);
+    const chain = [certificate];
+    for (const { issuerCertificate: next } of chain) if (next !== undefined) chain.push(next);
+    return this.revocationIn(chain) ?? judge(trust, certificate);
+  }
+
   #look(): void {
-    const stamp = stampOf(this.#files);
+    const stamp = stampOf(this.profile.files);
     if (stamp === this.#stamp) return;
     try {
-      this.#material = readMaterial(this.#files);
+      this.#material = readMaterial(this.profile);
     } catch (error) {
       this.#failed(error instanceof Error ? error.message : String(error));
       return;
@@ -100,13 +134,29 @@ export class TlsIdentity {
   }
 }
 
+/** Explains OpenSSL's error code. */
+function because(code: string, { validFrom, validTo }: X509Certificate): string {
+  switch (code) {
+    case 'CERT_HAS_EXPIRED':
+      return `the certificate of the client expired on ${validTo}; renew it, for example with \`relevo certs DIR\``;
+    case 'CERT_NOT_YET_VALID':
+      return `the certificate of the client is not valid before ${validFrom}; check the clocks of both hosts`;
+    case 'INVALID_PURPOSE':
+      return 'the client uses a certificate for servers; use one with the extended key usage clientAuth';
+    default:
+      return `this port does not trust the authority of the client's certificate (${code}); use a certificate of this cluster`;
+  }
+}
+
 /** A text that changes when one of the files changes. */
 function stampOf(files: IdentityFiles): string {
   return Object.values(files)
-    .map((path: string) => {
+    .filter((path) => typeof path === 'string')
+    .map((path) => {
       try {
-        const { ino, size, mtimeMs } = statSync(path);
-        return `${ino}:${size}:${mtimeMs}`;
+        // It follows links, which Kubernetes swaps.
+        const { ino, size, ctimeMs } = statSync(path);
+        return `${ino}:${size}:${ctimeMs}`;
       } catch {
         return 'none';
       }

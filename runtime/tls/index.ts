@@ -1,5 +1,18 @@
-export { identityFiles, readMaterial, TlsProblem, type Role } from './files.js';
-export { TlsGate } from './gate.js';
+export { readMaterial, TlsProblem, type IdentityFiles, type Profile } from './files.js';
+export { callerNames, CLUSTER_SERVER_NAME, shareCaller, TlsGate } from './gate.js';
 export { TlsIdentity } from './identity.js';
 export { isLoopback, PLAINTEXT, plaintextProblem, type Plaintext } from './plaintext.js';
-export { certificateNames, nodeOf, nodeUri, type CertificateNames } from './names.js';
+export { hasHost, nodeOf, nodeUri } from './names.js';
+export {
+  clientProfile,
+  hasClusterTls,
+  identityFiles,
+  nodeProfiles,
+  proxyProfiles,
+  type NodeProfiles,
+  type ProxyProfiles,
+  type Role,
+  type TlsSettings,
+} from './profiles.js';
+export { cipherSuitesOf, TLS_VERSIONS, type Protocol } from './protocol.js';
+export { judge, type CertificateNames } from './trust.js';

@@ -1,20 +1,12 @@
 /**
- * Whom a certificate names. URIs in the subject's alternative names mark the certificates of nodes (`relevo:node:ID`) and
- * of proxies (`relevo:proxy`). The common name of a client's certificate can be the name of a user.
+ * The names in a certificate. `relevo certs` marks the certificates of nodes (`relevo:node:ID`) and of proxies
+ * (`relevo:proxy`) with URIs in the subject's alternative names. Other certificates have a common name and host names.
  */
 import type { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 
 const NODE_URI = /^URI:relevo:node:(\d{1,10})$/;
 export const PROXY_URI = 'relevo:proxy';
-
-export interface CertificateNames {
-  /** Null: the certificate is not that of a node. */
-  readonly nodeId: number | null;
-  /** It is that of a node or proxy, which passes on the calls of others. */
-  readonly isService: boolean;
-  /** The common name; empty if there are several. */
-  readonly name: string;
-}
 
 export function nodeUri(nodeId: number): string {
   return `relevo:node:${nodeId}`;
@@ -35,14 +27,23 @@ function urisIn(subjectAltName = ''): string[] {
   return subjectAltName.includes('"') ? [] : subjectAltName.split(', ');
 }
 
-export function certificateNames(certificate: X509Certificate): CertificateNames {
-  const { subjectAltName } = certificate;
-  const nodeId = nodeOf(subjectAltName);
-  const isProxy = urisIn(subjectAltName).includes(`URI:${PROXY_URI}`);
-  const name: unknown = certificate.toLegacyObject().subject.CN;
-  return {
-    nodeId,
-    isService: nodeId !== null || isProxy,
-    name: typeof name === 'string' ? name : '',
-  };
+/** Whether it has the URI of a node or of a proxy. */
+export function isMarked({ subjectAltName }: X509Certificate): boolean {
+  return nodeOf(subjectAltName) !== null || urisIn(subjectAltName).includes(`URI:${PROXY_URI}`);
+}
+
+/** Empty if there is none, or if there are several: an authority may have checked only one of them. */
+export function commonNameOf(certificate: X509Certificate): string {
+  const subject = certificate.toLegacyObject().subject as { CN?: unknown } | undefined;
+  return typeof subject?.CN === 'string' ? subject.CN : '';
+}
+
+/**
+ * Whether a host name or an IP address is among the subject's alternative names. As in Go, the common name does not count.
+ * `wildcards` false: `*.example.org` matches only this very text.
+ */
+export function hasHost(certificate: X509Certificate, host: string, wildcards: boolean): boolean {
+  if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined;
+  const options = { subject: 'never', wildcards, partialWildcards: false } as const;
+  return certificate.checkHost(host.replace(/\.$/, ''), options) !== undefined;
 }

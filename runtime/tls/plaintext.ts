@@ -15,18 +15,19 @@ export function isLoopback(host: string): boolean {
   return isIP(bare) === 4 && bare.startsWith('127.');
 }
 
-/** Returns an error if a connection to one of `hosts` would leave this host without TLS; null if it is allowed. */
+/**
+ * Returns an error if a connection without TLS to one of `hosts` would leave this host; null if it is allowed. `files`: the
+ * setting for the operator's own certificates.
+ */
 export function plaintextProblem(
   hosts: readonly string[],
-  {
-    tlsDirectory,
-    plaintext,
-  }: { readonly tlsDirectory: string | null; readonly plaintext: Plaintext },
+  plaintext: Plaintext,
+  files: string,
 ): string | null {
   const outside = hosts.find((host) => !isLoopback(host));
-  if (tlsDirectory !== null || plaintext === 'all' || outside === undefined) return null;
+  if (plaintext === 'all' || outside === undefined) return null;
   return (
     `connections to or from other machines (${outside}) must be encrypted; set TLS_DIR (\`relevo certs\` makes the ` +
-    'files). On a network that nobody else can reach, you can set PLAINTEXT=all instead'
+    `files) or ${files}. On a network that nobody else can reach, you can set PLAINTEXT=all instead`
   );
 }

@@ -1,5 +1,11 @@
 /** Decides whether connections use TLS. Without TLS, they must stay on this machine, unless `plaintext` is set. */
-import { identityFiles, isLoopback, TlsIdentity } from '../../runtime/tls/index.js';
+import {
+  clientProfile,
+  identityFiles,
+  isLoopback,
+  TlsIdentity,
+  type Profile,
+} from '../../runtime/tls/index.js';
 import { RelevoError } from './error.js';
 import type { ConnectOptions, TlsFiles } from './types.js';
 
@@ -8,7 +14,7 @@ type Security = Pick<ConnectOptions, 'tls' | 'plaintext'>;
 /** The client's certificate; null: no TLS. Throws a RelevoError, or a TlsProblem that names the file. */
 export function identityFor(endpoints: readonly string[], security: Security): TlsIdentity | null {
   const { tls, plaintext = false } = security;
-  if (tls !== undefined) return identityOf(tls);
+  if (tls !== undefined) return identityOf(profileOf(tls));
   const outside = endpoints.find((endpoint) => !isLoopback(endpoint.replace(/:\d+$/, '')));
   if (plaintext || outside === undefined) return null;
   throw new RelevoError(
@@ -20,7 +26,12 @@ export function identityFor(endpoints: readonly string[], security: Security): T
 }
 
 /** The library writes no log. If new files are wrong, the old ones stay in use. */
-export function identityOf(tls: TlsFiles): TlsIdentity {
-  const files = 'directory' in tls ? identityFiles(tls.directory, 'client') : tls;
-  return new TlsIdentity(files, { renewed: () => undefined, failed: () => undefined });
+export function identityOf(profile: Profile): TlsIdentity {
+  return new TlsIdentity(profile, { renewed: () => undefined, failed: () => undefined });
+}
+
+export function profileOf(tls: TlsFiles): Profile {
+  if ('directory' in tls) return clientProfile(identityFiles(tls.directory, 'client'));
+  const { authority = null, certificate = null, key = null } = tls;
+  return clientProfile({ authority, certificate, key });
 }

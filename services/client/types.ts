@@ -15,12 +15,19 @@ export type Data = string | Uint8Array;
 export type LeaseId = number | bigint;
 
 /**
- * This client's certificate: a folder made by `relevo certs`, or the single files. Changed files are loaded while it
- * runs.
+ * The PEM files of this client: a folder (made by `relevo certs`, or a Kubernetes secret), or single files. Changed files are
+ * loaded while it runs.
  */
 export type TlsFiles =
   | { readonly directory: string }
-  | { readonly authority: string; readonly certificate: string; readonly key: string };
+  | {
+      /** The authorities of the proxies. Default: those that Node.js knows. */
+      readonly authority?: string | null;
+      /** The certificate of this client, followed by its intermediates. Default: none. */
+      readonly certificate?: string | null;
+      /** Default: the key in `certificate`. */
+      readonly key?: string | null;
+    };
 
 export interface ConnectOptions {
   /** The default timeout of a call, in milliseconds. Default 30,000. */
@@ -29,7 +36,7 @@ export interface ConnectOptions {
   readonly name?: string;
   /** The id or the name of the cluster that must answer. If it is left out, any cluster may answer. */
   readonly clusterId?: string;
-  /** Certificate files (PEM) for mutual TLS. Without them, connections are not encrypted. */
+  /** The files for TLS. Without this option, connections are not encrypted. */
   readonly tls?: TlsFiles;
   /** Allows connections without TLS to other machines. Everybody on the way can then read and change the data. */
   readonly plaintext?: boolean;

@@ -9,7 +9,7 @@ import {
   addProcessMetrics,
   EventLoop,
   followReadiness,
-  identityOf,
+  identitiesOf,
   NO_CONNECTIONS,
   secureHttp,
   shareOpenFiles,
@@ -38,7 +38,7 @@ import {
   type HttpPortOptions,
   type Log,
 } from '../../runtime/telemetry/index.js';
-import type { TlsIdentity } from '../../runtime/tls/index.js';
+import { proxyProfiles, type TlsIdentity } from '../../runtime/tls/index.js';
 import { adminService, type AdminDependencies } from './admin-service.js';
 import { leaderAsker, type AskLeader } from './ask-leader.js';
 import { clusterView } from './cluster-view.js';
@@ -130,10 +130,7 @@ export class RunningProxy {
   constructor(config: ProxyConfig, log: Log, decorate: Decorate) {
     this.#config = config;
     this.#log = new ReportLog(log, (node) => this.#nodes.nameOf(node));
-    this.#identities = {
-      server: identityOf(config.tlsDirectory, 'server', this.#log.line),
-      client: identityOf(config.tlsDirectory, 'client', this.#log.line),
-    };
+    this.#identities = identitiesOf(proxyProfiles(config, config.backend === null), this.#log.line);
     this.#limits = shareOpenFiles({
       clients: config,
       peers: NO_CONNECTIONS,

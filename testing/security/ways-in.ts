@@ -103,12 +103,11 @@ async function post({ token, identity, addresses }: Caller, key: string): Promis
   const headers = token === undefined ? {} : { authorization: token };
   const url = `//${addresses.proxy}/v3/kv/range`;
   const code = await new Promise<number | undefined>((resolve, reject) => {
-    const { authority: ca, certificate: cert, key: secret } = identity?.material ?? {};
     const options = { method: 'POST', headers, agent: false };
     const asked =
       identity === null
         ? requestPlain(`http:${url}`, options)
-        : requestTls(`https:${url}`, { ...options, ca, cert, key: secret });
+        : requestTls(`https:${url}`, { ...options, ...identity.material.options });
     asked.on('response', (response) => {
       response.resume();
       response.on('end', () => resolve(response.statusCode));

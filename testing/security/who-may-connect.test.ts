@@ -24,6 +24,7 @@ import {
 } from '../../runtime/rpc/session/index.js';
 import { SessionRequests } from '../../proto/generated/relevo/v1/session.js';
 import { Metrics, startHttpPort } from '../../runtime/telemetry/index.js';
+import { CLUSTER_SERVER_NAME } from '../../runtime/tls/index.js';
 import type { Issued } from '../../runtime/tls/authority/index.js';
 import { PROGRAM, greetingVersions } from '../../core/call/versions.js';
 import {
@@ -71,11 +72,15 @@ interface Port {
 
 async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
   const identity = identityIn(ours('nodes/bob'), 'server');
+  const clusterIdentity = identityIn(ours('nodes/bob'), 'cluster');
+  cleanups.push(() => clusterIdentity.close());
   const [opened, refused]: [string[], string[]] = [[], []];
   const limits = { ...SESSION_LIMITS, connectionsMax: 100, connectionsPerAddressMax: 100 };
   const server = new GrpcServer(SERVER_OPTIONS, {
     limits,
     identity,
+    clusterIdentity,
+    acceptsForwarded: true,
     connectionRejected: ({ why }) => refused.push(why),
   });
   serveSession(server, {
@@ -155,7 +160,11 @@ interface Outcome {
 }
 
 /** Greets, and waits for an answer or the end. `shown` null: without a certificate; undefined: without TLS. */
-function call(port: Port, shown: Issued | null | undefined): Promise<Outcome> {
+function call(
+  port: Port,
+  shown: Issued | null | undefined,
+  serverName = 'relevo.invalid',
+): Promise<Outcome> {
   const ca = [read(ours('authorities/client-ca.pem')), read(ours('authorities/peer-ca.pem'))];
   const trust = Buffer.from(ca.join(''));
   // This test does not verify the server's certificate.
@@ -172,7 +181,7 @@ function call(port: Port, shown: Issued | null | undefined): Promise<Outcome> {
             verify,
           );
   const client = new Client(port.address, channel, {
-    'grpc.ssl_target_name_override': 'relevo.invalid',
+    'grpc.ssl_target_name_override': serverName,
     'grpc.enable_retries': 0,
   });
   cleanups.push(() => client.close());
@@ -274,10 +283,15 @@ describe('a certificate for one port is refused at the other', () => {
 
 test('only the certificate of a proxy counts as a proxy', async () => {
   const port = await clientPort(PeerKind.PEER_KIND_PROXY);
-  const { error, bytes } = await call(port, issuedIn(ours('clients/me/client')));
-  expect(error).toMatch(/the certificate "me" is not that of a proxy; make one with/);
-  expect([bytes.length, port.opened]).toEqual([0, []]);
-  expect(await call(port, issuedIn(ours('proxies/p1/client')))).toMatchObject({ error: '' });
+  const client = issuedIn(ours('clients/me/client'));
+  expect((await call(port, client)).error).toMatch(/connects as a client cannot be a proxy/);
+  expect((await call(port, client, CLUSTER_SERVER_NAME)).error).not.toBe('');
+  expect(await saidBy(port)).toMatch(
+    /the certificate "CN=me" is not that of a proxy or node; make one with/,
+  );
+  expect(port.opened).toEqual([]);
+  const proxy = issuedIn(ours('proxies/p1/client'));
+  expect(await call(port, proxy, CLUSTER_SERVER_NAME)).toMatchObject({ error: '' });
 });
 
 describe('peers are pinned to their ids', () => {
@@ -291,8 +305,7 @@ describe('peers are pinned to their ids', () => {
 
   test('a certificate of the right authority that names no node is refused', async () => {
     const nobody = await forged(ours('.'), 'peer', {});
-    const { error } = await call(await peerPort(), nobody);
-    expect(error).toMatch(/says that it is node 1, and its certificate is of no node/);
+    await expectRefused(await peerPort(), nobody, /is not that of a proxy or node/);
   });
 });
 
@@ -371,7 +384,7 @@ describe('the HTTP port', () => {
       port: 0,
       notReady: () => null,
       metrics: new Metrics({}),
-      secure: (options, listener) => identity.httpsServer(options, listener),
+      secure: identity,
       others: (_request, response) => {
         response.end(SECRET);
         return true;

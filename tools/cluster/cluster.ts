@@ -5,6 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
 import { type LocalCluster } from '../../runtime/config/index.js';
+import { profileOf } from '../../services/client/security.js';
 import { StatusClient, leaderOf, type ClusterView } from '../../services/client/cli/index.js';
 import { Relevo, type ConnectOptions } from '../../services/client/index.js';
 import { ensureCertificates, tlsFolder } from './certificates.js';
@@ -188,7 +189,11 @@ export class Cluster {
 
   /** Asks the proxies about the cluster, and for changes of its members. `stopAll` closes it. */
   get admin(): StatusClient {
-    this.#admin ??= new StatusClient(this.endpoints, this.tlsDirectory ?? null);
+    const directory = this.tlsDirectory;
+    this.#admin ??= new StatusClient(
+      this.endpoints,
+      directory === undefined ? null : profileOf({ directory }),
+    );
     return this.#admin;
   }
 

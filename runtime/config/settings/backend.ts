@@ -22,7 +22,7 @@ export const BACKEND_SETTINGS = {
     parser: parsers.path,
   }),
   backendKey: derived('BACKEND_KEY', {
-    default: 'none',
+    default: 'the key in BACKEND_CERT',
     reason: 'The private key of this certificate.',
     parser: parsers.path,
   }),

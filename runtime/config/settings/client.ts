@@ -36,4 +36,21 @@ export const CLIENT_SETTINGS = {
     parser: parsers.userAndPassword,
   }),
   ...SECURITY_SETTINGS,
+  authority: derived('RELEVO_CACERT', {
+    default: 'the authority in TLS_DIR, or those that Node.js knows',
+    reason:
+      'The authorities that sign the certificates of the proxies, as a PEM file. With it, the client uses TLS.',
+    parser: parsers.path,
+  }),
+  certificate: derived('RELEVO_CERT', {
+    default: 'the certificate in TLS_DIR, or none',
+    reason:
+      'The certificate of this client, followed by its intermediates. With it, the client uses TLS.',
+    parser: parsers.path,
+  }),
+  key: derived('RELEVO_KEY', {
+    default: 'the key in RELEVO_CERT',
+    reason: 'The private key of this certificate.',
+    parser: parsers.path,
+  }),
 } as const;

@@ -5,6 +5,7 @@ import { nodes } from '../nodes.js';
 import * as parsers from '../parsers.js';
 import { derived, setting } from '../setting.js';
 import { GIB, KIB } from './units.js';
+import { TLS_SETTINGS } from './tls.js';
 
 /** They say which cluster a node or a proxy belongs to. */
 export const CLUSTER_SETTINGS = {
@@ -34,9 +35,9 @@ export const SECURITY_SETTINGS = {
   tlsDirectory: derived('TLS_DIR', {
     default: 'none; connections are not encrypted',
     reason:
-      'The folder with the certificates of this process, made by `relevo certs`. With it, all ' +
-      'connections use TLS, and both sides show a certificate. New files are loaded without a ' +
-      'restart.',
+      'The folder with the certificates of this process, made by `relevo certs`, or a Kubernetes ' +
+      'secret with ca.crt, tls.crt and tls.key. With it, all connections use TLS, and both sides ' +
+      'show a certificate. New files are loaded without a restart. For other files, see CERT_FILE.',
     parser: parsers.path,
   }),
   plaintext: setting('PLAINTEXT', {
@@ -52,6 +53,7 @@ export const SECURITY_SETTINGS = {
 /** Settings that nodes and proxies have in common. */
 export const SERVICE_SETTINGS = {
   ...SECURITY_SETTINGS,
+  ...TLS_SETTINGS,
   connectionsMax: setting('MAX_CONNECTIONS', {
     unit: 'number of connections',
     default: '4096',

@@ -60,7 +60,8 @@ describe.each([
     const answers = await Promise.all(
       tokens.map((token) => client.call('/metadata', TEXT, [['token', token]])),
     );
-    expect(answers.map(String)).toEqual(tokens.map((token) => JSON.stringify({ token: [token] })));
+    const seen = answers.map((answer): unknown => JSON.parse(String(answer)));
+    expect(seen).toMatchObject(tokens.map((token) => ({ token: [token] })));
   });
 
   test('a paused stream stops no other call, and loses no byte', async () => {

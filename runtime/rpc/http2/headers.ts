@@ -9,7 +9,8 @@ export interface RequestHead {
   /** `malformed` breaks the rules of HTTP/2. `trailers` has no pseudo-headers. */
   readonly kind: 'request' | 'trailers' | 'malformed';
   readonly path: string;
-  readonly isGrpc: boolean;
+  /** All fields of a request that is not gRPC; null for gRPC. */
+  readonly httpFields: readonly Field[] | null;
   readonly encoding: string;
   /** The value of `grpc-timeout`, and the same in ms. Infinity: there is none. NaN: it is invalid. */
   readonly timeout: string;
@@ -70,13 +71,17 @@ export function readRequest(fields: readonly Field[]): RequestHead {
   return {
     kind: !isValid ? 'malformed' : pseudo === 0 ? 'trailers' : 'request',
     path: known.get(':path') ?? '',
-    isGrpc: known.get('content-type')?.startsWith('application/grpc') ?? false,
+    httpFields: isGrpc(known.get('content-type')) ? null : fields,
     encoding: known.get('grpc-encoding') ?? 'identity',
     timeout: timeout ?? '',
     timeoutMs: timeout === undefined ? Infinity : millisecondsOf(timeout),
     contentLength: Number(known.get('content-length')),
     metadata,
   };
+}
+
+export function isGrpc(contentType = ''): boolean {
+  return contentType.startsWith('application/grpc');
 }
 
 function isValidField(name: string, value: string): boolean {

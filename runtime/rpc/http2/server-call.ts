@@ -73,9 +73,9 @@ export class ServerCall implements StreamListener {
   }
 
   start(): void {
-    const { isGrpc, path, timeout, timeoutMs } = this.#head;
+    const { httpFields, path, timeout, timeoutMs } = this.#head;
     this.#stream.listener = this;
-    if (!isGrpc) this.#stream.finish(NOT_GRPC);
+    if (httpFields !== null) this.#stream.finish(NOT_GRPC);
     else if (this.#method === undefined)
       this.#fail(
         status.UNIMPLEMENTED,

@@ -7,6 +7,7 @@ import {
   REASONS,
   type SessionLimits,
 } from '../transport/session-limits.js';
+import type { HttpExchange } from '../transport/http-bridge.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import { Connection, type Http2Limits } from './connection.js';
 import type { FrameReader } from './frame-reader.js';
@@ -21,6 +22,7 @@ import {
 } from './frames.js';
 import { readRequest, type RequestHead } from './headers.js';
 import { HeaderDecoder, sizeOf } from './hpack.js';
+import { httpExchange } from './http-stream.js';
 import { ServerCall, type CallOrigin, type Services } from './server-call.js';
 import { Stream } from './stream.js';
 
@@ -38,6 +40,8 @@ export interface ServerEvents {
   checkCaller(metadata: Metadata): void;
   /** The connection was closed because the client broke a rule. */
   cut(why: string): void;
+  /** Takes a request that is not gRPC. Default: it gets the status 415. */
+  readonly http?: ((exchange: HttpExchange) => void) | undefined;
 }
 
 /** A client may open any number of streams before it has read our SETTINGS. Node allows as many invalid frames. */
@@ -150,7 +154,12 @@ export class ServerConnection extends Connection implements CallOrigin {
     stream.promisedBytes = head.contentLength;
     this.add(stream, id);
     this.#idleMs = 0;
-    new ServerCall(this, stream, head).start();
+    const { http } = this.#events;
+    if (head.httpFields === null || http === undefined) new ServerCall(this, stream, head).start();
+    else
+      http(
+        httpExchange(this, stream, head.httpFields, () => this.reset(id, ErrorCode.internal, null)),
+      );
     if (isLast) this.deliver(stream, NO_BYTES, 0, 0, true);
   }
 

@@ -71,6 +71,8 @@ export class Stream {
   /** The value of `grpc-encoding`. */
   encoding = 'identity';
   allowsCompression = true;
+  /** False for a request that is not gRPC: the listener gets the bytes as they arrive. */
+  hasMessages = true;
   sendWindow = 0;
   receiveWindow: number;
   hasSentEnd = false;
@@ -127,6 +129,13 @@ export class Stream {
     output.bytes.set(message, at + PREFIX_BYTES);
     this.#count(length, isLast);
     sent?.();
+  }
+
+  /** Like `write`, for a stream without messages. */
+  writeBytes(bytes: Uint8Array, sent: () => void, isLast: boolean): void {
+    if (this.listener === null) return;
+    this.#enqueue(bytes, sent, isLast);
+    this.#carrier.schedule(this);
   }
 
   /** A server ends the call with this header block, after all its messages. */
@@ -260,6 +269,7 @@ export class Stream {
 
   /** Delivers the complete messages in these bytes. Returns the position of the rest. */
   #deliver(bytes: Buffer, start: number, end: number): number {
+    if (!this.hasMessages) return this.#deliverBytes(bytes, start, end);
     const { messageBytesMax } = this.#carrier.limits;
     let at = start;
     for (let count = 1; end - at >= PREFIX_BYTES; count += 1) {
@@ -285,6 +295,14 @@ export class Stream {
       at = next;
     }
     return at;
+  }
+
+  #deliverBytes(bytes: Buffer, start: number, end: number): number {
+    if (this.#isPaused || this.#isBusy || start === end) return start;
+    this.#isBusy = true;
+    this.listener?.received(bytes.subarray(start, end));
+    this.#isBusy = false;
+    return end;
   }
 
   #continue(): void {

@@ -37,8 +37,8 @@ export interface PeerServerHandler {
 
 export interface PeerServerOptions {
   readonly greetingTimeoutMs?: number;
-  /** With TLS: returns the node id in the certificate of a call's `getPeer()`; null if it has none. */
-  readonly certifiedNode?: (peer: string) => number | null;
+  /** With TLS: returns the node id in the certificate of a call's `getPeer()`, as in `CertificateNames`. */
+  readonly certifiedNode?: (peer: string) => number | 'any' | null;
 }
 
 /** On it, this node sends only its greeting. */
@@ -102,10 +102,10 @@ function greet(port: PeerPort, stream: PeerStream, theirs?: PeerGreeting): numbe
   }
   const { nodeId, name } = theirs;
   const certified = certifiedNode === undefined ? nodeId : certifiedNode(stream.address);
-  if (certified !== nodeId) {
+  if (certified !== nodeId && certified !== 'any') {
     // The text contains nothing about this node, because the caller may be a stranger.
     const whose = certified === null ? 'of no node' : `node ${certified}'s`;
-    const text = `it says that it is node ${nodeId}, and its certificate is ${whose}; give each node its own TLS_DIR`;
+    const text = `it says that it is node ${nodeId}, and its certificate is ${whose}; give each node its own certificate`;
     return refuse(port, stream, status.UNAUTHENTICATED, text);
   }
   const ours = { ...handler.greeting(), toNodeId: nodeId };

@@ -212,11 +212,8 @@ function greet(
   }
   const isProxy = greeting.kind === PeerKind.PEER_KIND_PROXY;
   if (isProxy && certificate !== undefined) {
-    const text = `the certificate "${certificate}" is not that of a proxy`;
-    return refuse(
-      status.PERMISSION_DENIED,
-      `${text}; make one with relevo certs DIR --proxies NAME@HOST`,
-    );
+    const text = 'a caller that connects as a client cannot be a proxy';
+    return refuse(status.PERMISSION_DENIED, `${text}; give the proxy TLS_DIR or PEER_CERT_FILE`);
   }
   const { versions = PROGRAM } = handler;
   const offered = handler.welcome();

@@ -2,7 +2,6 @@
  * Accepts connections before HTTP/2 begins. It limits their number, and checks that each one sends the HTTP/2 preface
  * in time. The listener of grpc-js does neither.
  */
-import type { X509Certificate } from 'node:crypto';
 import { constants } from 'node:http2';
 import {
   createServer,
@@ -42,8 +41,8 @@ export interface ConnectionGateLimits extends ConnectionLimits {
 }
 
 export interface ConnectionGateEvents {
-  /** The preface has arrived; the socket will deliver it again. `certificate`: that of the caller, with TLS. */
-  entered(socket: Socket, certificate: X509Certificate | null): void;
+  /** The preface has arrived; the socket will deliver it again. With TLS, `callerNames` knows the caller. */
+  entered(socket: Socket): void;
   /** The same for a request in HTTP/1.1. Without it, such connections are rejected. */
   readonly http1?: ((socket: Socket) => void) | undefined;
   connectionRejected(address: string, why: string): void;
@@ -72,11 +71,12 @@ export class ConnectionGate {
   #rejected = 0;
   readonly #rejectedMax: number;
 
-  /** `identity`: accept only TLS, and only certificates of its authority. Null: accept plaintext connections. */
+  /** `identity`: accept only TLS, by its rules. Null: accept plaintext connections. `clusterIdentity`: see TlsGate. */
   constructor(
     limits: ConnectionGateLimits,
     events: ConnectionGateEvents,
     identity: TlsIdentity | null = null,
+    clusterIdentity: TlsIdentity | null = null,
   ) {
     this.#limits = limits;
     this.#events = events;
@@ -87,7 +87,7 @@ export class ConnectionGate {
       handshakeTimeoutMs: limits.prefaceTimeoutMs,
       takesHttp1: events.http1 !== undefined,
     };
-    this.#gate = identity === null ? null : new TlsGate(identity, handshake);
+    this.#gate = identity === null ? null : new TlsGate(identity, clusterIdentity, handshake);
     this.#server = createServer(
       { noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_AFTER_MS },
       (socket) => this.#accept(socket),
@@ -123,7 +123,7 @@ export class ConnectionGate {
     if (refusal !== null) {
       const answer = goAwayBytes(constants.NGHTTP2_ENHANCE_YOUR_CALM, refusal);
       this.#turnAway(socket, address, refusal, answer);
-    } else if (this.#gate === null) this.#awaitPreface(socket, address, null);
+    } else if (this.#gate === null) this.#awaitPreface(socket, address);
     else this.#awaitTls(socket, address, this.#gate);
   }
 
@@ -131,8 +131,8 @@ export class ConnectionGate {
     this.#awaitFirst(socket, address, readFirstOfTls, (seen) => {
       socket.pause();
       socket.unshift(seen);
-      gate.enter(socket, {
-        passed: (secure, certificate) => this.#awaitPreface(secure, address, certificate, socket),
+      gate.enter(socket, seen, {
+        passed: (secure) => this.#awaitPreface(secure, address, socket),
         refused: (secure, why) => {
           const answer =
             secure.alpnProtocol === 'h2'
@@ -149,12 +149,7 @@ export class ConnectionGate {
   }
 
   /** `tcp`: the socket under a TLS socket. */
-  #awaitPreface(
-    socket: Socket,
-    address: string,
-    certificate: X509Certificate | null,
-    tcp = socket,
-  ): void {
+  #awaitPreface(socket: Socket, address: string, tcp = socket): void {
     const { http1 } = this.#events;
     const readFirst = (bytes: Buffer): FirstBytes => readFirstBytes(bytes, http1 !== undefined);
     this.#awaitFirst(socket, address, readFirst, (seen, kind) => {
@@ -164,7 +159,7 @@ export class ConnectionGate {
       // HTTP/1.1 with TLS has no graceful shutdown: `close` ends it.
       this.#outside.delete(kind === 'http1' ? socket : tcp);
       if (kind === 'http1') http1?.(socket);
-      else this.#events.entered(socket, certificate);
+      else this.#events.entered(socket);
     });
   }
 

@@ -31,8 +31,14 @@ test('what may yet become a method, or TLS, is waited for', () => {
 });
 
 describe('where TLS is spoken', () => {
-  test('a handshake is known at its first byte', () => {
-    expect(readFirstOfTls(Buffer.from([0x16]))).toEqual({ kind: 'right' });
+  test('a handshake is known when its first record, or the start of a long one, has arrived', () => {
+    const kindOf = (length: number, arrived: number): string => {
+      const header = Buffer.from([0x16, 3, 1, length >> 8, length & 0xff]);
+      return readFirstOfTls(Buffer.concat([header, Buffer.alloc(arrived)])).kind;
+    };
+    expect(readFirstOfTls(Buffer.from([0x16])).kind).toBe('incomplete');
+    expect([kindOf(300, 299), kindOf(300, 300)]).toEqual(['incomplete', 'right']);
+    expect([kindOf(9_000, 506), kindOf(9_000, 507)]).toEqual(['incomplete', 'right']);
   });
 
   test('plain HTTP/2 is known at the last byte of its preface, and told of TLS in its own language', () => {

@@ -14,6 +14,9 @@ export type FirstBytes =
   | { readonly kind: 'foreign'; readonly why: string; readonly answer: Buffer };
 
 const TLS_HANDSHAKE = 0x16;
+const TLS_HEADER_BYTES = 5;
+/** Our own processes have the server name within so many bytes of their ClientHello. */
+const HELLO_BYTES = 512;
 const TLS_MAJOR = 0x03;
 /** The fatal alert protocol_version (RFC 8446, 6.2). TLS clients show it as their error. */
 const TLS_ALERT = Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 70]);
@@ -24,12 +27,18 @@ const SECURE_GRPC = 'this port speaks gRPC over TLS; give the caller TLS_DIR, or
 
 /** For ports with TLS. */
 export function readFirstOfTls(bytes: Buffer): FirstBytes {
-  if (bytes[0] === TLS_HANDSHAKE) return { kind: 'right' };
+  if (bytes[0] === TLS_HANDSHAKE) return { kind: hasServerName(bytes) ? 'right' : 'incomplete' };
   if (!beginsAsPreface(bytes)) return foreign(bytes, SECURE_GRPC);
   if (bytes.length < PREFACE.length) return { kind: 'incomplete' };
   const why = `it spoke gRPC without TLS; ${SECURE_GRPC}`;
   const answer = goAwayBytes(constants.NGHTTP2_INADEQUATE_SECURITY, why);
   return { kind: 'foreign', why, answer };
+}
+
+/** Whether the first record (RFC 8446, 5.1) has arrived as far as TlsGate reads it. */
+function hasServerName(bytes: Buffer): boolean {
+  if (bytes.length < TLS_HEADER_BYTES) return false;
+  return bytes.length >= Math.min(TLS_HEADER_BYTES + bytes.readUInt16BE(3), HELLO_BYTES);
 }
 
 /** For HTTP/2, in plaintext or inside TLS. `takesHttp1`: this port also answers HTTP/1.1. */

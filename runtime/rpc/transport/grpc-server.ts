@@ -8,9 +8,13 @@ import { ServerConnection, type ServerLimits } from '../http2/server-connection.
 import { checkCaller } from '../login.js';
 import { PREFACE } from './first-bytes.js';
 import { bodyDeadline, explainedErrors, type Explain } from './unary-errors.js';
-import { certificateNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
-import type { X509Certificate } from 'node:crypto';
-import type { Http2Server, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
+import { callerNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
+import type {
+  Http2Server,
+  IncomingHttpHeaders,
+  ServerHttp2Session,
+  ServerHttp2Stream,
+} from 'node:http2';
 import type { Socket } from 'node:net';
 import {
   ConnectionGate,
@@ -22,6 +26,8 @@ import type { SessionLimits } from './session-limits.js';
 import { RejectionLog, type RejectionReport } from './rejection-log.js';
 import { guarded, type Handler } from './call-boundary.js';
 import type { RequestLimits } from './call-memory.js';
+import { isGrpc } from '../http2/headers.js';
+import { exchangeOf, HttpBridge, type HttpExchange } from './http-bridge.js';
 import { limitedCalls } from './limited-calls.js';
 import { RequestMemory } from './request-memory.js';
 import { requestErrors } from '../request-errors.js';
@@ -43,9 +49,11 @@ export interface GrpcServerOptions {
   readonly memory?: RequestMemory;
   /** The TLS identity of this server. Default: plaintext connections. */
   readonly identity?: TlsIdentity | null;
+  /** The identity for callers that ask for CLUSTER_SERVER_NAME. Default: `identity`. */
+  readonly clusterIdentity?: TlsIdentity | null;
   /** Nodes and proxies pass on calls of others to this port. Default: false. */
   readonly acceptsForwarded?: boolean;
-  /** Takes connections that begin with a request in HTTP/1.1. Default: they are rejected. */
+  /** Takes connections in HTTP/1.1, and one in memory for each request in HTTP/2 that is not gRPC. Default: they are rejected. */
   readonly http1?: (socket: Socket) => void;
   /** Reports rejected and closed connections, at most once a second. */
   readonly connectionRejected?: (report: RejectionReport) => void;
@@ -53,6 +61,8 @@ export interface GrpcServerOptions {
 
 /** Serves a connection whose preface has arrived. `cut` reports why it was closed, if the client broke a rule. */
 type Serve = (socket: Socket, cut: (why: string) => void) => void;
+
+type TakeHttp = (exchange: HttpExchange) => void;
 
 export class GrpcServer extends Server {
   /** What the requests at this port hold. */
@@ -62,6 +72,7 @@ export class GrpcServer extends Server {
   readonly #gate: ConnectionGate;
   /** The names in each caller's certificate, by the `getPeer()` of its calls. */
   readonly #certified: Map<string, CertificateNames>;
+  readonly #bridge: HttpBridge | null;
   readonly #methods = new Map<string, Method>();
   readonly #fastConnections = new Set<ServerConnection>();
   /** Called when the last of them has closed. */
@@ -93,15 +104,16 @@ export class GrpcServer extends Server {
     this.memory = memory;
     this.messageBytesMax = others.messageBytesMax;
     this.#certified = certified;
+    this.#bridge = http1 === undefined ? null : new HttpBridge(http1, limits);
     const refusals = new RejectionLog(connectionRejected);
     const services = { methods: this.#methods, responseBytesMax, bodyTimeoutMs, explain, requests };
     const serve = fastHttp2
       ? this.#fastPath({ ...limits, ...others }, services, acceptsForwarded)
       : this.#grpcJsPath(limits);
     const events: ConnectionGateEvents = {
-      entered: (socket, certificate) => {
+      entered: (socket) => {
         try {
-          if (certificate !== null && !this.#remember(socket, certificate)) return;
+          if (!this.#remember(socket)) return;
           const { remoteAddress = 'unknown' } = socket;
           serve(socket, (why) => refusals.add(remoteAddress, why));
         } catch (error) {
@@ -112,7 +124,7 @@ export class GrpcServer extends Server {
       connectionRejected: (address, why) => refusals.add(address, why),
       http1,
     };
-    this.#gate = new ConnectionGate(limits, events, identity);
+    this.#gate = new ConnectionGate(limits, events, identity, port.clusterIdentity);
   }
 
   /** `addService` calls this for each method. */
@@ -146,10 +158,11 @@ export class GrpcServer extends Server {
   #fastPath(limits: ServerLimits, services: Services, acceptsForwarded: boolean): Serve {
     return (socket, cut) => {
       socket.read(PREFACE.length);
-      const names = this.#certified.get(`${socket.remoteAddress}:${socket.remotePort}`);
+      const names = callerNames(socket);
       const connection = new ServerConnection(socket, limits, services, {
         checkCaller: (metadata) => checkCaller(metadata, names, acceptsForwarded),
         cut,
+        http: this.#httpOf(socket),
       });
       this.#fastConnections.add(connection);
       socket.once('close', () => {
@@ -162,9 +175,13 @@ export class GrpcServer extends Server {
   #grpcJsPath(limits: SessionLimits): Serve {
     const injector = this.createConnectionInjector(ServerCredentials.createInsecure());
     const server = http2ServerOf(this);
-    guardNewStreams(server);
+    const takers = new WeakMap<object, TakeHttp | undefined>();
+    guardNewStreams(server, takers);
     return (socket, cut) => {
-      const guard = (session: ServerHttp2Session) => new SessionGuard(session, socket, limits, cut);
+      const guard = (session: ServerHttp2Session) => {
+        takers.set(session, this.#httpOf(socket));
+        return new SessionGuard(session, socket, limits, cut);
+      };
       // grpc-js emits `session` before injectConnection returns.
       server.on('session', guard);
       injector.injectConnection(socket);
@@ -172,8 +189,13 @@ export class GrpcServer extends Server {
     };
   }
 
-  /** Returns the node id in the caller's certificate, or null. `peer` is the `getPeer()` of its call. */
-  certifiedNode(peer: string): number | null {
+  #httpOf(socket: Socket): TakeHttp | undefined {
+    const bridge = this.#bridge;
+    return bridge === null ? undefined : (exchange) => bridge.answer(exchange, socket);
+  }
+
+  /** Returns the node id in the caller's certificate. `peer` is the `getPeer()` of its call. */
+  certifiedNode(peer: string): CertificateNames['nodeId'] {
     return this.#certified.get(peer)?.nodeId ?? null;
   }
 
@@ -191,13 +213,15 @@ export class GrpcServer extends Server {
    * False: the caller has another connection from the same port, to another address of this host. Its calls could not be
    * told apart, so this one is closed.
    */
-  #remember(socket: Socket, certificate: X509Certificate): boolean {
+  #remember(socket: Socket): boolean {
+    const names = callerNames(socket);
+    if (names === undefined) return true;
     const peer = `${socket.remoteAddress}:${socket.remotePort}`;
     if (this.#certified.has(peer)) {
       socket.destroy();
       return false;
     }
-    this.#certified.set(peer, certificateNames(certificate));
+    this.#certified.set(peer, names);
     socket.once('close', () => this.#certified.delete(peer));
     return true;
   }
@@ -218,9 +242,10 @@ export class GrpcServer extends Server {
 
 /**
  * grpc-js refuses an unknown method or content type without checking that the stream is still open. If the caller has reset
- * it in the same packet, that throws, and would end the process. So grpc-js gets only open streams.
+ * it in the same packet, that throws, and would end the process. So grpc-js gets only open streams. `takers`: for each
+ * session, where its requests go that are not gRPC.
  */
-function guardNewStreams(server: Http2Server): void {
+function guardNewStreams(server: Http2Server, takers: WeakMap<object, TakeHttp | undefined>): void {
   const listeners = server.listeners('stream');
   server.removeAllListeners('stream');
   server.on('stream', (stream: ServerHttp2Stream, ...rest: unknown[]) => {
@@ -230,7 +255,12 @@ function guardNewStreams(server: Http2Server): void {
       return;
     }
     try {
-      for (const listener of listeners) Reflect.apply(listener, server, [stream, ...rest]);
+      const [headers, , raw] = rest as [IncomingHttpHeaders, number, string[]];
+      const take = isGrpc(headers['content-type'])
+        ? undefined
+        : takers.get(stream.session ?? server);
+      if (take !== undefined) take(exchangeOf(stream, raw));
+      else for (const listener of listeners) Reflect.apply(listener, server, [stream, ...rest]);
     } catch (error) {
       requestErrors.add('grpc', 'a new stream', error);
       stream.destroy();

@@ -38,8 +38,8 @@ export function openClient<Kind>(
 
 function credentialsOf(security: Security): ChannelCredentials {
   if (security === null) return credentials.createInsecure();
-  const { ca, key, cert, checkServerIdentity } = security;
-  return credentials.createSsl(ca, key, cert, { checkServerIdentity });
+  const { secureContext, checkServerIdentity } = security;
+  return credentials.createFromSecureContext(secureContext, { checkServerIdentity });
 }
 
 /** Remembers the address that answered. `peer`: the `getPeer()` of a call that the other side has answered. */

@@ -13,8 +13,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { hasSigned } from '../files.js';
-import { certificateNames, nodeOf, nodeUri, PROXY_URI } from '../names.js';
+import { hasSigned } from '../chains.js';
+import { commonNameOf, nodeOf, nodeUri, PROXY_URI } from '../names.js';
 import { Authority, type Issued, type Subject } from './authority.js';
 import {
   endRotation,
@@ -218,7 +218,7 @@ export class CertificateFolder {
     authority: Authority,
   ): boolean {
     const own = new X509Certificate(certificate);
-    if (certificateNames(own).name !== subject.name) return false;
+    if (commonNameOf(own) !== subject.name) return false;
     const { now, renewDays } = this.#terms;
     const lasts = Date.parse(own.validTo) > now + renewDays * DAY_MS;
     const names = new Set(namesIn(own));

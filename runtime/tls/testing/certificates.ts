@@ -1,7 +1,17 @@
 /** Valid and invalid identities for tests, in a folder of their own. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityFiles, TlsIdentity, type Role } from '../index.js';
+import {
+  clientProfile,
+  identityFiles,
+  nodeProfiles,
+  proxyProfiles,
+  TlsIdentity,
+  type NodeProfiles,
+  type Profile,
+  type TlsSettings,
+} from '../index.js';
+import { DEFAULT_PROTOCOL } from '../protocol.js';
 import { Authority, CertificateFolder, type Issued, type Subject } from '../authority/index.js';
 
 export const DAY_MS = 86_400_000;
@@ -19,9 +29,45 @@ export async function cluster(directory: string, now = Date.now()): Promise<void
   ]);
 }
 
-export function identityIn(directory: string, role: Role, lookEveryMs = 20): TlsIdentity {
+/** No setting is given. */
+export const NO_TLS: TlsSettings = {
+  ...DEFAULT_PROTOCOL,
+  tlsDirectory: null,
+  certFile: null,
+  keyFile: null,
+  trustedCaFile: null,
+  clientCertAuth: null,
+  clientHostnames: null,
+  clientCrlFile: null,
+  peerCertFile: null,
+  peerKeyFile: null,
+  peerClientCertFile: null,
+  peerClientKeyFile: null,
+  peerTrustedCaFile: null,
+  peerCrlFile: null,
+  peerCommonNames: null,
+  peerHostnames: null,
+  proxyCommonNames: null,
+  proxyHostnames: null,
+};
+
+/** What a process with this TLS_DIR uses. `client`: a client, and not a node or proxy that calls a node. */
+export function profileIn(tlsDirectory: string, role: keyof NodeProfiles): Profile {
+  if (role === 'client') return clientProfile(identityFiles(tlsDirectory, role));
+  const settings = { ...NO_TLS, tlsDirectory };
+  const profile =
+    role === 'server' ? proxyProfiles(settings, false).server : nodeProfiles(settings)[role];
+  if (profile === null) throw new Error(`${tlsDirectory} has no files for ${role}`);
+  return profile;
+}
+
+export function identityIn(
+  directory: string,
+  role: keyof NodeProfiles,
+  lookEveryMs = 20,
+): TlsIdentity {
   const events = { renewed: () => undefined, failed: () => undefined };
-  return new TlsIdentity(identityFiles(directory, role), events, lookEveryMs);
+  return new TlsIdentity(profileIn(directory, role), events, lookEveryMs);
 }
 
 /** Returns a certificate with any content, signed by an authority of `directory`. */

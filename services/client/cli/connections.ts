@@ -20,7 +20,7 @@ export class Connections {
   }
 
   client(settings: Settings, signal: AbortSignal): Promise<RelevoClient> {
-    const { endpoints, clusterId, silence, timeoutMs, tlsDirectory, plaintext, user } = settings;
+    const { endpoints, clusterId, silence, timeoutMs, tls, plaintext, user } = settings;
     if (silence !== null) return Promise.reject(new StatusUnavailable(silence));
     const name = nameOf(settings);
     const known = this.#clients.get(name);
@@ -30,7 +30,7 @@ export class Connections {
       timeoutMs,
       signal,
       plaintext: plaintext === 'all',
-      ...(tlsDirectory !== null && { tls: { directory: tlsDirectory } }),
+      ...(tls !== null && { tls: tls.files }),
       ...(clusterId !== null && { clusterId }),
       ...(user !== null && { user }),
     };
@@ -43,11 +43,10 @@ export class Connections {
   }
 
   status(settings: Settings): StatusReader {
-    const { endpoints, clusterId, silence, tlsDirectory } = settings;
+    const { endpoints, clusterId, silence, tls } = settings;
     if (silence !== null) return silent(silence);
     const name = nameOf(settings);
-    const status =
-      this.#statuses.get(name) ?? this.#cli.openStatus(endpoints, tlsDirectory, clusterId);
+    const status = this.#statuses.get(name) ?? this.#cli.openStatus(endpoints, tls, clusterId);
     this.#statuses.set(name, status);
     return status;
   }
@@ -75,8 +74,8 @@ export class Connections {
   }
 }
 
-function nameOf({ endpoints, clusterId, tlsDirectory, plaintext, user }: Settings): string {
-  return JSON.stringify([endpoints, clusterId, tlsDirectory, plaintext, user]);
+function nameOf({ endpoints, clusterId, tls, plaintext, user }: Settings): string {
+  return JSON.stringify([endpoints, clusterId, tls, plaintext, user]);
 }
 
 function silent(why: string): StatusReader {

@@ -1,4 +1,5 @@
 /** Everything outside the program that the command line uses. A test can replace all of it. */
+import type { Profile } from '../../../runtime/tls/index.js';
 import type { ConnectOptions, RelevoClient } from '../index.js';
 import type { StatusClient } from './status-client.js';
 import type { Versions } from '../../../core/call/versions.js';
@@ -40,7 +41,7 @@ export interface CliEnvironment {
   /** `clusterId`: the cluster that must answer; null: any. */
   readonly openStatus: (
     endpoints: readonly string[],
-    tlsDirectory: string | null,
+    tls: Profile | null,
     clusterId: string | null,
   ) => StatusReader;
   /** In milliseconds, from any starting point. */

@@ -72,7 +72,7 @@ export function joinInstructions(
   const { id, name, address } = member;
   const host = nodeAddressOf(address)?.host ?? 'HOST';
   const nodes = list.members.map((each) => `${each.id}=${each.address || 'HOST:PORT'}`).join(',');
-  const hasTls = invocation.settings.tlsDirectory !== null;
+  const hasTls = invocation.settings.tls !== null;
   const isLocal = isLoopback(host);
   const settings = [
     `NODES=${nodes}`,

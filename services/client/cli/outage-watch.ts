@@ -132,12 +132,12 @@ interface Examined {
 
 async function examine(
   endpoint: string,
-  { tlsDirectory, clusterId }: Settings,
+  { tls, clusterId }: Settings,
   cli: CliEnvironment,
 ): Promise<Examined> {
   const { host, port } = endpointOf(endpoint) ?? { host: endpoint, port: 0 };
   const probed = probeCause({ kind: 'proxy', host, port, otherPort: null });
-  const reader = cli.openStatus([endpoint], tlsDirectory, clusterId);
+  const reader = cli.openStatus([endpoint], tls, clusterId);
   try {
     const view = await reader.read(CHECK_MS_MAX);
     const head = 'the cluster is not available, because too few nodes are connected:';

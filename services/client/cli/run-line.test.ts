@@ -23,7 +23,7 @@ test('a line uses the endpoints and the certificate of the prompt, unless it nam
   await connections.close();
   await world.close();
   expect(asked).toMatchObject([
-    [['127.0.0.1:7'], { tls: { directory: '/etc/relevo/tls' } }],
-    [['127.0.0.1:7'], { tls: { directory: '/etc/other' } }],
+    [['127.0.0.1:7'], { tls: { certificate: '/etc/relevo/tls/client.pem' } }],
+    [['127.0.0.1:7'], { tls: { certificate: '/etc/other/client.pem' } }],
   ]);
 });

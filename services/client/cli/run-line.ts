@@ -1,4 +1,6 @@
 /** Runs one line of the prompt, or of a script on standard input. */
+import { isDeepStrictEqual } from 'node:util';
+import { profileOf } from '../security.js';
 import { ExitCode, UsageError } from './exit-code.js';
 import { runCommand, type CommandContext } from './run-command.js';
 import type { Settings } from './settings.js';
@@ -71,6 +73,11 @@ function firstSteps(verbs: readonly Verb[]): string {
 function worldOfLine(cli: CliEnvironment, settings: Settings): CliEnvironment {
   const { endpoints, clusterId, silence, timeoutMs, consistency, tlsDirectory, plaintext, user } =
     settings;
+  // With TLS_DIR alone they stay empty, so that a line can name another folder.
+  const isOwn =
+    tlsDirectory === null ||
+    !isDeepStrictEqual(settings.tls, profileOf({ directory: tlsDirectory }));
+  const files = isOwn ? settings.tls?.files : undefined;
   const isFolders = clusterId !== null || silence !== null;
   return {
     ...cli,
@@ -83,6 +90,9 @@ function worldOfLine(cli: CliEnvironment, settings: Settings): CliEnvironment {
       ...(user !== null && { RELEVO_USER: `${user.name}:${user.password}` }),
       TLS_DIR: '',
       RELEVO_TLS_DIR: tlsDirectory ?? '',
+      RELEVO_CACERT: files?.authority ?? '',
+      RELEVO_CERT: files?.certificate ?? '',
+      RELEVO_KEY: files?.key ?? '',
       RELEVO_PLAINTEXT: plaintext,
     },
     readInput: () =>

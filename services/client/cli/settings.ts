@@ -27,6 +27,9 @@ const CONFIG_FLAGS = {
   consistency: '--consistency',
   user: '--user',
   tlsDir: '--tls-dir',
+  cacert: '--cacert',
+  cert: '--cert',
+  key: '--key',
   plaintext: '--plaintext',
 } as const;
 
@@ -50,6 +53,9 @@ export function addGlobalOptions(command: Command, form: Form = 'table'): Comman
       '--tls-dir <path>',
       'folder with the certificate of this client (TLS_DIR; default: no TLS)',
     ),
+    new Option('--cacert <file>', 'use TLS, and trust these authorities (RELEVO_CACERT)'),
+    new Option('--cert <file>', 'the certificate of this client (RELEVO_CERT)'),
+    new Option('--key <file>', 'the private key of that certificate (RELEVO_KEY)'),
     new Option(
       '--plaintext <where>',
       'where connections without TLS are allowed (PLAINTEXT; default: loopback)',

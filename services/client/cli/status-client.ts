@@ -1,6 +1,6 @@
 /** Asks a proxy or node about the cluster, or for a leadership transfer, over gRPC. Tries the endpoints in turn. */
 import { Metadata, status, type CallOptions, type ServiceError } from '@grpc/grpc-js';
-import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import type { Profile, TlsIdentity } from '../../../runtime/tls/index.js';
 import { identityOf } from '../security.js';
 import { adminClient, evaluateHealth, type ClusterView } from '../../../runtime/rpc/admin.js';
 import { metadataOf } from '../../../runtime/rpc/login.js';
@@ -53,17 +53,17 @@ export class StatusClient {
   #preferred = 0;
 
   /**
-   * `tlsDirectory`: throws a TlsProblem if its files are not valid; null: connections without TLS. `clusterId`: the
+   * `tls`: throws a TlsProblem if its files are not valid; null: connections without TLS. `clusterId`: the
    * cluster that must answer; null: any.
    */
   constructor(
     endpoints: readonly string[],
-    tlsDirectory: string | null = null,
+    tls: Profile | null = null,
     clusterId: string | null = null,
   ) {
     this.#endpoints = endpoints;
     this.#clusterId = clusterId;
-    this.#identity = tlsDirectory === null ? null : identityOf({ directory: tlsDirectory });
+    this.#identity = tls === null ? null : identityOf(tls);
     this.#clients = endpoints.map((endpoint) => adminClient(endpoint, this.#identity));
   }
 

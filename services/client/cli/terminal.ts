@@ -25,8 +25,7 @@ export function terminalEnvironment(): CliEnvironment {
       return new Uint8Array(Buffer.concat(chunks));
     },
     connect: (endpoints, options) => Relevo.connect(endpoints, options),
-    openStatus: (endpoints, tlsDirectory, clusterId) =>
-      new StatusClient(endpoints, tlsDirectory, clusterId),
+    openStatus: (endpoints, tls, clusterId) => new StatusClient(endpoints, tls, clusterId),
     now: () => performance.now(),
   };
 }

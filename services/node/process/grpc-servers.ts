@@ -14,7 +14,7 @@ import {
 } from '../../../runtime/rpc/session/index.js';
 import { requestShape } from '../../../runtime/rpc/transport/shapes.js';
 import { HTTP_CONNECTIONS, type Log } from '../../../runtime/telemetry/index.js';
-import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import type { NodeProfiles, TlsIdentity } from '../../../runtime/tls/index.js';
 
 export interface GrpcServers {
   /** For clients and proxies. */
@@ -23,15 +23,8 @@ export interface GrpcServers {
   readonly peers: PeerGrpcServer;
 }
 
-/**
- * The TLS identities of this node: `peer` for other nodes, `server` for its port for clients, and `client` for requests
- * of operators that it forwards to the leader. Null: connections without TLS.
- */
-export interface Identities {
-  readonly peer: TlsIdentity | null;
-  readonly server: TlsIdentity | null;
-  readonly client: TlsIdentity | null;
-}
+/** The TLS identities of this node. Null: connections without TLS. */
+export type Identities = Readonly<Record<keyof NodeProfiles, TlsIdentity | null>>;
 
 /** The maximum number of connections of each port. Throws `StartRefused` if the process may not open enough files. */
 export function connectionLimits(config: NodeConfig): SharedFiles {
@@ -45,7 +38,8 @@ export function grpcServers(config: NodeConfig, identities: Identities, log: Log
     log('warn', 'connections rejected', { port, ...report });
   const clients = new GrpcServer(clientPortOptions(config.requestBytesMax), {
     limits: { ...SESSION_LIMITS, ...limits.clients },
-    identity: identities.server,
+    identity: identities.server ?? identities.cluster,
+    clusterIdentity: identities.cluster,
     fastHttp2: config.fastHttp2,
     bodyTimeoutMs: config.requestTimeoutMs,
     acceptsForwarded: true,

@@ -10,7 +10,7 @@ import {
 } from '../../../runtime/config/index.js';
 import {
   followReadiness,
-  identityOf,
+  identitiesOf,
   limitHeapGrowth,
   runService,
   secureHttp,
@@ -26,6 +26,7 @@ import {
   type SetServing,
   type Log,
 } from '../../../runtime/telemetry/index.js';
+import { nodeProfiles } from '../../../runtime/tls/index.js';
 import { AuditLog } from './audit-log.js';
 import { hasRoom } from './disk-room.js';
 import { connectionLimits } from './grpc-servers.js';
@@ -111,13 +112,9 @@ async function serve(
   const metrics = new Metrics({ node: config.name });
   let setServing: SetServing = () => undefined;
   const log: Log = (level, event, data) => logger.log(level, event, data);
-  const { tlsDirectory, auditLog } = config;
+  const { auditLog } = config;
   const audit = auditLog === null ? null : await AuditLog.open(auditLog, config.name, log);
-  const identities = {
-    peer: identityOf(tlsDirectory, 'peer', log),
-    server: identityOf(tlsDirectory, 'server', log),
-    client: identityOf(tlsDirectory, 'client', log),
-  };
+  const identities = identitiesOf(nodeProfiles(config), log);
   const node = await startNode(config, {
     asksToLead,
     environment,
@@ -134,7 +131,7 @@ async function serve(
   const { host, httpPort: port } = config;
   const notReady = (): string | null => notReadyReason(node);
   const limit = new ConnectionLimit(connectionLimits(config).http);
-  const secure = secureHttp(identities.server, host, config.plaintext);
+  const secure = secureHttp(identities.server ?? identities.cluster, host, config.plaintext);
   const http = await startHttpPort({ host, port, metrics, notReady, limit, secure }).catch(
     (error: unknown) => {
       throw listenError(error, 'HTTP_PORT', host, port);

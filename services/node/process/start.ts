@@ -5,7 +5,7 @@ import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointText, listenError, type NodeConfig } from '../../../runtime/config/index.js';
-import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import { hasClusterTls, type TlsIdentity } from '../../../runtime/tls/index.js';
 import {
   lockDirectory,
   EventLoop,
@@ -79,7 +79,13 @@ export interface RunningNode {
   stop(): Promise<void>;
 }
 
-const PLAIN: Identities = { peer: null, server: null, client: null };
+const PLAIN: Identities = {
+  server: null,
+  client: null,
+  cluster: null,
+  peer: null,
+  peerClient: null,
+};
 
 /** How long pending requests may take to finish at a stop, ms. */
 const STOP_MS_MAX = 3_500;
@@ -159,7 +165,7 @@ async function startLocked(
   const known = { ...config, storeId, incarnation, program };
   const hosts = await rememberedNames(config.dataDirectory, log);
   const { fatal: removed } = options;
-  const own = { identity: identities.peer, names: hosts, event: handle, log, removed };
+  const own = { identity: identities.peerClient, names: hosts, event: handle, log, removed };
   const peers: Peers = new Peers(servers.peers, known, replica, own);
   const node: ShownNode = { config, replica, handle, transfers, peers, observation, faultInjector };
   addOperatorServices(servers.clients, node, options, log);
@@ -366,7 +372,7 @@ function clientStreams(
   handle: RunningNode['handle'],
 ): ClientStreams {
   const events = {
-    proxies: config.tlsDirectory === null ? ('plaintext-proxy' as const) : ('proxy' as const),
+    proxies: hasClusterTls(config) ? ('proxy' as const) : ('plaintext-proxy' as const),
     versions,
     refused: ({ address, why, count }: RejectionReport) => {
       log('warn', 'client refused', { address, message: why, count });

@@ -17,9 +17,11 @@ import { OwnLogin } from './login.js';
 import { EtcdMember } from './member.js';
 import { checksRightsWithinTransactions } from './routes.js';
 import { nudge, type Survivor } from './nudge.js';
-import { BackendSecurity } from './security.js';
 import { EtcdViewers } from './viewers.js';
 import { SESSION_TTL, WriteSessions } from './write-sessions.js';
+import { identityOf } from '../../../runtime/lifecycle/index.js';
+import { dialSecurity } from '../../../runtime/rpc/transport/security.js';
+import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
 /** A member is asked for its state more often than that. */
@@ -36,7 +38,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
   readonly #handle: (event: RouterEvent) => void;
   readonly #log: Log;
   readonly #hosts: HostNames;
-  readonly #security: BackendSecurity;
+  readonly #identity: TlsIdentity | null;
   readonly #login: OwnLogin;
   readonly #sessions: WriteSessions;
   #lastId = 0;
@@ -66,7 +68,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     this.#handle = handle;
     this.#log = log;
     this.#sessions = new WriteSessions(config.batchesPuts, log);
-    this.#security = new BackendSecurity(config, log);
+    this.#identity = identityOf(config.tls, log);
     this.#login = new OwnLogin(config.user);
     this.#hosts = new HostNames({
       stale: (host, addresses, message) => {
@@ -107,6 +109,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
   close(): void {
     clearInterval(this.#timer);
     for (const node of this.#nodes.values()) node.close();
+    this.#identity?.close();
   }
 
   send(node: number, requests: Request[]): void {
@@ -162,7 +165,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
       address,
       names: this.#hosts,
       sessions: this.#sessions,
-      security: () => this.#security.for(address),
+      security: () => dialSecurity(this.#identity, address),
       nodeOf: (memberId: Int64) =>
         [...this.#memberIds].find(([, known]) => known === memberId)?.[0] ??
         (memberId === 0 ? 0 : UNKNOWN_NODE),
@@ -203,8 +206,13 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
       for (const node of this.#nodes.values()) {
         const survivor = this.#survivorAt(node);
         if (survivor === null || this.#leader !== leader) continue;
-        await nudge(survivor, leader, this.#clusterId, this.#security.files).catch(
-          (error: unknown) => this.#log('debug', 'no election', { member: node.address, error }),
+        await nudge(
+          survivor,
+          leader,
+          this.#clusterId,
+          this.#identity?.material.options ?? {},
+        ).catch((error: unknown) =>
+          this.#log('debug', 'no election', { member: node.address, error }),
         );
         await pause(NUDGE_EVERY_MS);
       }
@@ -216,7 +224,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     const id = status?.header?.memberId ?? 0;
     const [peerUrl] = this.#members.find((member) => member.ID === id)?.peerURLs ?? [];
     if (status === null || peerUrl === undefined) return null;
-    const clientUrl = `${this.#config.isSecure ? 'https' : 'http'}://${address}`;
+    const clientUrl = `${this.#identity === null ? 'http' : 'https'}://${address}`;
     return { id, clientUrl, peerUrl, term: status.raftTerm, version: status.version };
   }
 

@@ -4,7 +4,8 @@
  * unless a setting enables it.
  */
 import { request as httpRequest } from 'node:http';
-import { request as httpsRequest, type RequestOptions } from 'node:https';
+import { request as httpsRequest } from 'node:https';
+import type { SecureContextOptions } from 'node:tls';
 import { encode, messageType, type Int64 } from '../../../core/protobuf/index.js';
 
 /** The beginning of `Message` in etcd's raft.proto. */
@@ -35,8 +36,6 @@ export interface Survivor {
   readonly version: string;
 }
 
-type Security = Pick<RequestOptions, 'ca' | 'cert' | 'key'>;
-
 /**
  * Asks this member to stand for election, if it has lost the leader as well. Otherwise only the proxy can't reach the leader, and
  * nothing happens. Returns whether it was asked.
@@ -45,7 +44,7 @@ export async function nudge(
   { id, clientUrl, peerUrl, term, version }: Survivor,
   leader: Int64,
   clusterId: Int64,
-  security: Security,
+  security: SecureContextOptions,
 ): Promise<boolean> {
   const metrics = await send(`${clientUrl}/metrics`, security, {});
   if (!hasLost(metrics, id, leader)) return false;
@@ -74,7 +73,7 @@ function hexadecimal(id: Int64): string {
 /** Resolves with the text of the answer. With a body, it is a POST. */
 function send(
   url: string,
-  security: Security,
+  security: SecureContextOptions,
   headers: Readonly<Record<string, string>>,
   body?: Uint8Array,
 ): Promise<string> {

@@ -1,12 +1,17 @@
-/** Checks the files of TLS_DIR, for each role of a process. */
+/** Checks the certificates for each role of a process. */
+import type { X509Certificate } from 'node:crypto';
 import {
-  identityFiles,
   readMaterial,
   TlsProblem,
-  type Role,
+  type NodeProfiles,
+  type Profile,
 } from '../../../../runtime/tls/index.js';
 import { bad, poor, well, type Finding } from './finding.js';
 
+/** By role. */
+export type Profiles = Pick<NodeProfiles, 'client'> & Partial<NodeProfiles>;
+
+const ROLES = ['peer', 'server', 'client', 'cluster'] as const;
 const DAY_MS = 86_400_000;
 const SOON_DAYS = 14;
 /**
@@ -14,61 +19,77 @@ const SOON_DAYS = 14;
  * hosts.
  */
 const AUTHORITY_SOON_DAYS = 90;
+const WOULD_NOT_START = 'correct this before you restart the service, because it would not start';
 
-/** `directory` null: connections without TLS. */
-export function certificateFindings(directory: string | null, roles: readonly Role[]): Finding[] {
-  if (directory === null)
-    return [
-      well('certificates', 'none, because TLS_DIR is not set; connections are not encrypted'),
-    ];
-  return roles.flatMap((role) => [findingOf(directory, role), ...authorityOf(directory, role)]);
-}
-
-/** Returns nothing if the files are not valid, because `findingOf` already reports this. */
-function authorityOf(directory: string, role: Role): Finding[] {
-  const expireAt = authoritiesOf(directory, role);
-  if (expireAt === null) return [];
-  const what = `authority of the ${role} certificate`;
-  const days = expireAt.map((at) => Math.floor((at - Date.now()) / DAY_MS));
-  const seen = `valid for ${days.join(' and ')} days`;
-  if (days.length > 1) {
-    const remedy =
-      'finish the replacement: run `relevo certs DIR --rotate-authority issue`, then the same with `drop`, and copy the files to every host after each';
-    return [poor(what, `${days.length} authorities are trusted, ${seen}`, remedy)];
-  }
-  const isOld = days.some((left) => left < AUTHORITY_SOON_DAYS);
-  if (!isOld) return [well(what, seen)];
-  const remedy = 'replace it soon; start with `relevo certs DIR --rotate-authority trust`';
-  return [poor(what, seen, remedy)];
-}
-
-function authoritiesOf(directory: string, role: Role): readonly number[] | null {
+/** Returns the error instead of throwing it, because it is a finding. */
+export function profilesOf(make: () => Profiles): Profiles | TlsProblem {
   try {
-    return readMaterial(identityFiles(directory, role)).authoritiesExpireAt;
+    return make();
   } catch (error) {
-    if (error instanceof TlsProblem) return null;
+    if (error instanceof TlsProblem) return error;
     throw error;
   }
 }
 
-function findingOf(directory: string, role: Role): Finding {
+export function certificateFindings(profiles: Profiles | TlsProblem): Finding[] {
+  if (profiles instanceof TlsProblem) {
+    return [bad('certificates', profiles.problems.join('; '), WOULD_NOT_START)];
+  }
+  const seen: Profile[] = [];
+  const findings = ROLES.flatMap((role) => {
+    const profile = profiles[role] ?? null;
+    if (profile === null || seen.some((other) => haveSameFiles(profile, other))) return [];
+    seen.push(profile);
+    return findingsOf(role, profile);
+  });
+  if (seen.length > 0) return findings;
+  return [well('certificates', 'none, because TLS_DIR is not set; connections are not encrypted')];
+}
+
+function haveSameFiles({ files: one }: Profile, { files: other }: Profile): boolean {
+  return one.authority === other.authority && one.certificate === other.certificate;
+}
+
+function findingsOf(role: string, profile: Profile): Finding[] {
   const what = `${role} certificate`;
   try {
-    const { expiresAt } = readMaterial(identityFiles(directory, role));
-    const days = Math.floor((expiresAt - Date.now()) / DAY_MS);
-    const seen = `valid for ${days} days`;
-    if (days >= SOON_DAYS) return well(what, seen);
-    return poor(
-      what,
-      seen,
-      'renew it with `relevo certs DIR`, and copy the new files to this host',
-    );
+    const { expiresAt, authorities } = readMaterial(profile);
+    return [
+      ownFinding(what, expiresAt),
+      ...authorityFindings(`authority of the ${what}`, authorities),
+    ];
   } catch (error) {
     if (!(error instanceof TlsProblem)) throw error;
-    return bad(
-      what,
-      error.problems.join('; '),
-      'correct this before you restart the service, because it would not start',
-    );
+    return [bad(what, error.problems.join('; '), WOULD_NOT_START)];
   }
+}
+
+const daysUntil = (ms: number): number => Math.floor((ms - Date.now()) / DAY_MS);
+
+function ownFinding(what: string, expiresAt: number | null): Finding {
+  if (expiresAt === null) return well(what, 'none; connections are encrypted');
+  const days = daysUntil(expiresAt);
+  const seen = `valid for ${days} days`;
+  if (days >= SOON_DAYS) return well(what, seen);
+  return poor(
+    what,
+    seen,
+    'renew it, for example with `relevo certs DIR`, and copy the new files to this host',
+  );
+}
+
+function authorityFindings(what: string, authorities: readonly X509Certificate[]): Finding[] {
+  if (authorities.length === 0) return [];
+  const days = authorities.map(({ validTo }) => daysUntil(Date.parse(validTo)));
+  // Other files may be bundles, in which an old authority does no harm.
+  const areOurs = authorities.every(({ subject }) => /^CN=relevo (peer|client)s$/.test(subject));
+  const seen = `valid for ${areOurs ? days.join(' and ') : Math.max(...days)} days`;
+  if (areOurs && days.length > 1) {
+    const remedy =
+      'finish the replacement: run `relevo certs DIR --rotate-authority issue`, then the same with `drop`, and copy the files to every host after each';
+    return [poor(what, `${days.length} authorities are trusted, ${seen}`, remedy)];
+  }
+  if (Math.max(...days) >= AUTHORITY_SOON_DAYS) return [well(what, seen)];
+  const how = areOurs ? '; start with `relevo certs DIR --rotate-authority trust`' : '';
+  return [poor(what, seen, `replace it soon${how}`)];
 }

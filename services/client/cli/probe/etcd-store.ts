@@ -35,8 +35,8 @@ export class EtcdStore implements ProbeStore {
   readonly #user: User | null;
   #token: string | undefined;
 
-  constructor({ endpoints, tlsDirectory, user }: Settings) {
-    this.#identity = tlsDirectory === null ? null : identityOf({ directory: tlsDirectory });
+  constructor({ endpoints, tls, user }: Settings) {
+    this.#identity = tls === null ? null : identityOf(tls);
     this.#endpoints = endpoints.map((address) =>
       openClient(Client, address, dialSecurity(this.#identity, address)),
     );

@@ -9,9 +9,9 @@ import {
   type NodeAddress,
 } from '../../../../runtime/config/index.js';
 import type { ClusterView } from '../../../../runtime/rpc/admin.js';
-import { TlsProblem, type Role } from '../../../../runtime/tls/index.js';
+import { nodeProfiles, proxyProfiles, TlsProblem } from '../../../../runtime/tls/index.js';
 import type { Invocation } from '../invocation.js';
-import { certificateFindings } from '../doctor/certificates.js';
+import { certificateFindings, profilesOf, type Profiles } from '../doctor/certificates.js';
 import {
   ask,
   clockFinding,
@@ -28,11 +28,6 @@ import { StatusUnavailable } from '../status-client.js';
 import type { Options, Verb } from '../verb.js';
 
 const ROLES: readonly HostRole[] = ['node', 'proxy', 'client'];
-const CERTIFICATES: Readonly<Record<HostRole, readonly Role[]>> = {
-  node: ['peer', 'server', 'client'],
-  proxy: ['server', 'client'],
-  client: ['client'],
-};
 const NODE_MAJOR_MIN = 20;
 const STATUS_MS_MAX = 3_000;
 
@@ -84,7 +79,8 @@ interface Host {
   } | null;
   /** The id or the name that the cluster must have; null: any cluster. */
   readonly clusterId: string | null;
-  readonly tlsDirectory: string | null;
+  /** By role; a TlsProblem if the settings are not enough. */
+  readonly profiles: Profiles | TlsProblem;
   /** Null: it stores no data. */
   readonly dataDirectory: string | null;
   /** Settings that are ignored or doubtful. */
@@ -100,7 +96,7 @@ interface DoctorReport {
 
 async function examined(invocation: Invocation, role: HostRole): Promise<DoctorReport> {
   const host = hostOf(invocation, role);
-  const { targets, tlsDirectory, dataDirectory } = host;
+  const { targets, profiles, dataDirectory } = host;
   // First, and alone: the time for reading certificates would be measured as time of the network.
   const reached = await Promise.all(targets.map(reachFindings));
   const answers = await answersOf(invocation, host);
@@ -108,7 +104,7 @@ async function examined(invocation: Invocation, role: HostRole): Promise<DoctorR
   const findings = [
     runtime(),
     ...host.remarks.map((remark) => poor('settings', remark, '')),
-    ...certificateFindings(tlsDirectory, CERTIFICATES[role]),
+    ...certificateFindings(profiles),
     ...(dataDirectory === null ? [] : diskFindings(dataDirectory)),
     ...reached.flat(),
     ...(answers === null ? [UNASKED] : answerFindings(host, answers)),
@@ -124,9 +120,11 @@ const UNASKED = skipped(
 
 /** Null: this host has no valid certificate for its requests. */
 async function answersOf(invocation: Invocation, host: Host): Promise<readonly Answer[] | null> {
+  const { profiles } = host;
+  if (profiles instanceof TlsProblem) return null;
   try {
     const readers = host.addresses.map((address) => {
-      return invocation.cli.openStatus([address], host.tlsDirectory, host.clusterId);
+      return invocation.cli.openStatus([address], profiles.client, host.clusterId);
     });
     return await Promise.all(readers.map((reader) => ask(reader, STATUS_MS_MAX)));
   } catch (error) {
@@ -160,22 +158,24 @@ function answerFindings({ targets, expected }: Host, answers: readonly Answer[])
 function hostOf({ cli, settings }: Invocation, role: HostRole): Host {
   const { environment, directory } = cli;
   if (role === 'client') {
-    const { endpoints, clusterId, silence, tlsDirectory } = settings;
+    const { endpoints, clusterId, silence, tls } = settings;
     if (silence !== null) throw new StatusUnavailable(silence);
     const targets = endpoints.map(endpointTarget);
     const nothing = { expected: null, dataDirectory: null, remarks: [] };
-    return { targets, addresses: endpoints, clusterId, tlsDirectory, ...nothing };
+    return { targets, addresses: endpoints, clusterId, profiles: { client: tls }, ...nothing };
   }
   const load = role === 'node' ? loadNodeConfig : loadProxyConfig;
   const config = load([], environment, directory);
-  const { clusterName, nodes, tlsDirectory } = config;
+  const { clusterName, nodes } = config;
   return {
     targets: nodes.map((node) => nodeTarget(node, role === 'node')),
     addresses: nodes.map(({ host, port }) => endpointText(host, port)),
     expected: { clusterName, nodes },
     // Another cluster is a finding of its own.
     clusterId: null,
-    tlsDirectory,
+    profiles: profilesOf(() =>
+      'backend' in config ? proxyProfiles(config, config.backend === null) : nodeProfiles(config),
+    ),
     remarks: config.remarks,
     dataDirectory: 'dataDirectory' in config ? config.dataDirectory : null,
   };

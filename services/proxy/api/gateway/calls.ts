@@ -1,7 +1,6 @@
 /** Turns a request of the JSON gateway into a call of a handler. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Readable, Writable } from 'node:stream';
-import { TLSSocket } from 'node:tls';
 import { ERRORS, type ErrorCode } from '../../../../core/api/errors.js';
 import { boundedToken, type KnownCaller } from '../../../../runtime/rpc/login.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
@@ -9,7 +8,7 @@ import type { CallStatus } from '../../../../runtime/rpc/http2/stream.js';
 import { CallMemory, type RequestLimits } from '../../../../runtime/rpc/transport/call-memory.js';
 import { bufferOf } from '../../../../runtime/rpc/transport/generated-codecs.js';
 import { TooComplex } from '../../../../runtime/rpc/transport/message-cost.js';
-import { certificateNames } from '../../../../runtime/tls/index.js';
+import { callerNames } from '../../../../runtime/tls/index.js';
 import type { Endpoint } from '../dispatch.js';
 import { failureOf } from '../errors.js';
 import { OpenCall, REQUEST_ID } from '../open-call.js';
@@ -216,14 +215,11 @@ function failureIn({ code: status, details: message, metadata }: CallStatus): Fa
   return { status, outcome, code, message };
 }
 
-/** No node or proxy passes calls on to the gateway, so their certificates name no user. */
 function callerOf({ headers: { authorization = '' }, socket }: IncomingMessage): KnownCaller {
-  const shown = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
-  const names = shown && certificateNames(shown);
   return {
     // gRPC's metadata can't have other characters, and no login has them.
     token: /^[ -~]+$/.test(authorization) ? boundedToken(authorization) : undefined,
     address: String(socket.remoteAddress),
-    certificate: names?.isService === false ? names.name : undefined,
+    certificate: callerNames(socket)?.name,
   };
 }

@@ -76,11 +76,12 @@ export const HEALTH: readonly SourceBug[] = [
     edits: [
       {
         text: 'answerFindings({ targets, expected }',
-        replacement: 'answerFindings({ targets, expected, tlsDirectory }',
+        replacement: 'answerFindings({ targets, expected, profiles }',
       },
       {
         text: 'const clocks = answers.map(',
-        replacement: 'const clocks = (tlsDirectory === null ? answers : []).map(',
+        replacement:
+          'const clocks = (profiles instanceof TlsProblem || profiles.client !== null ? [] : answers).map(',
       },
     ],
     test: {

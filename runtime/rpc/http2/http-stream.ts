@@ -1,0 +1,45 @@
+/** A stream whose request is not gRPC. Its bodies are bytes, and not messages. */
+import { Duplex } from 'node:stream';
+import { CallMemory } from '../transport/call-memory.js';
+import type { HttpExchange } from '../transport/http-bridge.js';
+import { NO_BYTES } from './frames.js';
+import { encodeFields, type Field } from './hpack.js';
+import type { CallOrigin } from './server-call.js';
+import type { Stream } from './stream.js';
+
+/** `reset` ends the stream before its response is complete. */
+export function httpExchange(
+  origin: CallOrigin,
+  stream: Stream,
+  fields: readonly Field[],
+  reset: () => void,
+): HttpExchange {
+  const body = new Duplex({
+    read: () => stream.resume(),
+    write: (bytes: Buffer, _encoding, sent) => stream.writeBytes(bytes, sent, false),
+    final: (sent) => stream.writeBytes(NO_BYTES, sent, true),
+    destroy: (error, done) => {
+      if (stream.listener !== null) reset();
+      done(error);
+    },
+  });
+  const memory = new CallMemory(origin.services.requests, '', origin.peer, () => body.destroy());
+  stream.hasMessages = false;
+  stream.listener = {
+    received: (bytes) => {
+      // A copy, because a view would keep all bytes that have arrived with it.
+      if (!body.push(Buffer.from(bytes))) stream.pause();
+    },
+    halfClosed: () => body.push(null),
+    unreadable: () => body.destroy(),
+    buffered: (bytes) => memory.buffered(bytes),
+    closed: () => {
+      memory.release();
+      body.destroy();
+    },
+  };
+  const respond = (response: readonly Field[]): void => {
+    if (stream.listener !== null) origin.sendHeaders(stream, encodeFields(response), false);
+  };
+  return { fields, body, respond };
+}

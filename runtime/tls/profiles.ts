@@ -1,0 +1,200 @@
+/** Turns the settings of a process into the files and the rules for each side of its connections. See README.md. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { isMarkedFile, LIST_NAMES, TlsProblem, type IdentityFiles, type Profile } from './files.js';
+import { DEFAULT_PROTOCOL, type Protocol } from './protocol.js';
+import type { ClientTrust, ClusterTrust, NameList } from './trust.js';
+
+/** The files in a folder of `relevo certs`. `peer`: among nodes. `server`: the port for clients. `client`: its callers. */
+export type Role = 'peer' | 'server' | 'client';
+
+type Names = readonly string[] | null;
+
+/** runtime/config/settings/tls.ts describes each. Paths are absolute. Null: not set. */
+export interface TlsSettings extends Protocol {
+  readonly tlsDirectory: string | null;
+  readonly certFile: string | null;
+  readonly keyFile: string | null;
+  readonly trustedCaFile: string | null;
+  readonly clientCertAuth: boolean | 'optional' | null;
+  readonly clientHostnames: Names;
+  readonly clientCrlFile: string | null;
+  readonly peerCertFile: string | null;
+  readonly peerKeyFile: string | null;
+  readonly peerClientCertFile: string | null;
+  readonly peerClientKeyFile: string | null;
+  readonly peerTrustedCaFile: string | null;
+  readonly peerCrlFile: string | null;
+  readonly peerCommonNames: Names;
+  readonly peerHostnames: Names;
+  readonly proxyCommonNames: Names;
+  readonly proxyHostnames: Names;
+}
+
+/** Null: that side has no TLS. */
+export interface ProxyProfiles {
+  /** For clients, and for the HTTP port. */
+  readonly server: Profile | null;
+  /** For calls to the nodes' ports for clients. */
+  readonly client: Profile | null;
+}
+
+/** All but `server` are null together. If only `server` is null, the node accepts only nodes and proxies. */
+export interface NodeProfiles extends ProxyProfiles {
+  /** For proxies and nodes at the port for clients. */
+  readonly cluster: Profile | null;
+  /** For the port for peers. */
+  readonly peer: Profile | null;
+  /** For calls to that port of other nodes. */
+  readonly peerClient: Profile | null;
+}
+
+/** Whether the connections between nodes, and from proxies to nodes, use TLS. */
+export function hasClusterTls(
+  settings: Pick<TlsSettings, 'tlsDirectory' | 'peerCertFile'>,
+): boolean {
+  return settings.tlsDirectory !== null || settings.peerCertFile !== null;
+}
+
+/** The files in a folder of `relevo certs`, or in a Kubernetes secret, which has one certificate for all roles. */
+export function identityFiles(directory: string, role: Role): IdentityFiles {
+  const isSecret = !hasFiles(directory, role) && existsSync(join(directory, 'tls.crt'));
+  const authority = role === 'peer' ? 'peer-ca.pem' : 'client-ca.pem';
+  return {
+    authority: join(directory, isSecret ? 'ca.crt' : authority),
+    certificate: join(directory, isSecret ? 'tls.crt' : `${role}.pem`),
+    key: join(directory, isSecret ? 'tls.key' : `${role}.key`),
+  };
+}
+
+const hasFiles = (directory: string, role: Role): boolean =>
+  existsSync(join(directory, `${role}.pem`));
+
+/** For a client of Relevo or of etcd. */
+export function clientProfile(files: IdentityFiles, protocol = DEFAULT_PROTOCOL): Profile {
+  return { files, trust: { kind: 'servers' }, protocol };
+}
+
+/** `hasNodes` false: the proxy stands in front of etcd. Throws TlsProblem. */
+export function proxyProfiles(settings: TlsSettings, hasNodes: boolean): ProxyProfiles {
+  const server = serverProfile(settings, null);
+  if (!hasNodes || !hasClusterTls(settings)) return { server, client: null };
+  const files = callerFiles(settings);
+  const trust = clusterTrust(settings, files);
+  return { server, client: { files, trust, protocol: protocolOf(settings), dials: true } };
+}
+
+/** Throws TlsProblem, above all if nothing tells nodes and proxies from clients. */
+export function nodeProfiles(settings: TlsSettings): NodeProfiles {
+  if (!hasClusterTls(settings)) {
+    return { server: null, client: null, cluster: null, peer: null, peerClient: null };
+  }
+  const protocol = protocolOf(settings);
+  const own = peerFiles(settings, 'peer');
+  const trust = clusterTrust(settings, own);
+  const isByAuthority = trust.kind === 'authority';
+  const files = { ...own, apartFrom: isByAuthority ? clientAuthority(settings) : null };
+  const server = serverProfile(settings, isByAuthority ? own.authority : null);
+  const peerClient = { files: withClientKey(settings, files), trust, protocol, dials: true };
+  const peer = settings.peerClientCertFile === null ? peerClient : { files, trust, protocol };
+  if (isByAuthority || settings.peerCertFile !== null || !isOfRelevoCerts(settings)) {
+    return { server, client: peerClient, cluster: peer, peer, peerClient };
+  }
+  // `relevo certs` signs proxies with the authority of the clients, so that they can't use the port for peers.
+  const cluster = { files: peerFiles(settings, 'server'), trust, protocol };
+  const client = { files: peerFiles(settings, 'client'), trust, protocol };
+  return { server, client, cluster, peer, peerClient };
+}
+
+function isOfRelevoCerts({ tlsDirectory }: TlsSettings): boolean {
+  if (tlsDirectory === null || !hasFiles(tlsDirectory, 'server')) return false;
+  return isMarkedFile(identityFiles(tlsDirectory, 'peer').certificate);
+}
+
+const protocolOf = ({ tlsMinVersion, cipherSuites }: Protocol): Protocol => ({
+  tlsMinVersion,
+  cipherSuites,
+});
+
+function folderFiles({ tlsDirectory }: TlsSettings, role: Role): IdentityFiles {
+  if (tlsDirectory !== null) return identityFiles(tlsDirectory, role);
+  return { authority: null, certificate: null, key: null };
+}
+
+/** The PEER_ settings, with the files of `role` in TLS_DIR as their defaults. */
+function peerFiles(settings: TlsSettings, role: Role): IdentityFiles {
+  const { peerCertFile, peerKeyFile, peerTrustedCaFile, peerCrlFile } = settings;
+  const folder = folderFiles(settings, role);
+  const authority = peerTrustedCaFile ?? folder.authority;
+  if (authority === null) {
+    throw new TlsProblem([
+      'PEER_CERT_FILE needs PEER_TRUSTED_CA_FILE; set it to the authority of the nodes and proxies',
+    ]);
+  }
+  const key = peerKeyFile ?? (peerCertFile === null ? folder.key : null);
+  return { authority, certificate: peerCertFile ?? folder.certificate, key, revoked: peerCrlFile };
+}
+
+function withClientKey(settings: TlsSettings, files: IdentityFiles): IdentityFiles {
+  const { peerClientCertFile: certificate, peerClientKeyFile: key } = settings;
+  return certificate === null ? files : { ...files, certificate, key };
+}
+
+/** With what a proxy calls the nodes. `relevo certs` gives it a client certificate; otherwise it is a peer. */
+function callerFiles(settings: TlsSettings): IdentityFiles {
+  const { tlsDirectory } = settings;
+  const isPeer =
+    tlsDirectory !== null &&
+    hasFiles(tlsDirectory, 'peer') &&
+    !isMarkedFile(identityFiles(tlsDirectory, 'client').certificate);
+  return withClientKey(settings, peerFiles(settings, isPeer ? 'peer' : 'client'));
+}
+
+/** The URIs count only if this process has one itself. Any other authority may put them into a client's certificate. */
+function clusterTrust(settings: TlsSettings, own: IdentityFiles): ClusterTrust {
+  const nodes = nameList(settings.peerCommonNames, settings.peerHostnames);
+  const proxies = nameList(settings.proxyCommonNames, settings.proxyHostnames);
+  if (nodes.commonNames.length + nodes.hostnames.length > 0) {
+    return { kind: 'names', nodes, proxies };
+  }
+  return { kind: isMarkedFile(own.certificate) ? 'marks' : 'authority' };
+}
+
+const nameList = (commonNames: Names, hostnames: Names): NameList => ({
+  commonNames: commonNames ?? [],
+  hostnames: hostnames ?? [],
+});
+
+/** Without it, a node can't know whether the authority of its peers also signs the clients of the proxies. */
+function clientAuthority(settings: TlsSettings): string {
+  const authority = settings.trustedCaFile ?? folderFiles(settings, 'server').authority;
+  if (authority !== null) return authority;
+  throw new TlsProblem([
+    `this node cannot tell nodes and proxies from clients; ${LIST_NAMES}. If PEER_TRUSTED_CA_FILE signs only nodes ` +
+      'and proxies, you can set TRUSTED_CA_FILE to the authority of the clients instead',
+  ]);
+}
+
+/** `apartFrom`: see IdentityFiles. */
+function serverProfile(settings: TlsSettings, apartFrom: string | null): Profile | null {
+  const { certFile, keyFile, trustedCaFile, clientCertAuth, clientCrlFile } = settings;
+  const folder = folderFiles(settings, 'server');
+  const certificate = certFile ?? folder.certificate;
+  if (certificate === null) return null;
+  const key = keyFile ?? (certFile === null ? folder.key : null);
+  const authority = trustedCaFile ?? (clientCertAuth === false ? null : folder.authority);
+  const files = { authority, certificate, key, revoked: clientCrlFile, apartFrom };
+  return { files, trust: clientTrust(settings, authority), protocol: protocolOf(settings) };
+}
+
+/** As in etcd, an authority alone makes certificates required, and only CLIENT_CERT_AUTH makes their names users. */
+function clientTrust(settings: TlsSettings, authority: string | null): ClientTrust {
+  const { clientCertAuth, trustedCaFile, clientHostnames } = settings;
+  const wanted = clientCertAuth === 'optional' ? 'optional' : 'required';
+  return {
+    kind: 'clients',
+    certificates: authority === null ? 'none' : wanted,
+    namesUser: clientCertAuth === null ? trustedCaFile === null : clientCertAuth !== false,
+    hostnames: clientHostnames ?? [],
+  };
+}

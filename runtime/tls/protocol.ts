@@ -1,0 +1,48 @@
+/** The versions of TLS and the cipher suites, with the names and the defaults of etcd. */
+import { constants } from 'node:crypto';
+import { getCiphers, type SecureContextOptions } from 'node:tls';
+
+export const TLS_VERSIONS = ['TLS1.2', 'TLS1.3'] as const;
+
+export interface Protocol {
+  readonly tlsMinVersion: (typeof TLS_VERSIONS)[number];
+  /** For TLS 1.2, from `cipherSuitesOf`. Null: the default. */
+  readonly cipherSuites: readonly string[] | null;
+}
+
+export const DEFAULT_PROTOCOL: Protocol = { tlsMinVersion: 'TLS1.2', cipherSuites: null };
+
+/** As in Go, these are always allowed. */
+const OF_TLS_1_3 = [
+  'TLS_AES_256_GCM_SHA384',
+  'TLS_CHACHA20_POLY1305_SHA256',
+  'TLS_AES_128_GCM_SHA256',
+];
+/** Go's default: only suites with forward secrecy. */
+const DEFAULT_SUITES = ['ECDHE+AESGCM', 'ECDHE+CHACHA20', 'ECDHE+AES+SHA1'];
+/** Go knows them, and OpenSSL has removed them. */
+const BROKEN = /^TLS_\w+_WITH_(RC4_128|3DES_EDE_CBC)_SHA$/;
+
+/** Translates IANA's names to those of OpenSSL. Null if one is unknown. */
+export function cipherSuitesOf(names: readonly string[]): string[] | null {
+  const suites = names
+    .filter((name) => !OF_TLS_1_3.includes(name) && !BROKEN.test(name))
+    .map((name) =>
+      name
+        .replace(/^TLS_(RSA_)?|WITH_|CBC_|(?<=POLY1305)_SHA256/g, '')
+        .replace('AES_', 'AES')
+        .replaceAll('_', '-'),
+    );
+  const known = getCiphers();
+  return suites.every((suite) => known.includes(suite.toLowerCase())) ? suites : null;
+}
+
+export function protocolOptions({ tlsMinVersion, cipherSuites }: Protocol): SecureContextOptions {
+  return {
+    minVersion: tlsMinVersion === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2',
+    ciphers: [...OF_TLS_1_3, ...(cipherSuites ?? DEFAULT_SUITES)].join(':'),
+    // Each connection has one full handshake. A resumed session would skip the check of the chain, and Node reports it as
+    // authorized even without a certificate.
+    secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
+  };
+}

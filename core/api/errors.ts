@@ -43,6 +43,8 @@ const notDone = rule('not-done');
 export const ERRORS = {
   // The way to the node.
   'no-leader': notDone('unavailable', 'request timed out'),
+  /** For a call with the metadata `hasleader`. */
+  'leader-required': notDone('unavailable', 'no leader'),
   'not-leader': notDone('unavailable', 'request timed out'),
   'no-follower': notDone('unavailable', 'request timed out'),
   'leader-changed': notDone('unavailable', 'request timed out'),
@@ -111,6 +113,10 @@ export const ERRORS = {
   'not-authenticated': refused('invalidArgument', 'user name is empty'),
   'login-expired': refused('unauthenticated', 'invalid auth token'),
   'login-failed': refused('invalidArgument', 'authentication failed, invalid user ID or password'),
+  'password-too-long': {
+    ...refused('unknown'),
+    etcdText: 'bcrypt: password length exceeds 72 bytes',
+  },
   'permission-denied': refused('permissionDenied', 'permission denied'),
   'auth-disabled': refused('failedPrecondition', 'authentication is not enabled'),
   'no-root-user': refused('failedPrecondition', 'root user does not exist'),

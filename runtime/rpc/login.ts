@@ -7,6 +7,7 @@ import type { CertificateNames } from '../tls/index.js';
 const TOKEN = 'token';
 /** etcd's JSON gateway takes the token from the header with this name. */
 const FROM_HTTP = 'authorization';
+const BEARER = 'Bearer ';
 const ORIGIN = 'relevo-origin';
 /** Names that end with `-bin` may have any bytes as their value. */
 const CERTIFICATE = 'relevo-certificate-bin';
@@ -26,6 +27,11 @@ export function boundedToken(token: string | undefined): string | undefined {
   return token !== undefined && token.length > TOKEN_LENGTH_MAX ? 'too-long' : token;
 }
 
+/** The token in a header or in metadata. As in etcd, it may follow `Bearer `. */
+export function tokenIn(value: string): string | undefined {
+  return boundedToken(value.startsWith(BEARER) ? value.slice(BEARER.length) : value);
+}
+
 type LoginCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
 
 /** Removes the port from `host:port`. */
@@ -43,7 +49,7 @@ export function callerOf(call: LoginCall): KnownCaller {
   if (last?.metadata === metadata && last.peer === peer) return last.caller;
   const token = metadata.get(TOKEN)[0] ?? metadata.get(FROM_HTTP)[0];
   const caller: KnownCaller = {
-    token: typeof token === 'string' && token !== '' ? boundedToken(token) : undefined,
+    token: typeof token === 'string' && token !== '' ? tokenIn(token) : undefined,
     address: String(metadata.get(ORIGIN)[0] ?? hostOf(peer)),
     certificate: certificateIn(metadata),
   };

@@ -47,6 +47,7 @@ import { answerEtcdPage } from './api/gateway/pages.js';
 import { jsonGateway } from './api/gateway/server.js';
 import { serveGrpc } from './api/grpc.js';
 import { sizeChecked } from './api/request-size.js';
+import { RequiredLeader } from './api/required-leader.js';
 import { explainRefusal } from './api/transport-errors.js';
 import { Upstream } from './api/upstream.js';
 import type { ApiDependencies, Backend } from './backend.js';
@@ -151,7 +152,11 @@ export class RunningProxy {
     const welcome = this.#welcome.bind(this);
     this.#streams = clientStreams(this.#server, config, welcome, this.#log, handle);
     this.#ownClient = new OwnClient(() => ({ ...this.#welcome(), ...OWN }), handle);
-    const ports = routerPorts(this.#nodes, this.#streams, this.#ownClient, this.#log);
+    const leader = new RequiredLeader();
+    const ports = routerPorts(this.#nodes, this.#streams, this.#ownClient, (report) => {
+      this.#log.report(report);
+      leader.follow(report);
+    });
     const unsent: Unsent = {
       toNode: (node) => this.#nodes.pendingBytes(node),
       toClient: (connection) => this.#streams.unread(connection),
@@ -169,7 +174,7 @@ export class RunningProxy {
     const askLeader = this.#leaderAsker();
     const api = this.#nodes.api(this.#apiDependencies(held, askLeader));
     const endpoints = endpointsOf(api, held).map((each) =>
-      sizeChecked(each, config.requestBytesMax),
+      sizeChecked(leader.guard(each), config.requestBytesMax),
     );
     const services = [...serveGrpc(this.#server, endpoints), ...OTHER_SERVICES];
     this.#openGateway = () =>
@@ -339,7 +344,7 @@ function routerPorts(
   nodes: Backend,
   clients: ClientStreams,
   ownClient: OwnClient,
-  log: ReportLog,
+  report: RouterPorts['report'],
 ): RouterPorts {
   return {
     toNode: (node, requests) => {
@@ -349,7 +354,7 @@ function routerPorts(
       if (connection < 0) ownClient.reply(connection, replies);
       else clients.reply(connection, replies);
     },
-    report: (report) => log.report(report),
+    report,
   };
 }
 

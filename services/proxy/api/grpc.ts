@@ -12,7 +12,7 @@ import { bufferOf } from '../../../runtime/rpc/transport/generated-codecs.js';
 import type { Endpoint } from './dispatch.js';
 import { failureOf } from './errors.js';
 import type { UnaryHandler } from './handler.js';
-import { OpenCall, REQUEST_ID } from './open-call.js';
+import { HAS_LEADER, OpenCall, REQUEST_ID } from './open-call.js';
 import { requestsFrom, responsesTo } from './streams.js';
 
 type UnaryCall = ServerUnaryCall<Uint8Array, Uint8Array>;
@@ -42,7 +42,9 @@ export function serveGrpc(server: Server, endpoints: readonly Endpoint[]): strin
 /** Throws a RelevoError if the request id is malformed. */
 export function callOf(grpc: GrpcCall): OpenCall {
   const deadline = Number(grpc.getDeadline());
-  const call = new OpenCall(callerOf(grpc), deadline, grpc.metadata.get(REQUEST_ID));
+  const { metadata } = grpc;
+  const [hasLeader] = metadata.get(HAS_LEADER);
+  const call = new OpenCall(callerOf(grpc), deadline, metadata.get(REQUEST_ID), hasLeader);
   // gRPC emits this event at the end of every call, also after a complete response.
   grpc.on('cancelled', () => call.end());
   if (grpc.cancelled) call.end();

@@ -17,6 +17,8 @@ export interface ApiCall {
   readonly signal: CancelSignal;
   /** From the metadata `relevo-request-id`; null: there is none. Only a write that goes to the back end as it is can have one. */
   readonly requestId: CallSettings['requestId'];
+  /** From the metadata `hasleader` (required-leader.ts). */
+  readonly requiresLeader?: boolean;
 }
 
 /** The responses of a stream. */

@@ -6,6 +6,8 @@ import type { ApiCall } from './handler.js';
 
 /** The name in gRPC's metadata, and of the HTTP header. */
 export const REQUEST_ID = 'relevo-request-id';
+/** The same for etcd's request to fail without a leader. In HTTP it has the prefix `grpc-metadata-`. */
+export const HAS_LEADER = 'hasleader';
 /** How many earlier responses of a session are kept for repeated writes (extensions.proto). */
 const RESPONSES_KEPT = 100;
 
@@ -14,12 +16,22 @@ export class OpenCall implements ApiCall, CancelSignal {
   readonly caller: KnownCaller;
   readonly deadline: number;
   readonly requestId: ApiCall['requestId'];
+  readonly requiresLeader: boolean;
   readonly signal: CancelSignal = this;
   aborted = false;
   readonly #listeners: (() => void)[] = [];
 
-  /** `requestIds`: the values of `REQUEST_ID`. Throws a RelevoError unless there is none, or one that is well-formed. */
-  constructor(caller: KnownCaller, deadline: number, requestIds: readonly unknown[]) {
+  /**
+   * `requestIds`: the values of `REQUEST_ID`. Throws a RelevoError unless there is none, or one that is well-formed.
+   * `hasLeader`: the value of `HAS_LEADER`.
+   */
+  constructor(
+    caller: KnownCaller,
+    deadline: number,
+    requestIds: readonly unknown[],
+    hasLeader?: unknown,
+  ) {
+    this.requiresLeader = hasLeader === 'true';
     this.caller = caller;
     this.deadline = deadline;
     this.requestId = requestIds.length === 0 ? null : requestIdIn(requestIds.join(', '));

@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Readable, Writable } from 'node:stream';
 import { ERRORS, type ErrorCode } from '../../../../core/api/errors.js';
-import { boundedToken, type KnownCaller } from '../../../../runtime/rpc/login.js';
+import { tokenIn, type KnownCaller } from '../../../../runtime/rpc/login.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
 import type { CallStatus } from '../../../../runtime/rpc/http2/stream.js';
 import { CallMemory, type RequestLimits } from '../../../../runtime/rpc/transport/call-memory.js';
@@ -11,7 +11,7 @@ import { TooComplex } from '../../../../runtime/rpc/transport/message-cost.js';
 import { callerNames } from '../../../../runtime/tls/index.js';
 import type { Endpoint } from '../dispatch.js';
 import { failureOf } from '../errors.js';
-import { OpenCall, REQUEST_ID } from '../open-call.js';
+import { HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
 import { requestsFrom, responsesTo } from '../streams.js';
 import { CollectedText } from './collected-text.js';
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
@@ -39,7 +39,9 @@ export function answerCall(exchange: Exchange): void {
   const { endpoint, request, response, output } = exchange;
   let call: OpenCall;
   try {
-    call = new OpenCall(callerOf(request), Infinity, request.headersDistinct[REQUEST_ID] ?? []);
+    const requestIds = request.headersDistinct[REQUEST_ID] ?? [];
+    const hasLeader = request.headers[`grpc-metadata-${HAS_LEADER}`];
+    call = new OpenCall(callerOf(request), Infinity, requestIds, hasLeader);
   } catch (error) {
     output.refuse(failureOf(error));
     return;
@@ -218,7 +220,7 @@ function failureIn({ code: status, details: message, metadata }: CallStatus): Fa
 function callerOf({ headers: { authorization = '' }, socket }: IncomingMessage): KnownCaller {
   return {
     // gRPC's metadata can't have other characters, and no login has them.
-    token: /^[ -~]+$/.test(authorization) ? boundedToken(authorization) : undefined,
+    token: /^[ -~]+$/.test(authorization) ? tokenIn(authorization) : undefined,
     address: String(socket.remoteAddress),
     certificate: callerNames(socket)?.name,
   };

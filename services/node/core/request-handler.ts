@@ -77,8 +77,8 @@ export class RequestHandler {
 
   constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters) {
     this.#config = config;
-    // A lease must outlive an election, or no client could keep it alive over a failover.
-    const leaseTtlMin = Math.ceil((1.5 * config.electionTimeoutMsMax) / 1_000);
+    // As in etcd: a lease must outlive the wait for an election, or its client would give it up in a failover.
+    const leaseTtlMin = Math.ceil((1.5 * config.electionTimeoutMsMin) / 1_000);
     this.#limits = { ...config.limits, leaseTtlMin };
     this.#rules = config.rules?.node ?? NODE_RULES;
     this.#ports = ports;

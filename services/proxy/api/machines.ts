@@ -1,5 +1,6 @@
 /** Runs the state machines of core/api as handlers. It only turns promises and signals into events; the machines decide. */
 import { performance } from 'node:perf_hooks';
+import { Status } from '../../../core/api/errors.js';
 import { NO_BYTES } from '../../../core/call/frames.js';
 import { RelevoError, type OpenWatch } from '../../client/index.js';
 import {
@@ -14,7 +15,7 @@ import {
   type MachineMethodName,
   type UnreadLimit,
 } from '../core/api/index.js';
-import { failureOf } from './errors.js';
+import { failureOf, statusError } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
 
 type MakeMachine = (ports: CallPorts, call: ApiCall) => CallMachine;
@@ -33,17 +34,27 @@ export function machineHandlers(
     (method: MachineMethodName) =>
     (requests: AsyncIterable<Uint8Array> | Uint8Array, call: ApiCall, responses: Responses) =>
       new RunningCall(cluster, call, responses, maker(method)).run(requests);
+  const ownership = (method: MachineMethodName): UnaryHandler => {
+    const handle = unary(cluster, maker(method));
+    return (request, call) => handle(request, call).catch(withUnknownStatus);
+  };
   return {
     Watch: stream('Watch'),
     LeaseKeepAlive: stream('LeaseKeepAlive'),
     Observe: stream('Observe'),
-    Lock: unary(cluster, maker('Lock')),
-    Unlock: unary(cluster, maker('Unlock')),
-    Campaign: unary(cluster, maker('Campaign')),
-    Proclaim: unary(cluster, maker('Proclaim')),
-    Leader: unary(cluster, maker('Leader')),
-    Resign: unary(cluster, maker('Resign')),
+    Lock: ownership('Lock'),
+    Unlock: ownership('Unlock'),
+    Campaign: ownership('Campaign'),
+    Proclaim: ownership('Proclaim'),
+    Leader: ownership('Leader'),
+    Resign: ownership('Resign'),
   };
+}
+
+/** etcd's locks and elections pass on the text of a refusal, but not its status. */
+function withUnknownStatus(error: unknown): never {
+  if (!(error instanceof RelevoError) || error.outcome !== 'refused') throw error;
+  throw statusError(Status.unknown, error.message);
 }
 
 /** Authenticate in front of etcd. */

@@ -24,9 +24,10 @@ test('a candidate without a lease gets one, and reads again when its watch is co
   const call = lock(0);
   expect(call.sent).toMatchObject([{ method: 'LeaseGrant', request: { TTL: 60 } }]);
   call.respond(LeaseGrantResponse, { ID: 2n ** 63n - 1n });
-  call.respond(TxnResponse, { succeeded: true });
+  call.respond(TxnResponse, { header: { revision: 5 }, succeeded: true });
   const key = 'a/7fffffffffffffff';
-  call.respond(RangeResponse, { kvs: [{ key: 'a/1' }, { key }] });
+  expect(call.sent.at(-1)?.request).toMatchObject({ maxCreateRevision: 5, limit: 2 });
+  call.respond(RangeResponse, { kvs: [{ key }, { key: 'a/1' }] });
   expect(call.watches).toEqual(['watch 4']);
   call.respond(WatchResponse, { canceled: true, compactRevision: 9 }, 4);
   call.respond(RangeResponse, { header: { revision: 9 }, kvs: [{ key }] });

@@ -3,12 +3,14 @@
  * the oldest key wins. The keys are those of etcd's Go client (concurrency/mutex.go, election.go), so that both exclude each other.
  */
 import type { ErrorCode } from '../../../../core/api/errors.js';
+import type { NewRequest } from '../../../../core/api/methods.js';
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
 import {
   CampaignRequest,
   CampaignResponse,
   CompareTarget,
   DeleteRangeResponse,
+  EventType,
   LeaderRequest,
   LeaderResponse,
   LeaseGrantResponse,
@@ -25,6 +27,7 @@ import {
   UnlockRequest,
   UnlockResponse,
   WatchRequest,
+  WatchResponse,
   type KeyValue,
   type LeaderKey,
   type ResponseHeader,
@@ -76,22 +79,21 @@ export const OWNERSHIP = {
   },
 
   *Leader(request: Uint8Array): Procedure {
-    const { header, kvs } = yield* candidates(decode(LeaderRequest, request).name, 1);
+    const { header, kvs } = yield* oldest(decode(LeaderRequest, request).name);
     const [kv = fail('nobody-elected', 'election: no leader')] = kvs;
     yield { type: 'respond', response: encode(LeaderResponse, { header, kv }) };
   },
 
-  /** Sends each leader, and its newest value whenever that has changed. As in etcd, a value that is soon replaced may be left out. */
+  /** Sends each leader, and each of its values. As in etcd, a leader that is soon replaced may be left out. */
   *Observe(request: Uint8Array): Procedure {
     const { name } = decode(LeaderRequest, request);
     for (let sent: KeyValue | undefined; ;) {
-      const { header, kvs } = yield* candidates(name, 1);
+      const { header, kvs } = yield* oldest(name);
       const [kv] = kvs;
       if (kv !== undefined && (kv.key !== sent?.key || kv.modRevision !== sent.modRevision)) {
         yield { type: 'respond', response: encode(LeaderResponse, { header, kv }) };
       }
-      sent = kv;
-      yield* change(kv === undefined ? keysOf(name) : { key: kv.key }, header);
+      sent = yield* followLeader(name, kv, header);
     }
   },
 };
@@ -115,7 +117,8 @@ function* win(
   const { succeeded: isNew, header: entered } = decode(TxnResponse, yield send('Txn', entry, true));
   let response: Uint8Array;
   try {
-    const { rev, header } = yield* becomeOldest(name, key);
+    const rev = isNew ? (entered?.revision ?? 0) : yield* creationOf(key);
+    const header = yield* becomeOldest(name, key, rev);
     response = responseOf({ name, key, rev, lease }, header);
   } catch (error) {
     // Else the candidate would win later, and block all others.
@@ -125,15 +128,44 @@ function* win(
   yield { type: 'respond', response };
 }
 
-/** `rev`: the revision at which the key was created. */
-function* becomeOldest(name: string, key: string): Procedure<{ rev: number; header: Header }> {
+function* creationOf(key: string): Procedure<number> {
+  const [own = expired()] = decode(RangeResponse, yield send('Range', { key })).kvs;
+  return own.createRevision;
+}
+
+/** `rev`: the revision at which the key was created. It reads only two keys, because thousands of candidates may wait. */
+function* becomeOldest(name: string, key: string, rev: number): Procedure<Header> {
+  const order = { sortOrder: SortOrder.DESCEND, maxCreateRevision: rev, limit: 2 };
   for (;;) {
-    const { header, kvs } = yield* candidates(name, 0);
-    const place = kvs.findIndex((each) => each.key === key);
-    const own = kvs[place] ?? fail('candidate-expired', 'mutex: session is expired');
-    const before = kvs[place - 1];
-    if (before === undefined) return { rev: own.createRevision, header };
-    yield* change({ key: before.key }, header);
+    const { header, kvs } = yield* candidates(name, order);
+    const [own, before] = kvs;
+    if (own?.key !== key) expired();
+    if (before === undefined) return header;
+    yield* change({ key: before.key }, header?.revision);
+  }
+}
+
+/**
+ * Sends the values that the leader has after this header, until its key is deleted or its events are compacted. Without a leader, it follows the
+ * next candidate. Returns the newest value that it knows.
+ */
+function* followLeader(
+  name: string,
+  known: KeyValue | undefined,
+  header: Header,
+): Procedure<KeyValue | undefined> {
+  let [leader, revision] = [known, header?.revision];
+  for (;;) {
+    const keys = leader === undefined ? keysOf(name) : { key: leader.key };
+    const { events } = decode(WatchResponse, yield* change(keys, revision));
+    if (events.length === 0) return leader;
+    for (const { type, kv } of events) {
+      if (leader !== undefined && kv?.key !== leader.key) continue;
+      if (type === EventType.DELETE || kv === undefined) return leader;
+      [leader, revision] = [kv, kv.modRevision];
+      const response = encode(LeaderResponse, { header: { ...header, revision }, kv });
+      yield { type: 'respond', response };
+    }
   }
 }
 
@@ -147,22 +179,18 @@ function* withdraw(key: string, modRevision: number): Procedure {
   }
 }
 
-/** The oldest first. `limit`: how many; 0: all. */
-function* candidates(name: string, limit: number): Procedure<RangeResponse> {
-  const range = {
-    ...keysOf(name),
-    sortOrder: SortOrder.ASCEND,
-    sortTarget: SortTarget.CREATE,
-    limit,
-  };
+function* candidates(name: string, order: NewRequest<'Range'>): Procedure<RangeResponse> {
+  const range = { ...keysOf(name), ...order, sortTarget: SortTarget.CREATE };
   return decode(RangeResponse, yield send('Range', range));
 }
 
-/** Waits until one of these keys has changed after the revision of this header. It may also return earlier. */
-function* change(keys: { key: string; rangeEnd?: string }, header: Header): Procedure {
-  const createRequest = { ...keys, startRevision: (header?.revision ?? 0) + 1 };
+const oldest = (name: string) => candidates(name, { sortOrder: SortOrder.ASCEND, limit: 1 });
+
+/** Waits until one of these keys has changed after this revision. Returns a WatchResponse, without events if they are compacted. */
+function* change(keys: { key: string; rangeEnd?: string }, revision = 0): Procedure<Uint8Array> {
+  const createRequest = { ...keys, startRevision: revision + 1 };
   // A copy, because the watch may last long.
-  yield { type: 'wait', request: encode(WatchRequest, { createRequest }).slice() };
+  return yield { type: 'wait', request: encode(WatchRequest, { createRequest }).slice() };
 }
 
 /** The keys of all candidates. '0' is the character after '/'. */
@@ -175,6 +203,10 @@ function isCreatedAt(key: string, createRevision: number) {
 
 function given(leader: LeaderKey | undefined): LeaderKey {
   return leader ?? fail('leader-not-given', '"leader" field must be provided');
+}
+
+function expired(): never {
+  return fail('candidate-expired', 'mutex: session is expired');
 }
 
 function fail(code: ErrorCode, message: string): never {

@@ -23,7 +23,7 @@ type Step =
       readonly request: Uint8Array;
       readonly isSteady: boolean;
     }
-  /** Waits until this watch has an event, or has ended because its events are compacted. */
+  /** Waits until this watch has an event, or has ended because its events are compacted. Its result is that WatchResponse. */
   | { readonly type: 'wait'; readonly request: Uint8Array }
   /** Writes a response, and waits until the client can take another. */
   | { readonly type: 'respond'; readonly response: Uint8Array };
@@ -86,7 +86,7 @@ export class ProcedureCall implements CallMachine {
     if (event.type === 'drained') return step.type === 'respond' ? DONE : null;
     if (event.type === 'result') return event.id === this.#id ? event.result : null;
     if (event.type !== 'message' || event.id !== this.#id) return null;
-    if (updateOf(event.payload).events.length > 0) return DONE;
+    if (updateOf(event.payload).events.length > 0) return { outcome: 'ok', payload: event.payload };
     this.#ports.taken(event.id);
     return null;
   }

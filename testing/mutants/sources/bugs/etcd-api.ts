@@ -71,14 +71,20 @@ export const ETCD_API: readonly SourceBug[] = [
     name: 'candidate-not-woken',
     what: 'A candidate misses the first change after its read, and waits forever.',
     file: 'services/proxy/core/api/ownership.ts',
-    edits: [{ text: '(header?.revision ?? 0) + 1', replacement: '(header?.revision ?? 0) + 2' }],
+    edits: [{ text: 'startRevision: revision + 1', replacement: 'startRevision: revision + 2' }],
     test: LOCKS,
   },
   {
     name: 'observer-misses-values',
     what: 'Observe sends each leader, but not its new values.',
     file: 'services/proxy/core/api/ownership.ts',
-    edits: [{ text: ' || kv.modRevision !== sent.modRevision', replacement: '' }],
+    edits: [
+      {
+        text: 'leader !== undefined && kv?.key !== leader.key) continue;',
+        replacement:
+          'leader !== undefined && type === EventType.PUT) { revision = kv?.modRevision; continue; }',
+      },
+    ],
     test: LOCKS,
   },
   {

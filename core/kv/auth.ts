@@ -17,7 +17,7 @@ import type {
   Permission,
   Refused,
 } from './types.js';
-import { BCRYPT_COST, costOf } from './verifier.js';
+import { BCRYPT_COST, costOf, LOCKED } from './verifier.js';
 
 /** The name of the user and of the role that may do everything. */
 export const ROOT = 'root';
@@ -26,7 +26,7 @@ export const ROOT = 'root';
 export const LOGIN_ENDED = '';
 
 export interface User {
-  /** Empty: the user has no password. */
+  /** Empty: the user was added without a password, and never gets one. See also `LOCKED`. */
   readonly verifier: string;
   /** The revision of the tables at which the password was set; 0: before the cluster was restored. */
   readonly passwordRevision: number;
@@ -35,7 +35,7 @@ export interface User {
 
 export interface AuthTables {
   readonly enabled: boolean;
-  /** Increased by each change but logins. */
+  /** As in etcd, it grows with each change of users and roles, and when authentication is disabled. */
   readonly revision: number;
   readonly users: ReadonlyMap<string, User>;
   readonly roles: ReadonlyMap<string, readonly Permission[]>;
@@ -163,7 +163,7 @@ export class Auth {
         .map(([name, { roles: granted, verifier }]) => ({
           name,
           roles: granted,
-          hasPassword: verifier !== '',
+          hasPassword: verifier !== '' && verifier !== LOCKED,
           verifier: secrets && all ? verifier : '',
         }))
         .sort(byName),
@@ -179,7 +179,8 @@ export class Auth {
     const tables = this.#changedTables(change);
     if ('kind' in tables) return tables;
     if (tables === this.tables) return this;
-    return new Auth({ ...tables, revision: tables.revision + 1 }, this.#loginsAfter(change));
+    const revision = tables.revision + (change.change === 'enable' ? 0 : 1);
+    return new Auth({ ...tables, revision }, this.#loginsAfter(change));
   }
 
   /** Begins the login of the log entry `index`. Returns why it is refused, or null. */
@@ -229,7 +230,9 @@ export class Auth {
         if (enabled && user === ROOT) return refusal.rootIsNeeded();
         return { ...tables, users: without(users, user) };
       case 'set-password':
-        return this.#withUser(user, { verifier, passwordRevision, roles });
+        // As in etcd, a user who may use only a certificate stays so.
+        if (known.verifier === '') return this.#withUser(user, { ...known, passwordRevision });
+        return this.#withUser(user, { verifier: verifier || LOCKED, passwordRevision, roles });
       case 'grant-role':
         if (role !== ROOT && !tables.roles.has(role)) return refusal.noRole(role);
         if (roles.includes(role)) return tables;
@@ -249,6 +252,7 @@ export class Auth {
       return known === undefined ? this.#withRole(role, []) : refusal.roleExists(role);
     }
     if (change === 'remove-role' && enabled && role === ROOT) return refusal.rootIsNeeded();
+    if (change === 'grant-permission' && !isRange(permission)) return refusal.badPermission();
     if (known === undefined) return refusal.noRole(role);
     if (change === 'remove-role') {
       const others = [...users].map(([name, user]): [string, User] => {
@@ -256,12 +260,14 @@ export class Auth {
       });
       return { ...this.tables, users: new Map(others), roles: without(roles, role) };
     }
-    if (permission === null || !isRange(permission)) return refusal.badPermission();
-    const others = known.filter((each) => !isSameRange(each, permission));
+    if (permission === null) return refusal.badPermission();
+    const same = known.find((each) => isSameRange(each, permission));
     if (change === 'grant-permission') {
-      return this.#withRole(role, [...others, permission].sort(byKey));
+      const replaced = known.map((each) => (each === same ? permission : each));
+      return this.#withRole(role, same ? replaced : [...known, permission].sort(byKey));
     }
-    if (others.length === known.length) return refusal.permissionNotGranted(role, permission.key);
+    if (same === undefined) return refusal.permissionNotGranted(role, permission.key);
+    const others = known.filter((each) => each !== same);
     return this.#withRole(role, others);
   }
 
@@ -293,23 +299,24 @@ function isRoot(user: User | undefined): boolean {
   return user?.roles.includes(ROOT) === true;
 }
 
-/** Whether the permissions, sorted by key, together contain the whole range. */
+/** Whether the permissions, sorted by key, together contain the whole range. As in etcd, an empty range counts as its first key. */
 function covers(permissions: readonly Permission[], range: KeyRange): boolean {
   const end = endOf(range);
-  // As in etcd, although such a range has no keys.
-  if (end !== null && range.key >= end) return false;
   let covered: ByteString = range.key;
   for (const permission of permissions) {
     if (permission.key > covered) return false;
     const upTo = endOf(permission);
     if (upTo === null) return true;
-    if (upTo > covered) covered = upTo;
+    if (upTo <= covered) continue;
+    covered = upTo;
     if (end !== null && covered >= end) return true;
   }
   return false;
 }
 
-function isRange({ key, end }: KeyRange): boolean {
+function isRange(range: KeyRange | null): boolean {
+  if (range === null) return false;
+  const { key, end } = range;
   return key !== '' && (end === null || end === '\0' || key < end);
 }
 
@@ -319,9 +326,10 @@ const isSameRange = (one: KeyRange, other: KeyRange): boolean =>
 const byName = (one: { readonly name: string }, other: { readonly name: string }): number =>
   one.name < other.name ? -1 : 1;
 
+/** As in etcd, permissions with the same key keep their order. */
 function byKey(one: KeyRange, other: KeyRange): number {
-  if (one.key !== other.key) return one.key < other.key ? -1 : 1;
-  return (one.end ?? '') < (other.end ?? '') ? -1 : 1;
+  if (one.key === other.key) return 0;
+  return one.key < other.key ? -1 : 1;
 }
 
 function without<Value>(map: ReadonlyMap<string, Value>, name: string): ReadonlyMap<string, Value> {

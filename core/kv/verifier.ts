@@ -8,6 +8,9 @@ export const BCRYPT_COST_MAX = 14;
 /** bcrypt ignores the bytes after these. */
 export const PASSWORD_BYTES_MAX = 72;
 
+/** In place of a verifier: no password is right, until another one is set. The empty verifier is that of a user who never has one. */
+export const LOCKED = '!';
+
 const VERIFIER = /^\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{53}$/;
 
 /** Null if the text is not a bcrypt hash, or its cost is not allowed. */

@@ -21,8 +21,8 @@ type AuthMethod =
   | `User${'Delete' | 'GrantRole' | 'RevokeRole'}`
   | `Role${'Add' | 'Delete' | 'GrantPermission' | 'RevokePermission'}`;
 
-/** Users and roles have short names. */
-const NAME_LENGTH_MAX = 256;
+/** Each write of a user has the name in the log, and each login in memory. */
+const NAME_LENGTH_MAX = 1_024;
 
 export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
   kind: 'auth',

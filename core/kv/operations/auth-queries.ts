@@ -1,9 +1,13 @@
 /** The reads of users and roles. */
 import { isPurpose, PURPOSES, type Purpose } from '../../api/purposes.js';
+import { ROOT } from '../auth.js';
 import { shownText } from '../byte-string.js';
 import { noRole, noUser, refused } from '../refusal.js';
 import { ACCESSES, type Permission } from '../types.js';
 import type { QueryDefinition } from './definition.js';
+
+/** What etcd shows for the role root, whatever was granted to it. */
+const EVERYTHING: Permission = { key: '', end: '\0', access: 'read-write' };
 
 export const authStatus: QueryDefinition<{ readonly kind: 'auth-status' }, 'AuthStatus'> = {
   kind: 'auth-status',
@@ -51,7 +55,8 @@ export const getRole: QueryDefinition<
   answer({ name }, { store: { revision, auth } }) {
     const permissions = auth.tables.roles.get(name);
     if (permissions === undefined) return noRole(name);
-    return { header: { revision }, perm: permissions.map(permissionMessage) };
+    const perm = (name === ROOT ? [EVERYTHING] : permissions).map(permissionMessage);
+    return { header: { revision }, perm };
   },
 };
 

@@ -4,8 +4,7 @@
  */
 import { fromBase64 } from '../base64.js';
 import { fromText } from '../byte-string.js';
-import { tooLarge } from '../limits.js';
-import { refused } from '../refusal.js';
+import { loginFailed, refused } from '../refusal.js';
 import type { AuthChange, Refused } from '../types.js';
 import { BCRYPT_COST_MAX, BCRYPT_COST_MIN, costOf, PASSWORD_BYTES_MAX } from '../verifier.js';
 import { changeOf } from './auth-change.js';
@@ -25,15 +24,14 @@ export interface NewPassword {
 }
 
 /** Enough for every name and password. */
-const LOGIN_BYTES_MAX = 2_048;
+const LOGIN_BYTES_MAX = 4_096;
 
 export const login: RequestDefinition<LoginRequest, 'Authenticate'> = {
   kind: 'login',
   parse: {
     Authenticate({ name: user, password }) {
       const bytes = fromText(user).length + fromText(password).length;
-      if (bytes <= LOGIN_BYTES_MAX) return { kind: 'login', user, password };
-      return tooLarge('login', bytes, `${LOGIN_BYTES_MAX}`, 'Check the name and the password.');
+      return bytes <= LOGIN_BYTES_MAX ? { kind: 'login', user, password } : loginFailed();
     },
   },
 };
@@ -66,7 +64,7 @@ function withPassword(
   if (fromText(password).length <= PASSWORD_BYTES_MAX)
     return { kind: 'new-password', change, password };
   const message = `the password is longer than the ${PASSWORD_BYTES_MAX} bytes that bcrypt uses; choose a shorter one.`;
-  return refused('invalid', message);
+  return refused('password-too-long', message);
 }
 
 /** `hash`: a bcrypt hash in base64; empty: the user has no password. */

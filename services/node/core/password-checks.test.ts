@@ -242,7 +242,7 @@ test('a client can neither write a login, nor store a hash that is invalid or to
     write({ hashedPassword: hash });
   }
   write({ password: 'ü'.repeat(37) });
-  expect(node.codes).toEqual(Array<string>(7).fill('invalid'));
+  expect(node.codes).toEqual([...Array<string>(6).fill('invalid'), 'password-too-long']);
   expect([node.jobs, node.handler.proposals.bodies]).toEqual([[], []]);
 });
 

@@ -14,10 +14,15 @@ export type WithServer = (setup: Setup, body: Body) => Promise<void>;
 /** Data in memory, because nothing needs to survive a power failure here. */
 const ROOT = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 
-export const withRelevo: WithServer = ({ members = 1, settings = {} }, body) =>
-  withCluster({ nodes: members, environment: settings }, ({ cluster }) =>
-    body(cluster.endpoints[0] ?? ''),
-  );
+export const withRelevo: WithServer = ({ members = 1, settings = {} }, body) => {
+  const { ELECTION_TIMEOUT: electionTimeout } = settings;
+  const options = {
+    nodes: members,
+    environment: settings,
+    ...(electionTimeout && { electionTimeout }),
+  };
+  return withCluster(options, ({ cluster }) => body(cluster.endpoints[0] ?? ''));
+};
 
 export function withEtcd(program: string): WithServer {
   return (setup, body) => withMembers(program, setup, (etcd) => body(etcd.addresses[0] ?? ''));

@@ -64,7 +64,7 @@ A password that is only - is read from standard input.`,
 });
 
 export const user = verbOf('user', 'show or change the users', USER, carryOut, {
-  help: '\nA user without a password cannot log in with one. A password that is only - is read from standard input.',
+  help: '\nA user without a password cannot log in with one, and cannot get one later. A password that is only - is read from standard input.',
 });
 
 export const role = verbOf(

@@ -139,7 +139,7 @@ describe('the epoch of a restored cluster', () => {
   test('ends a watch of an earlier life, wherever it is', () => {
     const store = life(backupLines(6, PAIRS), NOW_US);
     for (const revision of [7, NOW_US - SECOND_US]) {
-      expect(store.changesFrom({ revision, key: '' }, 9)).toMatchObject({
+      expect(store.changesFrom({ revision, sub: 0, key: '' }, 9)).toMatchObject({
         code: 'revision-compacted',
       });
     }

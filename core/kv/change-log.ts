@@ -1,47 +1,55 @@
 /**
- * All changes since the last compaction, ordered by revision. Compaction uses it to find what to remove, the size of
+ * All changes from the compacted revision on, ordered by revision and sub-revision. Compaction uses it to find what to remove, the size of
  * the history is computed from it, and watches read their changes here.
  */
 import { isTombstone, type Item } from './item.js';
 import { KeyIndex } from './key-index.js';
-import { ItemWalk } from './item-walk.js';
-import { placeAfter } from './search.js';
-import type { ByteString, Change, ChangesRead, HistoryPosition } from './types.js';
+import { startOf } from './history-position.js';
+import { firstPlace, placeAfter } from './search.js';
+import type { ChangesRead, HistoryChange, HistoryPosition } from './types.js';
 import { unitsOf, type WorkCounter } from './work.js';
 
 /** Approximate size of an entry in this log, and of the object of a version without key and value, in bytes. */
-const BYTES_OF_ENTRY = 24;
-const BYTES_OF_VERSION = 96;
+const BYTES_OF_ENTRY = 32;
+const BYTES_OF_VERSION = 104;
+/** Fewer keys are sorted again for each read. */
+const SORTED_KEPT_FROM = 256;
 
 /** The key that changed, or all the keys that one large deletion removed. */
 export type Changed = Item | KeyIndex<Item>;
 
 export class ChangeLog {
-  /** What changed. `#revisions` has the revision at the same position. */
+  /** What changed. `#revisions` and `#subs` have the revision and the sub-revision at the same position. */
   #changed: Changed[] = [];
   #revisions: number[] = [];
+  #subs: number[] = [];
   /** For each change: how many bytes a compaction up to it frees, in total since the log began. */
   #freed: number[] = [];
   #first = 0;
   #freedInAll = 0;
   /** Compacted changes are no longer counted, even if they are not removed yet. */
   #freedByCompaction = 0;
+  /** What the changes before `#first` have freed. */
+  #freedByRemoval = 0;
+  /** The keys of the last sub-revision with several entries that was read. A watch reads a large one in many parts. */
+  #sorted: { revision: number; sub: number; items: KeyIndex<Item> } | null = null;
 
   /** Adds a put. `superseded` is the number of bytes of the pair before it; 0 if the key did not exist. */
-  addPut(item: Item, revision: number, superseded: number): void {
-    this.#add(item, revision, superseded === 0 ? 0 : BYTES_OF_VERSION + superseded, 1);
+  addPut(item: Item, revision: number, sub: number, superseded: number): void {
+    this.#add(item, revision, sub, superseded === 0 ? 0 : BYTES_OF_VERSION + superseded, 1);
   }
 
   /** Adds the deletion of one or many keys, whose pairs had so many bytes. */
-  addDeletion(deleted: Changed, revision: number, bytes: number): void {
+  addDeletion(deleted: Changed, revision: number, sub: number, bytes: number): void {
     const keys = deleted instanceof KeyIndex ? deleted.size : 1;
-    this.#add(deleted, revision, bytes + 2 * BYTES_OF_VERSION * keys, keys);
+    this.#add(deleted, revision, sub, bytes + 2 * BYTES_OF_VERSION * keys, keys);
   }
 
-  #add(changed: Changed, revision: number, bytes: number, keys: number): void {
+  #add(changed: Changed, revision: number, sub: number, bytes: number, keys: number): void {
     this.#freedInAll += BYTES_OF_ENTRY * keys + bytes;
     this.#changed.push(changed);
     this.#revisions.push(revision);
+    this.#subs.push(sub);
     this.#freed.push(this.#freedInAll);
   }
 
@@ -51,8 +59,25 @@ export class ChangeLog {
   }
 
   compact(revision: number): void {
+    this.#freedByCompaction = this.#freedUpTo(revision);
+  }
+
+  /** The share of one revision in what a compaction frees, in bytes. */
+  bytesAt(revision: number): number {
+    return this.#freedUpTo(revision) - this.#freedUpTo(revision - 1);
+  }
+
+  /** The lowest revision after which the changes have at most `bytes`; 0 if all have. */
+  revisionLeaving(bytes: number): number {
+    const wanted = this.#freedInAll - bytes;
+    if (wanted <= this.#freedByCompaction) return 0;
+    const isEnough = (at: number): boolean => (this.#freed[at] as number) >= wanted;
+    return this.#revisions[firstPlace(this.#first, this.#freed.length - 1, isEnough)] ?? 0;
+  }
+
+  #freedUpTo(revision: number): number {
     const place = this.#placeAfter(revision);
-    if (place > this.#first) this.#freedByCompaction = this.#freed[place - 1] as number;
+    return place > this.#first ? (this.#freed[place - 1] as number) : this.#freedByRemoval;
   }
 
   /** The oldest change, if it is not newer than `revision`. */
@@ -67,10 +92,12 @@ export class ChangeLog {
   }
 
   removeOldest(): void {
-    this.#first++;
+    if (this.#sorted?.revision === this.oldestRevision) this.#sorted = null;
+    this.#freedByRemoval = this.#freed[this.#first++] as number;
     if (this.#first > 1024 && this.#first * 2 > this.#changed.length) {
       this.#changed = this.#changed.slice(this.#first);
       this.#revisions = this.#revisions.slice(this.#first);
+      this.#subs = this.#subs.slice(this.#first);
       this.#freed = this.#freed.slice(this.#first);
       this.#first = 0;
     }
@@ -81,40 +108,59 @@ export class ChangeLog {
    * fit into `units` of work.
    */
   read(place: HistoryPosition, newest: number, work: WorkCounter, units: number): ChangesRead {
-    const changes: Change[] = [];
+    const changes: HistoryChange[] = [];
     const end = work.total + units;
-    let { revision, key } = place;
-    for (let at = this.#placeAfter(revision - 1); ; key = '') {
-      revision = this.#revisions[at] ?? Infinity;
+    for (let at = this.#placeFrom(place.revision, place.sub); ;) {
+      const revision = this.#revisions[at] ?? Infinity;
       if (revision > newest) break;
-      if (work.total >= end && changes.length > 0) return { changes, next: { revision, key: '' } };
-      const walk = this.#walk(at, revision, key, work);
-      for (let item = walk.next(); item !== null; item = walk.next()) {
+      const sub = this.#subs[at] as number;
+      const isStart = revision !== changes.at(-1)?.pair.modRevision;
+      if (isStart && work.total >= end && changes.length > 0)
+        return { changes, next: startOf(revision) };
+      const isAlone = this.#revisions[at + 1] !== revision || this.#subs[at + 1] !== sub;
+      const after = isAlone ? at + 1 : this.#placeFrom(revision, sub + 1);
+      const from = revision === place.revision && sub === place.sub ? place.key : '';
+      for (const item of this.#items(at, after, from)) {
         if (work.total >= end && changes.length > 0) {
-          return { changes, next: { revision, key: item.key } };
+          return { changes, next: { revision, sub, key: item.key } };
         }
-        const change = changeOf(item, revision);
-        work.total += unitsOf(change.pair.value.length + (change.previous?.value.length ?? 0));
+        const change = changeOf(item, revision, sub);
+        work.total += 1 + unitsOf(change.pair.value.length + (change.previous?.value.length ?? 0));
         changes.push(change);
       }
-      while (this.#revisions[at] === revision) at += 1;
+      at = after;
     }
-    return { changes, next: { revision: Math.max(place.revision, newest + 1), key: '' } };
+    return { changes, next: startOf(Math.max(place.revision, newest + 1)) };
   }
 
-  /** The keys that changed at `revision`, whose first change is at place `at`, from `key` on. */
-  #walk(at: number, revision: number, key: ByteString, work: WorkCounter): ItemWalk {
-    const single = new KeyIndex<Item>();
-    const trees = [single];
-    for (let place = at; this.#revisions[place] === revision; place += 1) {
-      const changed = this.#changed[place] as Changed;
-      if (changed instanceof KeyIndex) trees.push(changed);
-      else single.set(changed.key, changed);
+  /** The keys of the entries [at, after), which are one sub-revision, in order from `key` on. */
+  *#items(at: number, after: number, key: string): Generator<Item> {
+    const changed = after === at + 1 ? (this.#changed[at] as Changed) : this.#sort(at, after);
+    if (!(changed instanceof KeyIndex)) {
+      if (changed.key >= key) yield changed;
+      return;
     }
-    return new ItemWalk(
-      trees.map((tree) => tree.walk(key, null)),
-      work,
-    );
+    for (const walk = changed.walk(key, null); walk.value !== undefined; walk.advance()) {
+      yield walk.value;
+    }
+  }
+
+  /** A tree is always alone in its sub-revision, so these entries are single keys. */
+  #sort(at: number, after: number): KeyIndex<Item> {
+    const [revision, sub] = [this.#revisions[at] as number, this.#subs[at] as number];
+    if (this.#sorted?.revision === revision && this.#sorted.sub === sub) return this.#sorted.items;
+    const items = new KeyIndex<Item>();
+    for (const item of this.#changed.slice(at, after) as Item[]) items.set(item.key, item);
+    if (items.size >= SORTED_KEPT_FROM) this.#sorted = { revision, sub, items };
+    return items;
+  }
+
+  /** The place of the first change that is not before this revision and sub-revision. */
+  #placeFrom(revision: number, sub: number): number {
+    return firstPlace(this.#first, this.#revisions.length, (at) => {
+      const other = this.#revisions[at] as number;
+      return other === revision ? (this.#subs[at] as number) >= sub : other > revision;
+    });
   }
 
   #placeAfter(revision: number): number {
@@ -122,8 +168,8 @@ export class ChangeLog {
   }
 }
 
-function changeOf(item: Item, revision: number): Change {
+function changeOf(item: Item, revision: number, sub: number): HistoryChange {
   const at = item.placeOf(revision);
   const before = at > 0 ? item.versionAt(at - 1) : null;
-  return { pair: item.versionAt(at), previous: before && isTombstone(before) ? null : before };
+  return { pair: item.versionAt(at), previous: before && isTombstone(before) ? null : before, sub };
 }

@@ -43,7 +43,7 @@ export function encodeCommand(command: Command): string {
 
 /** The command with which the leader removes old revisions by itself. `user`: only if authentication is enabled. */
 export function compaction(revision: number, user?: string): Command {
-  const operation = { kind: 'compact', revision } as const;
+  const operation = { kind: 'compact', revision, auto: true } as const;
   const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation } as const;
   return user === undefined ? write : { ...write, user };
 }

@@ -47,7 +47,7 @@ const GOLDEN: readonly (readonly [Command, string])[] = [
     { kind: 'expire-session', session: 7, lastActivity: 42 },
     '"expire-session":{"session":7,"last":42}',
   ],
-  [compaction(100), '"compact":{"revision":100}'],
+  [compaction(100), '"compact":{"revision":100,"auto":true}'],
   [
     {
       kind: 'write',

@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { compaction } from './command-encoding.js';
 import { Keyspace } from './keyspace.js';
 import { Driver, EVERYTHING, put, range, remove, txn } from './testing/driver.js';
 import type { Change, Pair, HistoryPosition } from './types.js';
@@ -43,11 +44,11 @@ describe('compaction', () => {
           keyspace.compact(compacted);
           while (keyspace.work(steps, compacted));
           const visible = all.filter((version) => {
-            if (version.modRevision > compacted) return true;
+            if (version.modRevision >= compacted) return true;
             const next = all.find(
               (v) => v.key === version.key && v.modRevision > version.modRevision,
             );
-            return version.version > 0 && (next?.modRevision ?? Infinity) > compacted;
+            return version.version > 0 && (next?.modRevision ?? Infinity) >= compacted;
           });
           expect(versionsIn(keyspace)).toEqual(visible);
         },
@@ -67,9 +68,9 @@ describe('compaction', () => {
     expect(keyspace.work(4, 11)).toBe(true);
     expect(versionsIn(keyspace)).toHaveLength(7);
     expect(keyspace.work(4, 8)).toBe(false);
-    expect(versionsIn(keyspace)).toHaveLength(4);
+    expect(versionsIn(keyspace)).toHaveLength(5);
     expect(keyspace.work(3, 11)).toBe(false);
-    expect(versionsIn(keyspace)).toHaveLength(1);
+    expect(versionsIn(keyspace)).toHaveLength(2);
   });
 
   test('the history is small again as soon as it is compacted, before anything is removed', () => {
@@ -106,16 +107,17 @@ describe('compaction', () => {
     }
     keyspace.compact(keyspace.revision);
     while (keyspace.work(1000, Infinity));
-    expect(versionsIn(keyspace).length).toBe(keyspace.size);
+    // The change of the compacted revision stays.
+    expect(versionsIn(keyspace).length).toBeLessThanOrEqual(keyspace.size + 2);
     expect(keyspace.size).toBeLessThanOrEqual(7);
     expect(keyspace.historyBytes).toBe(0);
   });
 });
 
 describe('the history as a watch wants it', () => {
-  const from = (revision: number, key = ''): HistoryPosition => ({ revision, key });
+  const from = (revision: number, key = ''): HistoryPosition => ({ revision, sub: 0, key });
 
-  test('changes from a place on, in order, with the pair before', () => {
+  test('changes from a place on, in the order of the operations, with the pair before', () => {
     const driver = new Driver();
     driver.do(put('a', '1'));
     driver.do(txn([], [put('c', '3'), put('b', '2'), remove('a')]));
@@ -123,9 +125,9 @@ describe('the history as a watch wants it', () => {
     expect(driver.store.changesFrom(from(2), 100)).toMatchObject({
       changes: [
         { pair: { key: 'a', value: '1', modRevision: 2 }, previous: null },
-        { pair: { key: 'a', modRevision: 3, version: 0 }, previous: { value: '1' } },
-        { pair: { key: 'b', modRevision: 3 } },
         { pair: { key: 'c', modRevision: 3 } },
+        { pair: { key: 'b', modRevision: 3 } },
+        { pair: { key: 'a', modRevision: 3, version: 0 }, previous: { value: '1' } },
         { pair: { key: 'a', value: '4', modRevision: 4, version: 1 }, previous: null },
       ],
       next: from(5),
@@ -154,15 +156,29 @@ describe('the history as a watch wants it', () => {
     }
   });
 
-  test('is refused at a compacted revision; after the newest there is nothing yet', () => {
+  test('is refused before the compacted revision; after the newest there is nothing yet', () => {
     const driver = new Driver();
     for (const value of ['1', '2', '3']) driver.do(put('a', value));
     driver.compact(3);
-    expect(driver.store.changesFrom(from(3), 10)).toMatchObject({ code: 'revision-compacted' });
-    expect(driver.store.changesFrom(from(4), 10)).toMatchObject({
-      changes: [{ pair: { value: '3' }, previous: { value: '2' } }],
+    expect(driver.store.changesFrom(from(2), 10)).toMatchObject({ code: 'revision-compacted' });
+    expect(driver.store.changesFrom(from(3), 10)).toMatchObject({
+      changes: [
+        { pair: { value: '2' }, previous: null },
+        { pair: { value: '3' }, previous: { value: '2' } },
+      ],
     });
     expect(driver.store.changesFrom(from(9), 10)).toMatchObject({ changes: [] });
     expect(driver.read(range(EVERYTHING.key, EVERYTHING.end))).toMatchObject({ count: 1 });
   });
+});
+
+test('a client can compact each revision once, also one that the cluster has compacted by itself', () => {
+  const driver = new Driver();
+  for (const value of ['1', '2', '3', '4']) driver.do(put('a', value));
+  const kinds = (...revisions: number[]) => revisions.map((each) => driver.compact(each).kind);
+  expect(kinds(-1, 0, 0)).toEqual(['refused', 'compact', 'refused']);
+  driver.apply(compaction(4));
+  expect(driver.lines()[0]).toContain('"compacted":4,"nextCompact":1,');
+  expect(kinds(3, 3, 2)).toEqual(['compact', 'refused', 'refused']);
+  expect(driver.store.compactedRevision).toBe(4);
 });

@@ -150,10 +150,11 @@ export function putKey(
   { key, value, lease, ignoreValue, ignoreLease }: Put,
   { keyspace, leases }: Contents,
   revision: number,
+  sub = 0,
 ): Pair | undefined {
   const named = ignoreLease ? (keyspace.get(key)?.lease ?? 0) : lease;
   const kept = ignoreValue ? (keyspace.get(key)?.value ?? '') : value;
-  const previous = keyspace.put(key, kept, named, revision);
+  const previous = keyspace.put(key, kept, named, revision, sub);
   const before = previous?.lease ?? 0;
   if (before !== named) leases.move(keyspace.get(key)?.key ?? key, before, named);
   return previous;
@@ -224,6 +225,7 @@ export class Execution implements OperationExecutor {
   readonly #reader: AnswerReader;
   readonly #base: number;
   readonly #at: number;
+  /** How many keys were changed so far. This is the sub-revision of the next operation. */
   #changes = 0;
 
   /** If `at` is 0, reads see the newest state, with the changes of this operation. Otherwise they see revision `at`. */
@@ -248,8 +250,7 @@ export class Execution implements OperationExecutor {
 
   *put(put: Put): Steps<PutResult> {
     if (this.#keyspace.counter.left <= 0) yield;
-    this.#changes++;
-    const replaced = putKey(put, this.#contents, this.revision);
+    const replaced = putKey(put, this.#contents, this.#base + 1, this.#changes++);
     const previous = put.prevKv ? this.#reader.one(replaced) : null;
     return { kind: 'put', revision: this.revision, previous };
   }
@@ -265,7 +266,7 @@ export class Execution implements OperationExecutor {
   *delete(deletion: Delete): Steps<DeleteResult> {
     const previous = deletion.prevKv ? yield* this.#reader.previous(deletion, 0) : [];
     yield* this.#detach(deletion);
-    const deleted = yield* this.#keyspace.remove(deletion, this.#base + 1);
+    const deleted = yield* this.#keyspace.remove(deletion, this.#base + 1, this.#changes);
     this.#changes += deleted;
     return { kind: 'delete', revision: this.revision, deleted, previous };
   }
@@ -282,7 +283,8 @@ export class Execution implements OperationExecutor {
   }
 
   /**
-   * Deletes keys one by one, and detaches them from their leases. The caller may pass a set that shrinks meanwhile.
+   * Deletes keys one by one, and detaches them from their leases. All get sub-revision 0, so watches see them in the order of
+   * the keys. The caller may pass a set that shrinks meanwhile.
    */
   *deleteKeys(keys: Iterable<ByteString>): Steps<void> {
     const { counter } = this.#keyspace;

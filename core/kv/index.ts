@@ -48,6 +48,7 @@ export {
   sessionEnded,
 } from './refusal.js';
 export { PROXY_OWNER } from './session-table.js';
+export { isBefore, isInsideRevision, startOf } from './history-position.js';
 export { keyLine } from './state-lines.js';
 export { Store } from './store.js';
 export * from './types.js';

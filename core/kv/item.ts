@@ -1,4 +1,7 @@
-/** One key with its versions. Each older version is a `Pair`. A deletion is a `Pair` with version 0. */
+/**
+ * One key with its versions. Each older version is a `Pair`. A deletion is a `Pair` with version 0. Each version also has a
+ * sub-revision (`HistoryPosition`), which only watches need.
+ */
 import { firstPlace } from './search.js';
 import type { ByteString, LeaseId, Pair } from './types.js';
 
@@ -17,6 +20,8 @@ const REMOVED = tombstone('', 0);
 /** The versions before the newest pair, oldest first, starting at `first`. */
 interface Older {
   versions: Pair[];
+  /** The sub-revision of each version. */
+  subs: number[];
   first: number;
 }
 
@@ -31,20 +36,30 @@ export class Item {
   #modRevision: number;
   #version: number;
   #lease: LeaseId;
+  #sub: number;
   /**
    * The revision at which the key was deleted after its newest pair; 0 if it exists. A number is enough and costs little
    * time: one deletion may remove a million keys.
    */
   deletedAt = 0;
+  #deletedSub = 0;
   #older: Older | null = null;
 
-  constructor(pair: Pair) {
+  constructor(pair: Pair, sub = 0) {
     this.key = pair.key;
     this.#value = pair.value;
     this.#createRevision = pair.createRevision;
     this.#modRevision = pair.modRevision;
     this.#version = pair.version;
     this.#lease = pair.lease;
+    this.#sub = sub;
+  }
+
+  /** A key of which only the deletion is left, because the history is compacted at that revision. */
+  static deleted(key: ByteString, revision: number, sub: number): Item {
+    const item = new Item(tombstone(key, 0));
+    item.delete(revision, sub);
+    return item;
   }
 
   /** A copy of the newest pair, which may be deleted. */
@@ -65,19 +80,26 @@ export class Item {
   }
 
   /** Sets the value at `revision`. Returns the pair before, or undefined if the key did not exist. */
-  put(value: ByteString, lease: LeaseId, revision: number): Pair | undefined {
+  put(value: ByteString, lease: LeaseId, revision: number, sub: number): Pair | undefined {
     const before = this.#makeOld();
     if (before === undefined) this.#createRevision = revision;
     this.#version = (before?.version ?? 0) + 1;
     this.#modRevision = revision;
     this.#value = value;
     this.#lease = lease;
+    this.#sub = sub;
     return before;
   }
 
+  delete(revision: number, sub: number): void {
+    this.deletedAt = revision;
+    this.#deletedSub = sub;
+  }
+
   /** Makes the newer `pair` the current version. */
-  supersede(pair: Pair): void {
+  supersede(pair: Pair, sub: number): void {
     this.#makeOld();
+    this.#sub = sub;
     this.#value = pair.value;
     this.#createRevision = pair.createRevision;
     this.#modRevision = pair.modRevision;
@@ -88,9 +110,9 @@ export class Item {
   /** Adds the newest pair to the old versions. Returns it, or undefined if it was deleted. */
   #makeOld(): Pair | undefined {
     const { newest, deletedAt } = this;
-    this.precede(newest);
+    this.precede(newest, this.#sub);
     if (deletedAt === 0) return newest;
-    this.precede(tombstone(this.key, deletedAt));
+    this.precede(tombstone(this.key, deletedAt), this.#deletedSub);
     this.deletedAt = 0;
     return undefined;
   }
@@ -101,9 +123,12 @@ export class Item {
   }
 
   /** Adds an old version that is newer than the other old ones. */
-  precede(version: Pair): void {
-    if (this.#older === null) this.#older = { versions: [version], first: 0 };
-    else this.#older.versions.push(version);
+  precede(version: Pair, sub: number): void {
+    if (this.#older === null) this.#older = { versions: [version], subs: [sub], first: 0 };
+    else {
+      this.#older.versions.push(version);
+      this.#older.subs.push(sub);
+    }
   }
 
   /** The number of versions, including the current one. */
@@ -120,6 +145,12 @@ export class Item {
     const older = this.#older?.versions[this.#older.first + at];
     if (older !== undefined) return older;
     return at === this.#olderCount ? this.newest : tombstone(this.key, this.deletedAt);
+  }
+
+  /** The sub-revision of the version at position `at`. */
+  subAt(at: number): number {
+    const older = this.#older?.subs[this.#older.first + at];
+    return older ?? (at === this.#olderCount ? this.#sub : this.#deletedSub);
   }
 
   /** The position of the newest version that is not newer than `revision`; -1 if there is none. */
@@ -154,6 +185,7 @@ export class Item {
       this.#older = null;
     } else if (older.first > 16 && older.first * 2 > versions.length) {
       older.versions = versions.slice(older.first);
+      older.subs = older.subs.slice(older.first);
       older.first = 0;
     }
   }

@@ -1,5 +1,5 @@
 /**
- * All keys with their versions: the newest state, and the history since the last compaction. A key changes only once
+ * All keys with their versions: the newest state, and the history from the compacted revision on. A key changes only once
  * per revision.
  */
 import { ChangeLog } from './change-log.js';
@@ -7,7 +7,7 @@ import { DeletedKeys } from './deleted-keys.js';
 import { Item } from './item.js';
 import { ItemWalk } from './item-walk.js';
 import { KeyIndex } from './key-index.js';
-import { changesAfter } from './restored-changes.js';
+import { changesFrom } from './restored-changes.js';
 import type { ByteString, ChangesRead, KeyRange, LeaseId, Pair, HistoryPosition } from './types.js';
 import { BYTES_OF_UNIT, KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from './work.js';
 import { ShardedMap } from './sharded-map.js';
@@ -104,6 +104,19 @@ export class Keyspace {
     return this.#changes.bytes;
   }
 
+  /**
+   * About how many bytes the compacted revision still takes. A watch may begin with it, so they are freed by the next compaction.
+   * They are not part of `memory`: a deletion and a compaction must make room, also if no other write is possible.
+   */
+  get compactedBytes(): number {
+    return this.#changes.bytesAt(this.#compacted);
+  }
+
+  /** The lowest revision whose compaction leaves at most `bytes` of history; 0 if there are no more than that. */
+  revisionLeaving(bytes: number): number {
+    return Math.min(this.#revision, this.#changes.revisionLeaving(bytes));
+  }
+
   get(key: ByteString): Pair | undefined {
     const item = this.#find(key);
     return item?.deletedAt === 0 ? item.newest : undefined;
@@ -126,14 +139,20 @@ export class Keyspace {
   }
 
   /** Sets a key as part of `revision`, which becomes visible when `changed` is called. Returns the previous pair. */
-  put(key: ByteString, value: ByteString, lease: LeaseId, revision: number): Pair | undefined {
+  put(
+    key: ByteString,
+    value: ByteString,
+    lease: LeaseId,
+    revision: number,
+    sub = 0,
+  ): Pair | undefined {
     this.counter.total += 1 + unitsOf(value.length) + Math.floor(key.length / BYTES_OF_UNIT);
     const item = this.#find(key);
-    const previous = item?.put(value, lease, revision);
-    const changed = item ?? newItem(key, value, lease, revision);
+    const previous = item?.put(value, lease, revision, sub);
+    const changed = item ?? new Item(firstPair(key, value, lease, revision), sub);
     const replaced = previous === undefined ? 0 : key.length + previous.value.length;
     this.#bytes += changed.bytes - replaced;
-    this.#changes.addPut(changed, revision, replaced);
+    this.#changes.addPut(changed, revision, sub, replaced);
     if (previous === undefined) {
       if (item !== undefined) this.#deleted.delete(key);
       this.#live.set(changed.key, changed);
@@ -142,21 +161,21 @@ export class Keyspace {
   }
 
   /** Deletes the keys of the range as part of `revision`. Returns how many. */
-  *remove(range: KeyRange, revision: number): Steps<number> {
+  *remove(range: KeyRange, revision: number, sub = 0): Steps<number> {
     const [from, to] = [range.key, endOf(range)];
     if (this.counter.left <= 0) yield;
     const keys = this.#live.count(from, to);
     if (keys > 1 && this.#deleted.keepsTree(keys)) {
-      yield* this.#removeTree(this.#live.cut(from, to), revision);
+      yield* this.#removeTree(this.#live.cut(from, to), revision, sub);
       return keys;
     }
     for (let left = keys; left > 0;) {
       if (this.counter.left <= 0) yield;
       const items = this.#live.take(from, to, this.#deletedInSlice);
       for (const item of items) {
-        this.#markDeleted(item, revision);
+        this.#markDeleted(item, revision, sub);
         this.#deleted.add(item);
-        this.#changes.addDeletion(item, revision, item.bytes);
+        this.#changes.addDeletion(item, revision, sub, item.bytes);
       }
       left -= items.length;
     }
@@ -164,15 +183,15 @@ export class Keyspace {
   }
 
   /** Deletes the keys of a tree that was cut out. Until all are marked, reads of earlier revisions still find them. */
-  *#removeTree(items: KeyIndex<Item>, revision: number): Steps<void> {
+  *#removeTree(items: KeyIndex<Item>, revision: number, sub: number): Steps<void> {
     this.#deleted.addTree(items);
     const before = this.#bytes;
     const walk = items.walk('', null);
     while (walk.value !== undefined) {
       if (this.counter.left <= 0) yield;
-      for (const item of walk.take(this.#deletedInSlice)) this.#markDeleted(item, revision);
+      for (const item of walk.take(this.#deletedInSlice)) this.#markDeleted(item, revision, sub);
     }
-    this.#changes.addDeletion(items, revision, before - this.#bytes);
+    this.#changes.addDeletion(items, revision, sub, before - this.#bytes);
   }
 
   /** How many keys may be deleted in the rest of the slice, at least one. */
@@ -180,8 +199,8 @@ export class Keyspace {
     return Math.max(1, Math.ceil(this.counter.left * KEYS_DELETED_PER_UNIT));
   }
 
-  #markDeleted(item: Item, revision: number): void {
-    item.deletedAt = revision;
+  #markDeleted(item: Item, revision: number, sub: number): void {
+    item.delete(revision, sub);
     this.#bytes -= item.bytes;
     this.counter.total += 1 / KEYS_DELETED_PER_UNIT;
   }
@@ -256,11 +275,11 @@ export class Keyspace {
   }
 
   /**
-   * Removes compacted versions from memory, in at most `steps` short steps, but none that is visible at revision
-   * `floor`. Returns true if there is more to remove.
+   * Removes compacted versions from memory, in at most `steps` short steps, but none that a read or a watch
+   * from revision `floor` on needs. Returns true if there is more to remove.
    */
   work(steps: number, floor: number): boolean {
-    const goal = Math.min(this.#compacted, floor);
+    const goal = Math.min(this.#compacted, floor) - 1;
     for (let left = steps; ; left--) {
       const changed = this.#changes.oldest(goal);
       if (changed === undefined) return false;
@@ -287,13 +306,13 @@ export class Keyspace {
     return isGone;
   }
 
-  /** The changes from `place` on. Their revisions must not be compacted. */
+  /** The changes from `place` on. They must not have been removed by `work`. */
   changesFrom(place: HistoryPosition, units: number): ChangesRead {
     return this.#changes.read(place, this.#revision, this.counter, units);
   }
 
   /**
-   * Restores a keyspace from its current and deleted keys, each with the versions that are visible after `compacted`.
+   * Restores a keyspace from its current and deleted keys, each with its versions from `compacted` on.
    */
   static *restored(
     live: KeyIndex<Item>,
@@ -308,13 +327,14 @@ export class Keyspace {
     keyspace.#size = live.size;
     keyspace.#bytes = bytes;
     keyspace.#deleted = new DeletedKeys(deleted);
-    const changes = yield* changesAfter(compacted, keyspace.items('', null), counter);
-    for (const { item, revision: at, isDeletion, superseded } of changes) {
+    const changes = yield* changesFrom(compacted, keyspace.items('', null), counter);
+    for (const { item, revision: at, sub, isDeletion, superseded } of changes) {
       if (counter.left <= 0) yield;
       counter.total++;
-      if (isDeletion) keyspace.#changes.addDeletion(item, at, superseded);
-      else keyspace.#changes.addPut(item, at, superseded);
+      if (isDeletion) keyspace.#changes.addDeletion(item, at, sub, superseded);
+      else keyspace.#changes.addPut(item, at, sub, superseded);
     }
+    keyspace.#changes.compact(compacted);
     return keyspace;
   }
 }
@@ -329,15 +349,8 @@ export function versionIn(item: Item, at: RangeQuery['at']): Pair | undefined {
   return item.asOf(typeof at === 'number' ? at : at(item.key));
 }
 
-function newItem(key: ByteString, value: ByteString, lease: LeaseId, revision: number): Item {
-  return new Item({
-    key,
-    value,
-    createRevision: revision,
-    modRevision: revision,
-    version: 1,
-    lease,
-  });
+function firstPair(key: ByteString, value: ByteString, lease: LeaseId, revision: number): Pair {
+  return { key, value, createRevision: revision, modRevision: revision, version: 1, lease };
 }
 
 /** The first key after the range, or null if the range has no end. */

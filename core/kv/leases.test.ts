@@ -34,7 +34,7 @@ describe('leases', () => {
     const deleted = ['a', 'b', 'c'].map((key) => ({
       pair: { key, version: 0, modRevision: revision + 1 },
     }));
-    const place = { revision: revision + 1, key: '' };
+    const place = { revision: revision + 1, sub: 0, key: '' };
     expect(driver.store.changesFrom(place, 9)).toMatchObject({ changes: deleted });
     expect(write(driver, { kind: 'revoke', lease: one })).toMatchObject({
       code: 'lease-not-found',

@@ -67,9 +67,17 @@ describe('the plain form', () => {
       lease,
     });
     fc.assert(
-      fc.property(spoilt(fc.oneof(pair.map(keyLine), pair.map(oldLine))), (text) => {
-        expect(outcome(parseStateLine, text)).toEqual(outcome(parseAnyLine, text));
-      }),
+      fc.property(
+        spoilt(
+          fc.oneof(
+            pair.map(keyLine),
+            fc.tuple(pair, fc.nat(2)).map(([version, sub]) => oldLine(version, sub)),
+          ),
+        ),
+        (text) => {
+          expect(outcome(parseStateLine, text)).toEqual(outcome(parseAnyLine, text));
+        },
+      ),
       { numRuns: 3000 },
     );
   });

@@ -60,7 +60,7 @@ describe('an entry that takes several slices', () => {
             : someCommand(choices, around);
           const query = someOperation(choices, around, 2);
           const before = isReadOnly(query) ? whole.read(query) : null;
-          const oldest = { revision: whole.compactedRevision + 1, key: '' };
+          const oldest = { revision: whole.compactedRevision, sub: 0, key: '' };
           const [hash, history] = [whole.hash(), whole.changesFrom(oldest, 9)];
           const index = around.appliedIndex + 1;
           const text = encodeCommand(command);

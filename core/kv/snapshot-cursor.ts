@@ -10,8 +10,8 @@ import type { Keyspace } from './keyspace.js';
 import type { LeasesView } from './lease-table.js';
 import type { SessionsView } from './session-table.js';
 import {
+  changedKeyLine,
   headLine,
-  keyLine,
   leaseLine,
   memberLine,
   oldLine,
@@ -49,6 +49,7 @@ export interface MarkedState {
   readonly revision: number;
   /** Versions that are visible from this revision on stay in memory while the cursor is open. */
   readonly compacted: number;
+  readonly nextCompact: number;
   readonly keys: number;
   readonly sessions: SessionsView;
   readonly leases: LeasesView;
@@ -185,7 +186,7 @@ export class SnapshotCursor {
       if (isFull(slice) || passed++ === slice.linesMax * PASSED_PER_LINE) return false;
       if (this.#section === 'keys') {
         const pair = item.asOf(this.#state.revision);
-        if (pair !== undefined) add(slice, keyLine(pair));
+        if (pair !== undefined) add(slice, changedKeyLine(pair, this.#subOf(item, pair)));
       } else if (!this.#oldLines(item, slice)) return false;
     }
     return true;
@@ -201,7 +202,7 @@ export class SnapshotCursor {
       const version: Pair = item.versionAt(place);
       if (place === last && !isTombstone(version)) break;
       if (isFull(slice)) return false;
-      add(slice, oldLine(version));
+      add(slice, oldLine(version, this.#subOf(item, version)));
       this.#after = version.modRevision;
     }
     return true;
@@ -211,6 +212,13 @@ export class SnapshotCursor {
     if (this.#after > 0) return item.placeOf(this.#after) + 1;
     const base = item.placeOf(this.#state.compacted);
     if (base < 0) return 0;
-    return isTombstone(item.versionAt(base)) ? base + 1 : base;
+    // A watch that begins at the compacted revision gets its deletions.
+    const version = item.versionAt(base);
+    return isTombstone(version) && version.modRevision < this.#state.compacted ? base + 1 : base;
+  }
+
+  /** No watch sees changes before the compacted revision, so their order is left out. */
+  #subOf(item: Item, { modRevision }: Pair): number {
+    return modRevision < this.#state.compacted ? 0 : item.subAt(item.placeOf(modRevision));
   }
 }

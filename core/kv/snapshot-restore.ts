@@ -9,7 +9,7 @@ import { isBefore, LeaseTable } from './lease-table.js';
 import type { Members } from './members.js';
 import { KeyIndex } from './key-index.js';
 import { SessionTable } from './session-table.js';
-import { parseStateLine, type StateHead } from './state-lines.js';
+import { nextCompactAfter, parseStateLine, type StateHead } from './state-lines.js';
 import type { ByteString, LeaseView, Pair } from './types.js';
 import { unitsOf, WorkCounter, type Steps } from './work.js';
 
@@ -35,6 +35,7 @@ export interface Restored {
   readonly members: Members;
   readonly formatLevel: number;
   readonly epoch: number | null;
+  readonly nextCompact: number;
 }
 
 /** What was read so far. */
@@ -140,10 +141,10 @@ export class SnapshotRestorer {
     const head = this.#headRead();
     switch (line.kind) {
       case 'key':
-        this.#addKey(line.pair, head);
+        this.#addKey(line.pair, line.sub, head);
         return;
       case 'old':
-        this.#addOld(line.version, head);
+        this.#addOld(line.version, line.sub, head);
         return;
       case 'session': {
         const { sessions, lastSession } = this.#progress;
@@ -194,8 +195,17 @@ export class SnapshotRestorer {
         throw new Malformed(`is missing: that of lease ${lease}`);
     }
     const keyspace = yield* Keyspace.restored(live, dead, { ...head, bytes }, this.work);
-    const { formatLevel, epoch } = head;
-    return { keyspace, leases, sessions, auth: auth.auth, members, formatLevel, epoch };
+    const { formatLevel, epoch, nextCompact = nextCompactAfter(head.compacted) } = head;
+    return {
+      keyspace,
+      leases,
+      sessions,
+      auth: auth.auth,
+      members,
+      formatLevel,
+      epoch,
+      nextCompact,
+    };
   }
 
   #headRead(): StateHead {
@@ -203,20 +213,20 @@ export class SnapshotRestorer {
     return this.#progress.head;
   }
 
-  #addKey(pair: Pair, head: StateHead): void {
+  #addKey(pair: Pair, sub: number, head: StateHead): void {
     if (this.#progress.live.size > 0 && this.#progress.lastKey >= pair.key)
       throw new Malformed('is out of order');
     if (pair.key === '') throw new Malformed('has an empty key');
     if (pair.modRevision > head.revision) throw new Malformed('is newer than the state');
     if (this.#progress.lastOld !== null) throw new Malformed('is a key after older versions');
     if (pair.lease !== 0) this.#progress.leases.move(pair.key, 0, pair.lease);
-    const item = new Item(pair);
+    const item = new Item(pair, sub);
     this.#progress.live.append(pair.key, item);
     this.#progress.bytes += item.bytes;
     this.#progress.lastKey = pair.key;
   }
 
-  #addOld(version: Pair, head: StateHead): void {
+  #addOld(version: Pair, sub: number, head: StateHead): void {
     const last = this.#progress.lastOld;
     const isSameKey = last?.key === version.key;
     if (version.modRevision > head.revision) throw new Malformed('is newer than the state');
@@ -224,22 +234,29 @@ export class SnapshotRestorer {
     if (isSameKey && last.modRevision >= version.modRevision) {
       throw new Malformed('is out of order');
     }
-    if (isTombstone(version) && (!isSameKey || isTombstone(last))) {
+    const mayDelete = isSameKey ? !isTombstone(last) : version.modRevision === head.compacted;
+    if (isTombstone(version) && !mayDelete) {
       throw new Malformed('deletes a key that was not there');
     }
     if (!isSameKey) this.#checkLastOld();
     this.#progress.lastOld = version;
     const live = this.#progress.live.get(version.key);
-    if (live === undefined) this.#addDead(version);
-    else if (version.modRevision < live.changedAt) live.precede(version);
+    if (live === undefined) this.#addDead(version, sub);
+    else if (version.modRevision < live.changedAt) live.precede(version, sub);
     else throw new Malformed('follows a version newer than its key');
   }
 
-  #addDead(version: Pair): void {
-    const item = this.#progress.dead.get(version.key);
-    if (item === undefined) this.#progress.dead.set(version.key, new Item(version));
-    else if (isTombstone(version)) item.deletedAt = version.modRevision;
-    else item.supersede(version);
+  #addDead(version: Pair, sub: number): void {
+    const { dead } = this.#progress;
+    const { key, modRevision } = version;
+    const item = dead.get(key);
+    if (item === undefined) {
+      dead.set(
+        key,
+        isTombstone(version) ? Item.deleted(key, modRevision, sub) : new Item(version, sub),
+      );
+    } else if (isTombstone(version)) item.delete(modRevision, sub);
+    else item.supersede(version, sub);
   }
 
   /** Called after all older versions of a key: the key must exist now, or end with a deletion. */

@@ -108,7 +108,7 @@ describe('snapshots', () => {
         expect(restored.historyBytes).toEqual(original.historyBytes);
         expect(replay(restored, texts)).toEqual(replay(original, texts));
         expect([...restored.lines()]).toEqual([...original.lines()]);
-        const oldest = { revision: original.compactedRevision + 1, key: '' };
+        const oldest = { revision: original.compactedRevision, sub: 0, key: '' };
         expect(restored.changesFrom(oldest, Infinity)).toEqual(
           original.changesFrom(oldest, Infinity),
         );
@@ -162,6 +162,7 @@ describe('snapshots', () => {
       '{"state":{"revision":6,"compacted":3,"keys":2,"sessions":1,"members":2}}',
       '{"key":"a","value":"café","create":3,"mod":3,"version":1}',
       '{"key":"b","value64":"/w==","create":4,"mod":4,"version":1}',
+      '{"old":{"key":"b","mod":3,"deleted":true,"sub":1}}',
       '{"old":{"key":"gone","value":"x","create":5,"mod":5,"version":1}}',
       '{"old":{"key":"gone","mod":6,"deleted":true}}',
       '{"session":1,"active":5,"low":2,"answers":[[2,0,3,[1],[true]],[3,0,4],[4,0,"invalid"]]}',
@@ -339,8 +340,8 @@ describe('a restoration', () => {
     const restored = Store.restored(restorer, 3_000);
     expect(work.total).toBe(before);
     expect([...restored.lines()]).toEqual(lines);
-    expect(restored.changesFrom({ revision: 2, key: '' }, Infinity)).toEqual(
-      store.changesFrom({ revision: 2, key: '' }, Infinity),
+    expect(restored.changesFrom({ revision: 2, sub: 0, key: '' }, Infinity)).toEqual(
+      store.changesFrom({ revision: 2, sub: 0, key: '' }, Infinity),
     );
     expect(restored.historyBytes).toEqual(store.historyBytes);
   });

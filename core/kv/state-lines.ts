@@ -33,6 +33,8 @@ import { type Pair, type RefusalCode } from './types.js';
 export interface StateHead {
   readonly revision: number;
   readonly compacted: number;
+  /** See `State.nextCompact`. Left out if it is `nextCompactAfter(compacted)`. */
+  readonly nextCompact?: number | undefined;
   readonly keys: number;
   readonly sessions: number;
   readonly members: number;
@@ -51,12 +53,16 @@ export type LeaseState = Omit<Lease, 'ended'>;
 
 export type StateLine =
   | { readonly kind: 'head'; readonly head: StateHead }
-  | { readonly kind: 'key'; readonly pair: Pair }
-  | { readonly kind: 'old'; readonly version: Pair }
+  | { readonly kind: 'key'; readonly pair: Pair; readonly sub: number }
+  | { readonly kind: 'old'; readonly version: Pair; readonly sub: number }
   | { readonly kind: 'session'; readonly session: SessionState }
   | { readonly kind: 'lease'; readonly lease: LeaseState }
   | AuthLine
   | { readonly kind: 'member'; readonly node: number; readonly member: Member };
+
+/** `State.nextCompact` if a client has made the last compaction. */
+export const nextCompactAfter = (compacted: number): number =>
+  compacted === 0 ? 0 : compacted + 1;
 
 export function headLine(head: StateHead): string {
   const { revision, compacted, keys, sessions, members, leases, auth, formatLevel } = head;
@@ -64,21 +70,30 @@ export function headLine(head: StateHead): string {
   const authText = auth === 0 ? '' : `,"auth":${auth}`;
   const format = formatLevel === 1 ? '' : `,"format":${formatLevel}`;
   const epoch = head.epoch === 0 ? '' : `,"epoch":${String(head.epoch)}`;
+  const isUsual = (head.nextCompact ?? nextCompactAfter(compacted)) === nextCompactAfter(compacted);
+  const next = isUsual ? '' : `"nextCompact":${String(head.nextCompact)},`;
   return (
-    `{"state":{"revision":${revision},"compacted":${compacted},` +
+    `{"state":{"revision":${revision},"compacted":${compacted},${next}` +
     `"keys":${keys},"sessions":${sessions},"members":${members}${leasesText}${authText}${format}${epoch}}}`
   );
 }
 
 export function keyLine(pair: Pair): string {
-  return `{${pairText(pair)}}`;
+  return changedKeyLine(pair, 0);
+}
+
+/** The line of a current key whose last change is part of the history. `sub`: the sub-revision of that change. */
+export function changedKeyLine(pair: Pair, sub: number): string {
+  return `{${pairText(pair)}${subText(sub)}}`;
 }
 
 /** The line of an old version or of a deletion. */
-export function oldLine(version: Pair): string {
-  if (!isTombstone(version)) return `{"old":{${pairText(version)}}}`;
-  return `{"old":{${bytesMember('key', version.key)},"mod":${version.modRevision},"deleted":true}}`;
+export function oldLine(version: Pair, sub: number): string {
+  if (!isTombstone(version)) return `{"old":{${pairText(version)}${subText(sub)}}}`;
+  return `{"old":{${bytesMember('key', version.key)},"mod":${version.modRevision},"deleted":true${subText(sub)}}}`;
 }
+
+const subText = (sub: number): string => (sub === 0 ? '' : `,"sub":${sub}`);
 
 function pairText(pair: Pair): string {
   const { createRevision, modRevision, version, lease } = pair;
@@ -123,11 +138,11 @@ const OLD = '{"old":';
 
 /** Throws `Malformed`. */
 export function parseStateLine(text: string): StateLine {
-  const pair = fastPair(text);
-  if (pair !== null) return { kind: 'key', pair };
+  const key = fastKeyLine(text);
+  if (key !== null) return key;
   const isOld = text.startsWith(OLD) && text.endsWith('}');
-  const version = isOld ? fastPair(text.slice(OLD.length, -1)) : null;
-  return version === null ? parseAnyLine(text) : { kind: 'old', version };
+  const old = isOld ? fastKeyLine(text.slice(OLD.length, -1)) : null;
+  return old === null ? parseAnyLine(text) : { kind: 'old', version: old.pair, sub: old.sub };
 }
 
 /** Does the same as `parseStateLine`, without the fast path. */
@@ -135,9 +150,12 @@ export function parseAnyLine(text: string): StateLine {
   const members = parseMembers(text);
   const { state, old } = members;
   if (members['key'] !== undefined || members['key64'] !== undefined) {
-    return { kind: 'key', pair: pairOf(members) };
+    return { kind: 'key', pair: pairOf(members), sub: optionalCount(members, 'sub', 0) };
   }
-  if (old !== undefined) return { kind: 'old', version: oldOf(asMembers(old, '"old"')) };
+  if (old !== undefined) {
+    const version = asMembers(old, '"old"');
+    return { kind: 'old', version: oldOf(version), sub: optionalCount(version, 'sub', 0) };
+  }
   if (state !== undefined) return { kind: 'head', head: headOf(asMembers(state, '"state"')) };
   if (members['lease'] !== undefined) return { kind: 'lease', lease: leaseOf(members) };
   if (members['session'] !== undefined) return { kind: 'session', session: sessionOf(members) };
@@ -149,19 +167,20 @@ export function parseAnyLine(text: string): StateLine {
 
 const PAIR = new RegExp(
   `^{"key":${TEXT},"value":${TEXT},"create":${COUNT},"mod":${COUNT},"version":${POSITIVE}` +
-    `(?:,"lease":${COUNT})?}$`,
+    `(?:,"lease":${COUNT})?(?:,"sub":${COUNT})?}$`,
 );
 
 /** A fast path for a pair with an ASCII key and value, and a lease id from 0 to 2^53 - 1. Returns null for any other line. */
-function fastPair(text: string): Pair | null {
+function fastKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | null {
   const found = PAIR.exec(text);
   if (found === null) return null;
   const createRevision = numberOf(found[3]);
   const modRevision = numberOf(found[4]);
   const version = numberOf(found[5]);
   const lease = numberOf(found[6]);
-  if (createRevision < 0 || modRevision < 0 || version < 0 || lease < 0) return null;
-  return {
+  const sub = numberOf(found[7]);
+  if (createRevision < 0 || modRevision < 0 || version < 0 || lease < 0 || sub < 0) return null;
+  const pair = {
     key: textOf(found[1]),
     value: textOf(found[2]),
     createRevision,
@@ -169,12 +188,15 @@ function fastPair(text: string): Pair | null {
     version,
     lease,
   };
+  return { kind: 'key', pair, sub };
 }
 
 function headOf(members: JsonMembers): StateHead {
   const head = {
     revision: countMember(members, 'revision'),
     compacted: countMember(members, 'compacted'),
+    nextCompact:
+      members['nextCompact'] === undefined ? undefined : countMember(members, 'nextCompact'),
     keys: countMember(members, 'keys'),
     sessions: countMember(members, 'sessions'),
     members: countMember(members, 'members'),

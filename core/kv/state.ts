@@ -17,6 +17,11 @@ export interface State {
   auth: Auth;
   /** See `epoch.ts`; null: it has not begun. */
   epoch: number | null;
+  /**
+   * The lowest revision that a client may compact. Only compactions by clients raise it, so that a client gets no error because the
+   * cluster has compacted by itself.
+   */
+  nextCompact: number;
 }
 
 /** Approximately, in bytes. All replicas compute the same, because it depends only on the state. */

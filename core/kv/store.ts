@@ -64,6 +64,8 @@ export class Store {
   #appliedIndex: number;
   #formatLevel: number;
   #underway: EntryInProgress | null = null;
+  /** See `holdChanges`. */
+  #heldFrom = Infinity;
   /** False: `work` has nothing to do before the next compaction, or before a cursor is closed. */
   hasWork = true;
   /** The newest entry is a write whose number had an answer already, so it changes nothing. */
@@ -82,7 +84,9 @@ export class Store {
     const leases = restored?.leases ?? new LeaseTable();
     const auth = restored?.auth ?? new Auth();
     const epoch = restored === undefined ? 0 : restored.epoch;
-    this.#state = { rules, keyspace, leases, sessions, auth, epoch, quota: quotaOf(this.#members) };
+    const quota = quotaOf(this.#members);
+    const nextCompact = restored?.nextCompact ?? 0;
+    this.#state = { rules, keyspace, leases, sessions, auth, epoch, quota, nextCompact };
     this.#formatLevel = restored?.formatLevel ?? FIRST_FORMAT;
     this.#appliedIndex = appliedIndex;
   }
@@ -167,6 +171,16 @@ export class Store {
   /** Approximately how many bytes a compaction of the whole history would free. */
   get historyBytes(): number {
     return this.#state.keyspace.historyBytes;
+  }
+
+  /** See `Keyspace.compactedBytes`. It may differ between replicas. */
+  get compactedBytes(): number {
+    return this.#state.keyspace.compactedBytes;
+  }
+
+  /** The lowest revision whose compaction leaves at most `bytes` of history; 0 if there are no more than that. */
+  revisionLeaving(bytes: number): number {
+    return this.#state.keyspace.revisionLeaving(bytes);
   }
 
   /** Units of work done on this state, including reads (see `work.ts`). */
@@ -393,11 +407,34 @@ export class Store {
 
   /**
    * Reads the history from `place` on: at least one change if there is one, and then as many as fit into `units` of work.
-   * Refuses a place whose revision is compacted.
+   * Refuses a place before the compacted revision. The changes of that revision have no previous pairs, as in etcd.
    */
   changesFrom(place: HistoryPosition, units: number): ChangesRead | Refused {
+    const { keyspace } = this.#state;
+    const { compacted } = keyspace;
+    if (place.revision < compacted) return refusal.compactedAway(place.revision, compacted);
+    const read = keyspace.changesFrom(place, units);
+    if (place.revision > compacted) return read;
+    const changes = read.changes.map((change) =>
+      change.pair.modRevision === compacted ? { ...change, previous: null } : change,
+    );
+    return { changes, next: read.next };
+  }
+
+  /**
+   * Keeps the changes from `revision` on for `heldChangesFrom`, whatever is compacted later, and gives up earlier ones. Infinity
+   * gives up all. So a watch that keeps up loses nothing if a node applies some writes and their compaction at once.
+   */
+  holdChanges(revision: number): void {
     const { compacted } = this.#state.keyspace;
-    if (place.revision <= compacted) return refusal.compactedAway(place.revision, compacted + 1);
+    if (revision <= compacted && revision < this.#heldFrom) return;
+    if (this.#heldFrom < compacted) this.hasWork = true;
+    this.#heldFrom = revision;
+  }
+
+  /** Like `changesFrom`, but changes that are held do not count as compacted. */
+  heldChangesFrom(place: HistoryPosition, units: number): ChangesRead | Refused {
+    if (place.revision < this.#heldFrom) return this.changesFrom(place, units);
     return this.#state.keyspace.changesFrom(place, units);
   }
 
@@ -463,7 +500,7 @@ export class Store {
    */
   work(steps: number): boolean {
     if (this.#underway !== null) return false;
-    let oldestMarker = Infinity;
+    let oldestMarker = this.#heldFrom;
     for (const { compacted } of this.#cursors) oldestMarker = Math.min(oldestMarker, compacted);
     const { compacted } = this.#state.keyspace;
     const floor = this.#state.rules.compactionSparesMarkers(compacted, oldestMarker);
@@ -473,12 +510,13 @@ export class Store {
 
   /** Starts to read the present state in slices, while writes continue. Close the cursor when you stop early. */
   beginSnapshot(): SnapshotCursor {
-    const { keyspace, leases, sessions, auth, epoch } = this.#state;
+    const { keyspace, leases, sessions, auth, epoch, nextCompact } = this.#state;
     const { revision, compacted, size: keys } = keyspace;
     const marked = {
       epoch,
       revision,
       compacted,
+      nextCompact,
       keys,
       formatLevel: this.#formatLevel,
       sessions: sessions.view(),

@@ -244,20 +244,29 @@ export interface WatchResult {
 export interface Change {
   /** The pair after the change. A deletion has version 0, and only its key and its revision have a meaning. */
   readonly pair: Pair;
-  /** The pair before the change; null if there was none. */
+  /** The pair before the change; null if there was none, or if it is compacted. */
   readonly previous: Pair | null;
 }
 
-/** A place in the history: before the change of `key` at `revision`, or of the first key after it. */
+/**
+ * A place in the history: before the change of `key` at `revision` and `sub`, or before the first change after that. The history is
+ * ordered by these three, so the changes of a transaction have the order of its operations.
+ */
 export interface HistoryPosition {
   readonly revision: number;
-  /** Empty: before all changes of the revision. */
+  /** The sub-revision: how many changes the earlier operations of the transaction have made. */
+  readonly sub: number;
+  /** Empty: before all changes of the sub-revision. */
   readonly key: ByteString;
 }
 
+export interface HistoryChange extends Change {
+  readonly sub: number;
+}
+
 export interface ChangesRead {
-  /** Ordered by revision and then by key. */
-  readonly changes: readonly Change[];
+  /** In the order of the history. */
+  readonly changes: readonly HistoryChange[];
   /** Where to go on. After the last change, this is the start of the next revision. */
   readonly next: HistoryPosition;
 }

@@ -124,7 +124,7 @@ export class Watcher extends ClientProcess {
       kind: 'watch',
       ...range,
       isResumed: false,
-      from: isNext ? null : { revision, key: '' },
+      from: isNext ? null : { revision, sub: 0, key: '' },
       puts: random.chance(0.9),
       deletes: true,
       previous: random.chance(0.2),
@@ -150,7 +150,7 @@ export class Watcher extends ClientProcess {
     let keys: string[] = [];
     const oldest = Math.max(1, reference.revision - RECENT_REVISIONS);
     for (let revision = reference.revision; revision > oldest; revision -= 1) {
-      const changes = reference.changes({ revision, key: '' }, revision);
+      const changes = reference.changes({ revision, sub: 0, key: '' }, revision);
       if (changes.length > keys.length) keys = changes.map(({ pair }) => pair.key);
     }
     const key = keys[random.pick([0, keys.length >> 1, keys.length - 1])];

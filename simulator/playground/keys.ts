@@ -26,7 +26,7 @@ export function historyOf(store: Store, key: string): HistoryStatus {
   const subject = fromText(key);
   const { revision, compactedRevision } = store;
   const from = compactedRevision + 1;
-  const history = store.changesFrom({ revision: from, key: '' }, Infinity);
+  const history = store.changesFrom({ revision: from, sub: 0, key: '' }, Infinity);
   const changes = 'kind' in history ? [] : history.changes;
   const versions = changes
     .filter(({ pair }) => pair.key === subject)

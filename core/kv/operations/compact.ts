@@ -1,4 +1,4 @@
-/** Removes the history before a revision, which itself stays readable. */
+/** Removes the history before a revision, which itself stays readable. As in etcd, a client can compact each revision once, also 0. */
 import { FIRST_FORMAT } from '../format-level.js';
 import * as text from '../log-text.js';
 import { compactedAway, inFuture } from '../refusal.js';
@@ -7,6 +7,8 @@ import type { WriteDefinition } from './definition.js';
 export interface Compact {
   readonly kind: 'compact';
   readonly revision: number;
+  /** The leader has decided it, and no client. */
+  readonly auto?: true;
 }
 
 export interface CompactResult {
@@ -18,19 +20,24 @@ export interface CompactResult {
 export const compact: WriteDefinition<Compact, CompactResult, 'Compact'> = {
   kind: 'compact',
   formatLevel: FIRST_FORMAT,
-  parse: { Compact: ({ revision }) => ({ kind: 'compact', revision: Math.max(0, revision) }) },
+  parse: { Compact: ({ revision }) => ({ kind: 'compact', revision }) },
 
   authorize: (_, rights) => rights.root(),
   isAudited: () => true,
   subject: ({ revision }) => `revision ${revision}`,
 
-  text: text.operation<Compact>('compact', { revision: text.count('revision') }),
+  text: text.operation<Compact>('compact', {
+    revision: text.integer('revision'),
+    auto: text.mark('auto'),
+  }),
   describe: ({ revision }) => `compact the history before revision ${revision}`,
 
-  *execute({ revision }, { keyspace }) {
-    if (revision <= keyspace.compacted) return compactedAway(revision, keyspace.compacted);
+  *execute({ revision, auto }, state) {
+    const { keyspace } = state;
+    if (revision < state.nextCompact) return compactedAway(revision, keyspace.compacted);
     if (revision > keyspace.revision) return inFuture(revision, keyspace.revision);
-    keyspace.compact(revision);
+    if (auto !== true) state.nextCompact = revision + 1;
+    if (revision > keyspace.compacted) keyspace.compact(revision);
     return { kind: 'compact', revision: keyspace.revision };
   },
   remember: ({ revision }) => ({ revision }),

@@ -1,6 +1,7 @@
 /** The changes of some keys, from a revision on. services/node/core/watches.ts serves it. */
 import { EventType, FilterType } from '../../../proto/generated/messages.js';
 import { auditedKeys } from '../descriptions.js';
+import { startOf } from '../history-position.js';
 import { endFrom } from '../limits.js';
 import { refused } from '../refusal.js';
 import type { Change, Watch, WatchResult } from '../types.js';
@@ -23,7 +24,7 @@ export const watch: GuardedDefinition<Watch, 'Watch'> = {
         puts: !filters.includes(FilterType.NOPUT),
         deletes: !filters.includes(FilterType.NODELETE),
         isResumed: false,
-        from: startRevision > 0 ? { revision: startRevision, key: '' } : null,
+        from: startRevision > 0 ? startOf(startRevision) : null,
       };
     },
   },

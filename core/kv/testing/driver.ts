@@ -1,5 +1,5 @@
 /** A store and its log index, for tests. */
-import { compaction, encodeCommand } from '../command-encoding.js';
+import { encodeCommand } from '../command-encoding.js';
 import type { StateRules } from '../rules.js';
 import { SnapshotRestorer } from '../snapshot-restore.js';
 import { Store } from '../store.js';
@@ -72,7 +72,13 @@ export class Driver {
   }
 
   compact(revision: number): Applied {
-    return this.apply(compaction(revision));
+    return this.apply({
+      kind: 'write',
+      session: 0,
+      sequence: 0,
+      lowestAwaited: 0,
+      operation: { kind: 'compact', revision },
+    });
   }
 
   read(operation: Operation): OperationResult | Refused {

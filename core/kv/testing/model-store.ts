@@ -59,6 +59,8 @@ export class ModelStore {
   /** `states[r]` has the pairs at revision r, ordered by key. */
   readonly states: (readonly Pair[])[] = [[], []];
   compacted = 0;
+  /** The last revision that a client has compacted. */
+  compactedByClient = -1;
   index = 0;
   formatLevel = 1;
   readonly sessions = new Map<number, ModelSession>();
@@ -180,10 +182,11 @@ export class ModelStore {
     return { outcome, revision, needs: needs.length === 0 ? null : Math.min(...needs) };
   }
 
-  #compact({ revision }: Compact): Outcome {
+  #compact({ revision, auto }: Compact): Outcome {
     if (revision > this.revision) return { kind: 'refused', code: 'revision-in-future' };
-    if (revision <= this.compacted) return { kind: 'refused', code: 'revision-compacted' };
-    this.compacted = revision;
+    if (revision <= this.compactedByClient) return { kind: 'refused', code: 'revision-compacted' };
+    if (auto !== true) this.compactedByClient = revision;
+    this.compacted = Math.max(this.compacted, revision);
     return { kind: 'compact', revision: this.revision };
   }
 

@@ -132,14 +132,17 @@ export const NODE_SETTINGS = {
   }),
   historyRevisions: setting('HISTORY_REVISIONS', {
     unit: 'number of revisions',
-    default: '10000',
+    default: '0',
     reason:
-      'How many past revisions can be read. Older versions of keys are removed automatically.',
-    parser: parsers.integer(1, MANY),
+      'How many past revisions can be read; older ones are compacted automatically. 0 sets no such ' +
+      "limit. This is etcd's --auto-compaction-retention in the mode revision.",
+    parser: parsers.integer(0, MANY),
   }),
   historyBytes: setting('HISTORY_BYTES', {
     default: '256MiB',
-    reason: 'The maximum size of the old versions of keys. It limits memory if values are large.',
+    reason:
+      'When past revisions take more memory than this, those older than 20 minutes are compacted. ' +
+      'Whatever their age, they get at most half of what the current data leave of MAX_DATA_BYTES.',
     parser: parsers.byteCount(64 * KIB, 1024 * GIB),
   }),
   dataBytesMax: derived('MAX_DATA_BYTES', {

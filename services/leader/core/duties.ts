@@ -5,6 +5,7 @@ import {
   type Login,
   type SessionView,
 } from '../../../core/kv/index.js';
+import { CompactionSchedule, type HistoryLimits, type HistoryView } from './compaction-schedule.js';
 import { SnapshotSchedule, type SnapshotLimits, type LogGrowth } from './snapshot-schedule.js';
 import {
   Expiry,
@@ -18,17 +19,7 @@ import {
 
 export interface LeaderConfig {
   readonly snapshot: SnapshotLimits;
-  readonly history: {
-    /** The number of past revisions that stay readable. */
-    readonly revisions: number;
-    /** The maximum size of old versions, in bytes. */
-    readonly bytesMax: number;
-    /**
-     * The revisions of this time always stay readable, unless there is no room for new data. So a watch whose node was lost
-     * can go on at another.
-     */
-    readonly sparedMs: number;
-  };
+  readonly history: HistoryLimits;
   readonly sessionTimeoutMs: number;
   /** A login ends when it was not used for this time. Default: five minutes, as in etcd. */
   readonly loginTimeoutMs?: number;
@@ -48,13 +39,7 @@ export interface LeaderView {
   /** The index of the last entry in the leader's log. */
   readonly lastIndex: number;
   readonly growth: LogGrowth;
-  readonly history: {
-    readonly revision: number;
-    readonly compactedRevision: number;
-    /** The size of old versions, in bytes. */
-    readonly bytes: number;
-    /** How much the old versions and new data may take together, in bytes; Infinity: any amount. */
-    readonly room: number;
+  readonly history: HistoryView & {
     /** The user that compacts; undefined while authentication is not enabled. */
     readonly user?: string | undefined;
   };
@@ -68,10 +53,6 @@ export interface LeaderDecision {
 
 /** How often the leader checks its duties. */
 const LOOK_EVERY_MS = 50;
-/** How many times in `sparedMs` the leader notes the newest revision. */
-const MARKS = 10;
-/** How far the history may exceed `revisions` before a compaction is worth a log entry. */
-const SLACK = 1.25;
 
 /**
  * The periodic duties of a leader: it ends idle sessions, leases and logins, compacts the history, and starts snapshots.
@@ -82,12 +63,8 @@ export class LeaderDuties {
   readonly logins: Expiry<Logins, Login>;
   /** When the next check is due, ms. */
   lookAt: number;
-  readonly #config: LeaderConfig;
   readonly #snapshots: SnapshotSchedule;
-  /** The revision of the last proposed compaction, so that it is not proposed twice. */
-  #compactingTo = 0;
-  /** The newest revision at some times, the oldest first. */
-  #marks: { readonly at: number; readonly revision: number }[] = [];
+  readonly #compactions: CompactionSchedule;
   /** The last check proposed to end sessions, leases or logins. Then `proposalsAccepted` or `proposalsRefused` must follow. */
   isEnding = false;
   /** The log index of the last such proposal, or a later one. */
@@ -102,7 +79,7 @@ export class LeaderDuties {
     now: number,
     leaseTermMs: (ttlMs: number, granted: number) => number = (ttlMs) => ttlMs,
   ) {
-    this.#config = config;
+    this.#compactions = new CompactionSchedule(config.history);
     this.sessions = new Expiry(sessionsFor(config.sessionTimeoutMs));
     this.leases = new Expiry(leasesFor(leaseTermMs));
     this.logins = new Expiry(loginsFor(loginTimesOf(config).termMs));
@@ -114,10 +91,8 @@ export class LeaderDuties {
   look(view: LeaderView, now: number): LeaderDecision {
     this.lookAt = now + LOOK_EVERY_MS;
     const commands = [...this.#expire(view, now), ...this.#compaction(view, now)];
-    const { revisions, sparedMs } = this.#config.history;
     const kept = view.history.revision - view.history.compactedRevision;
-    const spared = sparedMs === 0 ? 0 : kept - revisions * SLACK;
-    const marker = this.#snapshots.due(view.growth, now, spared);
+    const marker = this.#snapshots.due(view.growth, now, kept);
     if (marker) this.#snapshots.proposed(view.growth);
     return { commands, marker };
   }
@@ -132,7 +107,7 @@ export class LeaderDuties {
   /** The last proposals were rejected, so they will be due again. */
   proposalsRefused(): void {
     this.#snapshots.refused();
-    this.#compactingTo = 0;
+    this.#compactions.refused();
     this.sessions.proposalsRefused();
     this.leases.proposalsRefused();
     this.logins.proposalsRefused();
@@ -157,29 +132,7 @@ export class LeaderDuties {
   }
 
   #compaction({ history }: LeaderView, now: number): Command[] {
-    const { revision, compactedRevision, bytes, room, user } = history;
-    const { revisions, bytesMax } = this.#config.history;
-    const spared = this.#sparedFrom(revision, now);
-    const isTooLong = revision - compactedRevision > revisions * SLACK;
-    let to = isTooLong ? Math.min(revision - revisions, spared) : 0;
-    if (bytes > bytesMax) to = spared;
-    // The fuller the state is, the less history it keeps. So deletes always make room.
-    if (bytes > room / 2) to = revision;
-    if (to <= Math.max(this.#compactingTo, compactedRevision)) return [];
-    this.#compactingTo = to;
-    return [compaction(to, user)];
-  }
-
-  /** The newest revision that may be compacted: all later ones are younger than `sparedMs`. */
-  #sparedFrom(revision: number, now: number): number {
-    const { sparedMs } = this.#config.history;
-    if (sparedMs === 0) return revision;
-    const last = this.#marks.at(-1);
-    if (last === undefined || now >= last.at + sparedMs / MARKS) {
-      this.#marks.push({ at: now, revision });
-    }
-    while ((this.#marks[1]?.at ?? Infinity) <= now - sparedMs) this.#marks.shift();
-    const [oldest] = this.#marks;
-    return oldest !== undefined && oldest.at <= now - sparedMs ? oldest.revision : 0;
+    const revision = this.#compactions.due(history, now);
+    return revision === null ? [] : [compaction(revision, history.user)];
   }
 }

@@ -54,21 +54,23 @@ export class SnapshotSchedule {
   }
 
   /**
-   * `sparedRevisions`: those that the history keeps only because they are young. A snapshot has a line for each, so it
-   * waits for twice as many entries. Otherwise a busy cluster would write each version into several snapshots.
+   * `revisions`: how many the history has. A snapshot has a line for each. So with a long history it waits for twice as many
+   * entries, or until the log is as large as the last snapshot. Otherwise a busy cluster would write each version into several snapshots.
    */
-  due(growth: LogGrowth, now: number, sparedRevisions = 0): boolean {
+  due(growth: LogGrowth, now: number, revisions = 0): boolean {
     if (growth.appliedIndex !== this.#lastApplied) {
       this.#lastApplied = growth.appliedIndex;
       this.#quietSince = now;
     }
     if (growth.writing || growth.commandsSinceMarker === 0) return false;
     if (this.#proposedAfter >= growth.markerIndex && this.#proposedAfter >= 0) return false;
-    const forHistory = sparedRevisions < LONG_HISTORY ? 0 : 2 * sparedRevisions;
+    const isLong = revisions >= LONG_HISTORY;
+    const forHistory = isLong ? 2 * revisions : 0;
     const full =
       growth.commandsSinceMarker >=
         Math.max(this.#limits.entriesMax, growth.keys / 2, forHistory) ||
-      growth.bytesSinceMarker >= Math.max(this.#limits.bytesMax, growth.snapshotBytes / 2);
+      growth.bytesSinceMarker >=
+        Math.max(this.#limits.bytesMax, growth.snapshotBytes / (isLong ? 1 : 2));
     const quiet = now - this.#quietSince >= this.#limits.quietMs + pause(growth.snapshotBytes);
     return full || quiet;
   }

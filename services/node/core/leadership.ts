@@ -122,6 +122,8 @@ export class Leadership {
         revision,
         compactedRevision,
         bytes,
+        compactedBytes: store.compactedBytes,
+        revisionLeaving: (left) => store.revisionLeaving(left),
         room: quota - memory + bytes,
         user: store.auth.enabled ? ROOT : undefined,
       },

@@ -37,7 +37,7 @@ test('a range and a watch continue at their position', () => {
     const progress = { ...HONEST, nextKey: 'pub/\xff', count };
     expect(resumed(RANGE, progress)).toEqual({ ...RANGE, progress });
   }
-  const from = { revision: 7, key: 'pub/b' };
+  const from = { revision: 7, sub: 3, key: 'pub/b' };
   expect(resumed(WATCH, positionOfWatch(from))).toEqual({ ...WATCH, from, isResumed: true });
 });
 

@@ -14,14 +14,14 @@ import type {
 import { decode, encode, MalformedMessage } from '../../../core/protobuf/index.js';
 import { Position as PositionMessage } from '../../../proto/generated/messages.js';
 
-/** A watch uses only `revision` and `nextKey`. */
+/** A watch uses only `revision`, `nextKey`, and `counted` for the sub-revision. */
 export type Position = RangeProgress;
 
 /** More than any answer has of messages or keys. The node counts on from them, and `Reply.number` has 32 bits. */
 const COUNT_MAX = 2 ** 31;
 
-export function positionOfWatch({ revision, key }: HistoryPosition): Position {
-  return { revision, nextKey: key, messages: 0, sent: 0, counted: 0, count: null };
+export function positionOfWatch({ revision, sub, key }: HistoryPosition): Position {
+  return { revision, nextKey: key, messages: 0, sent: 0, counted: sub, count: null };
 }
 
 export function encodePosition(position: Position): Uint8Array {
@@ -55,14 +55,15 @@ export function resume(
     return refused('invalid', message);
   }
   if (operation.kind === 'range') return { ...operation, progress: position };
-  const from = { revision: position.revision, key: position.nextKey };
+  const from = { revision: position.revision, sub: position.counted, key: position.nextKey };
   return { ...operation, from, isResumed: true };
 }
 
 function isPositionOf(operation: Range | Watch, position: Position): boolean {
   const { revision, nextKey, messages, sent, counted, count } = position;
   if (revision < 1) return false;
-  if (operation.kind === 'watch') return nextKey === '' || inRange(nextKey, operation);
+  if (operation.kind === 'watch')
+    return counted <= COUNT_MAX && (nextKey === '' || inRange(nextKey, operation));
   const largest = Math.max(messages, counted, count ?? 0);
   return inRange(nextKey, operation) && messages >= 1 && sent <= counted && largest <= COUNT_MAX;
 }

@@ -54,8 +54,8 @@ test('whoever comes with another directory is a stranger; a lost leadership forg
 
 test('a watch asks the leader first, and goes on where it was left', () => {
   const [left, later] = [
-    { revision: 4, key: 'b' },
-    { revision: 6, key: '' },
+    { revision: 4, sub: 0, key: 'b' },
+    { revision: 6, sub: 0, key: '' },
   ];
   expect(NODE_RULES.watchAsksLeader()).toBe(true);
   expect(NODE_RULES.endsPartialRevision()).toBe(true);

@@ -2,6 +2,9 @@
 import {
   bytesOfPair,
   inRange,
+  isBefore,
+  isInsideRevision,
+  startOf,
   RangeMap,
   type Change,
   type ChangesRead,
@@ -65,6 +68,7 @@ export class WatchFeed {
   /** Where the changes begin that are being sent. */
   #before: HistoryPosition;
   readonly #rules: NodeRules;
+  readonly #isLive: boolean;
   readonly #topics = new RangeMap<Topic>();
   /** Those whose `from` is reached, by what they want. */
   readonly #reached = new Map<string, Topic>();
@@ -77,7 +81,9 @@ export class WatchFeed {
   /** Topics whose last message said that more of a revision may follow, with that revision. Their clients wait for its end. */
   readonly #partial = new Map<Topic, number>();
 
-  constructor(at: HistoryPosition, rules: NodeRules) {
+  /** `isLive`: it follows the end of the history, and a compaction takes no changes away that it has not read. */
+  constructor(at: HistoryPosition, rules: NodeRules, isLive: boolean) {
+    this.#isLive = isLive;
     this.at = at;
     this.#rules = rules;
     this.#before = at;
@@ -124,8 +130,8 @@ export class WatchFeed {
   }
 
   /** The clients of the topic know all changes before this place. */
-  #notePlace(topic: Topic, { revision, key }: HistoryPosition): void {
-    if (key !== '' && topic.watches.size > 0) this.#partial.set(topic, revision);
+  #notePlace(topic: Topic, place: HistoryPosition): void {
+    if (isInsideRevision(place) && topic.watches.size > 0) this.#partial.set(topic, place.revision);
   }
 
   /** A message without changes that tells a watch of this feed how far it is. */
@@ -152,22 +158,20 @@ export class WatchFeed {
     if (topic.watches.size === 0) this.#forget(topic);
   }
 
-  /**
-   * Reads on, if all that was read before is sent. `gathers`: a few changes are kept for a later call. They must be read now,
-   * because a compaction may remove them from the history.
-   */
+  /** Reads on, if all that was read before is sent. `gathers`: a few changes are kept for a later call. */
   read(store: Store, units: number, gathers = false): void {
     if (this.isSending) return;
     this.#settle();
     const earlier = this.#gathered;
     this.#gathered = null;
     if (this.isEmpty) {
-      this.at = { revision: Math.max(this.at.revision, store.revision + 1), key: '' };
+      this.at = startOf(Math.max(this.at.revision, store.revision + 1));
       return;
     }
-    const read = store.changesFrom(earlier?.next ?? this.at, units);
+    const from = earlier?.next ?? this.at;
+    const read = this.#isLive ? store.heldChangesFrom(from, units) : store.changesFrom(from, units);
     if ('kind' in read) {
-      if (earlier === null) this.#end({ revision: store.compactedRevision + 1, key: '' });
+      if (earlier === null) this.#end(startOf(store.compactedRevision));
       else this.#distribute(earlier);
       return;
     }
@@ -183,9 +187,10 @@ export class WatchFeed {
     const touched: Topic[] = [];
     for (const change of read.changes) {
       const { key, modRevision: revision, version } = change.pair;
+      const place = { revision, sub: change.sub, key };
       for (const topic of this.#topics.containing(key)) {
         const { wants, from, changes } = topic;
-        if (isBefore({ revision, key }, from) || !(version === 0 ? wants.deletes : wants.puts)) {
+        if (isBefore(place, from) || !(version === 0 ? wants.deletes : wants.puts)) {
           continue;
         }
         if (changes.length === 0) touched.push(topic);
@@ -211,7 +216,7 @@ export class WatchFeed {
 
   /** Lets those watches know how far the history is that have got no changes for long. */
   tellProgress(): void {
-    if (this.isSending || this.at.key !== '') return;
+    if (this.isSending || isInsideRevision(this.at)) return;
     this.#settle();
     this.#before = this.at;
     const revision = this.at.revision - 1;
@@ -330,7 +335,7 @@ export function messageOf(
   at: HistoryPosition,
   oldest = 0,
 ): WatchMessage {
-  const isPartial = at.key !== '';
+  const isPartial = isInsideRevision(at);
   const revision = isPartial ? at.revision : at.revision - 1;
   return {
     reads,
@@ -340,17 +345,11 @@ export function messageOf(
   };
 }
 
-export function isBefore(one: HistoryPosition, other: HistoryPosition): boolean {
-  return one.revision < other.revision || (one.revision === other.revision && one.key < other.key);
-}
-
 /** `at` may name a key that the watch's user must not see. This is the same place for the watch, without such a key. */
 function positionFor(wants: Watch, at: HistoryPosition): HistoryPosition {
   if (at.key === '' || inRange(at.key, wants)) return at;
   const isAhead = at.key < wants.key && inRange(wants.key, wants);
-  return isAhead
-    ? { revision: at.revision, key: wants.key }
-    : { revision: at.revision + 1, key: '' };
+  return isAhead ? { ...at, key: wants.key } : { ...at, sub: at.sub + 1, key: '' };
 }
 
 /** Watches of another user are not the same, because the rights are checked once for each message. */

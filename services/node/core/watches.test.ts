@@ -164,7 +164,7 @@ test('each watch gets each change once and in order, over slow clients, full con
             });
             break;
           case 'watch': {
-            const from = { revision: Math.max(1, store.revision + 1 - each.back), key: '' };
+            const from = { revision: Math.max(1, store.revision + 1 - each.back), sub: 0, key: '' };
             const wants = wanting({ ...each.range, from: each.back === 0 ? null : from });
             first.push(from);
             clients.push(new Client(wants));
@@ -231,7 +231,11 @@ describe('watches', () => {
     const watches = new Watches(() => 0);
     const slow = read(1, wanting(), 1);
     watches.add(slow, store, 0);
-    watches.add(read(2, wanting({ from: { revision: store.revision + 3, key: '' } })), store, 0);
+    watches.add(
+      read(2, wanting({ from: { revision: store.revision + 3, sub: 0, key: '' } })),
+      store,
+      0,
+    );
     for (const value of ['3', '4', '5']) driver.do(put('x', value));
     watches.next(store, 1);
     driver.compact(store.revision - 1);
@@ -240,15 +244,41 @@ describe('watches', () => {
     const messages = [2, 3, 4].flatMap((now) => watches.next(store, now));
 
     expect(messages).toMatchObject([
-      { reads: [slow], result: { oldest: store.revision, changes: [] }, position: null },
+      { reads: [slow], result: { oldest: store.revision - 1, changes: [] }, position: null },
     ]);
     expect(watches.size).toBe(1);
+  });
+
+  test('a watch that keeps up gets changes that are compacted at once, and a new one does not', () => {
+    const watches = new Watches(() => 0);
+    const from = { revision: store.revision + 1, sub: 0, key: '' };
+    watches.add(read(1, wanting({ previous: true })), store, 0);
+    for (const value of ['6', '7', '8']) driver.do(put('y', value));
+    driver.compact(store.revision);
+    while (store.work(100));
+    watches.add(read(2, wanting({ from })), store, 1);
+
+    const changes = [
+      { previous: null },
+      { previous: { value: '6' } },
+      { previous: { value: '7' } },
+    ];
+    expect(watches.next(store, 1)).toMatchObject([
+      { reads: [{ id: 1 }], result: { changes, oldest: 0 } },
+      { reads: [{ id: 2 }], result: { changes: [], oldest: store.revision } },
+    ]);
+    expect(store.hasWork).toBe(true);
+    expect(store.heldChangesFrom(from, 9)).toMatchObject({ code: 'revision-compacted' });
   });
 
   test('nothing is left of the watches of a closed connection', () => {
     const watches = new Watches(() => 0);
     watches.add(read(1, wanting()), store, 0);
-    watches.add(read(2, wanting({ from: { revision: store.revision, key: '' } })), store, 0);
+    watches.add(
+      read(2, wanting({ from: { revision: store.revision, sub: 0, key: '' } })),
+      store,
+      0,
+    );
     watches.add(read(3, wanting(), 0, 2), store, 0);
     watches.forget(1);
     expect([watches.size, watches.sizeOf(1), watches.sizeOf(2)]).toEqual([1, 0, 1]);
@@ -316,7 +346,7 @@ describe('many watches on one key', () => {
   });
 
   test('share their message also if they begin at another revision', () => {
-    const { driver, sent } = crowd(20, { revision: 3, key: '' });
+    const { driver, sent } = crowd(20, { revision: 3, sub: 0, key: '' });
     for (const value of ['2', '3']) driver.do(put('x', value));
     expect(sent(0)).toEqual([[20, 1]]);
   });
@@ -334,7 +364,7 @@ describe('a revision that is read in parts', () => {
     ['the first key', 'a', null],
     ['a key in the middle', 'a/2', null],
     ['the last key', 'c', null],
-    ['the first key, from the past', 'a', { revision: 2, key: '' }],
+    ['the first key, from the past', 'a', { revision: 2, sub: 0, key: '' }],
   ])('ends at once for a watch of %s', (_, key, from) => {
     const driver = new Driver();
     const watches = new Watches(() => 0);
@@ -354,7 +384,7 @@ describe('a revision that is read in parts', () => {
     const moved = wanting({
       key: 'a',
       end: null,
-      from: { revision: 2, key: 'a/2' },
+      from: { revision: 2, sub: 1, key: '' },
       isResumed: true,
     });
     watches.add(read(1, moved), driver.store, 0);
@@ -367,7 +397,7 @@ describe('a request for progress is answered later', () => {
     const driver = new Driver();
     for (let at = 0; at < 3; at += 1) driver.do(LARGE_REVISION);
     const watches = new Watches(() => 0);
-    const from = { revision: 2, key: '' };
+    const from = { revision: 2, sub: 0, key: '' };
     watches.add(read(1, wanting({ key: 'idle', end: null, from })), driver.store, 0);
     watches.grant(1, 1, 0);
     expect(resultsOf(watches, driver.store)).toMatchObject([{ revision: 4, isPartial: false }]);

@@ -5,11 +5,10 @@
  * Most watches are at the end of the history (`#live`). Those that begin in the past, or whose client was slow, read it
  * together (`#late`) until they have caught up.
  */
-import type { HistoryPosition, Store } from '../../../core/kv/index.js';
+import { isBefore, startOf, type HistoryPosition, type Store } from '../../../core/kv/index.js';
 import type { ConnectionId } from './ports.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 import {
-  isBefore,
   messageOf,
   nameOf,
   WatchFeed,
@@ -46,6 +45,10 @@ export class Watches {
   readonly #asked = new Set<OpenWatch>();
   /** Their connection has too many unsent bytes. */
   readonly #blocked = new Set<OpenWatch>();
+  /** They have begun before the compacted revision, and end with the next call of `next`. */
+  readonly #compacted = new Set<OpenWatch>();
+  /** The state that holds changes for `#live`. */
+  #holder: Store | null = null;
   #lookAt = Infinity;
   #progressAt = Infinity;
   /** `#live` gathers changes until this time. */
@@ -62,7 +65,7 @@ export class Watches {
     this.#readUnits = readUnits;
     this.#unread = unread;
     this.#rules = rules;
-    this.#live = new WatchFeed(START, rules);
+    this.#live = new WatchFeed(startOf(0), rules, true);
   }
 
   get size(): number {
@@ -89,13 +92,15 @@ export class Watches {
   }
 
   /** Begins the watch, or goes on with it. Returns its first message. */
-  add(read: WatchRead, { revision }: Store, now: number): WatchMessage {
+  add(read: WatchRead, store: Store, now: number): WatchMessage {
+    const { revision } = store;
     const { operation, connection, id, credit } = read;
     const { from, isResumed } = operation;
-    const first = from ?? { revision: revision + 1, key: '' };
+    const first = from ?? startOf(revision + 1);
     const next = isResumed ? this.#rules.resumesWatchAt(first) : first;
     if (this.#size === 0) {
-      this.#live = new WatchFeed({ revision: revision + 1, key: '' }, this.#rules);
+      this.#live = new WatchFeed(startOf(revision + 1), this.#rules, true);
+      this.#hold(store);
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
     const watch: OpenWatch = {
@@ -109,14 +114,16 @@ export class Watches {
     const open = this.#open.get(connection) ?? new Map<number, OpenWatch>();
     this.#open.set(connection, open.set(id, watch));
     this.#size += 1;
-    this.#serve(watch);
+    if (next.revision < store.compactedRevision) this.#compacted.add(watch);
+    else this.#serve(watch);
+    this.#moreAt = -Infinity;
     return { ...messageOf([read], operation, [], next), isFirst: !isResumed };
   }
 
   /** Allows this many further messages; 0: the client asks how far the watch is. Does nothing if there is no such watch. */
   grant(connection: ConnectionId, id: number, credit: number): void {
     const watch = this.#open.get(connection)?.get(id);
-    if (watch === undefined) return;
+    if (watch === undefined || this.#compacted.has(watch)) return;
     watch.owesProgress ||= credit === 0;
     if (watch.owesProgress) {
       this.#asked.add(watch);
@@ -134,10 +141,15 @@ export class Watches {
     const watch = open?.get(id);
     if (open === undefined || watch === undefined) return false;
     watch.topic?.feed.delete(watch);
-    for (const some of [this.#waiting, this.#blocked, this.#asked]) some.delete(watch);
+    for (const some of [this.#waiting, this.#blocked, this.#asked, this.#compacted])
+      some.delete(watch);
     open.delete(id);
     if (open.size === 0) this.#open.delete(connection);
     this.#size -= 1;
+    if (this.#size === 0) {
+      this.#holder?.holdChanges(Infinity);
+      this.#holder = null;
+    }
     return true;
   }
 
@@ -160,6 +172,7 @@ export class Watches {
     if (this.#size === 0) return [];
     this.#lookAgain(now);
     this.#live.read(store, this.#readUnits, now < this.#gatherUntil && this.#asked.size === 0);
+    this.#hold(store);
     this.#readLate(store);
     if (now >= this.#progressAt) {
       this.#progressAt = now + PROGRESS_EVERY_MS;
@@ -174,11 +187,20 @@ export class Watches {
     if (sent >= CROWD) this.#gatherUntil = now + sent * GATHER_MS_PER_MESSAGE;
     if (this.#asked.size > 0) messages.push(...this.#progressOfAsked());
     if (this.#late !== null) messages.push(...this.#late.messages(MESSAGES_AT_ONCE, takes));
+    const oldest = store.compactedRevision;
+    for (const { read } of this.#compacted) {
+      messages.push(messageOf([read], read.operation, [], startOf(oldest), oldest));
+    }
     for (const { reads, position } of messages) {
       if (position === null) for (const { connection, id } of reads) this.cancel(connection, id);
     }
     this.#moreAt = this.#nextWorkAt(store);
     return messages;
+  }
+
+  #hold(store: Store): void {
+    this.#holder = store;
+    store.holdChanges(this.#live.at.revision);
   }
 
   #nextWorkAt({ revision }: Store): number {
@@ -205,7 +227,7 @@ export class Watches {
   /** Serves those that are behind. */
   #readLate(store: Store): void {
     if (this.#late === null && this.#waiting.size > 0) {
-      this.#late = new WatchFeed(earliestOf(this.#waiting), this.#rules);
+      this.#late = new WatchFeed(earliestOf(this.#waiting), this.#rules, false);
       for (const watch of this.#waiting) this.#late.add(watch);
       this.#waiting.clear();
     }
@@ -252,10 +274,8 @@ export class Watches {
   }
 }
 
-const START: HistoryPosition = { revision: 0, key: '' };
-
 function earliestOf(watches: Iterable<OpenWatch>): HistoryPosition {
-  let earliest: HistoryPosition = { revision: Infinity, key: '' };
+  let earliest = startOf(Infinity);
   for (const { next } of watches) if (isBefore(next, earliest)) earliest = next;
   return earliest;
 }

@@ -11,6 +11,8 @@ const MIB = 1024 * 1024;
 const HEAP_FOR_OTHERS = 64 * MIB;
 /** How long a watch may need to go on at another node, with much to spare, ms. */
 const SPARED_MS = 10_000;
+/** Kubernetes needs 10 minutes of history, and 15 if the API server that compacts has failed. */
+const RECENT_MS = 20 * 60_000;
 
 /**
  * How much data fits into the heap. The other half is for the entries of the log that no snapshot covers yet, which take
@@ -42,9 +44,10 @@ export function replicaConfigOf(
         quietMs: config.quietSnapshotMs,
       },
       history: {
-        revisions: config.historyRevisions,
+        revisions: config.historyRevisions === 0 ? Infinity : config.historyRevisions,
         bytesMax: config.historyBytes,
         sparedMs: SPARED_MS,
+        recentMs: RECENT_MS,
       },
       sessionTimeoutMs: config.sessionTimeoutMs,
       loginTimeoutMs: config.loginTimeoutMs,

@@ -57,7 +57,7 @@ export class WatchedEvents {
   /** The watch has ended, because the history begins at `oldest`. */
   compacted(oldest: number): void {
     const { compactedRevision } = this.reference;
-    if (this.next < oldest && oldest <= compactedRevision + 1) return;
+    if (this.next < oldest && oldest <= compactedRevision) return;
     this.broken(
       `ended at ${this.next}, because the history begins at ${oldest}; revisions up to ${compactedRevision} are compacted`,
     );
@@ -72,7 +72,7 @@ export class WatchedEvents {
     const isWanted = ({ key, version }: Pair): boolean =>
       (rangeEnd === '' ? key === first : key >= first && (rangeEnd === '\0' || key < rangeEnd)) &&
       !filters.includes(version === 0 ? FilterType.NODELETE : FilterType.NOPUT);
-    const changes = this.reference.changes({ revision: this.next, key: '' }, revision);
+    const changes = this.reference.changes({ revision: this.next, sub: 0, key: '' }, revision);
     return changes.map(({ pair }) => pair).filter(isWanted);
   }
 }

@@ -5,8 +5,8 @@
  */
 import type {
   Applied,
-  Change,
   Command,
+  HistoryChange,
   HistoryPosition,
   Pair,
   RangeResult,
@@ -46,8 +46,8 @@ export class ReferenceStore {
   }
 
   /** All changes from this place on, up to this revision. */
-  changes(from: HistoryPosition, revision: number): readonly Change[] {
-    const changes: Change[] = [];
+  changes(from: HistoryPosition, revision: number): readonly HistoryChange[] {
+    const changes: HistoryChange[] = [];
     for (let next = from; next.revision <= Math.min(revision, this.revision);) {
       const read = this.store.changesFrom(next, UNITS_AT_ONCE);
       if ('kind' in read) throw new Error(read.message);

@@ -1,4 +1,5 @@
 /** Each wrong way to serve a watch must be found. */
+import type { HistoryChange } from '../../../core/kv/types.js';
 import {
   encodeCommand,
   type Change,
@@ -15,7 +16,7 @@ const ALL: Watch = {
   kind: 'watch',
   key: '\0',
   end: '\0',
-  from: { revision: 2, key: '' },
+  from: { revision: 2, sub: 0, key: '' },
   isResumed: false,
   puts: true,
   deletes: true,
@@ -54,8 +55,11 @@ function served(messages: readonly WatchResult[], wants = ALL): WatchedChanges {
   return watch;
 }
 
-const [a, b1, b2, gone] = committed().changes({ revision: 2, key: '' }, 4) as [
-  ...[Change, Change, Change, Change],
+const [a, b1, b2, gone] = committed().changes({ revision: 2, sub: 0, key: '' }, 4) as readonly [
+  HistoryChange,
+  HistoryChange,
+  HistoryChange,
+  HistoryChange,
 ];
 
 test('a watch may split a revision if it says so, and is behind until it has sent all', () => {
@@ -88,11 +92,11 @@ test('a watch of the next changes begins after all that was committed before', (
 
 test('a watch ends only if its next change is compacted', () => {
   const ended = (from: number): void => {
-    const wants = { ...ALL, from: { revision: from, key: '' } };
+    const wants = { ...ALL, from: { revision: from, sub: 0, key: '' } };
     const watch = new WatchedChanges(committed(3), wants, 'w');
     watch.began(message(from - 1, []));
-    watch.compacted({ ...message(3, []), oldest: 4 });
+    watch.compacted({ ...message(3, []), oldest: 3 });
   };
-  expect(() => ended(3)).not.toThrow();
-  expect(() => ended(4)).toThrow('ended at 4');
+  expect(() => ended(2)).not.toThrow();
+  expect(() => ended(3)).toThrow('ended at 3');
 });

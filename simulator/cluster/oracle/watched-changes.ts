@@ -2,8 +2,15 @@
  * Compares what a watch gets with the committed history: each change of its keys once, in order, and with its values. All
  * changes of a revision come in one message, unless the message says that more follow.
  */
+import { isBefore, startOf } from '../../../core/kv/history-position.js';
 import { inRange } from '../../../core/kv/keyspace.js';
-import type { Change, HistoryPosition, Watch, WatchResult } from '../../../core/kv/index.js';
+import type {
+  Change,
+  HistoryChange,
+  HistoryPosition,
+  Watch,
+  WatchResult,
+} from '../../../core/kv/index.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import type { ReferenceStore } from './reference-store.js';
 
@@ -41,7 +48,7 @@ export class WatchedChanges {
       const asked = from === undefined ? `after ${String(this.committed)}` : `at ${String(from)}`;
       this.broken(`had to begin ${asked}, and begins after ${String(revision)}`);
     }
-    this.next = { revision: revision + 1, key: '' };
+    this.next = { revision: revision + 1, sub: 0, key: '' };
   }
 
   took({ revision, changes, isPartial }: WatchResult): void {
@@ -59,25 +66,30 @@ export class WatchedChanges {
       this.broken(`${text}, in a message up to revision ${String(revision)}`);
     }
     this.isPartial = isPartial;
-    const last = changes.at(-1)?.pair;
-    if (!isPartial) this.next = { revision: Math.max(next.revision, revision + 1), key: '' };
-    else if (last?.modRevision === revision) this.next = { revision, key: `${last.key}\0` };
-    else if (next.revision < revision) this.next = { revision, key: '' };
+    const last = due[changes.length - 1];
+    if (!isPartial)
+      this.next = { revision: Math.max(next.revision, revision + 1), sub: 0, key: '' };
+    else if (last?.pair.modRevision === revision)
+      this.next = { revision, sub: last.sub, key: `${last.pair.key}\0` };
+    else if (next.revision < revision) this.next = { revision, sub: 0, key: '' };
   }
 
   /** The watch has ended, because its next change is compacted. */
   compacted({ oldest }: WatchResult): void {
     const { compactedRevision } = this.reference;
     const from = this.next?.revision ?? Infinity;
-    if (from < oldest && oldest <= compactedRevision + 1) return;
+    if (from < oldest && oldest <= compactedRevision) return;
     const text = `ended at ${String(from)}, because the history begins at ${String(oldest)}`;
     this.broken(`${text}; revisions up to ${String(compactedRevision)} are compacted`);
   }
 
-  private due(from: HistoryPosition, revision: number): readonly Change[] {
+  private due(from: HistoryPosition, revision: number): readonly HistoryChange[] {
     const { wants } = this;
     return this.reference
-      .changes(from, revision)
+      .changes(startOf(from.revision), revision)
+      .filter(
+        ({ pair, sub }) => !isBefore({ revision: pair.modRevision, sub, key: pair.key }, from),
+      )
       .filter(({ pair }) => inRange(pair.key, wants))
       .filter(({ pair }) => (pair.version === 0 ? wants.deletes : wants.puts));
   }

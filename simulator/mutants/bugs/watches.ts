@@ -12,7 +12,7 @@ export const WATCH_BUGS: readonly Mutant[] = [
     hunt: {
       by: 'simulator',
       rules: worldRules({
-        node: { resumesWatchAt: ({ revision, key }) => ({ revision: revision + 1, key }) },
+        node: { resumesWatchAt: (served) => ({ ...served, revision: served.revision + 1 }) },
       }),
       course: WATCHES,
     },

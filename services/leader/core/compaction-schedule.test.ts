@@ -1,0 +1,57 @@
+import { Driver, put, remove } from '../../../core/kv/testing/driver.js';
+import { CompactionSchedule, type HistoryLimits } from './compaction-schedule.js';
+
+const NO_LIMITS: HistoryLimits = {
+  revisions: Infinity,
+  sparedMs: 10_000,
+  bytesMax: Infinity,
+  recentMs: 60_000,
+};
+
+/** A leader that looks once a second. */
+function leader(limits: Partial<HistoryLimits>, quota = Infinity) {
+  const driver = new Driver();
+  const { store } = driver;
+  const schedule = new CompactionSchedule({ ...NO_LIMITS, ...limits });
+  let now = 0;
+  const look = (): void => {
+    const { revision, compactedRevision, historyBytes: bytes, compactedBytes } = store;
+    const room = quota - store.memory + bytes;
+    const revisionLeaving = (left: number): number => store.revisionLeaving(left);
+    const view = { revision, compactedRevision, bytes, compactedBytes, room, revisionLeaving };
+    const due = schedule.due(view, (now += 1_000));
+    if (due !== null) driver.compact(due);
+  };
+  /** Writes 1 kB each second. Returns the shortest and the longest history in the second half, in revisions. */
+  const run = (seconds: number): [number, number] => {
+    const lengths = Array.from({ length: seconds }, () => {
+      driver.do(put('a', 'x'.repeat(863)));
+      look();
+      return store.revision - store.compactedRevision;
+    }).slice(seconds / 2);
+    return [Math.min(...lengths), Math.max(...lengths)];
+  };
+  return { driver, store, look, run };
+}
+
+test.each<[string, Partial<HistoryLimits>, number, [number, number]]>([
+  ['without a limit nothing is compacted', {}, Infinity, [202, 401]],
+  ['a number of revisions is kept', { revisions: 40 }, Infinity, [40, 50]],
+  ['the last seconds are spared by that number', { revisions: 1 }, Infinity, [10, 10]],
+  ['a size is kept', { bytesMax: 100_000 }, Infinity, [80, 100]],
+  ['the last minutes are spared by that size', { bytesMax: 1_000 }, Infinity, [60, 65]],
+  ['the history takes at most half of the room, however young it is', {}, 45_000, [17, 20]],
+])('%s', (_, limits, quota, lengths) => {
+  expect(leader(limits, quota).run(400)).toEqual(lengths);
+});
+
+test('a large deletion at the compacted revision leaves the memory after the next write', () => {
+  const { driver, store, look } = leader({}, 100_000);
+  driver.do(put('large', 'x'.repeat(90_000)));
+  driver.do(remove('large'));
+  look();
+  expect([store.compactedRevision, store.historyBytes]).toEqual([3, 0]);
+  driver.do(put('a', ''));
+  look();
+  expect(store.compactedRevision).toBe(4);
+});

@@ -46,6 +46,28 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
   ),
   row('auth-token-ttl', 'set `LOGIN_TIMEOUT`'),
   row('host-whitelist', 'set `DASHBOARD_HOSTS` for the dashboard'),
+  row('cert-file key-file trusted-ca-file', 'set `CERT_FILE`, `KEY_FILE` and `TRUSTED_CA_FILE`'),
+  row(
+    'client-cert-auth client-cert-allowed-hostname client-crl-file',
+    'set `CLIENT_CERT_AUTH`, `CLIENT_CERT_ALLOWED_HOSTNAME` and `CLIENT_CRL_FILE`',
+  ),
+  row(
+    'peer-cert-file peer-key-file peer-trusted-ca-file peer-crl-file',
+    'set `PEER_CERT_FILE`, `PEER_KEY_FILE`, `PEER_TRUSTED_CA_FILE` and `PEER_CRL_FILE`, also on the proxy',
+  ),
+  row(
+    'peer-client-cert-file peer-client-key-file',
+    'set `PEER_CLIENT_CERT_FILE` and `PEER_CLIENT_KEY_FILE`',
+  ),
+  row(
+    'peer-client-cert-auth peer-cert-allowed-cn peer-cert-allowed-hostname peer-skip-client-san-verification',
+    'peers always show a certificate; list their names in `PEER_CERT_ALLOWED_CN` or `PEER_CERT_ALLOWED_HOSTNAME`',
+  ),
+  row(
+    'tls-min-version tls-max-version cipher-suites',
+    'set `TLS_MIN_VERSION` and `CIPHER_SUITES`; TLS 1.3 is always allowed',
+  ),
+  row('client-cert-file client-key-file', 'the gateway needs no certificate of its own; remove it'),
   row('auto-tls peer-auto-tls self-signed-cert-validity', 'run `relevo certs`, and set `TLS_DIR`'),
   row('log-level debug log-package-levels', 'set `LOG_LEVEL`'),
   row('log-format logger', 'set `LOG_FORMAT`'),

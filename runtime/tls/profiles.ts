@@ -98,12 +98,12 @@ export function nodeProfiles(settings: TlsSettings): NodeProfiles {
   const peerClient = { files: withClientKey(settings, files), trust, protocol, dials: true };
   const peer = settings.peerClientCertFile === null ? peerClient : { files, trust, protocol };
   if (isByAuthority || settings.peerCertFile !== null || !isOfRelevoCerts(settings)) {
-    return { server, client: peerClient, cluster: peer, peer, peerClient };
+    return { peer, server, client: peerClient, cluster: peer, peerClient };
   }
   // `relevo certs` signs proxies with the authority of the clients, so that they can't use the port for peers.
   const cluster = { files: peerFiles(settings, 'server'), trust, protocol };
   const client = { files: peerFiles(settings, 'client'), trust, protocol };
-  return { server, client, cluster, peer, peerClient };
+  return { peer, server, client, cluster, peerClient };
 }
 
 function isOfRelevoCerts({ tlsDirectory }: TlsSettings): boolean {

@@ -181,7 +181,7 @@ const SECURITY_HINTS: readonly (readonly [RegExp, string])[] = [
   [
     /Protocol not secure enough/,
     'it lets in nobody without TLS and a certificate that it knows, and its log says what it missed; give this ' +
-      'side TLS_DIR, with files that `relevo certs` made for its cluster',
+      'side a certificate of its cluster, for example with TLS_DIR',
   ],
   [
     /alert protocol version|wrong version number/,
@@ -189,7 +189,7 @@ const SECURITY_HINTS: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /self-signed certificate|unable to (get|verify)|signature failure/,
-    'its certificate is of another authority than ours; compare client-ca.pem (of nodes: peer-ca.pem) on both sides',
+    'its certificate is of another authority than ours; compare the files of the trusted authorities on both sides',
   ],
 ];
 

@@ -13,7 +13,7 @@ const NO_HTTP_2 =
 
 const CALLERS = new WeakMap<Duplex, CertificateNames>();
 
-/** Who is at the other end of a connection that has passed a gate; undefined: it has no TLS. */
+/** The caller of a connection that has passed a gate; undefined: it has no TLS. */
 export function callerNames(socket: Duplex): CertificateNames | undefined {
   return CALLERS.get(socket);
 }

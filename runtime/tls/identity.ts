@@ -57,7 +57,7 @@ export class TlsIdentity {
     return { ...this.#material.options, requestCert, rejectUnauthorized: false };
   }
 
-  /** Who has made this handshake with `serverOptions`. Returns the reason as a text if the caller is refused. */
+  /** Identifies the caller after a handshake with `serverOptions`. Returns the reason as a text if the caller is refused. */
   admit(socket: TLSSocket): CertificateNames | string {
     const verdict = this.#verdicts.get(socket) ?? this.#admit(socket);
     this.#verdicts.set(socket, verdict);

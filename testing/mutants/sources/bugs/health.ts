@@ -107,7 +107,7 @@ export const HEALTH: readonly SourceBug[] = [
     what: '/readyz requires a client certificate, which load balancers do not have.',
     file: 'runtime/telemetry/http.ts',
     edits: [
-      { text: '!HEALTH_PATHS.has(path) && hasNoCertificate', replacement: 'hasNoCertificate' },
+      { text: '!HEALTH_PATHS.has(path) && isRefused', replacement: 'isRefused' },
     ],
     test: {
       file: 'testing/security/who-may-connect.test.ts',

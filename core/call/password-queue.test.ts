@@ -87,6 +87,33 @@ test('attempts that are taken out leave nothing behind', () => {
   expect(queue.size).toBe(0);
 });
 
+test.each([
+  ['its old password', () => 'old', 0],
+  ['new guesses', (count: number) => `guess ${count}`, 3],
+])(
+  'a client that goes on trying %s does not keep out the others of its address',
+  (_, passwordOf, pauses) => {
+    const queue = queueOf([]);
+    const wrong = (count: number): Guess => ({
+      ...attempt('here', 'ada'),
+      password: passwordOf(count),
+    });
+    queue.add(wrong(0));
+    const [[, start = 0] = []] = run(queue, 0, Infinity);
+    const right = new Set(many(100, () => attempt('here', 'ada', true)));
+    for (const each of [...right, wrong(1)]) queue.add(each);
+    let now = start + PAUSE_MS_MAX;
+    for (let count = 2; count < 110 && right.size > 0; count += 1) {
+      const next = queue.next(now);
+      if (next === null) now = queue.resumeAt;
+      else queue.done(next, !right.delete(next), now);
+      if (next?.isRight === false) queue.add(wrong(count));
+    }
+    expect(right.size).toBe(0);
+    expect(now - start).toBeLessThanOrEqual((1 + pauses) * PAUSE_MS_MAX);
+  },
+);
+
 describe('the real user at the address of a guesser', () => {
   const guess = (): Attempt => ({ address: '10.0.0.1', certificate: 'eve', user: 'root' });
 

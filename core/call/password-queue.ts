@@ -2,7 +2,8 @@
  * Decides whose password is checked next. Addresses take turns, and so do the user names of one address. After a wrong
  * password, that name must pause at that address. So guessing is slow, and does not delay other addresses. Guesses for one name
  * do not delay other names either. No account is ever locked. Clients with different certificates count as different
- * addresses, because a load balancer is one address.
+ * addresses, because a load balancer is one address. A repeat of the last wrong password is no guess, and causes no pause: it
+ * comes from clients that still have an old password.
  */
 
 /** The sender that waits for a check. */
@@ -11,9 +12,12 @@ export interface Attempt {
   /** The name in the certificate of the client; undefined: it has none. */
   readonly certificate?: string | undefined;
   readonly user: string;
+  /** Undefined: it is not known, so it repeats none. */
+  readonly password?: string | undefined;
 }
 
-export const WAITING_MAX = 2_048;
+/** Half of the requests that a proxy may have at a node, so that other requests still pass. */
+export const WAITING_MAX = 4_096;
 /** The pause after the first wrong password, ms. Each further one doubles it. */
 const PAUSE_MS_MIN = 50;
 export const PAUSE_MS_MAX = 1_000;
@@ -25,6 +29,13 @@ const REMEMBERED_MAX = 10_000;
 interface Pause {
   readonly ms: number;
   readonly until: number;
+  /** The last wrong one. */
+  readonly password: string | undefined;
+  /**
+   * It changes with each wrong password. The newest attempt must get turns, or the real user would wait behind all earlier
+   * guesses. So must the oldest, or a client that repeats a wrong password would always be first.
+   */
+  readonly isNewestFirst: boolean;
 }
 
 interface Source<Item> {
@@ -85,13 +96,13 @@ export class PasswordQueue<Item extends Attempt> {
     this.#resumeAt = Infinity;
     if (this.#running.size >= this.#parallel) return null;
     for (const [address, source] of this.#sources) {
-      // After a wrong password the newest goes first, so that the real user does not wait behind all guesses.
-      const isGuessing = this.#pauseOf(address, now) !== undefined;
-      for (const [user, items] of isGuessing ? [...source.users].reverse() : source.users) {
+      const isReversed = this.#pauseOf(address, now)?.isNewestFirst === true;
+      for (const [user, items] of isReversed ? [...source.users].reverse() : source.users) {
         const [oldest] = items;
         if (oldest === undefined || !this.#mayRun(oldest, now)) continue;
-        const item = (isGuessing ? items.pop() : items.shift()) ?? oldest;
-        if (!isGuessing) moveToEnd(source.users, user, items);
+        const isNewestFirst = this.#pauseOf(keyOf(oldest), now)?.isNewestFirst === true;
+        const item = (isNewestFirst ? items.pop() : items.shift()) ?? oldest;
+        if (!isReversed) moveToEnd(source.users, user, items);
         moveToEnd(this.#sources, address, source);
         this.#removed(item);
         this.#running.add(item);
@@ -105,10 +116,12 @@ export class PasswordQueue<Item extends Attempt> {
   done(item: Item, wasWrong: boolean, now: number): void {
     this.#running.delete(item);
     if (!wasWrong) return;
-    const key = keyOf(item);
-    const ms = Math.min(PAUSE_MS_MAX, 2 * (this.#pauseOf(key, now)?.ms ?? PAUSE_MS_MIN / 2));
-    moveToEnd(this.#pauses, key, { ms, until: now + ms });
-    moveToEnd(this.#pauses, sourceOf(item), { ms: 0, until: now });
+    const { password } = item;
+    const last = this.#pauseOf(keyOf(item), now);
+    const isRepeat = password !== undefined && password === last?.password;
+    const ms = isRepeat ? last.ms : Math.min(PAUSE_MS_MAX, 2 * (last?.ms ?? PAUSE_MS_MIN / 2));
+    this.#pause(keyOf(item), { ms, until: isRepeat ? now : now + ms, password }, now);
+    this.#pause(sourceOf(item), { ms: 0, until: now, password: undefined }, now);
     for (const oldest of this.#pauses.keys()) {
       if (this.#pauses.size <= REMEMBERED_MAX) break;
       this.#pauses.delete(oldest);
@@ -139,6 +152,11 @@ export class PasswordQueue<Item extends Attempt> {
     if (now >= pause.until) return ![...this.#running].some((other) => keyOf(other) === key);
     this.#resumeAt = Math.min(this.#resumeAt, pause.until);
     return false;
+  }
+
+  #pause(key: string, pause: Omit<Pause, 'isNewestFirst'>, now: number): void {
+    const isNewestFirst = this.#pauseOf(key, now)?.isNewestFirst !== true;
+    moveToEnd(this.#pauses, key, { ...pause, isNewestFirst });
   }
 
   #pauseOf(key: string, now: number): Pause | undefined {

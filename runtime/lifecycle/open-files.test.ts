@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import { NO_CONNECTIONS, shareOpenFiles, type PortLimits } from './open-files.js';
 
 const ASKED: PortLimits = {
-  clients: { connectionsMax: 4_096, connectionsPerAddressMax: 1_024 },
-  peers: { connectionsMax: 128, connectionsPerAddressMax: 32 },
-  http: { connectionsMax: 256, connectionsPerAddressMax: 64 },
+  clients: { connectionsMax: 4_096 },
+  peers: { connectionsMax: 128 },
+  http: { connectionsMax: 256 },
 };
 
 test('the ports leave files for the process itself, whatever its limit', () => {
@@ -29,20 +29,16 @@ test('a limit that is high enough changes nothing', () => {
 
 test('a limit of 1,024 is warned of, with what it comes to and the remedy', () => {
   const { clients, warning } = shareOpenFiles({ ...ASKED, peers: NO_CONNECTIONS }, 1_024);
-  expect(clients).toEqual({
-    connectionsMax: 735,
-    connectionsPerAddressMax: 367,
-    isCapped: true,
-  });
-  expect(warning).toMatch(
-    /MAX_CONNECTIONS is 4096.*only 1024 files.*only 735 .* 367 from one address; .*ulimit -n/,
-  );
+  expect(clients).toEqual({ connectionsMax: 777, isCapped: true });
+  expect(warning).toMatch(/MAX_CONNECTIONS is 4096.*only 1024 files.*only 777 .*ulimit -n/);
 });
 
-test('where all clients come through one balancer, that one may take them all', () => {
-  const clients = { connectionsMax: 4_096, connectionsPerAddressMax: 4_096 };
-  const shared = shareOpenFiles({ ...ASKED, clients }, 1_024).clients;
-  expect(shared.connectionsPerAddressMax).toBe(shared.connectionsMax);
+test('without a setting, clients get the files that are left, and a warning only if those are few', () => {
+  const asked = { ...ASKED, clients: { connectionsMax: null } };
+  const { clients, warning } = shareOpenFiles(asked, 6_000);
+  expect([clients.connectionsMax, warning]).toEqual([5_440, null]);
+  expect(shareOpenFiles(asked, 1_024).warning).toMatch(/^this process can open only 1024 files/);
+  expect(shareOpenFiles(asked, Infinity).clients.connectionsMax).toBeLessThan(Infinity);
 });
 
 test('a limit that leaves no room is refused with the remedy', () => {

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
+import { getHeapStatistics } from 'node:v8';
 import type { ConnectionLimits } from '../rpc/transport/connection-limit.js';
 import { StartRefused } from './exit.js';
 
@@ -12,6 +13,11 @@ export interface PortLimits {
   readonly peers: ConnectionLimits;
   /** For health, metrics and the page. */
   readonly http: ConnectionLimits;
+}
+
+export interface AskedLimits extends Omit<PortLimits, 'clients'> {
+  /** Null: as many as the files and the memory of the process allow. */
+  readonly clients: { readonly connectionsMax: number | null };
 }
 
 export interface SharedFiles extends PortLimits {
@@ -29,7 +35,7 @@ export function isOutOfDescriptors(error: unknown): boolean {
 }
 
 /** For a port that the process does not have. */
-export const NO_CONNECTIONS: ConnectionLimits = { connectionsMax: 0, connectionsPerAddressMax: 0 };
+export const NO_CONNECTIONS: ConnectionLimits = { connectionsMax: 0 };
 
 /**
  * Descriptors that are reserved: for the program itself (20), its data files (a dozen while it writes a snapshot), its
@@ -42,11 +48,16 @@ const OPEN_FILES_MIN = 128;
 const OTHERS_MIN = 16;
 const OTHERS_PART = 1 / 8;
 /**
- * Rejected connections stay open for a moment to read their error: one for every 8 connections, at least 4. The limits
+ * Rejected connections stay open for a moment to read their error: one for every 8 connections, 4 to 64. The limits
  * are those of `rpc/transport/connection-gate.ts`.
  */
 const PER_REJECTED = 8;
 const REJECTED_MIN = 4;
+const REJECTED_MAX = 64;
+/** By default there is one connection for this much of the memory that Node.js may use. One with TLS takes about half of it. */
+const CONNECTION_BYTES = 128 * 1024;
+/** Without MAX_CONNECTIONS, there is a warning if the files allow fewer connections than this. */
+const ENOUGH_CONNECTIONS = 4_096;
 
 const REMEDY =
   'raise the limit with ulimit -n 65536 before the start, LimitNOFILE=65536 in the systemd unit, or ' +
@@ -56,7 +67,7 @@ const REMEDY =
  * Returns the limits of each port: as configured, or lower if there are too few descriptors. `openFilesMax` Infinity:
  * no limit. Throws StartRefused below OPEN_FILES_MIN.
  */
-export function shareOpenFiles(asked: PortLimits, openFilesMax = openFilesLimit()): SharedFiles {
+export function shareOpenFiles(asked: AskedLimits, openFilesMax = openFilesLimit()): SharedFiles {
   if (openFilesMax < OPEN_FILES_MIN) {
     throw new StartRefused(
       `this process can open only ${openFilesMax} files, but needs at least ${OPEN_FILES_MIN}; ${REMEDY}`,
@@ -66,12 +77,15 @@ export function shareOpenFiles(asked: PortLimits, openFilesMax = openFilesLimit(
   const othersMax = Math.max(OTHERS_MIN, Math.floor(room * OTHERS_PART));
   const peers = within(asked.peers, othersMax);
   const http = within(asked.http, othersMax);
-  const clients = within(asked.clients, room - filesOf(peers) - filesOf(http));
+  const configured = asked.clients.connectionsMax;
+  const connectionsMax =
+    configured ?? Math.floor(getHeapStatistics().heap_size_limit / CONNECTION_BYTES);
+  const clients = within({ connectionsMax }, room - filesOf(peers) - filesOf(http));
+  const isShort = clients.isCapped && clients.connectionsMax < (configured ?? ENOUGH_CONNECTIONS);
   const warning =
-    `MAX_CONNECTIONS is ${asked.clients.connectionsMax}, but this process can open only ${openFilesMax} ` +
-    `files. So it accepts only ${clients.connectionsMax} client connections, and ` +
-    `${clients.connectionsPerAddressMax} from one address; ${REMEDY}`;
-  return { clients, peers, http, warning: clients.isCapped === true ? warning : null };
+    `${configured === null ? '' : `MAX_CONNECTIONS is ${configured}, but `}this process can open only ` +
+    `${openFilesMax} files. So it accepts only ${clients.connectionsMax} client connections; ${REMEDY}`;
+  return { clients, peers, http, warning: isShort === true ? warning : null };
 }
 
 /**
@@ -94,14 +108,10 @@ const filesOf = ({ connectionsMax }: ConnectionLimits): number =>
   connectionsMax === 0 ? 0 : connectionsMax + rejectedOf(connectionsMax);
 
 const rejectedOf = (connections: number): number =>
-  Math.max(REJECTED_MIN, Math.ceil(connections / PER_REJECTED));
+  Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, Math.ceil(connections / PER_REJECTED)));
 
-/** Returns the configured limits if `files` suffice; else lower ones, of which one address gets at most half. */
+/** Returns the configured limits if `files` suffice; else lower ones. */
 function within(asked: ConnectionLimits, files: number): ConnectionLimits {
   if (filesOf(asked) <= files) return asked;
-  const connectionsMax = files - rejectedOf(files);
-  const isOneForAll = asked.connectionsPerAddressMax >= asked.connectionsMax;
-  const share = isOneForAll ? connectionsMax : Math.floor(connectionsMax / 2);
-  const connectionsPerAddressMax = Math.min(asked.connectionsPerAddressMax, share);
-  return { connectionsMax, connectionsPerAddressMax, isCapped: true };
+  return { connectionsMax: files - rejectedOf(files), isCapped: true };
 }

@@ -20,6 +20,8 @@ export type { Caller };
 /** The caller of a gRPC call, which always has an address. */
 export interface KnownCaller extends Caller {
   readonly address: string;
+  /** `host:port` of the other end. Absent in HTTP/1.1, where a connection has one call at a time. */
+  readonly connection?: string;
 }
 
 /** Replaces a token that is too long to be valid with a short invalid one. So it can't make a forwarded request too large. */
@@ -52,6 +54,7 @@ export function callerOf(call: LoginCall): KnownCaller {
     token: typeof token === 'string' && token !== '' ? tokenIn(token) : undefined,
     address: String(metadata.get(ORIGIN)[0] ?? hostOf(peer)),
     certificate: certificateIn(metadata),
+    connection: peer,
   };
   last = { metadata, peer, caller };
   return caller;

@@ -2,10 +2,11 @@
  * The boundary around each request in HTTP/1.1. An error that its handler, the handler's promise, or a listener of the request
  * or the response throws ends this request, and nothing else.
  */
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import process from 'node:process';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../rpc/request-errors.js';
+import { placeOf } from '../rpc/transport/connection-limit.js';
 import { RequestMemory } from '../rpc/transport/request-memory.js';
 
 /** How many requests of one connection may wait for the answers to earlier ones. */
@@ -17,6 +18,17 @@ const REQUEST_BYTES = 4_096;
 const CHUNK_BYTES = 256;
 const TEXT_BYTES = 48;
 
+/**
+ * Options of a server in HTTP/1.1. As in etcd, no timer closes a connection that is idle or slow: `ConnectionLimit` does that
+ * when its place is needed.
+ */
+export const HTTP_OPTIONS: ServerOptions = {
+  headersTimeout: 0,
+  requestTimeout: 0,
+  keepAliveTimeout: 0,
+  maxHeaderSize: 64 * 1024,
+};
+
 /** `during` names the port in the log. `answer` may return a promise. */
 export function guardedHttp(
   during: string,
@@ -27,6 +39,9 @@ export function guardedHttp(
   return (request, response) => {
     const fail = failResponse(response, during);
     const begin = (): void => {
+      const place = placeOf(request.socket);
+      place?.setIdle(false);
+      response.once('close', () => place?.setIdle(true));
       guardListeners(request, fail);
       guardListeners(response, fail);
       try {

@@ -11,11 +11,11 @@ import {
 } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { listen } from '../rpc/transport/connection-gate.js';
+import { listen, PROBE_AFTER_MS } from '../rpc/transport/connection-gate.js';
 import { http1Refusal } from '../rpc/transport/first-bytes.js';
-import type { ConnectionLimit } from '../rpc/transport/connection-limit.js';
+import { admit, type ConnectionLimit } from '../rpc/transport/connection-limit.js';
+import { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 import type { TlsIdentity } from '../tls/index.js';
-import { failResponse, guardedHttp } from './http-boundary.js';
 import type { Metrics } from './metrics.js';
 
 export interface HttpPortOptions {
@@ -45,71 +45,32 @@ export interface HttpPort {
 }
 
 /** Enough for monitoring, load balancers and people. */
-export const HTTP_CONNECTIONS = { connectionsMax: 256, connectionsPerAddressMax: 64 } as const;
-/** Requests to this port have short URLs and no body. */
-const HEADER_BYTES_MAX = 8 * 1024;
-/** A socket without any progress for this time is closed, for example because its reader has stopped, ms. */
+export const HTTP_CONNECTIONS = { connectionsMax: 1_024 } as const;
+/** A request without any progress for this time is ended, because its response holds memory, ms. */
 const STALLED_MS = 10_000;
-
-/** Limits pipelined requests, whose answers wait in memory for the reader. */
-const REQUESTS_PER_SOCKET_MAX = 16;
-/** The maximum age of a connection, ms. Its clients can easily open another one. */
-const CONNECTION_MS_MAX = 60_000;
-
-const TIMEOUTS: ServerOptions = {
-  headersTimeout: 5_000,
-  requestTimeout: 10_000,
-  keepAliveTimeout: 5_000,
-  // How often Node checks the time limits above. The default is 30 s, which would make them useless.
-  connectionsCheckingInterval: 1_000,
-};
 
 /** Rejects with the system's error if it can't listen. */
 export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort> {
   const create = options.secure?.httpsServer.bind(options.secure) ?? createServer;
-  const lives = new Map<string, NodeJS.Timeout>();
   const listener = guardedHttp('the HTTP port', (request, response) => {
-    answer(options, request, response, (withinMs) => {
-      const life = lives.get(remoteEnd(request.socket));
-      if (withinMs === Infinity) clearTimeout(life);
-      else life?.refresh();
-      request.socket.setTimeout(withinMs === Infinity ? 0 : withinMs);
-    });
+    const { socket } = request;
+    socket.setTimeout(STALLED_MS);
+    response.once('close', () => socket.setTimeout(0));
+    answer(options, request, response, (ms) => socket.setTimeout(ms === Infinity ? 0 : ms));
   });
-  const server = create({ ...TIMEOUTS, maxHeaderSize: HEADER_BYTES_MAX }, listener);
-  server.setTimeout(STALLED_MS);
-  server.maxRequestsPerSocket = REQUESTS_PER_SOCKET_MAX;
-  server.on('connection', (socket: Socket) => {
-    const end = remoteEnd(socket);
-    const timer = setTimeout(() => socket.destroy(), CONNECTION_MS_MAX);
-    lives.set(end, timer);
-    socket.once('close', () => {
-      clearTimeout(timer);
-      if (lives.get(end) === timer) lives.delete(end);
-    });
-  });
+  const probes = { keepAlive: true, keepAliveInitialDelay: PROBE_AFTER_MS };
+  const server = create({ ...HTTP_OPTIONS, ...probes }, listener);
   if (options.limit !== undefined) limitConnections(server, options.limit);
   const { host, port } = options;
   const bound = await listen(server, { host, port, exclusive: true });
   return { port: bound, close: () => closed(server) };
 }
 
-/** Identifies a connection. With TLS it has two sockets, which have the same remote address and port. */
-function remoteEnd({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress ?? ''} ${remotePort ?? 0}`;
-}
-
 function limitConnections(server: Server, limit: ConnectionLimit): void {
   // Runs before Node's own listener, which would start to read.
   server.prependListener('connection', (socket: Socket) => {
-    const address = socket.remoteAddress ?? 'unknown';
-    const refusal = limit.enter(address);
-    if (refusal === null) {
-      socket.once('close', () => {
-        limit.leave(address);
-      });
-      return;
-    }
+    const refusal = admit(limit, socket);
+    if (refusal === null) return;
     socket.end(http1Refusal(refusal, '503 Service Unavailable'), () => socket.destroy());
   });
 }

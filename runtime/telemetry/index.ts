@@ -8,7 +8,7 @@ export {
   send,
   startHttpPort,
 } from './http.js';
-export { failResponse, guardedHttp } from './http-boundary.js';
+export { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 export { escapeControl } from './json-value.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';
 export { type BucketReading, Metrics, type MetricValue } from './metrics.js';

@@ -146,11 +146,19 @@ export class Calls {
     transport: Transport,
     timeoutMs: number,
     isProxy = false,
+    callsMax = SESSION_DEFAULTS.callsMax,
   ) {
     this.#endpoints = endpoints;
     this.#transport = transport;
     const seed = Math.floor(Math.random() * 2 ** 32);
-    const config = { ...SESSION_DEFAULTS, endpoints: endpoints.length, timeoutMs, seed, isProxy };
+    const config = {
+      ...SESSION_DEFAULTS,
+      endpoints: endpoints.length,
+      timeoutMs,
+      seed,
+      isProxy,
+      callsMax,
+    };
     this.#session = new ClientSession(config, {
       dial: (endpoint) => this.#dial(this.#endpoints[endpoint] ?? ''),
       hangUp: () => this.#hangUp(),

@@ -22,7 +22,9 @@ import {
   ClientStreams,
   ConnectionLimit,
   GrpcServer,
+  PATIENT_KEEPALIVE,
   SESSION_LIMITS,
+  type GrpcServerOptions,
   type RejectionReport,
 } from '../../runtime/rpc/session/index.js';
 import { requestShape } from '../../runtime/rpc/transport/shapes.js';
@@ -51,7 +53,7 @@ import { RequiredLeader } from './api/required-leader.js';
 import { explainRefusal } from './api/transport-errors.js';
 import { Upstream } from './api/upstream.js';
 import type { ApiDependencies, Backend } from './backend.js';
-import { UnreadResponses } from './api/unread-responses.js';
+import { HELD_BYTES_MAX, UnreadResponses } from './api/unread-responses.js';
 import { Nodes } from './over-nodes/nodes.js';
 import { onlyEtcd, OverEtcd } from './over-etcd/index.js';
 import { ClientSessions } from './over-nodes/client-sessions.js';
@@ -145,7 +147,10 @@ export class RunningProxy {
       // It was paused when its first bytes had arrived.
       socket.resume();
     };
-    this.#server = clientServer(config, this.#limits, this.#identities.server, this.#log, http1);
+    const held = new UnreadResponses();
+    const isShortOfMemory = (): boolean => held.bytes > HELD_BYTES_MAX / 4;
+    const port = { identity: this.#identities.server, http1, isShortOfMemory };
+    this.#server = clientServer(config, this.#limits, port, this.#log);
     this.#events = new EventLoop<RouterEvent>(endProcess);
     const handle = this.#events.handle.bind(this.#events);
     this.#nodes = backendFor(config, this.#identities.client, handle, this.#log.line);
@@ -166,9 +171,10 @@ export class RunningProxy {
       decorate(ports, unsent),
     );
     this.#events.run(this.#router);
-    const held = new UnreadResponses();
-    this.#ownCalls = new Calls(['this proxy'], this.#ownClient, config.requestTimeoutMs, true);
-    this.#longReads = new Calls(['this proxy'], this.#ownClient, config.requestTimeoutMs);
+    const { requestTimeoutMs } = config;
+    this.#ownCalls = new Calls(['this proxy'], this.#ownClient, requestTimeoutMs, true);
+    // The port limits the memory of open calls, and the router the number of watches.
+    this.#longReads = new Calls(['this proxy'], this.#ownClient, requestTimeoutMs, false, Infinity);
     this.#clientSessions = new ClientSessions(this.#ownClient);
     const nameOf = this.#nodes.nameOf.bind(this.#nodes);
     const askLeader = this.#leaderAsker();
@@ -178,8 +184,11 @@ export class RunningProxy {
     );
     const services = [...serveGrpc(this.#server, endpoints), ...OTHER_SERVICES];
     this.#openGateway = () =>
-      jsonGateway(endpoints, this.#server, (request, response) =>
-        answerEtcdPage(request, response, () => this.notReady()),
+      jsonGateway(
+        endpoints,
+        this.#server,
+        (request, response) => answerEtcdPage(request, response, () => this.notReady()),
+        { stalledReaderMs: SESSION_LIMITS.stalledReaderMs, isShortOfMemory },
       );
     const cluster = this.#cluster.bind(this);
     this.#server.addService(AdminService, adminService(this.#adminDependencies(askLeader)));
@@ -381,28 +390,28 @@ function clientStreams(
     // No proxy stands in front of another one.
     proxies: 'client' as const,
   };
-  const streams: ClientStreams = new ClientStreams(server, events, config);
+  const streams: ClientStreams = new ClientStreams(server, events);
   return streams;
 }
 
 function clientServer(
   config: ProxyConfig,
   { clients }: SharedFiles,
-  identity: TlsIdentity | null,
+  options: Pick<GrpcServerOptions, 'identity' | 'http1' | 'isShortOfMemory'>,
   log: ReportLog,
-  http1: (socket: Socket) => void,
 ): GrpcServer {
-  const { port, requestBytesMax, requestTimeoutMs, fastHttp2 } = config;
-  return new GrpcServer(clientPortOptions(requestBytesMax), {
-    limits: { ...SESSION_LIMITS, ...clients },
-    identity,
-    http1,
-    fastHttp2,
-    shapeOf: requestShape,
-    bodyTimeoutMs: requestTimeoutMs,
-    explain: (refusal) => explainRefusal(refusal, requestBytesMax),
-    connectionRejected: (report) => log.line('warn', 'connections rejected', { port, ...report }),
-  });
+  const { port, requestBytesMax, fastHttp2 } = config;
+  return new GrpcServer(
+    { ...clientPortOptions(requestBytesMax), ...PATIENT_KEEPALIVE },
+    {
+      limits: { ...SESSION_LIMITS, ...clients },
+      ...options,
+      fastHttp2,
+      shapeOf: requestShape,
+      explain: (refusal) => explainRefusal(refusal, requestBytesMax),
+      connectionRejected: (report) => log.line('warn', 'connections rejected', { port, ...report }),
+    },
+  );
 }
 
 /** Gives calls in flight a moment to end, then closes the server. */

@@ -1,5 +1,6 @@
 /** The connection limits and the abuse protection of a gRPC port, over real sockets, with short time limits. */
 import { once } from 'node:events';
+import { constants } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { AdminService, type AdminServer } from '../../proto/generated/relevo/v1/admin.js';
@@ -27,19 +28,14 @@ import {
   reset,
   TYPE,
 } from './wire/frames.js';
-import { endsOf, GREETING, GrpcConnection } from './wire/grpc-connection.js';
+import { GREETING, GrpcConnection } from './wire/grpc-connection.js';
 import { RawConnection } from './wire/raw-connection.js';
 
 const SESSION = '/relevo.v1.Session/Connect';
-const BODY_MS = 200;
 const LIMITS: GrpcServerLimits = {
   ...SESSION_LIMITS,
-  prefaceTimeoutMs: 200,
-  settingsTimeoutMs: 200,
-  firstCallTimeoutMs: 400,
   stalledReaderMs: 400,
-  connectionsMax: 8,
-  connectionsPerAddressMax: 4,
+  connectionsMax: 4,
 };
 const WELCOME = {
   clusterId: 'c0ffee',
@@ -59,7 +55,6 @@ async function serve(fastHttp2: boolean) {
   const opened: SessionConnection[] = [];
   const server = new GrpcServer(SERVER_OPTIONS, {
     limits: LIMITS,
-    bodyTimeoutMs: BODY_MS,
     fastHttp2,
   });
   serveSession(server, {
@@ -128,44 +123,28 @@ describe.each([
   ['the fast path', true],
   ['grpc-js', false],
 ])('%s', (_path, isFast) => {
-  test.each([
-    ['nothing', [], /it sent 0 of the 24 bytes/],
-    ['a preface alone', [PREFACE], /no SETTINGS came within 200 ms/],
-  ])('a connection that sends %s gets an error, and is closed', async (_, sent, why) => {
+  test('a full port closes the connection that has been idle for the longest time', async () => {
     const served = await serve(isFast);
-    const connection = raw(served, false);
-    for (const bytes of sent) connection.send(bytes);
-    await connection.closed;
-    expect(connection.goAway?.text).toMatch(why);
     await expectServed(served);
+    const idle: RawConnection[] = [];
+    for (const sent of [[], [PREFACE], []]) {
+      idle.push(raw(served, false));
+      for (const bytes of sent) idle.at(-1)?.send(bytes);
+      while (served.server.connections <= idle.length) await pause(5);
+    }
+    await expectServed(served);
+    await expectServed(served);
+    await Promise.all(idle.slice(0, 2).map(({ closed }) => closed));
+    expect([idle[2]?.isClosed, served.server.connections]).toEqual([false, 4]);
   });
 
-  test('a connection without a call is closed, and one with a call stays open', async () => {
+  test('a port that is full of connections with calls refuses the next one, with the reason', async () => {
     const served = await serve(isFast);
-    const idle = raw(served).greet();
-    const calling = polite(served);
-    const call = calling.call(SESSION);
-    call.stream.write(GREETING);
-    await idle.closed;
-    expect(idle.goAway?.code).toBe(0);
-    expect(idle.goAway?.text).toMatch(/no call came/);
-    expect(calling.session.closed).toBe(false);
-  });
-
-  test('an address at its limit is refused with the reason; other addresses are served', async () => {
-    const served = await serve(isFast);
-    const crowd = Array.from({ length: 6 }, () => raw(served).greet());
-    await Promise.all(crowd.slice(4).map(({ closed }) => closed));
-    const told = crowd.flatMap(({ goAway }) => (goAway === null ? [] : [goAway]));
-    expect(told).toHaveLength(2);
-    expect(told[0]?.code).toBe(11);
-    expect(told[0]?.text).toMatch(/has 4 connections here/);
-    expect(served.server.connections).toBe(4);
-    await expectServed(served);
-    for (const connection of crowd) connection.reset();
-    await Promise.all(crowd.map(({ closed }) => closed));
-    while (served.server.connections > 1) await pause(5);
-    await expectServed(served);
+    for (let count = 0; count < 4; count += 1) await expectServed(served);
+    const refused = raw(served).greet();
+    await refused.closed;
+    expect(refused.goAway?.code).toBe(11);
+    expect(refused.goAway?.text).toMatch(/this port has 4 connections.*MAX_CONNECTIONS/);
   });
 
   test('a flood of PINGs is ended with the message that gRPC clients know', async () => {
@@ -189,16 +168,17 @@ describe.each([
     expect(session.closed).toBe(false);
   });
 
-  test('CVE-2023-44487: calls that are reset as soon as they are made end their connection', async () => {
+  test('many cancelled calls end no other call of their connection', async () => {
     const served = await serve(isFast);
-    const connection = raw(served).greet();
-    const calls = Array.from({ length: 300 }, (_, at) =>
-      Buffer.concat([headers(1 + 2 * at, SESSION), reset(1 + 2 * at)]),
-    );
-    connection.send(...calls);
-    await connection.closed;
-    expect(connection.goAway?.text).toMatch(/too many calls were reset/);
-    await expectServed(served);
+    const connection = polite(served);
+    const open = connection.call('/relevo.v1.Admin/Cluster');
+    for (let count = 0; count < 600 && !connection.session.closed; count += 1) {
+      const { stream } = connection.call(SESSION);
+      stream.close(constants.NGHTTP2_CANCEL);
+      await once(stream, 'close');
+    }
+    open.stream.end(message(Buffer.alloc(0)));
+    expect((await open.ended).code).toBe(status.OK);
   });
 
   test('a call of an unknown method that is reset in the same packet causes no harm', async () => {
@@ -232,20 +212,6 @@ describe.each([
     call.stream.end(message(Buffer.alloc(0)));
     expect((await call.ended).code).toBe(status.OK);
     expect(connection.session.remoteSettings.maxHeaderListSize).toBe(LIMITS.headerListBytesMax);
-  });
-
-  test('a body that stalls, or comes a byte at a time, ends in time and as not done', async () => {
-    const served = await serve(isFast);
-    const connection = polite(served);
-    const stalled = connection.call('/relevo.v1.Admin/Cluster');
-    stalled.stream.write(message(Buffer.alloc(10), 100));
-    const slow = connection.call('/relevo.v1.Admin/Cluster');
-    const dribble = setInterval(() => slow.stream.write(Buffer.alloc(1)), 20);
-    cleanups.push(() => clearInterval(dribble));
-    slow.stream.write(message(Buffer.alloc(0), 1_000));
-    const ends = await endsOf([stalled, slow], 5_000);
-    expect(ends.map(({ code }) => code)).toEqual([status.UNAVAILABLE, status.UNAVAILABLE]);
-    expect(ends[0]?.details).toMatch(/not complete after 200 ms; nothing was done/);
   });
 
   test('a reader that reads none of its pending data is closed', async () => {

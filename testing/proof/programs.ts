@@ -84,6 +84,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'the cost of many watches and leases',
   },
   {
+    name: 'etcd-calls',
+    file: 'dist/testing/etcd/calls.js',
+    checks: "5,000 open calls and 1,000 logins at once, with etcd's Go client",
+  },
+  {
     name: 'etcd-clients',
     file: 'dist/testing/etcd/clients/main.js',
     checks: 'real clients of etcd, while the leader is killed',

@@ -101,6 +101,7 @@ const ALONE: readonly Stage[] = [
   ),
   script('fairness', 'alone', 'bench', null, 'fairness'),
   script('crowd', 'alone', 'etcd-crowd', null),
+  script('calls', 'alone', 'etcd-calls', null),
   script('kubernetes', 'alone', 'kubernetes', null),
 ];
 

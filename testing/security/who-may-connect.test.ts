@@ -75,7 +75,7 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
   const clusterIdentity = identityIn(ours('nodes/bob'), 'cluster');
   cleanups.push(() => clusterIdentity.close());
   const [opened, refused]: [string[], string[]] = [[], []];
-  const limits = { ...SESSION_LIMITS, connectionsMax: 100, connectionsPerAddressMax: 100 };
+  const limits = { ...SESSION_LIMITS, connectionsMax: 100 };
   const server = new GrpcServer(SERVER_OPTIONS, {
     limits,
     identity,
@@ -352,7 +352,7 @@ describe('the port of a proxy, which also answers HTTP/1.1', () => {
     cleanups.push(() => identity.close());
     const gateway = createServer((_request, response) => response.end(SECRET));
     const server = new GrpcServer(SERVER_OPTIONS, {
-      limits: { ...SESSION_LIMITS, connectionsMax: 9, connectionsPerAddressMax: 9 },
+      limits: { ...SESSION_LIMITS, connectionsMax: 9 },
       identity,
       http1: (socket) => {
         gateway.emit('connection', socket);

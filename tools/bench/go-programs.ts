@@ -6,6 +6,7 @@ const built = (name: string): string =>
   fileURLToPath(new URL(`../../../results/etcd-clients/go/bin/${name}`, import.meta.url));
 
 export const GO_CALLERS = built('callers');
+export const GO_CROWD = built('crowd');
 /** The installed etcd, if no newer one was built. */
 export const NEWEST_ETCD = existsSync(built('etcd')) ? built('etcd') : 'etcd';
 export const HOW_TO_BUILD = 'npm run proof -- etcd-clients --only go builds it, if Go is installed';

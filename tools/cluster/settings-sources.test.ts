@@ -87,7 +87,6 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   TLS_DIR: ['tls-1', 'tls-2'],
   PLAINTEXT: ['http', 'all'],
   MAX_CONNECTIONS: ['7', '8'],
-  MAX_CONNECTIONS_PER_ADDRESS: ['7', '8'],
   REQUESTS_PER_CONNECTION: ['7', '8'],
   BYTES_PER_CONNECTION: ['70KiB', '80KiB'],
   MAX_REQUEST_BYTES: ['1537KiB', '2MiB'],

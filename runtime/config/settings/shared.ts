@@ -54,21 +54,13 @@ export const SECURITY_SETTINGS = {
 export const SERVICE_SETTINGS = {
   ...SECURITY_SETTINGS,
   ...TLS_SETTINGS,
-  connectionsMax: setting('MAX_CONNECTIONS', {
+  connectionsMax: derived('MAX_CONNECTIONS', {
     unit: 'number of connections',
-    default: '4096',
+    default:
+      'as many as the process may open files (ulimit -n), but at most one for each 128KiB that Node.js may use',
     reason:
-      'The maximum number of connections on the port for clients. More are rejected with an ' +
-      'error. Each connection uses one open file. If the process may not open that many files ' +
-      '(ulimit -n), it accepts fewer connections and logs a warning.',
-    parser: parsers.integer(1, 1_000_000),
-  }),
-  connectionsPerAddressMax: setting('MAX_CONNECTIONS_PER_ADDRESS', {
-    unit: 'number of connections',
-    default: '1024',
-    reason:
-      'The maximum number of these connections from one IP address, so that one host cannot ' +
-      'block the others. Raise it if all clients connect through one load balancer.',
+      'The maximum number of connections on the port for clients. One address may have all of ' +
+      'them. At the limit, a new connection replaces an idle one of the address that has the most.',
     parser: parsers.integer(1, 1_000_000),
   }),
   requestsPerConnection: setting('REQUESTS_PER_CONNECTION', {
@@ -96,9 +88,7 @@ export const SERVICE_SETTINGS = {
   watchesMax: setting('MAX_WATCHES', {
     unit: 'number of watches',
     default: '100000',
-    reason:
-      'The maximum number of open watches in this process. One client can have half of them. Each ' +
-      'takes about 1 KiB of memory.',
+    reason: 'The maximum number of open watches in this process. Each takes about 1 KiB of memory.',
     parser: parsers.integer(2, 10_000_000),
   }),
   requestBytesMax: setting('MAX_REQUEST_BYTES', {

@@ -71,7 +71,10 @@ export class ClientConnection extends Connection {
       options.socket ?? dial(address, tls, names),
       { ...CLIENT_LIMITS, messageBytesMax },
       TICK_MS,
-      [Setting.enablePush, 0],
+      [
+        [Setting.enablePush, 0],
+        [Setting.initialWindowSize, CLIENT_LIMITS.windowBytes],
+      ],
     );
     this.#address = address;
     this.#isSecure = tls !== null;
@@ -120,6 +123,10 @@ export class ClientConnection extends Connection {
     const isOver = stream.hasSentEnd && stream.hasReceivedEnd;
     if (isOver || !this.streams.has(stream.id)) this.remove(stream, end);
     else this.reset(stream.id, ErrorCode.cancel, end);
+  }
+
+  mayOpenWindow(): boolean {
+    return true;
   }
 
   finished(): void {

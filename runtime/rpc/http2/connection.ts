@@ -34,7 +34,7 @@ export interface Http2Limits {
 
 /** If the kernel has not taken this many bytes, messages wait in their streams. */
 const CONGESTED_BYTES = 256 * 1024;
-/** Other frames have no flow control. If the other side causes them and reads nothing, the connection ends here. */
+/** Other frames have no flow control. If the other side causes so many and does not read them, its frames are not read either. */
 const UNREAD_BYTES_MAX = 8 * CONGESTED_BYTES;
 /** After this many frames, other connections get their turn. A header block counts once for each 64 bytes. */
 const FRAMES_PER_TURN = 4_096;
@@ -49,7 +49,6 @@ const CLOSING_MS = 1_000;
 export abstract class Connection implements StreamConnection {
   readonly limits: Http2Limits;
   sendWindow = DEFAULT_WINDOW_BYTES;
-  unsentBytes = 0;
   isClosed = false;
   protected readonly socket: Socket;
   protected readonly streams = new IdMap<Stream>();
@@ -69,6 +68,10 @@ export abstract class Connection implements StreamConnection {
   /** Since the last WINDOW_UPDATE of the connection. */
   #receivedBytes = 0;
   #frames = 0;
+  /** For how long nothing is read after this turn. */
+  #delayMs = 0;
+  /** Nothing is read until the other side has read our frames. */
+  #awaitsReader = false;
   #isFlushDue = false;
   #isTableSizeDue = false;
   #sincePingMs = 0;
@@ -79,16 +82,12 @@ export abstract class Connection implements StreamConnection {
     socket: Socket,
     limits: Http2Limits,
     tickMs: number,
-    setting: readonly [number, number],
+    settings: readonly (readonly [number, number])[],
   ) {
     this.socket = socket;
     this.limits = limits;
     const { windowBytes, headerListBytesMax } = limits;
-    this.output().addSettings([
-      setting,
-      [Setting.initialWindowSize, windowBytes],
-      [Setting.maxHeaderListSize, headerListBytesMax],
-    ]);
+    this.output().addSettings([...settings, [Setting.maxHeaderListSize, headerListBytesMax]]);
     this.output().addNumber(FrameType.windowUpdate, 0, windowBytes - DEFAULT_WINDOW_BYTES);
     this.#timer = setInterval(() => this.tick(tickMs), tickMs).unref();
     socket.on('data', (bytes: Buffer) => this.#receive(bytes));
@@ -106,7 +105,8 @@ export abstract class Connection implements StreamConnection {
   /** A frame has arrived that carries no part of a call. `frame.type` says which. It may throw a ConnectionError. */
   protected abstract control(frame: FrameReader): void;
   /** A stream no longer counts as open. `wasAborted`: the other side reset it, or broke its rules, before its end. */
-  protected abstract removed(wasAborted: boolean): void;
+  protected abstract removed(stream: Stream, wasAborted: boolean): void;
+  abstract mayOpenWindow(stream: Stream): boolean;
   abstract finished(stream: Stream): void;
 
   output(): FrameBuffer {
@@ -163,6 +163,17 @@ export abstract class Connection implements StreamConnection {
     this.#frames += frames;
   }
 
+  /** Ends this turn after the current frame, and reads nothing for this time. */
+  protected delay(ms: number): void {
+    this.#delayMs = ms;
+    this.charge(FRAMES_PER_TURN_MAX);
+  }
+
+  /** The memory of frames that the kernel has not taken. */
+  protected get outputBytes(): number {
+    return this.#output.length + this.socket.writableLength;
+  }
+
   /** Tells the other side why the connection ends, and closes it. */
   protected goAway(code: number, details: string, lastStream = 0): void {
     if (this.isClosed) return;
@@ -193,7 +204,7 @@ export abstract class Connection implements StreamConnection {
     const wasOpen = this.streams.delete(stream.id);
     if (this.#scheduled.size > 0) this.#scheduled.delete(stream);
     stream.close(why);
-    if (wasOpen) this.removed(wasAborted);
+    if (wasOpen) this.removed(stream, wasAborted);
   }
 
   /** Sends RST_STREAM. `why`: for the listener, if the other side is the cause. */
@@ -260,6 +271,8 @@ export abstract class Connection implements StreamConnection {
     const frames = output.bytes.subarray(0, output.length);
     output.length = 0;
     socket.write(frames);
+    if (this.#awaitsReader) socket.resume();
+    this.#awaitsReader = false;
     // The buffer can be used again only if the kernel has taken all of it.
     if (socket.writableLength > 0) output.bytes = NO_BYTES;
     if (this.#scheduled.size > 0) this.output();
@@ -272,8 +285,8 @@ export abstract class Connection implements StreamConnection {
     try {
       while (!this.isClosed && this.#frames < FRAMES_PER_TURN_MAX && frame.next()) {
         this.#handle(frame);
-        if (frame.length >= LONG_FRAME_BYTES && performance.now() > turnEnd)
-          this.charge(FRAMES_PER_TURN_MAX);
+        const isLate = frame.length >= LONG_FRAME_BYTES && performance.now() > turnEnd;
+        if (isLate || this.#output.length > UNREAD_BYTES_MAX) this.charge(FRAMES_PER_TURN_MAX);
       }
     } catch (error) {
       if (error instanceof ConnectionError) this.goAway(error.code, error.message);
@@ -284,20 +297,21 @@ export abstract class Connection implements StreamConnection {
     this.socket.pause();
     // The socket keeps the rest, so that it reports its end only after that.
     this.socket.unshift(frame.takeRest());
-    setImmediate(() => this.socket.resume());
+    if (this.#delayMs === 0) setImmediate(this.#readOn);
+    else setTimeout(this.#readOn, this.#delayMs);
+    this.#delayMs = 0;
   }
+
+  readonly #readOn = (): void => {
+    this.#awaitsReader = !this.isClosed && this.#output.length > UNREAD_BYTES_MAX;
+    if (!this.#awaitsReader) this.socket.resume();
+  };
 
   #handle(frame: FrameReader): void {
     const { type } = frame;
     this.#frames += type === FrameType.data ? 1 : 1 + ((frame.end - frame.start) >> 6);
     if (!this.hasSettings && type !== FrameType.settings) {
       throw new ConnectionError(ErrorCode.protocol, 'the first frame must be SETTINGS');
-    }
-    if (this.#output.length > UNREAD_BYTES_MAX) {
-      throw new ConnectionError(
-        ErrorCode.enhanceYourCalm,
-        `more than ${UNREAD_BYTES_MAX} bytes of frames were not read`,
-      );
     }
     if (type === FrameType.data) this.#data(frame);
     else if (type === FrameType.headers) this.headers(frame);
@@ -357,6 +371,7 @@ export abstract class Connection implements StreamConnection {
     this.theirStreamsMax = settings.get(Setting.maxConcurrentStreams) ?? this.theirStreamsMax;
     this.#isTableSizeDue ||= settings.has(Setting.headerTableSize);
     const windowBytes = settings.get(Setting.initialWindowSize) ?? this.#theirWindowBytes;
+    this.charge(this.streams.size >> 3);
     for (const stream of this.streams.values()) {
       stream.sendWindow += windowBytes - this.#theirWindowBytes;
       if (stream.sendWindow > INT31_MAX) {

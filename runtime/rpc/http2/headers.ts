@@ -2,7 +2,7 @@
 import { unescape } from 'node:querystring';
 import { Metadata, status } from '@grpc/grpc-js';
 import { sendableDetails } from '../transport/call-boundary.js';
-import { encodeFields, type Field } from './hpack.js';
+import { encodeFields, sizeOf, type Field } from './hpack.js';
 import type { CallStatus } from './stream.js';
 
 export interface RequestHead {
@@ -18,6 +18,8 @@ export interface RequestHead {
   /** NaN: there is none. */
   readonly contentLength: number;
   readonly metadata: Metadata;
+  /** The size of all fields, as RFC 9113, 6.5.2 counts it. */
+  readonly bytes: number;
 }
 
 const NAME = /^[-!#$%&'*+.^_`|~0-9a-z]+$/;
@@ -77,6 +79,7 @@ export function readRequest(fields: readonly Field[]): RequestHead {
     timeoutMs: timeout === undefined ? Infinity : millisecondsOf(timeout),
     contentLength: Number(known.get('content-length')),
     metadata,
+    bytes: fields.reduce((bytes, field) => bytes + sizeOf(field), 0),
   };
 }
 

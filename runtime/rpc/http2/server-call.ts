@@ -5,7 +5,7 @@ import { status, type Metadata } from '@grpc/grpc-js';
 import { requestErrors } from '../request-errors.js';
 import { CallMemory, type RequestLimits } from '../transport/call-memory.js';
 import { UNCHECKED_BYTES_MAX } from '../transport/message-cost.js';
-import { lateBody, type Explain } from '../transport/unary-errors.js';
+import type { Explain } from '../transport/unary-errors.js';
 import { encodeTrailers, NOT_GRPC, OK, RESPONSE_HEADERS, type RequestHead } from './headers.js';
 import type { CallStatus, StreamConnection, Stream, StreamListener } from './stream.js';
 
@@ -25,8 +25,6 @@ export interface Services {
   /** By path. */
   readonly methods: ReadonlyMap<string, Method>;
   readonly responseBytesMax: number;
-  /** Time limit for the request of a call that has only one. */
-  readonly bodyTimeoutMs: number;
   readonly explain: Explain;
   readonly requests: RequestLimits;
 }
@@ -59,7 +57,6 @@ export class ServerCall implements StreamListener {
   #memory: CallMemory | null = null;
   #deadline = Infinity;
   #timer: NodeJS.Timeout | undefined;
-  #bodyMs = 0;
   #hasSentHeaders = false;
   #isEnded = false;
   #onCancelled: (() => void) | null = null;
@@ -117,11 +114,9 @@ export class ServerCall implements StreamListener {
     return this.#deadline;
   }
 
-  tick(ms: number): void {
-    if (this.#stream.hasReceivedEnd || this.#streaming !== null) return;
-    const { bodyTimeoutMs } = this.#origin.services;
-    this.#bodyMs += ms;
-    if (this.#bodyMs > bodyTimeoutMs) this.end(lateBody(bodyTimeoutMs));
+  /** The client sends only one request, and its handler has not begun. */
+  get awaitsRequest(): boolean {
+    return this.#streaming === null && !this.#isEnded;
   }
 
   buffered(bytes: number): void {

@@ -1,10 +1,13 @@
 import { once } from 'node:events';
+import { performance } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { jest } from '@jest/globals';
+import { CALL_BYTES, ConnectionMemory } from '../transport/connection-memory.js';
 import { ErrorCode, Flag, FrameType } from './frames.js';
 import { encodeRequest } from './headers.js';
 import { StreamingCall, type Method } from './server-call.js';
 import { frame, prefixed, serveInMemory, uint32 } from './testing/memory-socket.js';
+import { UPLOAD_BYTES_MAX } from './uploads.js';
 
 const SETTINGS = frame(FrameType.settings, 0, 0);
 const BLOCK = encodeRequest('/unary', 'test', false);
@@ -14,6 +17,7 @@ const call = (id: number, block = BLOCK) =>
     frame(FrameType.data, Flag.endStream, id, prefixed('a')),
   ]);
 const ids = (count: number, first = 1) => Array.from({ length: count }, (_, at) => first + 2 * at);
+const cancel = (id: number) => frame(FrameType.reset, 0, id, uint32(ErrorCode.cancel));
 const echo: Method['handle'] = ({ request }, respond) => respond(null, request);
 
 const cleanups: (() => void)[] = [];
@@ -28,7 +32,8 @@ function serve(...given: Parameters<typeof serveInMemory>) {
   socket.push(SETTINGS);
   const send = async (...frames: Buffer[]): Promise<void> => {
     socket.push(Buffer.concat(frames));
-    await turn();
+    do await turn();
+    while (socket.readableLength > 0 && !connection.isClosed);
   };
   const resets = () =>
     socket.frames(FrameType.reset).map(({ stream, content }) => [stream, content.readUInt32BE()]);
@@ -69,15 +74,75 @@ test('a handler that has taken its stream gets no message after the end of the c
   expect(received).toEqual(['a']);
 });
 
-test('new calls are refused while too many bytes wait for the client', async () => {
-  const { send, resets } = serve((_call, respond) => respond(null, Buffer.alloc(200_000)), {
-    unsentBytesMax: 100_000,
-  });
-  await send(call(1), call(3));
-  await send(frame(FrameType.reset, 0, 1, uint32(ErrorCode.cancel)), call(5), call(7));
-  await send(...[0, 5].map((id) => frame(FrameType.windowUpdate, 0, id, uint32(200_005))));
-  await send(call(9));
-  expect(resets()).toEqual([3, 7].map((id) => [id, ErrorCode.refusedStream]));
+test('a client may open 5,000 calls, and cancel all of them', async () => {
+  let calls = 0;
+  const { connection, send, resets } = serve(() => (calls += 1));
+  await send(...ids(5_000).map((id) => call(id)));
+  await send(...ids(5_000).map(cancel), call(10_001));
+  expect([calls, resets(), connection.isClosed]).toEqual([5_001, [], false]);
+});
+
+test('when open calls fill the memory of the port, the connection with the most is closed', async () => {
+  const memory = new ConnectionMemory(100 * CALL_BYTES);
+  const [small, large] = [1, 2].map(() => serve(() => undefined, {}, { memory }));
+  await small?.send(...ids(10).map((id) => call(id)));
+  await large?.send(...ids(85).map((id) => call(id)));
+  await small?.send(...ids(10, 21).map((id) => call(id)));
+  expect([small?.connection.isClosed, large?.connection.isClosed]).toEqual([false, true]);
+  small?.connection.destroy('the client is gone');
+  expect(memory.bytes).toBe(0);
+});
+
+test('large requests get their windows one group after the other, and small ones pass them', async () => {
+  const { socket, send } = serve(echo, { messageBytesMax: UPLOAD_BYTES_MAX });
+  const part = Buffer.alloc(16_384);
+  const first = Buffer.concat([Buffer.of(0), uint32(UPLOAD_BYTES_MAX / 2)], part.length);
+  const begin = (id: number) => [
+    frame(FrameType.headers, Flag.endHeaders, id, BLOCK),
+    ...[first, part, part].map((bytes) => frame(FrameType.data, 0, id, bytes)),
+  ];
+  const streamsOf = (type: number) => socket.frames(type).flatMap(({ stream }) => stream || []);
+  await send(...ids(4).flatMap(begin), call(9));
+  expect([streamsOf(FrameType.windowUpdate), streamsOf(FrameType.data)]).toEqual([[1, 3], [9]]);
+  await send(cancel(3));
+  expect(streamsOf(FrameType.windowUpdate)).toEqual([1, 3, 5]);
+});
+
+test('a reader that has stalled keeps its stream until the memory is needed', async () => {
+  jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
+  let isShort = false;
+  const { send, resets } = serve(
+    (_call, respond) => respond(null, Buffer.alloc(200_000)),
+    { keepaliveMs: Infinity },
+    { isShortOfMemory: () => isShort },
+  );
+  await send(call(1));
+  jest.advanceTimersByTime(600_000);
+  await turn();
+  expect(resets()).toEqual([]);
+  isShort = true;
+  jest.advanceTimersByTime(1_000);
+  await turn();
+  expect(resets()).toEqual([[1, ErrorCode.enhanceYourCalm]]);
+});
+
+test('when stalled readers leave too much unread, those of large responses lose their streams', async () => {
+  jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
+  const large = Buffer.alloc(40 * 1024 * 1024);
+  const responses = [large.subarray(0, 100_000), large, large];
+  const { send, resets } = serve(
+    (_call, respond) => respond(null, responses.shift()),
+    { keepaliveMs: Infinity },
+    { isShortOfMemory: () => false },
+  );
+  const resetsAfter = async (...calls: Buffer[]) => {
+    await send(...calls);
+    jest.advanceTimersByTime(60_000);
+    await turn();
+    return resets().map(([id]) => id);
+  };
+  expect(await resetsAfter(call(1), call(3))).toEqual([]);
+  expect(await resetsAfter(call(5))).toEqual([3, 5]);
 });
 
 test('short blocks that expand to long headers do not hold the event loop (CVE-2016-6581)', async () => {
@@ -98,14 +163,28 @@ test('short blocks that expand to long headers do not hold the event loop (CVE-2
   expect(calls).toBe(801);
 });
 
-test('resets that the client provokes are limited (CVE-2025-8671), and the GOAWAY names each call that ran', async () => {
+test.each([
+  ['resets (CVE-2023-44487)', cancel],
+  [
+    'makes the server reset (CVE-2025-8671)',
+    (id: number) => frame(FrameType.windowUpdate, 0, id, uint32(0)),
+  ],
+])('a client that opens calls and %s them is read slowly', async (_, end) => {
+  jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
+  const now = jest.spyOn(performance, 'now').mockReturnValue(0);
+  cleanups.push(() => now.mockRestore());
   let calls = 0;
-  const { socket, send } = serve(() => (calls += 1));
-  await send(
-    ...ids(1_000).flatMap((id) => [call(id), frame(FrameType.windowUpdate, 0, id, uint32(0))]),
-  );
-  expect(calls).toBeLessThan(1_000);
-  expect(socket.frames(FrameType.goAway)[0]?.content.readUInt32BE()).toBe(2 * calls - 1);
+  const { socket, connection } = serve(() => (calls += 1));
+  const turns = async (): Promise<void> => {
+    for (let count = 0; count < 100; count += 1) await turn();
+  };
+  socket.push(Buffer.concat(ids(6_000).flatMap((id) => [call(id), end(id)])));
+  await turns();
+  expect(calls).toBe(5_001);
+  now.mockReturnValue(100);
+  jest.advanceTimersByTime(100);
+  await turns();
+  expect([calls, connection.isClosed]).toEqual([5_202, false]);
 });
 
 test('a refused call does not run', async () => {
@@ -119,7 +198,7 @@ test('a refused call does not run', async () => {
 });
 
 test('a client may open too many streams at its start, but not without end', async () => {
-  const { connection, send } = serve(() => undefined);
+  const { connection, send } = serve(() => undefined, { streamsMax: 128 });
   await send(...ids(1_000).map((id) => call(id)));
   expect(connection.isClosed).toBe(false);
   await send(...ids(1_500, 2_001).map((id) => call(id)));
@@ -132,13 +211,21 @@ test('a line break in a pseudo-header is malformed', async () => {
   expect(resets()).toEqual([[1, ErrorCode.protocol]]);
 });
 
-test('a client that causes frames and reads nothing is cut (CVE-2019-9517)', async () => {
-  const { socket, connection, send } = serve((_, respond) =>
-    respond({ details: '€'.repeat(600), code: 2 }),
-  );
+test('a client that causes frames is not read until it reads them (CVE-2019-9517)', async () => {
+  let calls = 0;
+  const { socket, send } = serve((_, respond) => {
+    calls += 1;
+    respond({ details: '€'.repeat(600), code: 2 });
+  });
   socket.isRead = false;
-  for (const id of ids(450)) await send(call(id));
-  expect(connection.isClosed).toBe(true);
+  for (const id of ids(450)) {
+    socket.push(call(id));
+    await turn();
+  }
+  expect(calls).toBeLessThan(400);
+  socket.readOn();
+  await send();
+  expect(calls).toBe(450);
 });
 
 test('keepalive closes a connection only if a PING gets no answer', async () => {

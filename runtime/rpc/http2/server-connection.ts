@@ -1,11 +1,22 @@
 /** The answering side of a connection. It turns streams into calls, and has the limits of `SessionGuard`. */
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import type { Metadata } from '@grpc/grpc-js';
+import { hostOf } from '../login.js';
+import { Budget } from '../transport/budget.js';
+import { placeOf, type Place } from '../transport/connection-limit.js';
+import {
+  CALL_BYTES,
+  UNSENT_BYTES_COUNTED_MAX,
+  type HoldingConnection,
+} from '../transport/connection-memory.js';
 import {
   FrameBudget,
   HALF_CLOSED_MS,
-  REASONS,
+  StalledStreams,
+  TOO_MANY_PINGS,
   type SessionLimits,
+  type SessionPort,
 } from '../transport/session-limits.js';
 import type { HttpExchange } from '../transport/http-bridge.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
@@ -13,6 +24,7 @@ import { Connection, type Http2Limits } from './connection.js';
 import type { FrameReader } from './frame-reader.js';
 import {
   ConnectionError,
+  DEFAULT_WINDOW_BYTES,
   ErrorCode,
   Flag,
   FrameType,
@@ -21,25 +33,20 @@ import {
   Setting,
 } from './frames.js';
 import { readRequest, type RequestHead } from './headers.js';
-import { HeaderDecoder, sizeOf } from './hpack.js';
+import { HeaderDecoder } from './hpack.js';
 import { httpExchange } from './http-stream.js';
 import { ServerCall, type CallOrigin, type Services } from './server-call.js';
-import { Stream } from './stream.js';
+import { Stream, type CallStatus } from './stream.js';
+import { Uploads } from './uploads.js';
 
 export interface ServerLimits extends Http2Limits, SessionLimits {
   /** Calls at a time. */
   readonly streamsMax: number;
-  /** New calls are refused while more bytes of answers than this wait for the client. */
-  readonly unsentBytesMax: number;
-  /** A connection without a call is closed after this time. */
-  readonly idleMs: number;
 }
 
-export interface ServerEvents {
+export interface ServerEvents extends SessionPort {
   /** May change the metadata of a call before its handler sees it. */
   checkCaller(metadata: Metadata): void;
-  /** The connection was closed because the client broke a rule. */
-  cut(why: string): void;
   /** Takes a request that is not gRPC. Default: it gets the status 415. */
   readonly http?: ((exchange: HttpExchange) => void) | undefined;
 }
@@ -47,44 +54,78 @@ export interface ServerEvents {
 /** A client may open any number of streams before it has read our SETTINGS. Node allows as many invalid frames. */
 const FREE_REFUSALS = 1_000;
 const TICK_MS_MAX = 1_000;
-/** The shortest time limit is checked this many times. */
+/** A stalled reader is checked this many times within its time limit. */
 const TICKS_MIN = 4;
+/**
+ * Calls that the client resets within a second or two (CVE-2023-44487). Flow control does not hold them back, and they may have
+ * caused work. A connection with more of them is read more slowly.
+ */
+const RESET_BURST = 5_000;
+const RESETS_PER_SECOND = 2_000;
+const RESET_DELAY_MS = 10;
+/** The work of starting a handler and ending it, in frames. */
+const CALL_FRAMES = 8;
 
-export class ServerConnection extends Connection implements CallOrigin {
+class ServerStream extends Stream {
+  /** The memory of its call, without messages. */
+  heldBytes = CALL_BYTES;
+}
+
+export class ServerConnection extends Connection implements CallOrigin, HoldingConnection {
   readonly peer: string;
+  readonly address: string;
   readonly services: Services;
   readonly #limits: ServerLimits;
   readonly #events: ServerEvents;
   readonly #decoder: HeaderDecoder<RequestHead>;
   readonly #budget = new FrameBudget();
-  #idleMs = 0;
+  readonly #resets = new Budget(RESET_BURST, RESETS_PER_SECOND, performance.now());
+  readonly #uploads = new Uploads();
+  readonly #stalled: StalledStreams;
+  readonly #place: Place | undefined;
+  #isIdle = true;
+  /** The memory of the open calls, and the part of the port's memory that is reserved for this connection. */
+  #heldBytes = 0;
+  #reservedBytes = 0;
+  /** The newest stream at the last tick, and at the tick before it. */
+  #lastAtTick = 0;
+  #lastOld = 0;
   #refusals = 0;
   /** After `drain`: the last stream that is answered. */
   #lastAccepted = INT31_MAX;
 
   /** The client's preface must have been read from `socket`. */
   constructor(socket: Socket, limits: ServerLimits, services: Services, events: ServerEvents) {
-    const shortestMs = Math.min(
-      limits.settingsTimeoutMs,
-      limits.stalledReaderMs,
-      services.bodyTimeoutMs,
-    );
-    super(socket, limits, Math.min(TICK_MS_MAX, shortestMs / TICKS_MIN), [
-      Setting.maxConcurrentStreams,
-      limits.streamsMax,
+    // Streams begin with HTTP/2's small window, so that `Uploads` can hold large requests back.
+    super(socket, limits, Math.min(TICK_MS_MAX, limits.stalledReaderMs / TICKS_MIN), [
+      [Setting.maxConcurrentStreams, limits.streamsMax],
     ]);
     this.peer = `${socket.remoteAddress}:${socket.remotePort}`;
+    this.address = hostOf(this.peer);
     this.services = services;
     this.#limits = limits;
     this.#events = events;
     this.#decoder = new HeaderDecoder(limits.headerListBytesMax, (fields) => {
-      // One byte of a block may stand for a field of 4 KiB (CVE-2016-6581).
-      this.charge(fields.reduce((bytes, field) => bytes + sizeOf(field), 0) >> 8);
       const head = readRequest(fields);
+      // One byte of a block may stand for a field of 4 KiB (CVE-2016-6581).
+      this.charge(head.bytes >> 8);
       events.checkCaller(head.metadata);
       return head;
     });
+    this.#stalled = new StalledStreams(events);
+    this.#place = placeOf(socket);
+    if (this.#place !== undefined) this.#place.close = (why) => this.#giveWay(why);
     socket.resume();
+  }
+
+  evict(why: string): void {
+    this.goAway(ErrorCode.enhanceYourCalm, why);
+  }
+
+  /** Another connection needs its file descriptor now. The client may repeat the calls that have not arrived. */
+  #giveWay(why: string): void {
+    this.output().addGoAway(Math.min(this.#lastAccepted, this.lastStream), ErrorCode.none, why);
+    this.destroy(why);
   }
 
   /** Accepts no more calls, and closes the connection after the last answer. */
@@ -94,17 +135,38 @@ export class ServerConnection extends Connection implements CallOrigin {
     else this.output().addGoAway(this.#lastAccepted, ErrorCode.none, '');
   }
 
+  mayOpenWindow(stream: Stream): boolean {
+    const { listener } = stream;
+    return listener instanceof ServerCall && listener.awaitsRequest
+      ? this.#uploads.admits(stream)
+      : true;
+  }
+
   finished(stream: Stream): void {
     this.#budget.answered();
     if (stream.hasReceivedEnd) this.remove(stream, null);
-    else stream.close(null);
+    else {
+      stream.close(null);
+      this.#uploads.remove(stream);
+    }
   }
 
-  protected removed(wasAborted: boolean): void {
+  protected removed(stream: ServerStream, wasAborted: boolean): void {
+    this.#heldBytes -= stream.heldBytes;
+    this.#uploads.remove(stream);
     // Streams that the client makes us reset count like those that it resets (CVE-2025-8671).
-    if (wasAborted && !this.#budget.allowsReset())
-      this.goAway(ErrorCode.enhanceYourCalm, REASONS.resets);
-    else if (this.streams.size === 0 && this.#lastAccepted < INT31_MAX) this.drain();
+    if (wasAborted) {
+      this.charge(CALL_FRAMES);
+      const isRapid = stream.id > this.#lastOld;
+      if (isRapid && !this.#resets.spend(performance.now())) this.delay(RESET_DELAY_MS);
+    }
+    if (this.streams.size === 0 && this.#lastAccepted < INT31_MAX) this.drain();
+  }
+
+  protected override close(why: CallStatus): void {
+    super.close(why);
+    this.#stalled.checked();
+    this.#reserve(0);
   }
 
   /** Clients repeat the calls after the last stream in a GOAWAY. So it names every stream that may have had an effect. */
@@ -124,7 +186,7 @@ export class ServerConnection extends Connection implements CallOrigin {
     const isPing = type === FrameType.ping || type === FrameType.settings;
     throw new ConnectionError(
       ErrorCode.enhanceYourCalm,
-      isPing ? REASONS.pings : 'too many frames were empty, refused or unknown',
+      isPing ? TOO_MANY_PINGS : 'too many frames were empty, refused or unknown',
     );
   }
 
@@ -137,11 +199,7 @@ export class ServerConnection extends Connection implements CallOrigin {
       this.#trailers(id, isLast && head?.kind === 'trailers');
       return;
     }
-    const { streamsMax, unsentBytesMax } = this.#limits;
-    const hasRoom =
-      this.streams.size < streamsMax &&
-      this.unsentBytes <= unsentBytesMax &&
-      id <= this.#lastAccepted;
+    const hasRoom = this.streams.size < this.#limits.streamsMax && id <= this.#lastAccepted;
     if (head?.kind !== 'request' || !hasRoom) {
       this.lastStream = id;
       if (head?.kind !== 'request' || ++this.#refusals > FREE_REFUSALS) this.control(frame);
@@ -149,11 +207,21 @@ export class ServerConnection extends Connection implements CallOrigin {
       this.reset(id, head === null ? ErrorCode.enhanceYourCalm : code);
       return;
     }
-    const stream = new Stream(this);
+    this.#open(id, head, isLast);
+  }
+
+  #open(id: number, head: RequestHead, isLast: boolean): void {
+    const stream = new ServerStream(this);
     stream.encoding = head.encoding;
     stream.promisedBytes = head.contentLength;
+    stream.receiveWindow = DEFAULT_WINDOW_BYTES;
+    stream.heldBytes += head.bytes;
+    this.#heldBytes += stream.heldBytes;
+    if (this.#heldBytes > this.#reservedBytes) this.#reserve(this.#heldBytes);
+    if (this.isClosed) return;
+    if (this.#isIdle) this.#setIdle(false);
+    this.charge(CALL_FRAMES);
     this.add(stream, id);
-    this.#idleMs = 0;
     const { http } = this.#events;
     if (head.httpFields === null || http === undefined) new ServerCall(this, stream, head).start();
     else
@@ -161,6 +229,17 @@ export class ServerConnection extends Connection implements CallOrigin {
         httpExchange(this, stream, head.httpFields, () => this.reset(id, ErrorCode.internal, null)),
       );
     if (isLast) this.deliver(stream, NO_BYTES, 0, 0, true);
+  }
+
+  /** A reservation shrinks only at a tick, so most calls don't change it. */
+  #reserve(bytes: number): void {
+    this.#reservedBytes = bytes;
+    this.#events.memory.set(this, bytes);
+  }
+
+  #setIdle(isIdle: boolean): void {
+    this.#isIdle = isIdle;
+    this.#place?.setIdle(isIdle);
   }
 
   #trailers(id: number, isValid: boolean): void {
@@ -174,22 +253,29 @@ export class ServerConnection extends Connection implements CallOrigin {
 
   protected override tick(ms: number): void {
     super.tick(ms);
-    const limits = this.#limits;
-    for (const stream of this.streams.values()) this.#checkStream(stream, ms);
-    this.#idleMs = this.streams.size === 0 ? this.#idleMs + ms : 0;
-    if (!this.hasSettings && this.#idleMs >= limits.settingsTimeoutMs) {
-      this.goAway(ErrorCode.settingsTimeout, REASONS.noSettings(limits));
-    } else if (this.lastStream === 0 && this.#idleMs >= limits.firstCallTimeoutMs) {
-      this.goAway(ErrorCode.none, REASONS.noCall(limits));
-    } else if (this.#idleMs >= limits.idleMs) this.drain();
+    let unsentBytes = this.outputBytes;
+    for (const stream of this.streams.values()) {
+      this.#checkStream(stream, ms);
+      unsentBytes += Math.min(stream.unsentBytes, UNSENT_BYTES_COUNTED_MAX);
+    }
+    this.#stalled.checked();
+    if (!this.isClosed) this.#reserve(this.#heldBytes + unsentBytes);
+    if (!this.#isIdle && this.streams.size === 0) this.#setIdle(true);
+    this.#lastOld = this.#lastAtTick;
+    this.#lastAtTick = this.lastStream;
   }
 
   #checkStream(stream: Stream, ms: number): void {
-    const { id, listener, hasSentEnd, hasUnsent } = stream;
-    if (listener instanceof ServerCall) listener.tick(ms);
+    const { id, hasSentEnd, hasUnsent } = stream;
     if (!hasSentEnd && !hasUnsent) return;
     stream.stalledMs += ms;
-    if (stream.stalledMs <= (hasSentEnd ? HALF_CLOSED_MS : this.#limits.stalledReaderMs)) return;
-    this.reset(id, hasSentEnd ? ErrorCode.none : ErrorCode.enhanceYourCalm, null);
+    if (hasSentEnd) {
+      if (stream.stalledMs > HALF_CLOSED_MS) this.reset(id, ErrorCode.none, null);
+    } else if (
+      stream.stalledMs > this.#limits.stalledReaderMs &&
+      this.#stalled.mustEnd(stream.unsentBytes)
+    ) {
+      this.reset(id, ErrorCode.enhanceYourCalm, null);
+    }
   }
 }

@@ -38,8 +38,6 @@ export interface StreamListener {
 export interface StreamConnection {
   readonly limits: { readonly windowBytes: number; readonly messageBytesMax: number };
   sendWindow: number;
-  /** The bytes that wait in all its streams. */
-  unsentBytes: number;
   /** How many bytes of DATA one frame may have now. */
   room(): number;
   /** Frames that are added to it are sent in this turn of the event loop. */
@@ -47,6 +45,8 @@ export interface StreamConnection {
   /** Calls `sendFrame` of the stream whenever there is room, until it returns false. */
   schedule(stream: Stream): void;
   sendHeaders(stream: Stream, block: Buffer, isLast: boolean): void;
+  /** False: the other side must not send more yet. The connection then calls `openWindow` of the stream later. */
+  mayOpenWindow(stream: Stream): boolean;
   /** The stream has sent its last frame. */
   finished(stream: Stream): void;
 }
@@ -79,6 +79,7 @@ export class Stream {
   hasReceivedEnd = false;
   /** The bytes that `content-length` still promises; NaN without this header. */
   promisedBytes = NaN;
+  unsentBytes = 0;
   /** For how long the other side has read less than a frame, or has not closed a call that is over. */
   stalledMs = 0;
   readonly #carrier: StreamConnection;
@@ -105,6 +106,11 @@ export class Stream {
 
   get hasUnsent(): boolean {
     return this.#firstUnsent !== null;
+  }
+
+  /** The size of the message that has begun to arrive; 0: there is none. */
+  get incomingBytes(): number {
+    return this.#end - this.#start < PREFIX_BYTES ? 0 : this.#unread.readUInt32BE(this.#start + 1);
   }
 
   /**
@@ -158,7 +164,7 @@ export class Stream {
     const isDone = first.bytes.length === 0;
     const isLast = isDone && first.isLast;
     this.#carrier.output().add(FrameType.data, isLast ? Flag.endStream : 0, this.id, part);
-    this.#carrier.unsentBytes -= part.length;
+    this.unsentBytes -= part.length;
     if (isDone) this.#dequeue(first);
     this.#sentSinceStall += part.length;
     if (this.#sentSinceStall >= FRAME_BYTES_MAX || !this.hasUnsent) {
@@ -207,11 +213,11 @@ export class Stream {
     if (this.#lastUnsent === null) this.#firstUnsent = unsent;
     else this.#lastUnsent.next = unsent;
     this.#lastUnsent = unsent;
-    this.#carrier.unsentBytes += bytes.length;
+    this.unsentBytes += bytes.length;
   }
 
   #dequeue({ bytes, next }: Unsent): void {
-    this.#carrier.unsentBytes -= bytes.length;
+    this.unsentBytes -= bytes.length;
     this.#firstUnsent = next;
     if (next === null) this.#lastUnsent = null;
   }
@@ -260,7 +266,7 @@ export class Stream {
   /** Lets the other side send more, if it has used half of its window. */
   openWindow(): void {
     const { windowBytes } = this.#carrier.limits;
-    if (this.receiveWindow > windowBytes / 2) return;
+    if (this.receiveWindow > windowBytes / 2 || !this.#carrier.mayOpenWindow(this)) return;
     this.#carrier
       .output()
       .addNumber(FrameType.windowUpdate, this.id, windowBytes - this.receiveWindow);

@@ -38,15 +38,6 @@ describe('bad input', () => {
     expect(end.code).toBe(status.RESOURCE_EXHAUSTED);
   });
 
-  test('one connection too many is turned away', async () => {
-    const { address, opened } = await serve({ connectionsMax: 1 });
-    dial(address);
-    await opened();
-    const end = await dial(address).lost();
-    expect(end.code).toBe(status.RESOURCE_EXHAUSTED);
-    expect(end.message).toMatch(/1 connections, which is its limit/);
-  });
-
   test('what is no HTTP/2 at all leaves the server standing', async () => {
     const { address, opened } = await serve();
     const [host, port] = address.split(':');

@@ -21,7 +21,7 @@ async function received(
   proxies: Sender,
 ): Promise<readonly Request[]> {
   const server = new GrpcServer(SERVER_OPTIONS, {
-    limits: { ...SESSION_LIMITS, connectionsMax: 9, connectionsPerAddressMax: 9 },
+    limits: { ...SESSION_LIMITS, connectionsMax: 9 },
   });
   closeLater(() => server.forceShutdown());
   const got = new Promise<readonly Request[]>((resolve) => {

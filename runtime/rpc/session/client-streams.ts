@@ -55,7 +55,7 @@ interface ClientStream {
 export class ClientStreams {
   readonly #streams = new Map<number, ClientStream>();
 
-  constructor(server: Server, events: ClientEvents, limits: Partial<ServeLimits>) {
+  constructor(server: Server, events: ClientEvents, limits: Partial<ServeLimits> = {}) {
     const refusals = new RejectionLog((report) => events.refused(report));
     const handler: SessionHandler = {
       versions: events.versions,

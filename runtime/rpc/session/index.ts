@@ -4,11 +4,16 @@ export {
   CHANNEL_OPTIONS,
   clientPortOptions,
   MESSAGE_BYTES_MAX,
+  PATIENT_KEEPALIVE,
   SERVER_OPTIONS,
   SESSION_LIMITS,
 } from '../transport/channel.js';
 export { ConnectionLimit } from '../transport/connection-limit.js';
-export { GrpcServer, type GrpcServerLimits } from '../transport/grpc-server.js';
+export {
+  GrpcServer,
+  type GrpcServerLimits,
+  type GrpcServerOptions,
+} from '../transport/grpc-server.js';
 export { HostNames } from '../transport/host-names.js';
 export type { Security } from '../transport/security.js';
 export { openClient } from '../transport/target.js';

@@ -13,7 +13,6 @@ import {
 } from '../../../core/call/versions.js';
 import { callerOf, certificateIn, hostOf, type KnownCaller } from '../login.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel.js';
-import { ConnectionLimit } from '../transport/connection-limit.js';
 import {
   answerStream,
   type IncomingCall,
@@ -52,9 +51,6 @@ export interface SessionHandler {
 }
 
 export interface ServeLimits {
-  readonly connectionsMax: number;
-  /** Maximum number of open streams from one remote address. */
-  readonly connectionsPerAddressMax: number;
   /** A connection with more unread bytes of replies is ended. */
   readonly pendingBytesMax: number;
   /** Limit for the unread bytes of all connections together. Above it, the connection with the most is ended. */
@@ -63,8 +59,6 @@ export interface ServeLimits {
 }
 
 const DEFAULT_LIMITS: ServeLimits = {
-  connectionsMax: 10_000,
-  connectionsPerAddressMax: 10_000,
   pendingBytesMax: 64 * 1024 * 1024,
   allPendingBytesMax: 256 * 1024 * 1024,
   greetingTimeoutMs: GREETING_TIMEOUT_MS,
@@ -80,22 +74,13 @@ export function serveSession(
   limits: Partial<ServeLimits> = {},
 ): void {
   const all = { ...DEFAULT_LIMITS, ...limits };
-  const open = new ConnectionLimit(all);
   const connections = new Set<SessionConnection>();
   const unread = (): void => endFullest(connections, all.allPendingBytesMax);
   server.addService(streamService(SESSION_PATH), {
     connect(call: IncomingCall): void {
-      const address = hostOf(call.getPeer());
-      const refusal = open.enter(address);
-      if (refusal !== null) {
-        call.emit('error', { code: status.RESOURCE_EXHAUSTED, details: refusal });
-        return;
-      }
       const connection = answer(call, handler, all, unread);
       connections.add(connection);
-      whenBroken(call, () => {
-        if (connections.delete(connection)) open.leave(address);
-      });
+      whenBroken(call, () => connections.delete(connection));
     },
   });
 }

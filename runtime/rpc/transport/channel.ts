@@ -7,7 +7,6 @@ import {
   type ServerOptions,
 } from '@grpc/grpc-js';
 import { receivedBytesMax, REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
-import type { ConnectionGateLimits } from './connection-gate.js';
 import type { GrpcServerLimits } from './grpc-server.js';
 import type { SessionLimits } from './session-limits.js';
 
@@ -75,17 +74,12 @@ export const CHANNEL_OPTIONS: ChannelOptions = {
 
 /** For the listening side. By default grpc-js has no limits. SESSION_LIMITS has those without an option in grpc-js. */
 export const SERVER_OPTIONS: ServerOptions = {
-  // Concurrent calls on one connection. Further calls wait in the caller. A session is one call.
-  'grpc.max_concurrent_streams': 128,
+  // No limit, as in etcd. `ConnectionMemory` limits the memory of open calls.
+  'grpc.max_concurrent_streams': 2 ** 31 - 1,
   'grpc.max_receive_message_length': MESSAGE_BYTES_MAX,
   'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
-  // For connections without a call. A session's stream counts as a call while it is open.
-  'grpc.max_connection_idle_ms': 300_000,
-  // In MiB; by default grpc-js sets no limit. If Node buffers more for a connection (frames, headers, answers), it
-  // accepts no new streams on it. The value has room for a few full batches.
-  'grpc-node.max_session_memory': 32,
   // `grpc.max_connection_age_ms` is not set, because a session lasts as long as its client. Keepalive finds
   // clients that are gone.
   // `grpc.enable_channelz` must stay on: without it, grpc-js 1.14.7 does not track sessions, and forceShutdown()
@@ -101,6 +95,15 @@ export function clientPortOptions(requestBytesMax: number): ServerOptions {
   };
 }
 
+/**
+ * For the port of a proxy. A paused client keeps its calls for two hours, as with etcd. The PINGs keep load balancers from
+ * forgetting the connection. If the client's host is gone, the kernel closes the connection about 15 minutes after such a PING.
+ */
+export const PATIENT_KEEPALIVE: ServerOptions = {
+  'grpc.keepalive_time_ms': 30_000,
+  'grpc.keepalive_timeout_ms': 7_220_000,
+};
+
 export const PEER_SERVER_OPTIONS: ServerOptions = {
   ...SERVER_OPTIONS,
   // A peer needs one stream, and a second one while it replaces the first.
@@ -109,16 +112,10 @@ export const PEER_SERVER_OPTIONS: ServerOptions = {
 };
 
 /** Limits for each port that is open to clients, besides the number of connections. */
-export const SESSION_LIMITS: SessionLimits & Pick<ConnectionGateLimits, 'prefaceTimeoutMs'> = {
-  // A client sends both with its first bytes, so a slow link only adds its own delay.
-  prefaceTimeoutMs: 5_000,
-  settingsTimeoutMs: 5_000,
-  // A connection without a call is useless, and quick to open again.
-  firstCallTimeoutMs: 10_000,
-  // Other gRPC implementations allow 8 or 16 KiB. Node's default is 16 MiB.
-  headerListBytesMax: 16 * KIB,
+export const SESSION_LIMITS: SessionLimits = {
+  // Most gRPC implementations and load balancers allow 8 to 60 KiB. Headers have no flow control.
+  headerListBytesMax: 64 * KIB,
   windowBytes: WINDOW_BYTES,
-  // The same time as keepalive gives a host that is gone.
   stalledReaderMs: 15_000,
 };
 
@@ -126,7 +123,6 @@ export const SESSION_LIMITS: SessionLimits & Pick<ConnectionGateLimits, 'preface
 export const PEER_PORT_LIMITS: GrpcServerLimits = {
   ...SESSION_LIMITS,
   connectionsMax: 128,
-  connectionsPerAddressMax: 32,
 };
 
 export interface StreamEnd {

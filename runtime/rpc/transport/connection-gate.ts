@@ -1,6 +1,6 @@
 /**
- * Accepts connections before HTTP/2 begins. It limits their number, and checks that each one sends the HTTP/2 preface
- * in time. The listener of grpc-js does neither.
+ * Accepts connections before HTTP/2 begins. It limits their number, and finds out which protocol each one speaks. The listener
+ * of grpc-js does neither.
  */
 import { constants } from 'node:http2';
 import {
@@ -11,12 +11,11 @@ import {
   type Socket,
 } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { ConnectionLimit, type ConnectionLimits } from './connection-limit.js';
+import { admit, ConnectionLimit, type ConnectionLimits } from './connection-limit.js';
 import { TlsGate, type TlsIdentity } from '../../tls/index.js';
 import {
   goAwayBytes,
   http1Refusal,
-  PREFACE,
   readFirstBytes,
   readFirstOfTls,
   type FirstBytes,
@@ -33,11 +32,6 @@ export function listen(server: Server, options: ListenOptions): Promise<number> 
       resolve((server.address() as AddressInfo).port);
     });
   });
-}
-
-export interface ConnectionGateLimits extends ConnectionLimits {
-  /** Time limit for the HTTP/2 preface, from the start of the connection. A TLS handshake gets the same time before. */
-  readonly prefaceTimeoutMs: number;
 }
 
 export interface ConnectionGateEvents {
@@ -57,11 +51,17 @@ const REJECTED_OPEN_MS = 1_000;
 const REJECTED_MIN = 4;
 const REJECTED_MAX = 64;
 const CONNECTIONS_PER_REJECTED = 8;
-/** When the kernel starts to probe a silent connection. Once there is a session, HTTP/2 keepalive does it. */
-const PROBE_AFTER_MS = 10_000;
+/**
+ * When the kernel starts to probe a silent connection. Node then gives up after 10 s, so probes must be rare. Load balancers forget
+ * a silent connection after four minutes or more.
+ */
+export const PROBE_AFTER_MS = 180_000;
+/** Connections that wait to be accepted. Node's default is 511. The kernel lowers it to its own limit, which Go uses too. */
+const BACKLOG = 65_535;
+/** The default of Node, and of gRPC in Go. */
+const HANDSHAKE_MS_MAX = 120_000;
 
 export class ConnectionGate {
-  readonly #limits: ConnectionGateLimits;
   readonly #events: ConnectionGateEvents;
   readonly #limit: ConnectionLimit;
   readonly #server: Server;
@@ -73,18 +73,17 @@ export class ConnectionGate {
 
   /** `identity`: accept only TLS, by its rules. Null: accept plaintext connections. `clusterIdentity`: see TlsGate. */
   constructor(
-    limits: ConnectionGateLimits,
+    limits: ConnectionLimits,
     events: ConnectionGateEvents,
     identity: TlsIdentity | null = null,
     clusterIdentity: TlsIdentity | null = null,
   ) {
-    this.#limits = limits;
     this.#events = events;
     const share = Math.ceil(limits.connectionsMax / CONNECTIONS_PER_REJECTED);
     this.#rejectedMax = Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, share));
     this.#limit = new ConnectionLimit(limits);
     const handshake = {
-      handshakeTimeoutMs: limits.prefaceTimeoutMs,
+      handshakeTimeoutMs: HANDSHAKE_MS_MAX,
       takesHttp1: events.http1 !== undefined,
     };
     this.#gate = identity === null ? null : new TlsGate(identity, clusterIdentity, handshake);
@@ -101,7 +100,7 @@ export class ConnectionGate {
 
   /** Port 0 takes any free port. */
   listen(host: string, port: number): Promise<number> {
-    return listen(this.#server, { host, port });
+    return listen(this.#server, { host, port, backlog: BACKLOG });
   }
 
   /** Stops listening. The owner of the connections that were handed over must close them. */
@@ -115,11 +114,8 @@ export class ConnectionGate {
     const address = socket.remoteAddress ?? 'unknown';
     socket.on('error', () => undefined);
     this.#outside.add(socket);
-    const refusal = this.#limit.enter(address);
-    socket.once('close', () => {
-      this.#outside.delete(socket);
-      if (refusal === null) this.#limit.leave(address);
-    });
+    const refusal = admit(this.#limit, socket);
+    socket.once('close', () => this.#outside.delete(socket));
     if (refusal !== null) {
       const answer = goAwayBytes(constants.NGHTTP2_ENHANCE_YOUR_CALM, refusal);
       this.#turnAway(socket, address, refusal, answer);
@@ -163,7 +159,7 @@ export class ConnectionGate {
     });
   }
 
-  /** Collects bytes until they show the protocol, or until the time limit. */
+  /** Collects bytes until they show the protocol. */
   #awaitFirst(
     socket: Socket,
     address: string,
@@ -171,35 +167,15 @@ export class ConnectionGate {
     go: (seen: Buffer, kind: FirstBytes['kind']) => void,
   ): void {
     let seen: Buffer = Buffer.alloc(0);
-    const { prefaceTimeoutMs } = this.#limits;
-    let lastLook: NodeJS.Immediate | undefined;
-    const over = (): void => {
-      clearTimeout(timer);
-      clearImmediate(lastLook);
-      socket.off('data', read);
-      socket.off('close', over);
-    };
-    const tooLate = (): void => {
-      over();
-      const why =
-        `it sent ${seen.length} of the ${PREFACE.length} bytes with which HTTP/2 begins in ` +
-        `${prefaceTimeoutMs} ms`;
-      this.#turnAway(socket, address, why, goAwayBytes(constants.NGHTTP2_SETTINGS_TIMEOUT, why));
-    };
-    const timer = setTimeout(() => {
-      // If this process was busy or paused, the bytes may have arrived in time. They are read before this callback.
-      lastLook = setImmediate(tooLate);
-    }, prefaceTimeoutMs);
     const read = (bytes: Buffer): void => {
       seen = seen.length === 0 ? bytes : Buffer.concat([seen, bytes]);
       const first = readFirst(seen);
       if (first.kind === 'incomplete') return;
-      over();
+      socket.off('data', read);
       if (first.kind === 'foreign') this.#turnAway(socket, address, first.why, first.answer);
       else go(seen, first.kind);
     };
     socket.on('data', read);
-    socket.once('close', over);
   }
 
   #turnAway(socket: Socket, address: string, why: string, answer: Buffer): void {

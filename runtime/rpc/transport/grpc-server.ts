@@ -7,7 +7,7 @@ import type { Method, Services } from '../http2/server-call.js';
 import { ServerConnection, type ServerLimits } from '../http2/server-connection.js';
 import { checkCaller } from '../login.js';
 import { PREFACE } from './first-bytes.js';
-import { bodyDeadline, explainedErrors, type Explain } from './unary-errors.js';
+import { explainedErrors, type Explain } from './unary-errors.js';
 import { callerNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
 import type {
   Http2Server,
@@ -16,13 +16,11 @@ import type {
   ServerHttp2Stream,
 } from 'node:http2';
 import type { Socket } from 'node:net';
-import {
-  ConnectionGate,
-  type ConnectionGateEvents,
-  type ConnectionGateLimits,
-} from './connection-gate.js';
+import { ConnectionGate, type ConnectionGateEvents } from './connection-gate.js';
+import type { ConnectionLimits } from './connection-limit.js';
+import { ConnectionMemory } from './connection-memory.js';
 import { SessionGuard } from './session-guard.js';
-import type { SessionLimits } from './session-limits.js';
+import type { SessionLimits, SessionPort } from './session-limits.js';
 import { RejectionLog, type RejectionReport } from './rejection-log.js';
 import { guarded, type Handler } from './call-boundary.js';
 import type { RequestLimits } from './call-memory.js';
@@ -33,20 +31,22 @@ import { RequestMemory } from './request-memory.js';
 import { requestErrors } from '../request-errors.js';
 import { checkedCallers } from './checked-callers.js';
 
-export type GrpcServerLimits = ConnectionGateLimits & SessionLimits;
+export type GrpcServerLimits = ConnectionLimits & SessionLimits;
 
 export interface GrpcServerOptions {
   readonly limits: GrpcServerLimits;
   /** False: grpc-js reads and writes the connections. Default: true. */
   readonly fastHttp2?: boolean;
-  /** Time limit for the request of a unary call. Default: 30,000. */
-  readonly bodyTimeoutMs?: number;
+  /** Asked while a reader is stalled. False: it keeps its stream. Default: always true. */
+  readonly isShortOfMemory?: () => boolean;
   /** Default: the errors of gRPC stay as they are. */
   readonly explain?: Explain;
   /** Default: requests are decoded without a look at their structure. */
   readonly shapeOf?: RequestLimits['shapeOf'];
   /** Default: one of its own, with the usual limit. */
   readonly memory?: RequestMemory;
+  /** Default: one of its own, with the usual limit. */
+  readonly connectionMemory?: ConnectionMemory;
   /** The TLS identity of this server. Default: plaintext connections. */
   readonly identity?: TlsIdentity | null;
   /** The identity for callers that ask for CLUSTER_SERVER_NAME. Default: `identity`. */
@@ -59,8 +59,8 @@ export interface GrpcServerOptions {
   readonly connectionRejected?: (report: RejectionReport) => void;
 }
 
-/** Serves a connection whose preface has arrived. `cut` reports why it was closed, if the client broke a rule. */
-type Serve = (socket: Socket, cut: (why: string) => void) => void;
+/** Serves a connection whose preface has arrived. */
+type Serve = (socket: Socket, port: SessionPort) => void;
 
 type TakeHttp = (exchange: HttpExchange) => void;
 
@@ -83,10 +83,11 @@ export class GrpcServer extends Server {
     const {
       acceptsForwarded = false,
       fastHttp2 = true,
-      bodyTimeoutMs = 30_000,
+      isShortOfMemory = () => true,
       explain = () => null,
       shapeOf = () => undefined,
       memory = new RequestMemory(),
+      connectionMemory = new ConnectionMemory(),
     } = port;
     const { responseBytesMax, ...others } = limitsIn(options);
     const requests = { shapeOf, memory };
@@ -98,7 +99,6 @@ export class GrpcServer extends Server {
         limitedCalls(requests, others.messageBytesMax),
         callers,
         explainedErrors(explain),
-        bodyDeadline(bodyTimeoutMs),
       ],
     });
     this.memory = memory;
@@ -106,7 +106,7 @@ export class GrpcServer extends Server {
     this.#certified = certified;
     this.#bridge = http1 === undefined ? null : new HttpBridge(http1, limits);
     const refusals = new RejectionLog(connectionRejected);
-    const services = { methods: this.#methods, responseBytesMax, bodyTimeoutMs, explain, requests };
+    const services = { methods: this.#methods, responseBytesMax, explain, requests };
     const serve = fastHttp2
       ? this.#fastPath({ ...limits, ...others }, services, acceptsForwarded)
       : this.#grpcJsPath(limits);
@@ -115,7 +115,8 @@ export class GrpcServer extends Server {
         try {
           if (!this.#remember(socket)) return;
           const { remoteAddress = 'unknown' } = socket;
-          serve(socket, (why) => refusals.add(remoteAddress, why));
+          const cut = (why: string): void => refusals.add(remoteAddress, why);
+          serve(socket, { memory: connectionMemory, isShortOfMemory, cut });
         } catch (error) {
           requestErrors.add('grpc', 'a new connection', error);
           socket.destroy();
@@ -156,12 +157,12 @@ export class GrpcServer extends Server {
   }
 
   #fastPath(limits: ServerLimits, services: Services, acceptsForwarded: boolean): Serve {
-    return (socket, cut) => {
+    return (socket, port) => {
       socket.read(PREFACE.length);
       const names = callerNames(socket);
       const connection = new ServerConnection(socket, limits, services, {
+        ...port,
         checkCaller: (metadata) => checkCaller(metadata, names, acceptsForwarded),
-        cut,
         http: this.#httpOf(socket),
       });
       this.#fastConnections.add(connection);
@@ -177,10 +178,10 @@ export class GrpcServer extends Server {
     const server = http2ServerOf(this);
     const takers = new WeakMap<object, TakeHttp | undefined>();
     guardNewStreams(server, takers);
-    return (socket, cut) => {
+    return (socket, port) => {
       const guard = (session: ServerHttp2Session) => {
         takers.set(session, this.#httpOf(socket));
-        return new SessionGuard(session, socket, limits, cut);
+        return new SessionGuard(session, socket, limits, port);
       };
       // grpc-js emits `session` before injectConnection returns.
       server.on('session', guard);
@@ -270,10 +271,10 @@ function guardNewStreams(server: Http2Server, takers: WeakMap<object, TakeHttp |
 
 /** The fast path takes these limits from the options of grpc-js, so that both have the same. */
 function limitsIn(options: ServerOptions) {
-  const valueOf = (name: string, prefix = 'grpc'): number => {
-    const value: unknown = options[`${prefix}.${name}`];
+  const valueOf = (name: string): number => {
+    const value: unknown = options[`grpc.${name}`];
     if (typeof value !== 'number')
-      throw new TypeError(`the option ${prefix}.${name} is missing; see SERVER_OPTIONS`);
+      throw new TypeError(`the option grpc.${name} is missing; see SERVER_OPTIONS`);
     return value;
   };
   return {
@@ -282,8 +283,6 @@ function limitsIn(options: ServerOptions) {
     responseBytesMax: valueOf('max_send_message_length'),
     keepaliveMs: valueOf('keepalive_time_ms'),
     keepaliveTimeoutMs: valueOf('keepalive_timeout_ms'),
-    unsentBytesMax: valueOf('max_session_memory', 'grpc-node') * 1024 * 1024,
-    idleMs: valueOf('max_connection_idle_ms'),
   };
 }
 

@@ -23,7 +23,7 @@ describe.each([
   async function serve(listener: RequestListener) {
     const http = createServer(listener);
     const server = new GrpcServer(SERVER_OPTIONS, {
-      limits: { ...SESSION_LIMITS, connectionsMax: 2, connectionsPerAddressMax: 2 },
+      limits: { ...SESSION_LIMITS, connectionsMax: 2 },
       fastHttp2,
       http1: (socket) => http.emit('connection', socket),
     });

@@ -38,14 +38,15 @@ export class HttpBridge {
     const { body } = exchange;
     body.on('error', () => undefined);
     const address = socket.remoteAddress ?? 'unknown';
-    const refusal = this.#limit.enter(address);
-    if (refusal !== null) {
-      refuse(exchange, 503, refusal);
+    const place = this.#limit.enter(address, (why) => body.destroy(new Error(why)));
+    if (typeof place === 'string') {
+      refuse(exchange, 503, place);
       return;
     }
+    place.setIdle(false);
     const [near, far] = MemorySocket.pair(address);
     body.once('close', () => {
-      this.#limit.leave(address);
+      place.leave();
       near.destroy();
       far.destroy();
     });

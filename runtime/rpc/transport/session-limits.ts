@@ -2,18 +2,48 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { Budget } from './budget.js';
+import { UNSENT_BYTES_COUNTED_MAX, type ConnectionMemory } from './connection-memory.js';
 
 export interface SessionLimits {
-  /** Time limit from the preface to the client's SETTINGS. */
-  readonly settingsTimeoutMs: number;
-  /** Time limit from the start of the connection to its first call. */
-  readonly firstCallTimeoutMs: number;
   /** Maximum size of a request's headers in bytes, counted as in RFC 9113, 6.5.2. */
   readonly headerListBytesMax: number;
   /** The flow-control window for received data, of a stream and of the connection. */
   readonly windowBytes: number;
-  /** A stream is ended if its reader takes none of the pending data for this time. */
+  /** A reader is stalled if it takes none of the pending data for this time. */
   readonly stalledReaderMs: number;
+}
+
+/** What a connection needs from its port. */
+export interface SessionPort {
+  readonly memory: ConnectionMemory;
+  /** True: the streams of stalled readers are ended, because others need their memory. */
+  isShortOfMemory(): boolean;
+  /** Reports that the connection was closed because the client broke a rule. */
+  cut(why: string): void;
+}
+
+/** The stalled readers of one connection. A paused client is one too, so they keep their streams while there is room. */
+export class StalledStreams {
+  readonly #port: SessionPort;
+  #counted = 0;
+  #found = 0;
+
+  constructor(port: SessionPort) {
+    this.#port = port;
+  }
+
+  /** Call it for each stalled stream in a check. Returns whether that stream must end. */
+  mustEnd(unsentBytes: number): boolean {
+    const isLarge = unsentBytes > UNSENT_BYTES_COUNTED_MAX;
+    if (isLarge) this.#found += unsentBytes;
+    return (isLarge && this.#port.memory.hasTooManyStalled) || this.#port.isShortOfMemory();
+  }
+
+  /** Call it after each check, and when the connection has closed. */
+  checked(): void {
+    this.#port.memory.addStalled(this.#found - this.#counted);
+    [this.#counted, this.#found] = [this.#found, 0];
+  }
 }
 
 /** How long a caller may take to end its half of the stream after it has the answer, ms. */
@@ -22,41 +52,22 @@ export const HALF_CLOSED_MS = 1_000;
 const CONTROL_BURST = 500;
 const CONTROL_PER_SECOND = 50;
 /**
- * Limits calls that are reset by the caller (CVE-2023-44487), because each costs up to 2 ms. Honest clients reset calls
- * when a deadline expires: a few at a time, or all calls of a connection at once. These are at most 128.
- */
-const RESET_BURST = 160;
-const RESETS_PER_SECOND = 30;
-/**
  * One PING for this many sent bytes, or for each answered call, is a measurement of the link and not a flood: Go clients may send one
  * after each answer and each event of a watch. The answer to a PING itself has 17 bytes.
  */
 const BYTES_PER_CONTROL = 64;
 
-/** The texts of a GOAWAY. */
-export const REASONS = {
-  // gRPC clients know this text, and send fewer PINGs after it.
-  pings: 'too_many_pings',
-  resets: 'too many calls were reset before they were answered; give them longer deadlines',
-  noSettings: ({ settingsTimeoutMs }: SessionLimits) =>
-    `no SETTINGS came within ${settingsTimeoutMs} ms of the preface`,
-  noCall: ({ firstCallTimeoutMs }: SessionLimits) =>
-    `no call came within ${firstCallTimeoutMs} ms; connect again when there is one`,
-} as const;
+/** The text of a GOAWAY. gRPC clients know it, and send fewer PINGs after it. */
+export const TOO_MANY_PINGS = 'too_many_pings';
 
 /** Limits the rate of frames that cost the server work, and bring the client no answer. */
 export class FrameBudget {
   readonly #control = new Budget(CONTROL_BURST, CONTROL_PER_SECOND, performance.now());
-  readonly #resets = new Budget(RESET_BURST, RESETS_PER_SECOND, performance.now());
   /** The value of `bytesWritten` when the budget was last refilled. */
   #sentAtRefill = 0;
 
   answered(): void {
     this.#control.earn();
-  }
-
-  allowsReset(): boolean {
-    return this.#resets.spend(performance.now());
   }
 
   allowsControl(socket: Socket): boolean {

@@ -8,12 +8,17 @@ import { frameFor, housekeeping, type PendingCall } from './call.js';
 import type { SessionConfig } from './session-types.js';
 import type { WriteSession } from './write-session.js';
 
+/** Cancelled calls stay in the queue until they hold this much. Each counts with its payload and `CALL_BYTES`. */
+const CANCELLED_BYTES_MAX = 4 * 1024 * 1024;
+const CALL_BYTES = 1024;
+
 export class SendQueue {
   readonly #timeoutMs: number;
   readonly #isProxy: boolean;
   readonly #outgoing: OutgoingCalls<PendingCall>;
   readonly #session: WriteSession;
   #lastOrder = 0;
+  #cancelledBytes = 0;
   /** Calls that were sent before, or whose number the caller gave; in order of arrival. */
   #again: PendingCall[] = [];
   /** Writes that wait for a session and a number. */
@@ -116,7 +121,14 @@ export class SendQueue {
     return call;
   }
 
+  /** A call that waits here was cancelled. To remove each one at once would take a pass over all others. */
+  cancelled(call: PendingCall): void {
+    this.#cancelledBytes += CALL_BYTES + call.bytes;
+    if (this.#cancelledBytes > CANCELLED_BYTES_MAX) this.dropSettled();
+  }
+
   dropSettled(): void {
+    this.#cancelledBytes = 0;
     this.#again = this.#again.filter(isPending);
     this.#writes = this.#writes.filter(isPending);
     this.#reads = this.#reads.filter(isPending);

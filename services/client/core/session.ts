@@ -112,6 +112,7 @@ export class ClientSession {
       case 'cancel': {
         const call = this.#calls.get(event.callId);
         if (call !== undefined) this.#giveUp(call, 'cancelled', 'the call was cancelled');
+        if (call?.id === 0) this.#queue.cancelled(call);
         break;
       }
       case 'connected':

@@ -337,12 +337,12 @@ export class ReadHandler {
   #beginWatch(read: WatchRead, store: Store, now: number): void {
     const { watchesMax } = this.#config.bounds ?? CLIENT_BOUNDS;
     const { size } = this.watches;
-    if (size < watchesMax && this.watches.sizeOf(read.connection) < watchesMax / 2) {
+    if (size < watchesMax) {
       this.#replies.watched(this.watches.add(read, store, now));
       return;
     }
     const message =
-      `this node has ${size} watches open; MAX_WATCHES is ${watchesMax}, and half for one connection. ` +
+      `this node has ${size} watches open; MAX_WATCHES is ${watchesMax}. ` +
       'End some, watch a range instead of single keys, or use another node.';
     this.#replies.notDone(read, 'overloaded', message);
   }

@@ -23,7 +23,7 @@ export interface ClientBounds {
   /** Pending reads on this node, and the bytes of their requests. */
   readonly waitingReadsMax: number;
   readonly waitingReadBytesMax: number;
-  /** Open watches on this node. One connection may have half of them. */
+  /** Open watches on this node. */
   readonly watchesMax: number;
   /** The same limits for one connection. They equal those that the client got in the greeting. */
   readonly requestsPerConnection: number;

@@ -249,13 +249,13 @@ describe('what clients make a node hold is bounded, and one more is told which b
   });
 
   test('watches, also if many arrive at once', () => {
-    const bench = new Bench({ watchesMax: 4 }, { ...leads, store: begun() });
+    const bench = new Bench({ watchesMax: 2 }, { ...leads, store: begun() });
     const message = messageOf('Watch', { createRequest: { key: 'a' } });
     for (const id of [1, 2, 3]) bench.ask(RequestKind.watch, id, message);
     bench.desk.reads.confirmed(bench.desk.reads.question() ?? 0, 1);
     bench.settle(0);
     expect(bench.refused).toEqual([[3, 'overloaded']]);
-    expect(bench.replies.find(({ id }) => id === 3)?.message).toContain('MAX_WATCHES is 4');
+    expect(bench.replies.find(({ id }) => id === 3)?.message).toContain('MAX_WATCHES is 2');
   });
 
   test('no read waits for longer than ten minutes', () => {

@@ -41,7 +41,6 @@ export function grpcServers(config: NodeConfig, identities: Identities, log: Log
     identity: identities.server ?? identities.cluster,
     clusterIdentity: identities.cluster,
     fastHttp2: config.fastHttp2,
-    bodyTimeoutMs: config.requestTimeoutMs,
     acceptsForwarded: true,
     shapeOf: requestShape,
     connectionRejected: connectionRejected(config.port),

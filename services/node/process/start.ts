@@ -385,7 +385,7 @@ function clientStreams(
       handle({ type: 'connection-closed', connection });
     },
   };
-  return new ClientStreams(server, events, config);
+  return new ClientStreams(server, events);
 }
 
 function welcomeOf(config: NodeConfig): Omit<Welcome, 'protocol' | 'release'> {

@@ -20,6 +20,7 @@ import type {
 } from './handler.js';
 import { machineHandlers } from './machines.js';
 import { REQUEST_ID } from './open-call.js';
+import { Turns } from './turns.js';
 
 /** A method as the transports serve it. `handle` may reject, but does not throw. */
 export type Endpoint = { readonly method: Method } & (
@@ -30,6 +31,9 @@ export type Endpoint = { readonly method: Method } & (
 
 /** A response up to this size is not counted. Its call needs more memory. */
 const UNCOUNTED_BYTES_MAX = 512;
+
+/** They wait for other clients, so only their steps take turns (machines.ts). */
+const WAITING_METHODS: ReadonlySet<MethodName> = new Set(['Lock', 'Campaign']);
 
 /** What a back end gives to the API. */
 export interface Api {
@@ -47,7 +51,7 @@ export function endpointsOf(
     ...machineHandlers(cluster, held),
     ...handlers,
   };
-  return ALL_METHODS.map((method): Endpoint => {
+  const endpoints = ALL_METHODS.map((method): Endpoint => {
     const handler = own[method.name];
     if (handler === undefined) {
       if (method.responseStream) throw new TypeError(`the stream ${method.name} needs a handler`);
@@ -61,6 +65,18 @@ export function endpointsOf(
     }
     return { method, kind: 'unary', handle: counted(handle as UnaryHandler, held) };
   });
+  return endpoints.map(takingTurns);
+}
+
+function takingTurns(endpoint: Endpoint): Endpoint {
+  if (endpoint.kind !== 'unary' || WAITING_METHODS.has(endpoint.method.name)) return endpoint;
+  const { method, handle } = endpoint;
+  const turns = new Turns();
+  return {
+    method,
+    kind: 'unary',
+    handle: (request, call) => turns.run(method, call, () => handle(request, call)),
+  };
 }
 
 /** A handler for decoded messages. Bytes fields of the request are byte strings. */

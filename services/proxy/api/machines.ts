@@ -17,8 +17,14 @@ import {
 } from '../core/api/index.js';
 import { failureOf, statusError } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
+import { Turns } from './turns.js';
 
 type MakeMachine = (ports: CallPorts, call: ApiCall) => CallMachine;
+
+/** For the steps of all machines. They are not those of whole calls (dispatch.ts), which would wait for their own steps. */
+const STEP_TURNS = new Turns();
+/** Each candidate of a lock reads the keys of all others. If thousands did that at the same time, all would time out. */
+const RANGE_TURNS = new Turns(32, 'address');
 
 /** For both back ends. `unread`: limits the events that clients have not read. */
 export function machineHandlers(
@@ -142,7 +148,9 @@ class RunningCall implements CallPorts {
     const call: ApiCall = isSteady
       ? { caller, deadline: Infinity, signal: new AbortController().signal, requestId: null }
       : { caller, deadline, signal, requestId: null };
-    this.#report(id, () => this.#cluster.send(method, request, call));
+    const send = (): Promise<Uint8Array> => this.#cluster.send(method, request, call);
+    const turns = method.name === 'Range' ? RANGE_TURNS : STEP_TURNS;
+    this.#report(id, () => turns.run(method, this.#call, send));
   };
 
   watch(id: number, request: Uint8Array): void {

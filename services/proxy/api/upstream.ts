@@ -3,7 +3,7 @@
  * a write that is in flight when the leader dies is sent again under its number, and applied once.
  */
 import type { Method, Route } from '../../../core/api/methods.js';
-import { RequestKind } from '../../../core/call/frames.js';
+import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/call/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
 import type { Calls, CallSettings, Done, EncodedRequest } from '../../client/index.js';
 import type { UnreadResponses } from './unread-responses.js';
@@ -47,7 +47,9 @@ export class Upstream {
     const { address } = call.caller;
     this.#checkRoom(0, address);
     const isWrite = request.kind === RequestKind.write;
-    return this.#calls.call(request, settingsOf(call, isWrite), (done) => {
+    // A thousand clients that log in at once may wait for minutes, because each password takes a tenth of a second.
+    const defaultMs = request.kind === RequestKind.login ? TIMEOUT_MS_MAX : 0;
+    return this.#calls.call(request, settingsOf(call, isWrite, defaultMs), (done) => {
       // A write is done already, so the size of its response must not make it fail.
       if (!isWrite) this.#checkRoom(done.payload.length, address);
       return read(done);
@@ -101,9 +103,9 @@ export class Upstream {
 /** Whether the result is a whole response. Earlier parts then belong to an attempt that was given up. */
 export const beganAgain = (last: Done): boolean => last.messages.length === 0;
 
-/** A read can be repeated without a request id, so it needs none. */
-function settingsOf(call: ApiCall, isWrite: boolean): CallSettings {
+/** A read can be repeated without a request id, so it needs none. `defaultMs`: for a call without a deadline; 0: REQUEST_TIMEOUT. */
+function settingsOf(call: ApiCall, isWrite: boolean, defaultMs = 0): CallSettings {
   const { caller, signal } = call;
   const requestId = isWrite ? call.requestId : null;
-  return { timeoutMs: timeoutOf(call), minRevision: 0, requestId, signal, caller };
+  return { timeoutMs: timeoutOf(call) || defaultMs, minRevision: 0, requestId, signal, caller };
 }

@@ -92,8 +92,8 @@ export function tooManySessions(id: number, text: string): Reply {
 
 export function tooManyWatches(id: number, open: number, config: RouterConfig): Reply {
   const text =
-    `the proxy has ${open} watches open; MAX_WATCHES is ${config.watchesMax}, and one client can have half of ` +
-    'them; close those that are not needed any more';
+    `the proxy has ${open} watches open; MAX_WATCHES is ${config.watchesMax}; ` +
+    'close those that are not needed any more';
   return failure(id, Outcome.notDone, 'overloaded', text);
 }
 

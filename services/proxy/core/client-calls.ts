@@ -91,8 +91,7 @@ export class ClientCalls {
     }
     if (this.stopped) return stopping(id);
     if (request.kind === RequestKind.watch) {
-      const { watchesMax } = config;
-      if (this.watches < watchesMax && client.watches < watchesMax / 2) return null;
+      if (this.watches < config.watchesMax) return null;
       this.overloaded += 1;
       return tooManyWatches(id, this.watches, config);
     }

@@ -36,7 +36,7 @@ export interface RouterConfig {
   readonly bytesPerConnection: number;
   /** How many sessions each connection may have open. An address may have 100 times as many. */
   readonly sessionsPerConnection: number;
-  /** How many watches may be open. One client may have half of them. */
+  /** How many watches may be open. */
   readonly watchesMax: number;
   /** For requests without a timeout of their own. */
   readonly requestTimeoutMs: number;

@@ -19,6 +19,7 @@ import {
   serveInMemory,
   uint32,
 } from '../../../runtime/rpc/http2/testing/memory-socket.js';
+import { ConnectionMemory } from '../../../runtime/rpc/transport/connection-memory.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { joined, mutateBytes, noise, shuffleSome } from '../mutations/bytes.js';
 import { holds, type Input, type Target, type Verdict } from '../target.js';
@@ -113,9 +114,8 @@ async function feed(connection: Connection, socket: MemorySocket, input: Input):
   }
 }
 
-function checkEnd({ unsentBytes }: Connection, socket: MemorySocket, openCalls: number): void {
+function checkEnd(socket: MemorySocket, openCalls: number): void {
   holds(openCalls === 0, () => `${openCalls} more calls began than ended`);
-  holds(unsentBytes === 0, () => `${unsentBytes} bytes still count as unsent`);
   const ended = new Set<number>();
   for (const { type, flags, stream } of socket.frames()) {
     const isOfCall = type <= FrameType.headers;
@@ -136,6 +136,7 @@ export const http2Server: Target = {
     ]),
   async take(input) {
     let openCalls = 0;
+    const memory = new ConnectionMemory();
     const { connection, socket } = serveInMemory(
       (call, respond) => {
         openCalls += 1;
@@ -144,9 +145,11 @@ export const http2Server: Target = {
         else respond(null, call.request);
       },
       { streamsMax: 2 },
+      { memory },
     );
     const verdict = await feed(connection, socket, input);
-    checkEnd(connection, socket, openCalls);
+    checkEnd(socket, openCalls);
+    holds(memory.bytes === 0, () => `${memory.bytes} bytes still count for the port`);
     return verdict;
   },
 };
@@ -176,7 +179,7 @@ export const http2Client: Target = {
       stream.write(COMPRESSED, null, id !== 1);
     }
     const verdict = await feed(connection, socket, input);
-    checkEnd(connection, socket, openCalls);
+    checkEnd(socket, openCalls);
     return verdict;
   },
 };

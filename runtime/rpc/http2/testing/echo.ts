@@ -69,7 +69,7 @@ export type Echo = Awaited<ReturnType<typeof serveEcho>>;
 
 /** `/hold` does not answer. For its calls, `held` emits `call` with a function that answers, and later `cancelled`. */
 export async function serveEcho(options: Partial<GrpcServerOptions>) {
-  const limits = { ...SESSION_LIMITS, connectionsMax: 500, connectionsPerAddressMax: 500 };
+  const limits = { ...SESSION_LIMITS, connectionsMax: 500 };
   const server = new GrpcServer(SERVER_OPTIONS, { limits, ...options });
   const add = (path: string, type: string, handle: Unary | Streaming) =>
     server.register(path, handle as Unary, refusing(UNWRITABLE), refusing(UNREADABLE), type);

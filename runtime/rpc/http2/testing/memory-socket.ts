@@ -2,9 +2,11 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { CLIENT_LIMITS, SESSION_LIMITS } from '../../transport/channel.js';
+import { ConnectionMemory } from '../../transport/connection-memory.js';
+import type { SessionPort } from '../../transport/session-limits.js';
 import { RequestMemory } from '../../transport/request-memory.js';
 import { FrameReader } from '../frame-reader.js';
-import { FrameBuffer, NO_BYTES } from '../frames.js';
+import { FrameBuffer, INT31_MAX, NO_BYTES } from '../frames.js';
 import type { Method } from '../server-call.js';
 import { ServerConnection, type ServerLimits } from '../server-connection.js';
 
@@ -18,8 +20,9 @@ export interface Frame {
 /** `push` gives it received bytes. */
 export class MemorySocket extends Duplex {
   bytesWritten = 0;
-  /** False: no further write completes. */
+  /** False: no further write completes, until `readOn`. */
   isRead = true;
+  #completeWrite: (() => void) | null = null;
   readonly #written: Buffer[] = [];
 
   get asSocket(): Socket {
@@ -38,6 +41,11 @@ export class MemorySocket extends Duplex {
     return frames;
   }
 
+  readOn(): void {
+    this.isRead = true;
+    this.#completeWrite?.();
+  }
+
   override _read(): void {
     // The test pushes.
   }
@@ -46,6 +54,7 @@ export class MemorySocket extends Duplex {
     this.bytesWritten += bytes.length;
     this.#written.push(Buffer.from(bytes));
     if (this.isRead) done();
+    else this.#completeWrite = done;
   }
 }
 
@@ -70,7 +79,11 @@ export function prefixed(message: Uint8Array | string, isCompressed = false): Bu
 }
 
 /** Serves `/unary` and `/stream` with one handler. */
-export function serveInMemory(handle: Method['handle'], limits: Partial<ServerLimits> = {}) {
+export function serveInMemory(
+  handle: Method['handle'],
+  limits: Partial<ServerLimits> = {},
+  port: Partial<SessionPort> = {},
+) {
   const socket = new MemorySocket();
   const methodOf = (isStream: boolean): Method => ({
     requestStream: isStream,
@@ -88,19 +101,22 @@ export function serveInMemory(handle: Method['handle'], limits: Partial<ServerLi
     {
       ...CLIENT_LIMITS,
       ...SESSION_LIMITS,
-      streamsMax: 128,
-      idleMs: 300_000,
-      unsentBytesMax: Infinity,
+      streamsMax: INT31_MAX,
       ...limits,
     },
     {
       methods,
       responseBytesMax: Infinity,
-      bodyTimeoutMs: 30_000,
       explain: () => null,
       requests: { memory: new RequestMemory(), shapeOf: () => undefined },
     },
-    { checkCaller: () => undefined, cut: () => undefined },
+    {
+      checkCaller: () => undefined,
+      cut: () => undefined,
+      memory: new ConnectionMemory(),
+      isShortOfMemory: () => true,
+      ...port,
+    },
   );
   return { socket, connection };
 }

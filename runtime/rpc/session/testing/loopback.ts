@@ -105,7 +105,7 @@ export function closeLater(close: () => void): void {
 
 export async function serve(limits: Partial<ServeLimits> = {}) {
   const server = new GrpcServer(SERVER_OPTIONS, {
-    limits: { ...SESSION_LIMITS, connectionsMax: 100, connectionsPerAddressMax: 100 },
+    limits: { ...SESSION_LIMITS, connectionsMax: 100 },
   });
   const journal = new Journal<ServerEntry>();
   serveSession(

@@ -30,16 +30,21 @@ const PIECE_BYTES = 64 * 1024;
 /** How long a client that still sends may take to read the response, ms. */
 const CLOSING_MS = 1_000;
 
+/** A connection is closed if its client takes nothing for this time while others need the memory of its response. */
+export interface StalledReaders {
+  readonly stalledReaderMs: number;
+  isShortOfMemory(): boolean;
+}
+
 /** One response. Everything after its end is ignored. */
 export class GatewayResponse {
   readonly #response: ServerResponse;
-  readonly #stalledMs: number;
+  readonly #stalled: StalledReaders;
   #isEnded = false;
 
-  /** `stalledMs`: the connection is closed if the client takes nothing for this time, because its answer holds memory. */
-  constructor(response: ServerResponse, stalledMs: number) {
+  constructor(response: ServerResponse, stalled: StalledReaders) {
     this.#response = response;
-    this.#stalledMs = stalledMs;
+    this.#stalled = stalled;
   }
 
   /** The whole response to a unary call. */
@@ -99,16 +104,25 @@ export class GatewayResponse {
       for (let at = start; at < bytes.length; at += PIECE_BYTES) {
         if (response.destroyed || response.writableEnded) return;
         if (response.write(bytes.subarray(at, at + PIECE_BYTES))) continue;
-        const timer = setTimeout(() => response.destroy(), this.#stalledMs).unref();
-        response.once('drain', () => {
-          clearTimeout(timer);
-          writeFrom(at + PIECE_BYTES);
-        });
+        this.#afterDrain(() => writeFrom(at + PIECE_BYTES));
         return;
       }
       sent();
     };
     writeFrom(0);
+  }
+
+  #afterDrain(goOn: () => void): void {
+    const response = this.#response;
+    const timer = setInterval(() => {
+      if (this.#stalled.isShortOfMemory()) response.destroy();
+    }, this.#stalled.stalledReaderMs).unref();
+    const stop = (): void => clearInterval(timer);
+    response.once('close', stop).once('drain', () => {
+      stop();
+      response.off('close', stop);
+      goOn();
+    });
   }
 }
 

@@ -13,7 +13,6 @@ const silent: Handler = () => new Promise(() => undefined);
 /** Sends the text to a gateway whose puts and watches go to `handler`. */
 async function afterSending<Result>(
   text: string,
-  limitMs: number,
   handler: Handler,
   then: (client: Socket) => Promise<Result>,
 ): Promise<Result> {
@@ -27,11 +26,12 @@ async function afterSending<Result>(
       },
     },
   ];
+  const stalled = { stalledReaderMs: 100, isShortOfMemory: () => true };
   const gateway = jsonGateway(
     endpoints,
     { memory: new RequestMemory(1_000), messageBytesMax: 10_000 },
     () => false,
-    limitMs,
+    stalled,
   );
   const server = createServer((socket) => gateway.emit('connection', socket));
   const client = connect(await listen(server, { host: '127.0.0.1', port: 0 }), '127.0.0.1');
@@ -46,24 +46,15 @@ async function afterSending<Result>(
 }
 
 /** The first bytes of the answer. */
-function answerTo(text: string, limitMs: number, handler: Handler = silent): Promise<string> {
-  return afterSending(text, limitMs, handler, async (client) => String(await once(client, 'data')));
+function answerTo(text: string, handler: Handler = silent): Promise<string> {
+  return afterSending(text, handler, async (client) => String(await once(client, 'data')));
 }
 
 const post = (path: string): string =>
   `POST /v3/${path} HTTP/1.1\r\nhost: a\r\ncontent-length: 9999\r\n`;
 
-test.each([
-  ['headers', post('kv/put')],
-  ['body', `${post('kv/put')}\r\n{`],
-])('a request that stalls in its %s is ended', async (_, text) => {
-  expect(await answerTo(text, 150)).toMatch(/^HTTP\/1.1 408/);
-});
-
 test('a stream of lines that form no object is refused, and not parsed again with each line', async () => {
-  expect(await answerTo(`${post('watch')}\r\n${'}\n'.repeat(100)}`, 30_000)).toMatch(
-    /^HTTP\/1.1 400/,
-  );
+  expect(await answerTo(`${post('watch')}\r\n${'}\n'.repeat(100)}`)).toMatch(/^HTTP\/1.1 400/);
 });
 
 const PUT = 'POST /v3/kv/put HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\n{}';
@@ -73,7 +64,7 @@ const unreadable: Handler = () => Promise.resolve(Uint8Array.of(0xff));
 test('an error in a handler or in a response ends only that request', async () => {
   const answers = await Promise.all(
     [PUT, `${post('watch')}\r\n{}`].flatMap((text) =>
-      [bug, unreadable].map((handler) => answerTo(text, 30_000, handler)),
+      [bug, unreadable].map((handler) => answerTo(text, handler)),
     ),
   );
   for (const answer of answers) expect(answer).toMatch(/^HTTP\/1.1 500/);
@@ -82,9 +73,7 @@ test('an error in a handler or in a response ends only that request', async () =
 test.each(['kv/put', 'watch'])(
   'an unfinished body of %s counts for the memory of the port',
   async (path) => {
-    expect(await answerTo(`${post(path)}\r\n{${' '.repeat(2_000)}`, 30_000)).toMatch(
-      /^HTTP\/1.1 429/,
-    );
+    expect(await answerTo(`${post(path)}\r\n{${' '.repeat(2_000)}`)).toMatch(/^HTTP\/1.1 429/);
   },
 );
 
@@ -96,7 +85,7 @@ test('a client that does not read its answer loses it', async () => {
     signal.addEventListener('abort', ended);
     return Promise.resolve(encode(METHODS.Put.response, { prevKv: { key: value, value } }));
   };
-  const text = await afterSending(PUT, 3_000, handler, async (client) => {
+  const text = await afterSending(PUT, handler, async (client) => {
     await end;
     return Buffer.concat((await client.toArray()) as Buffer[]).toString();
   });

@@ -5,6 +5,7 @@ import { OWNERSHIP } from './ownership.js';
 import { ProcedureCall } from './procedure.js';
 import { WatchStream, type WatchDependencies } from './watch-stream.js';
 
+export { CallTurns } from './call-turns.js';
 export { LoginCall, LoginTurns, type Login } from './logins.js';
 export type * from './machine.js';
 export type { UnreadLimit } from './watch-backlog.js';

@@ -13,7 +13,7 @@ import {
 
 /** etcd checks passwords on all its processors. */
 const AT_ONCE = 16;
-/** etcd allows longer names. Those that begin alike share their turns. */
+/** etcd allows longer names. Those that begin alike share their turns. A longer password is not remembered. */
 const NAME_LENGTH_MAX = 256;
 /** A part of etcd's text for a wrong name or password. */
 const WRONG = 'authentication failed';
@@ -106,7 +106,8 @@ export class LoginCall implements CallMachine {
     const refuse = (failure: Failure): void => {
       if (!this.#isCancelled) this.#ports.end(failure);
     };
-    const { name: user } = decode(AuthenticateRequest, request);
-    this.#turns.add({ address, certificate, user, start, refuse }, now);
+    const { name: user, password: given } = decode(AuthenticateRequest, request);
+    const password = given.length <= NAME_LENGTH_MAX ? given : undefined;
+    this.#turns.add({ address, certificate, user, password, start, refuse }, now);
   }
 }

@@ -15,6 +15,7 @@ export const Status = {
   unimplemented: 12,
   internal: 13,
   unavailable: 14,
+  dataLoss: 15,
   unauthenticated: 16,
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
@@ -106,6 +107,23 @@ export const ERRORS = {
 
   // Members.
   'member-not-found': refused('notFound', 'member not found'),
+  'bad-member-urls': refused('invalidArgument', 'given member URLs are invalid'),
+  'peer-url-exists': refused('failedPrecondition', 'Peer URLs already exists'),
+  'too-many-learners': refused('failedPrecondition', 'too many learner members in cluster'),
+  'not-a-learner': refused('failedPrecondition', 'can only promote a learner member'),
+  'learner-not-ready': notDone(
+    'failedPrecondition',
+    'can only promote a learner member which is in sync with leader',
+  ),
+  'only-voter': refused('unknown', 're-configuration failed due to not enough started members'),
+  /** Too few voters would answer after the change. */
+  'no-quorum-left': notDone('unavailable', 'unhealthy cluster'),
+  'not-changed': refused('failedPrecondition'),
+  'member-leads': refused('failedPrecondition'),
+  /** The alarm CORRUPT is active. */
+  corrupt: refused('dataLoss', 'corrupt cluster'),
+  'bad-downgrade-format': refused('invalidArgument', 'wrong downgrade target version format'),
+  'bad-downgrade-target': refused('invalidArgument', 'invalid downgrade target version'),
   'bad-transferee': refused('failedPrecondition', 'bad leader transferee'),
 
   // Users and roles.

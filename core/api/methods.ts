@@ -107,6 +107,9 @@ const ROWS = {
   ListLeases: { number: 71, route: 'leaderRead' },
   DescribeAuth: { number: 72, route: 'read' },
   CheckRights: { number: 73, route: 'read' },
+  DescribeCluster: { number: 80, route: 'read' },
+  ListAlarms: { number: 81, route: 'read' },
+  ChangeAlarm: { number: 82, route: 'write' },
 } as const satisfies { readonly [Name in MethodName]: Row<RequestOf<Name>> };
 
 function authChange(number: number, path: string) {

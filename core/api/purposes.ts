@@ -4,9 +4,6 @@
  */
 export const PURPOSES = {
   status: 'login',
-  'list members': 'login',
-  'list alarms': 'login',
-  'change alarms': 'root',
   'change member': 'root',
   'move leader': 'root',
   defragment: 'root',

@@ -22,7 +22,7 @@ import type {
   RangeResult,
   Refused,
 } from './types.js';
-import { problemOf } from './validation.js';
+import { addsData, problemOf } from './validation.js';
 import type { Steps } from './work.js';
 
 /** Performs puts, ranges and deletes: on the state (`Execution`), or from a stored answer (`replay.ts`). */
@@ -55,11 +55,6 @@ export function* transact<Given extends Operation>(
   const result = yield* perform(operation, branches[Symbol.iterator](), execution);
   execution.end();
   return (execution.readsTooMuch ? { ...result, readGone: true } : result) as ResultOf<Given>;
-}
-
-function addsData(operation: Operation): boolean {
-  if (operation.kind !== 'txn') return operation.kind === 'put';
-  return operation.success.some(addsData) || operation.failure.some(addsData);
 }
 
 /** Deletes the keys of the lease in one revision, and then the lease. Returns the revision of the state after it. */

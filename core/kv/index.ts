@@ -1,4 +1,5 @@
 /** The replicated state: the commands, their text form, and the key-value store that executes them. */
+export { alarmName } from './alarms.js';
 export {
   BackupCheck,
   backupHead,

@@ -2,6 +2,7 @@
  * Reads the state at one moment, the marker, in slices, while writes continue. Keys are read at the revision of the
  * marker, and sessions through a view. The small tables are copied at the marker.
  */
+import type { Alarm } from './alarms.js';
 import type { AuthContents } from './auth.js';
 import { authLineCount, authLines } from './auth-lines.js';
 import { isTombstone, type Item } from './item.js';
@@ -54,6 +55,7 @@ export interface MarkedState {
   readonly sessions: SessionsView;
   readonly leases: LeasesView;
   readonly auth: AuthContents;
+  readonly alarms: readonly Alarm[];
   /** Ordered by id. */
   readonly members: readonly (readonly [number, Member])[];
   readonly formatLevel: number;

@@ -1,4 +1,5 @@
 /** Restores a state from the lines of a snapshot. Lines that do not fit together are refused. */
+import type { Alarm } from './alarms.js';
 import type { Auth } from './auth.js';
 import { AuthReader } from './auth-lines.js';
 import { FIRST_FORMAT } from './format-level.js';
@@ -33,6 +34,7 @@ export interface Restored {
   readonly sessions: SessionTable;
   readonly auth: Auth;
   readonly members: Members;
+  readonly alarms: readonly Alarm[];
   readonly formatLevel: number;
   readonly epoch: number | null;
   readonly nextCompact: number;
@@ -202,6 +204,7 @@ export class SnapshotRestorer {
       sessions,
       auth: auth.auth,
       members,
+      alarms: head.alarms ?? [],
       formatLevel,
       epoch,
       nextCompact,

@@ -3,6 +3,7 @@
  * the older versions, the sessions, the leases and the members, each section in order. Equal states have equal lines. Keys and
  * values have the same form as in commands.
  */
+import { ALARMS_TEXT, type Alarm } from './alarms.js';
 import { authLineOf, type AuthLine } from './auth-lines.js';
 import { isRefusalCode } from '../api/errors.js';
 import { bytesMember } from './log-text.js';
@@ -42,6 +43,8 @@ export interface StateHead {
   readonly leases: number;
   /** How many lines there are about users and roles. Left out if there are none. */
   readonly auth: number;
+  /** Left out if there are none. */
+  readonly alarms?: readonly Alarm[];
   /** Left out if it is 1, so that older releases, which know no format level, can read the text. */
   readonly formatLevel: number;
   /** See `epoch.ts`. Left out if it is 0. Null: the state was restored, and its epoch has not begun. */
@@ -70,11 +73,12 @@ export function headLine(head: StateHead): string {
   const authText = auth === 0 ? '' : `,"auth":${auth}`;
   const format = formatLevel === 1 ? '' : `,"format":${formatLevel}`;
   const epoch = head.epoch === 0 ? '' : `,"epoch":${String(head.epoch)}`;
+  const alarms = head.alarms?.length ? `,${ALARMS_TEXT.write(head.alarms)}` : '';
   const isUsual = (head.nextCompact ?? nextCompactAfter(compacted)) === nextCompactAfter(compacted);
   const next = isUsual ? '' : `"nextCompact":${String(head.nextCompact)},`;
   return (
     `{"state":{"revision":${revision},"compacted":${compacted},${next}` +
-    `"keys":${keys},"sessions":${sessions},"members":${members}${leasesText}${authText}${format}${epoch}}}`
+    `"keys":${keys},"sessions":${sessions},"members":${members}${leasesText}${authText}${format}${epoch}${alarms}}}`
   );
 }
 
@@ -204,6 +208,7 @@ function headOf(members: JsonMembers): StateHead {
     auth: optionalCount(members, 'auth', 0),
     formatLevel: optionalCount(members, 'format', 1),
     epoch: members['epoch'] === null ? null : optionalCount(members, 'epoch', 0),
+    ...(members['alarms'] !== undefined && { alarms: ALARMS_TEXT.read(members, 0) }),
   };
   if (head.revision < 1) throw new Malformed('has "revision" 0; revisions begin at 1');
   if (head.compacted > head.revision) throw new Malformed('has "compacted" after "revision"');

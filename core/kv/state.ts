@@ -1,3 +1,4 @@
+import type { Alarm } from './alarms.js';
 import type { Auth } from './auth.js';
 import type { Keyspace } from './keyspace.js';
 import type { LeaseTable } from './lease-table.js';
@@ -15,6 +16,8 @@ export interface State {
   /** Writes that add data are refused while the state takes so much memory, in bytes. */
   quota: number;
   auth: Auth;
+  /** In the order of their activation. A change replaces the list. */
+  alarms: readonly Alarm[];
   /** See `epoch.ts`; null: it has not begun. */
   epoch: number | null;
   /**

@@ -2,6 +2,7 @@
  * The replicated state: a deterministic state machine that applies committed entries. It never skips an entry that it
  * cannot read, because another node may have read it.
  */
+import type { Alarm } from './alarms.js';
 import { Auth } from './auth.js';
 import { SnapshotCursor } from './snapshot-cursor.js';
 import type { SnapshotRestorer, Restored } from './snapshot-restore.js';
@@ -86,7 +87,8 @@ export class Store {
     const epoch = restored === undefined ? 0 : restored.epoch;
     const quota = quotaOf(this.#members);
     const nextCompact = restored?.nextCompact ?? 0;
-    this.#state = { rules, keyspace, leases, sessions, auth, epoch, quota, nextCompact };
+    const alarms = restored?.alarms ?? [];
+    this.#state = { rules, keyspace, leases, sessions, auth, alarms, epoch, quota, nextCompact };
     this.#formatLevel = restored?.formatLevel ?? FIRST_FORMAT;
     this.#appliedIndex = appliedIndex;
   }
@@ -166,6 +168,18 @@ export class Store {
   /** Writes that add data are refused while `memory` is at least this; Infinity: there is no limit. */
   get quota(): number {
     return this.#state.quota;
+  }
+
+  /** The alarms that operators have activated. */
+  get alarms(): readonly Alarm[] {
+    return this.#state.alarms;
+  }
+
+  /** While the data is at the quota: the id of the member whose capacity that is. Otherwise null. */
+  get fullMember(): number | null {
+    if (this.memory < this.quota) return null;
+    const smallest = [...this.#members].filter(([, { capacity }]) => capacity === this.quota);
+    return Math.min(...smallest.map(([node]) => node));
   }
 
   /** Approximately how many bytes a compaction of the whole history would free. */
@@ -510,7 +524,7 @@ export class Store {
 
   /** Starts to read the present state in slices, while writes continue. Close the cursor when you stop early. */
   beginSnapshot(): SnapshotCursor {
-    const { keyspace, leases, sessions, auth, epoch, nextCompact } = this.#state;
+    const { keyspace, leases, sessions, auth, alarms, epoch, nextCompact } = this.#state;
     const { revision, compacted, size: keys } = keyspace;
     const marked = {
       epoch,
@@ -522,6 +536,7 @@ export class Store {
       sessions: sessions.view(),
       leases: leases.view(),
       auth: auth.contents(),
+      alarms,
       members: [...this.#members].sort(([a], [b]) => a - b),
     };
     const cursor = new SnapshotCursor(keyspace, marked, this.#forgetCursor);

@@ -108,3 +108,9 @@ function clashIn({ puts, deletes }: Writes): ByteString | null {
   }
   return null;
 }
+
+/** Whether any branch has a put. */
+export function addsData(operation: Operation): boolean {
+  if (operation.kind !== 'txn') return operation.kind === 'put';
+  return operation.success.some(addsData) || operation.failure.some(addsData);
+}

@@ -1,4 +1,5 @@
 /** Executes each write once. If a session sends a write again, it gets the first answer. */
+import { alarmProblem } from './alarms.js';
 import { memoryOfDetails, packed, unpacked, type Answer } from './cached-answer.js';
 import type { Write } from './command.js';
 import { denialOf, writeDefinition, type WriteResult } from './operations/index.js';
@@ -19,7 +20,8 @@ export function* applyWrite(state: State, write: Write, index: number): Steps<Ou
   if (refused !== null) return denied(state, write, refused);
   const definition = writeDefinition(operation);
   const entry = { session: id, index, user };
-  if (id === 0) return yield* definition.execute(operation, state, entry);
+  const alarm = alarmProblem(state.alarms, operation);
+  if (id === 0) return alarm ?? (yield* definition.execute(operation, state, entry));
   const session = sessions.get(id);
   if (session === undefined) return refusal.sessionEnded();
   const lowest = Math.max(session.lowestAwaited, lowestAwaited);
@@ -28,7 +30,7 @@ export function* applyWrite(state: State, write: Write, index: number): Steps<Ou
   let outcome: Outcome;
   let answer: Answer | null = null;
   if (objection === null) {
-    outcome = yield* definition.execute(operation, state, entry);
+    outcome = alarm ?? (yield* definition.execute(operation, state, entry));
     answer = outcome.kind === 'refused' ? outcome.code : packed(definition.remember(outcome));
   } else outcome = objection === 'answered' ? yield* answerAgain(state, session, write) : objection;
   sessions.toChange(id);
@@ -43,14 +45,14 @@ export function applyPut(state: State, write: Write, put: Put, index: number): O
   const { sequence, sum = 0 } = write;
   const refused = denialOf(put, write.user, state);
   if (refused !== null) return denied(state, write, refused);
-  if (write.session === 0) return putAtOnce(put, state);
+  if (write.session === 0) return alarmProblem(state.alarms, put) ?? putAtOnce(put, state);
   const session = sessions.toChange(write.session);
   if (session === undefined) return refusal.sessionEnded();
   sessions.recordActivity(session, index, write.lowestAwaited);
   const objection = objectionTo(state, session, sequence, session.lowestAwaited, 0);
   if (objection === 'answered') return finish(answerAgain(state, session, write));
   if (objection !== null) return objection;
-  const outcome = putAtOnce(put, state);
+  const outcome = alarmProblem(state.alarms, put) ?? putAtOnce(put, state);
   const answer = outcome.kind === 'refused' ? outcome.code : outcome.revision;
   sessions.remember(session, sequence, { sum, answer });
   return outcome;

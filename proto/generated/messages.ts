@@ -1606,6 +1606,67 @@ export const CheckRightsResponse: MessageType<CheckRightsResponse, CheckRightsRe
     [1, 'header', 'message', { type: () => ResponseHeader }],
   ]);
 
+export interface DescribeClusterRequest {}
+export const DescribeClusterRequest: MessageType<DescribeClusterRequest, DescribeClusterRequest> =
+  messageType('relevo.v1.DescribeClusterRequest', () => ({}), []);
+
+export interface DescribeClusterResponse {
+  header?: ResponseHeader | undefined;
+  members: MemberDescription[];
+  alarms: AlarmMember[];
+  compactRevision: number;
+  appliedIndex: number;
+  dataBytes: number;
+}
+export const DescribeClusterResponse: MessageType<
+  DescribeClusterResponse,
+  DescribeClusterResponse
+> = messageType(
+  'relevo.v1.DescribeClusterResponse',
+  () => ({
+    header: undefined,
+    members: [],
+    alarms: [],
+    compactRevision: 0,
+    appliedIndex: 0,
+    dataBytes: 0,
+  }),
+  [
+    [1, 'header', 'message', { type: () => ResponseHeader }],
+    [2, 'members', 'message', { isRepeated: true, type: () => MemberDescription }],
+    [3, 'alarms', 'message', { isRepeated: true, type: () => AlarmMember }],
+    [4, 'compact_revision', 'uint64'],
+    [5, 'applied_index', 'uint64'],
+    [6, 'data_bytes', 'uint64'],
+  ],
+);
+
+export interface MemberDescription {
+  id: number;
+  name: string;
+  address: string;
+  peerUrls: string[];
+  isLearner: boolean;
+}
+export const MemberDescription: MessageType<MemberDescription, MemberDescription> = messageType(
+  'relevo.v1.MemberDescription',
+  () => ({ id: 0, name: '', address: '', peerUrls: [], isLearner: false }),
+  [
+    [1, 'id', 'uint32'],
+    [2, 'name', 'string'],
+    [3, 'address', 'string'],
+    [4, 'peer_urls', 'string', { isRepeated: true }],
+    [5, 'is_learner', 'bool'],
+  ],
+);
+
+export interface ListAlarmsRequest {}
+export const ListAlarmsRequest: MessageType<ListAlarmsRequest, ListAlarmsRequest> = messageType(
+  'relevo.v1.ListAlarmsRequest',
+  () => ({}),
+  [],
+);
+
 export interface Position<Bytes = string> {
   revision: number;
   nextKey: Bytes;
@@ -2004,6 +2065,27 @@ export const RPCS = {
     path: '/relevo.v1.Extensions/CheckRights',
     request: CheckRightsRequest,
     response: CheckRightsResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  DescribeCluster: {
+    path: '/relevo.v1.Extensions/DescribeCluster',
+    request: DescribeClusterRequest,
+    response: DescribeClusterResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  ListAlarms: {
+    path: '/relevo.v1.Extensions/ListAlarms',
+    request: ListAlarmsRequest,
+    response: AlarmResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  ChangeAlarm: {
+    path: '/relevo.v1.Extensions/ChangeAlarm',
+    request: AlarmRequest,
+    response: AlarmResponse,
     requestStream: false,
     responseStream: false,
   },

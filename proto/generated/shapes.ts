@@ -9,6 +9,7 @@ export const REQUEST_TYPES: Readonly<Record<string, string>> = {
   '/v3electionpb.Election/Proclaim': 'v3electionpb.ProclaimRequest',
   '/v3electionpb.Election/Resign': 'v3electionpb.ResignRequest',
   '/relevo.v1.Session/Connect': 'relevo.v1.SessionRequests',
+  '/relevo.v1.Admin/ChangeMember': 'relevo.v1.MemberChange',
   '/relevo.v1.Extensions/ListLeases': 'relevo.v1.ListLeasesRequest',
   '/relevo.v1.Observer/Inflict': 'relevo.v1.InflictRequest',
   '/relevo.v1.Peer/Connect': 'relevo.v1.PeerMessages',
@@ -53,6 +54,9 @@ export const NESTED_FIELDS: Readonly<Record<string, Readonly<Record<number, stri
   },
   'relevo.v1.Request': {
     '10': 'relevo.v1.Caller',
+  },
+  'relevo.v1.MemberChange': {
+    '5': 'relevo.v1.EtcdMemberChange',
   },
   'relevo.v1.ListLeasesRequest': {
     '1': 'relevo.v1.LeaseDescription',

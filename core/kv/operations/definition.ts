@@ -1,5 +1,7 @@
 /** What the file of an operation must define. `table.ts` lists all of them, and `operations.test.ts` checks each. */
+import type { MemberDescription } from '../../../proto/generated/messages.js';
 import type { NewResponse, NodeMethodName, RequestOf } from '../../api/methods.js';
+import type { Alarm } from '../alarms.js';
 import type { Auth } from '../auth.js';
 import type { Remembered } from '../cached-answer.js';
 import type { Keyspace } from '../keyspace.js';
@@ -129,6 +131,8 @@ export interface QueryContext {
   readonly user: string | undefined;
   /** Null unless the route is `leaderRead`. */
   readonly deadlines: LeaseDeadlines | null;
+  /** The state does not know who votes, so the node gives this. */
+  readonly members?: (() => MemberDescription[]) | undefined;
   /** Writes this query to the audit log. */
   audit(): void;
 }
@@ -138,6 +142,11 @@ export interface StoreView {
   readonly revision: number;
   readonly auth: Auth;
   readonly isUnderway: boolean;
+  readonly compactedRevision: number;
+  readonly appliedIndex: number;
+  readonly memory: number;
+  readonly alarms: readonly Alarm[];
+  readonly fullMember: number | null;
   leaseOf(lease: LeaseId): LeaseView | undefined;
   leases(after: Pick<LeaseView, 'granted' | 'lease'> | undefined, max: number): LeaseView[];
   keysOf(lease: LeaseId, max: number): { readonly keys: ByteString[] };

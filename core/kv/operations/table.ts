@@ -1,6 +1,8 @@
 /** The table of operations. All other code reaches an operation through it. */
+import { alarm } from './alarm.js';
 import { authChange } from './auth-change.js';
 import * as auth from './auth-queries.js';
+import { describeCluster, listAlarms } from './cluster-queries.js';
 import { compact } from './compact.js';
 import { deleteRange } from './delete.js';
 import { grant } from './grant.js';
@@ -13,7 +15,17 @@ import { txn } from './txn.js';
 import { watch } from './watch.js';
 
 /** What can be an entry of the log. */
-export const WRITES = [put, txn, deleteRange, range, grant, revoke, compact, authChange] as const;
+export const WRITES = [
+  put,
+  txn,
+  deleteRange,
+  range,
+  grant,
+  revoke,
+  compact,
+  authChange,
+  alarm,
+] as const;
 
 /** Reads with a short response. */
 export const QUERIES = [
@@ -27,6 +39,8 @@ export const QUERIES = [
   auth.listRoles,
   auth.describeAuth,
   auth.checkRights,
+  describeCluster,
+  listAlarms,
 ] as const;
 
 /** The node has code of its own for these. */

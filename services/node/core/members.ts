@@ -24,6 +24,7 @@ import {
   type LogIndex,
   type Membership,
   type NodeId,
+  type Raft,
 } from '../../../core/raft/index.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
@@ -225,6 +226,23 @@ export class Members {
 export function notMemberText(node: NodeId, address: string): string {
   const where = address === '' ? '' : `=${address}`;
   return `node ${node} is not a member of this cluster; to add it, run: relevo member add ${node}${where}`;
+}
+
+/**
+ * A learner that was added as a voter, has the log, and has answered after `heardSince` (ms). Its vote makes up for the larger
+ * majority, so the promotion can't stop the writes.
+ */
+export function learnerToPromote(
+  raft: Pick<Raft, 'membership' | 'progress' | 'changeBlockedReason'>,
+  store: Pick<Store, 'memberOf'>,
+  heardSince: number,
+): NodeId | undefined {
+  return raft.membership.learners.find(
+    (node) =>
+      store.memberOf(node)?.becomesVoter === true &&
+      raft.progress().some((peer) => peer.node === node && peer.lastHeard >= heardSince) &&
+      raft.changeBlockedReason({ type: 'promote', node }) === null,
+  );
 }
 
 /** Voters and learners, ascending. */

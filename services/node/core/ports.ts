@@ -1,4 +1,5 @@
 /** The ports of a replica, and the events that it handles. The node process and the simulator implement them. */
+import type { Member } from '../../../core/kv/index.js';
 import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
 import type { MoreRequests } from '../../../core/call/request-log.js';
 import type { NodeState, Reply, Request } from '../../../core/call/frames.js';
@@ -186,11 +187,10 @@ export type ReplicaEvent =
   | { readonly type: 'transfer'; readonly to: NodeId | null }
   /** Adds or removes one server. A refusal is reported as a `decision`, success as `membership`. */
   | { readonly type: 'change-membership'; readonly change: MembershipChange }
-  /** Leader only: records the address of a member, as in NODES. */
+  /** Leader only: records what an operator says about a member. */
   | {
-      readonly type: 'record-address';
+      readonly type: 'record-member';
       readonly node: NodeId;
-      readonly address: string;
-      readonly name: string;
+      readonly member: Omit<Member, 'storeId' | 'capacity'>;
     }
   | { readonly type: 'campaign' };

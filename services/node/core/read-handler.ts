@@ -48,7 +48,7 @@ const ANSWER_BYTES_MAX = 256 * 1024;
 const TURN_UNITS_MAX = unitsOf(8 * 1024 * 1024);
 
 /** What answers depend on. `duties`: null unless this node leads. */
-type Answering = Pick<RequestContext, 'store' | 'duties' | 'caughtUp'>;
+type Answering = Pick<RequestContext, 'store' | 'duties' | 'caughtUp' | 'members'>;
 
 export class ReadHandler {
   readonly #config: ReplicaConfig;
@@ -314,7 +314,7 @@ export class ReadHandler {
   }
 
   #answerQuery(read: WaitingRead, query: Query, context: Answering, now: number): void {
-    const { store, caughtUp } = context;
+    const { store, caughtUp, members } = context;
     const duties = needsLeader(query) ? context.duties : undefined;
     if (duties === null) {
       const message = `${this.#config.name} is no longer the leader; send it again.`;
@@ -326,7 +326,7 @@ export class ReadHandler {
     const audit = (): void => this.#audit(read, null, store);
     // An entry of an earlier term that a new leader has not applied yet may end a lease.
     const answer =
-      duties && !caughtUp ? null : answerQuery(query, { store, user, deadlines, audit });
+      duties && !caughtUp ? null : answerQuery(query, { store, user, deadlines, members, audit });
     if (answer === null) {
       this.#postponed.push(read);
       this.shares.enter(read);

@@ -25,7 +25,8 @@ import { OWN_READ } from './contact.js';
 import { DivergenceGuard } from './divergence-guard.js';
 import { EventWork, totalOf, type WorkDone } from './event-work.js';
 import { Leadership } from './leadership.js';
-import { Members, type Directory } from './members.js';
+import { describeMembers } from './member-descriptions.js';
+import { learnerToPromote, Members, type Directory } from './members.js';
 import { NodeHealth, type Failure } from './node-health.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
 import { RaftDriver } from './raft-driver.js';
@@ -297,15 +298,14 @@ export class Replica {
       case 'peer-lost':
         this.#step({ type: 'connection-lost', peer: event.peer });
         return;
-      case 'record-address': {
-        const { node, name, address } = event;
+      case 'record-member': {
+        const { node, member } = event;
         this.#requests.proposeCommand({
           kind: 'member',
           node,
           storeId: '',
-          name,
           capacity: 0,
-          address,
+          ...member,
         });
         return;
       }
@@ -348,8 +348,15 @@ export class Replica {
       stopping: this.#health.isStopping,
       failure: this.#health.failure,
       divergence: this.#health.divergence,
+      members: this.#describeMembers,
     };
   }
+
+  /** As of the applied entries, like the records of the members. */
+  readonly #describeMembers = () => {
+    const membership = this.raft.membershipAt(logIndex(this.store.appliedIndex));
+    return describeMembers(membership, this.store, (node) => this.addressesOf(node));
+  };
 
   #statusView(): StatusView {
     return {
@@ -412,6 +419,13 @@ export class Replica {
     if (this.#now >= logins.deadline) logins.tick(this.#requestContext(), this.#now);
     if (this.#now >= this.#leadership.deadline) {
       this.#leadership.performDuties(this.#now);
+      const node = learnerToPromote(
+        this.raft,
+        this.store,
+        this.#now - 2 * this.#config.heartbeatMs,
+      );
+      if (node !== undefined)
+        this.#step({ type: 'change-membership', change: { type: 'promote', node } });
       if (this.#health.isDiskStalled) this.#step({ type: 'disk-stalled' });
     }
     if (this.#askingToLead !== null) this.#prepareToLead(this.#askingToLead);

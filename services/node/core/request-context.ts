@@ -2,6 +2,7 @@
 import type { Store } from '../../../core/kv/index.js';
 import type { LeaderDuties } from '../../leader/core/index.js';
 import type { NodeId, Role } from '../../../core/raft/index.js';
+import type { MemberDescription } from '../../../proto/generated/messages.js';
 import type { Failure, Problem } from './node-health.js';
 
 export interface RequestContext {
@@ -15,6 +16,7 @@ export interface RequestContext {
   readonly unapplied: number;
   readonly stopping: boolean;
   readonly failure: Failure | null;
+  readonly members?: () => MemberDescription[];
   /** Set while the state of this node is known to be wrong. */
   readonly divergence?: Problem | null;
 }

@@ -27,7 +27,7 @@ import type { Replica } from '../core/replica.js';
 import { allMembers } from '../core/members.js';
 import { KeysHasher } from './keys-hasher.js';
 import type { TransferOutcome, LeadershipTransfers } from './leadership-transfers.js';
-import { changeMember, ChangeFailed, memberList } from './member-changes.js';
+import { ChangeFailed, MemberChanges, memberList } from './member-changes.js';
 import type { Peers } from './peers.js';
 import type { Operators } from './operators.js';
 
@@ -55,6 +55,7 @@ const ACTS: Readonly<Partial<Record<MemberChangeType, string>>> = {
 
 export function adminService(dependencies: AdminDependencies): AdminServer {
   const { operators } = dependencies;
+  const changes = new MemberChanges(dependencies);
   return {
     hashKeys: hashKeysHandler(dependencies),
     cluster: (_call, callback) => {
@@ -86,10 +87,11 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
         return;
       }
       const change = (timeoutMs: number): void => {
-        changeMember(dependencies, call.request, timeoutMs)
+        changes
+          .change(call.request, timeoutMs)
           .then(
             (members) => {
-              operators.done(call, act, `node ${call.request.id}`);
+              operators.done(call, act, `node ${members.changed ?? call.request.id}`);
               callback(null, members);
             },
             (error: unknown) => {

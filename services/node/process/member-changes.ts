@@ -1,9 +1,12 @@
 /** Changes of the members that operators request from the leader. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ErrorCode } from '../../../core/api/errors.js';
 import { nodeAddressOf, nodeName } from '../../../runtime/config/index.js';
+import { addressFromUrls, hasAnyUrl } from '../../../runtime/config/peer-urls.js';
 import type { Failure } from '../../../runtime/rpc/errors.js';
 import {
   MemberChangeType,
+  type EtcdMemberChange,
   type MemberChange,
   type MemberList,
 } from '../../../proto/generated/relevo/v1/admin.js';
@@ -14,6 +17,7 @@ import {
   type MembershipChange,
   type NodeId,
 } from '../../../core/raft/index.js';
+import { describeMembers } from '../core/member-descriptions.js';
 import { allMembers } from '../core/members.js';
 import type { ReplicaEvent } from '../core/ports.js';
 import type { Replica } from '../core/replica.js';
@@ -33,6 +37,19 @@ export class ChangeFailed extends Error {
   }
 }
 
+type MemberRecord = Extract<ReplicaEvent, { type: 'record-member' }>['member'];
+
+const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_UPDATE: UPDATE } = MemberChangeType;
+
+/** The code for a change that does not fit the membership. */
+const IMPOSSIBLE = {
+  'add-learner': 'not-changed',
+  promote: 'not-a-learner',
+  remove: 'only-voter',
+} as const;
+
+/** Each list of the members has the URLs of all. */
+const URL_BYTES_MAX = 8 * 1024;
 const LOOK_MS = 5;
 /** A healthy peer answers every heartbeat. Processes have pauses. */
 const HEARTBEATS = 5;
@@ -56,46 +73,109 @@ export function memberList({ config, replica }: ChangeDependencies): MemberList 
   };
 }
 
-/** Makes the change, and waits until it is committed. This node must lead. Rejects with a `ChangeFailed`. */
-export async function changeMember(
+/** Makes changes one after the other, so that each is checked against the result of the one before. */
+export class MemberChanges {
+  readonly #dependencies: ChangeDependencies;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(dependencies: ChangeDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Makes the change, and waits until it is committed. This node must lead. Rejects with a `ChangeFailed`. */
+  change(asked: MemberChange, timeoutMs: number): Promise<MemberList> {
+    const end = performance.now() + timeoutMs;
+    const done = this.#last.then(() => changeMember(this.#dependencies, asked, end));
+    this.#last = done.catch(() => undefined);
+    return done;
+  }
+}
+
+/** `end`: the time limit, as `performance.now()`. */
+async function changeMember(
   dependencies: ChangeDependencies,
   asked: MemberChange,
-  timeoutMs: number,
+  end: number,
 ): Promise<MemberList> {
   const { replica, handle } = dependencies;
-  const { type, id, address } = asked;
-  const name = type === MemberChangeType.MEMBER_CHANGE_TYPE_ADD ? (asked.name ?? '') : '';
-  if (name !== '' && nodeName.parse(name) === null)
+  const { raft } = replica;
+  if (performance.now() >= end) throw notDone('timeout', 'an earlier change took too long');
+  const isNew = asked.type === ADD && asked.etcd !== undefined;
+  const id = isNew ? Math.max(...allMembers(raft.membership)) + 1 : asked.id;
+  const change = changeOf({ ...asked, id });
+  const node = nodeId(id);
+  checkLeadership(replica, node);
+  if (asked.type !== ADD && !isMember(raft.membership, node)) {
+    throw refused('member-not-found', `node ${id} is not a member`);
+  }
+  const member = recordOf(dependencies, node, asked);
+  const { term, membership } = raft;
+  if (change !== null) {
+    checkChange(dependencies, change);
+    handle({ type: 'change-membership', change });
+    // After a pause of the process, events wait until it is sure of its data directory.
+    if (raft.membership === membership) throw unknown();
+  }
+  if (member !== null) handle({ type: 'record-member', node, member });
+  const last = raft.lastIndex;
+  while (replica.store.appliedIndex < last) {
+    if (raft.term !== term || performance.now() >= end) throw unknown();
+    await sleep(LOOK_MS);
+  }
+  return { ...memberList(dependencies), changed: id };
+}
+
+/** Throws while the leader can make no change at all. Proxies send a request with this code again. */
+function checkLeadership({ raft, caughtUp }: Replica, node: NodeId): void {
+  const reason = raft.changeBlockedReason({ type: 'remove', node });
+  if (reason === null && caughtUp) return;
+  throw notDone('leader-changed', reason ?? 'the new leader is still applying its log');
+}
+
+/** What the cluster records about the member; null: nothing. Throws if the request is not valid. */
+function recordOf(
+  dependencies: ChangeDependencies,
+  node: NodeId,
+  { type, address, name = '', etcd }: MemberChange,
+): MemberRecord | null {
+  if (type !== ADD && type !== UPDATE) return null;
+  if (etcd !== undefined) return recordOfUrls(dependencies, node, type === ADD, etcd);
+  if (type === ADD && name !== '' && nodeName.parse(name) === null) {
     throw invalid(`invalid name; ${nodeName.expected}`);
-  if (address !== '' && nodeAddressOf(address) === null) {
+  }
+  if (address === '' && type === ADD) return null;
+  if (address === '') throw invalid('expected the new address of the node');
+  if (nodeAddressOf(address) === null) {
     throw invalid(
       `${address.slice(0, 80)} is not an address; expected host:port, or host:port/peerPort`,
     );
   }
-  const change = changeOf(asked);
-  if (change !== null) {
-    const reason = replica.raft.changeBlockedReason(change);
-    const isLeaderChanging = !replica.caughtUp || replica.raft.transferTarget !== null;
-    if (reason !== null) throw notDone(isLeaderChanging ? 'leader-changed' : 'not-changed', reason);
-    const problem = problemOf(dependencies, change);
-    if (problem !== null) throw refused(problem);
+  // The new address replaces URLs that were given earlier.
+  return type === ADD ? { name, address } : { name: '', address, peerUrls: [] };
+}
+
+function recordOfUrls(
+  { replica, peers }: ChangeDependencies,
+  node: NodeId,
+  isNew: boolean,
+  { peerUrls, isLearner }: EtcdMemberChange,
+): MemberRecord {
+  const { raft, store } = replica;
+  if (Buffer.byteLength(JSON.stringify(peerUrls)) > URL_BYTES_MAX) {
+    throw refused('bad-member-urls', `the URLs have more than ${URL_BYTES_MAX} bytes`);
   }
-  const { term, membership } = replica.raft;
-  if (change !== null) {
-    handle({ type: 'change-membership', change });
-    // After a pause of the process, events wait until it is sure of its data directory.
-    if (replica.raft.membership === membership) throw unknown();
-  } else if (address === '') throw invalid('expected the new address of the node');
-  else if (!isMember(membership, nodeId(id))) throw refused(`node ${id} is not a member`);
-  const isRecorded = type !== MemberChangeType.MEMBER_CHANGE_TYPE_REMOVE && address !== '';
-  if (isRecorded) handle({ type: 'record-address', node: nodeId(id), name, address });
-  const last = replica.raft.lastIndex;
-  const end = performance.now() + timeoutMs;
-  while (replica.store.appliedIndex < last) {
-    if (replica.raft.term !== term || performance.now() >= end) throw unknown();
-    await sleep(LOOK_MS);
+  const members = describeMembers(raft.membership, store, (id) => replica.addressesOf(id));
+  const others = members.filter(({ id }) => id !== node);
+  if (others.some((other) => hasAnyUrl(other, peerUrls))) {
+    throw refused('peer-url-exists', 'another member has one of these URLs');
   }
-  return memberList(dependencies);
+  if (isNew && isLearner && others.some((other) => other.isLearner)) {
+    throw refused('too-many-learners', 'there is a learner; `relevo member add` adds another');
+  }
+  // A node that is connected has said itself where it is.
+  const isConnected = node === raft.leader || peers.connectedTo(node);
+  const address = isConnected ? '' : addressFromUrls(peerUrls, others);
+  return { name: '', address, peerUrls, ...(isNew && !isLearner && { becomesVoter: true }) };
 }
 
 /** Null: the change concerns only the address. */
@@ -116,14 +196,17 @@ function changeOf({ type, id }: MemberChange): MembershipChange | null {
   }
 }
 
-/** Why the change is not possible, or would stop the writes; null if it is fine. */
-function problemOf(
+/** Throws if the change is not possible, or would stop the writes. */
+function checkChange(
   { replica, config, peers }: ChangeDependencies,
   change: MembershipChange,
-): string | null {
+): void {
   const { raft } = replica;
   const problem = raft.problemWith(change);
-  if (problem !== null || change.type === 'add-learner') return problem;
+  if (problem !== null) throw refused(IMPOSSIBLE[change.type], problem);
+  if (change.type === 'add-learner') return;
+  const lag = raft.changeBlockedReason(change);
+  if (lag !== null) throw notDone('learner-not-ready', lag);
   const { node } = change;
   const others = raft.membership.voters.filter((voter) => voter !== node);
   const voters = change.type === 'promote' ? [...others, node] : others;
@@ -135,24 +218,24 @@ function problemOf(
   if (!isQuorum(answering.length, voters.length)) {
     const silent = voters.filter((voter) => !answering.includes(voter));
     const names = silent.map((voter) => replica.store.memberOf(voter)?.name || `node ${voter}`);
-    return (
+    const message =
       `only ${answering.length} of the ${voters.length} voters would answer then, and writes would stop; ` +
-      `first start or remove the ones that do not answer: ${names.join(', ')}`
-    );
+      `first start or remove the ones that do not answer: ${names.join(', ')}`;
+    throw refused('no-quorum-left', message);
   }
-  const isLeader = change.type === 'remove' && node === raft.leader;
-  return isLeader ? 'it is the leader; run `relevo transfer` first' : null;
+  if (change.type === 'remove' && node === raft.leader) {
+    throw refused('member-leads', 'it is the leader; run `relevo transfer` first');
+  }
 }
 
 /** The same request may succeed in a moment. */
-const notDone = (code: string, message: string): ChangeFailed =>
+const notDone = (code: ErrorCode, message: string): ChangeFailed =>
   new ChangeFailed({ code, outcome: 'not-done', message });
 
-const refused = (message: string): ChangeFailed =>
-  new ChangeFailed({ code: 'not-changed', outcome: 'refused', message });
+const refused = (code: ErrorCode, message: string): ChangeFailed =>
+  new ChangeFailed({ code, outcome: 'refused', message });
 
-const invalid = (message: string): ChangeFailed =>
-  new ChangeFailed({ code: 'invalid', outcome: 'refused', message });
+const invalid = (message: string): ChangeFailed => refused('invalid', message);
 
 const unknown = (): ChangeFailed =>
   new ChangeFailed({

@@ -1,14 +1,17 @@
 /** Relevo's nodes as the back end of the API. They check and answer the requests. The proxy only completes the header. */
 import { Status } from '../../../core/api/errors.js';
-import { METHODS, type Method } from '../../../core/api/methods.js';
+import { METHODS, type Method, type Route } from '../../../core/api/methods.js';
 import type { Purpose } from '../../../core/api/purposes.js';
 import { NO_BYTES } from '../../../core/call/frames.js';
 import { decode, encode, fieldsOf } from '../../../core/protobuf/index.js';
 import {
+  AlarmResponse,
   CheckRightsRequest,
   CompactionResponse as OnlyHeader,
+  DescribeClusterResponse,
   RangeRequest,
   ResponseHeader,
+  type AlarmMember,
 } from '../../../proto/generated/messages.js';
 import { RelevoError, type Done, type EncodedRequest } from '../../client/index.js';
 import { apiError, LoginBeforeRepeat, statusError } from '../api/errors.js';
@@ -24,6 +27,11 @@ const PAIRS_FIELD = 2;
 const READ_GONE =
   'the write was carried out, but the pairs that it read are not in the answer: they are larger than 4 MiB, or were compacted ' +
   'since then';
+
+/** `best-effort`: linearizable while the cluster has a leader, and otherwise from any node. */
+type Freshness = 'linearizable' | 'best-effort';
+/** How long a best-effort read waits for a majority. */
+const FRESH_MS_MAX = 1_000;
 
 export class NodeCluster implements Cluster {
   readonly facts: ClusterFacts;
@@ -74,6 +82,36 @@ export class NodeCluster implements Cluster {
     const request = encode(CheckRightsRequest, { purpose });
     const envelope = envelopeOf(METHODS.CheckRights, mayBeStale ? 'staleRead' : 'read', request);
     await this.#upstream.send(envelope, call, () => undefined);
+  }
+
+  /** The members, the alarms and the sizes. The caller needs a login. */
+  async describe(freshness: Freshness, call: ApiCall): Promise<DescribeClusterResponse> {
+    const ask = async (route: Route, asking: ApiCall) => {
+      const envelope = envelopeOf(METHODS.DescribeCluster, route, NO_BYTES);
+      return decode(
+        DescribeClusterResponse,
+        await this.#upstream.send(envelope, asking, this.#responseOf),
+      );
+    };
+    if (freshness === 'linearizable') return ask('read', call);
+    if (this.facts.leader?.problem !== '') return ask('staleRead', call);
+    // The majority may be lost although the leader does not know it yet.
+    const deadline = Math.min(call.deadline, Date.now() + FRESH_MS_MAX);
+    return ask('read', { ...call, deadline }).catch((error: unknown) => {
+      if (error instanceof RelevoError && error.outcome === 'refused') throw error;
+      return ask('staleRead', call);
+    });
+  }
+
+  /** A read that needs no login. */
+  async alarms(isLinearizable: boolean, call: ApiCall): Promise<AlarmMember[]> {
+    const envelope = envelopeOf(
+      METHODS.ListAlarms,
+      isLinearizable ? 'read' : 'staleRead',
+      NO_BYTES,
+    );
+    return decode(AlarmResponse, await this.#upstream.send(envelope, call, this.#responseOf))
+      .alarms;
   }
 
   #range(request: Uint8Array, call: ApiCall): Promise<Uint8Array> {

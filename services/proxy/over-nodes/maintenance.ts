@@ -2,13 +2,18 @@
 import { createHash } from 'node:crypto';
 import { Status } from '../../../core/api/errors.js';
 import { METHODS } from '../../../core/api/methods.js';
-import { decodeViews, encode } from '../../../core/protobuf/index.js';
+import { alarmName } from '../../../core/kv/index.js';
+import { decode, decodeViews, encode } from '../../../core/protobuf/index.js';
 import {
   AlarmAction,
+  AlarmRequest,
+  AlarmResponse,
   AlarmType,
+  DowngradeAction,
   RangeRequest,
   RangeResponse,
   type AlarmMember,
+  type DescribeClusterResponse,
   type HashKVResponse,
   type StatusResponse,
 } from '../../../proto/generated/messages.js';
@@ -26,24 +31,14 @@ export function maintenanceHandlers(cluster: NodeCluster, askLeader: AskLeader) 
   const { facts } = cluster;
   return {
     Status: decoding(METHODS.Status, async (_request, call) => {
-      if (facts.speaker !== null) await cluster.checkRights('status', call);
-      return statusOf(facts);
+      if (facts.speaker === null) throw noNode();
+      return statusOf(facts, await cluster.describe('best-effort', call));
     }),
-    Alarm: decoding(METHODS.Alarm, async ({ action, alarm }, call) => {
-      await cluster.checkRights(action === AlarmAction.GET ? 'list alarms' : 'change alarms', call);
-      if (action === AlarmAction.ACTIVATE) {
-        const text = 'alarms follow from the state of the cluster, and cannot be activated';
-        throw apiError('unimplemented', text);
-      }
-      // An alarm ends by itself with its cause, so there is nothing to deactivate.
-      const active = alarmsOf(facts);
-      const alarms = active.filter((each) => alarm === AlarmType.NONE || each.alarm === alarm);
-      return { header: facts.ownHeader(), alarms };
-    }),
-    // Deleted data leaves the memory and the files by itself.
+    Alarm: decoding(METHODS.Alarm, (request, call) => answerAlarm(cluster, request, call)),
+    // Deleted data leaves the memory and the files by itself. As in etcd, the response has no header.
     Defragment: decoding(METHODS.Defragment, async (_request, call) => {
       await cluster.checkRights('defragment', call);
-      return { header: facts.ownHeader() };
+      return {};
     }),
     MoveLeader: decoding(METHODS.MoveLeader, async ({ targetID: to }, call) => {
       await cluster.checkRights('move leader', call);
@@ -59,7 +54,7 @@ export function maintenanceHandlers(cluster: NodeCluster, askLeader: AskLeader) 
         const status: number | null = error instanceof AdminFailed ? error.code : null;
         throw status === Status.invalidArgument ? apiError('bad-transferee') : error;
       }
-      return { header: facts.ownHeader() };
+      return {};
     }),
     Hash: decoding(METHODS.Hash, (_request, call) => hashOf(cluster, 0, call)),
     HashKV: decoding(METHODS.HashKV, ({ revision }, call) => hashOf(cluster, revision, call)),
@@ -67,11 +62,39 @@ export function maintenanceHandlers(cluster: NodeCluster, askLeader: AskLeader) 
       const text = 'there is no database file of etcd here; use `relevo backup`';
       return Promise.reject(apiError('unimplemented', text));
     },
-    Downgrade: decoding(METHODS.Downgrade, async (_request, call) => {
+    Downgrade: decoding(METHODS.Downgrade, async ({ action, version }, call) => {
       await cluster.checkRights('downgrade', call);
-      throw apiError('unimplemented', "this is not etcd; see Relevo's documentation of releases");
+      if (action === DowngradeAction.CANCEL) {
+        return { header: facts.ownHeader(), version: ETCD_VERSION.replace(/\.\d+$/, '') };
+      }
+      // No release of etcd can read the files of the nodes, so no version is a valid target.
+      const isVersion = /^v?\d+(?:\.\d+){0,2}(?:[-+][\w.+-]+)?$/.test(version);
+      throw apiError(isVersion ? 'bad-downgrade-target' : 'bad-downgrade-format');
     }),
   };
+}
+
+const noNode = (): Error => apiError('no-leader', 'no node is connected to this proxy');
+
+async function answerAlarm(
+  cluster: NodeCluster,
+  request: AlarmRequest,
+  call: ApiCall,
+): Promise<AlarmResponse> {
+  const { action, alarm, memberID } = request;
+  if (action !== AlarmAction.GET) {
+    const changed = await cluster.send(METHODS.ChangeAlarm, encode(AlarmRequest, request), call);
+    const response = decode(AlarmResponse, changed);
+    if (action === AlarmAction.ACTIVATE || response.alarms.length > 0) return response;
+  }
+  // An alarm that the cluster has raised itself ends with its cause. Until then it is also in the response to DEACTIVATE.
+  const description = await cluster.describe('best-effort', call);
+  const alarms = alarmsOf(cluster.facts, description).filter((each) =>
+    action === AlarmAction.GET
+      ? alarm === AlarmType.NONE || each.alarm === alarm
+      : each.alarm === alarm && each.memberID === memberID,
+  );
+  return { header: description.header, alarms };
 }
 
 /** Of all pairs as of a revision; 0: the newest. It shows whether data have changed, but differs from the hash in etcd. */
@@ -88,51 +111,46 @@ async function hashOf(
     hash.update(pairs);
   });
   const { header } = decodeViews(RangeResponse, last);
+  const { compactRevision } = await cluster.describe('best-effort', call);
   return {
     header,
     hash: hash.update(pairsOf(last)).digest().readUInt32BE(),
-    hashRevision: revision > 0 ? revision : (header?.revision ?? 0),
-    // Unknown here.
-    compactRevision: 0,
+    hashRevision: revision === 0 ? (header?.revision ?? 0) : revision,
+    compactRevision: compactRevision === 0 ? -1 : compactRevision,
   };
 }
 
 /** Describes the leader, so that clients find it at this address. */
-function statusOf(facts: ClusterFacts): StatusResponse {
+function statusOf(facts: ClusterFacts, description: DescribeClusterResponse): StatusResponse {
   const { speaker, leader } = facts;
-  if (speaker === null) throw apiError('no-leader', 'no node is connected to this proxy');
-  const alarms = alarmsOf(facts).map(
+  if (speaker === null) throw noNode();
+  const { dataBytes, appliedIndex } = description;
+  const alarms = alarmsOf(facts, description).map(
     ({ memberID, alarm }) =>
-      `memberID:${memberID} alarm:${alarm === AlarmType.CORRUPT ? 'CORRUPT' : 'NOSPACE'} `,
+      `${memberID === 0 ? '' : `memberID:${memberID} `}alarm:${alarmName(alarm)}`,
   );
   return {
     header: facts.ownHeader(),
     version: ETCD_VERSION,
     storageVersion: ETCD_VERSION.replace(/\d+$/, '0'),
     // `etcdctl endpoint status` divides by it.
-    dbSize: Math.max(1, speaker.dataBytes),
-    dbSizeInUse: Math.max(1, speaker.dataBytes),
+    dbSize: Math.max(1, dataBytes),
+    dbSizeInUse: Math.max(1, dataBytes),
     dbSizeQuota: speaker.dataLimitBytes,
     leader: leader?.nodeId ?? 0,
-    raftIndex: speaker.commitIndex,
+    raftIndex: Math.max(speaker.commitIndex, appliedIndex),
     raftTerm: facts.term,
-    raftAppliedIndex: speaker.appliedIndex,
+    raftAppliedIndex: Math.max(speaker.appliedIndex, appliedIndex),
     errors: leader === null ? ['etcdserver: no leader', ...alarms] : alarms,
     isLearner: false,
     downgradeInfo: { enabled: false, targetVersion: '' },
   };
 }
 
-function alarmsOf(facts: ClusterFacts): AlarmMember[] {
-  const corrupt = facts.states
+/** Those of the replicated state, and CORRUPT for each node whose data differs. That node stops by itself, so writes continue. */
+function alarmsOf(facts: ClusterFacts, { alarms }: DescribeClusterResponse): AlarmMember[] {
+  const differing = facts.states
     .filter(({ stateDifference }) => stateDifference !== undefined)
     .map(({ nodeId }) => ({ memberID: nodeId, alarm: AlarmType.CORRUPT }));
-  return [...corrupt, ...spaceAlarmsOf(facts)];
-}
-
-/** All nodes have the same data, so one alarm is enough. */
-function spaceAlarmsOf({ speaker }: ClusterFacts): AlarmMember[] {
-  if (speaker === null || speaker.dataLimitBytes === 0) return [];
-  if (speaker.dataBytes < speaker.dataLimitBytes) return [];
-  return [{ memberID: speaker.nodeId, alarm: AlarmType.NOSPACE }];
+  return [...differing, ...alarms];
 }

@@ -1,38 +1,25 @@
 /** etcdserverpb.Cluster. Clients take the addresses of the proxies from the list of the members. */
+import { errorRule, type ErrorCode } from '../../../core/api/errors.js';
 import { METHODS } from '../../../core/api/methods.js';
-import { NodeRole } from '../../../core/call/frames.js';
 import type { Int64 } from '../../../core/protobuf/index.js';
-import type { Member } from '../../../proto/generated/messages.js';
+import type { Member, MemberDescription } from '../../../proto/generated/messages.js';
 import {
   MemberChangeType,
   type MemberChange,
   type MemberList,
 } from '../../../proto/generated/relevo/v1/admin.js';
-import {
-  endpointText,
-  nodeAddressOf,
-  nodeAddressText,
-  PEER_PORT_OFFSET,
-} from '../../../runtime/config/index.js';
+import { checkedPeerUrls, peerUrlsOf } from '../../../runtime/config/peer-urls.js';
 import { AdminFailed, type AdminCall } from '../../../runtime/rpc/admin.js';
+import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../runtime/rpc/errors.js';
 import { UINT32_MAX } from '../../../runtime/rpc/transport/wire.js';
+import { RelevoError } from '../../client/index.js';
 import { decoding } from '../api/dispatch.js';
 import { apiError } from '../api/errors.js';
 import type { ApiCall } from '../api/handler.js';
 import type { AskLeader } from '../ask-leader.js';
 import type { NodeCluster } from './cluster.js';
 
-/** A node of the cluster, as this proxy knows it. */
-export interface KnownNode {
-  readonly id: number;
-  /** Empty until the node was connected. */
-  readonly name: string;
-  /** For the other nodes: `host:port`. */
-  readonly peerAddress: string;
-}
-
 export interface Addresses {
-  readonly nodes: () => readonly KnownNode[];
   /** Those of the proxies: `host:port`. */
   readonly endpoints: () => readonly string[];
   /** Whether clients need TLS. */
@@ -46,71 +33,43 @@ const {
   MEMBER_CHANGE_TYPE_UPDATE: UPDATE,
 } = MemberChangeType;
 
-const LEARNERS_ONLY =
-  'a new member must be a learner until it has the data; add it with --learner, and promote it then';
-
-export function memberHandlers(
-  cluster: NodeCluster,
-  { nodes, endpoints, isSecure }: Addresses,
-  askLeader: AskLeader,
-) {
-  const { facts } = cluster;
-  const urlOf = (address: string): string => `${isSecure ? 'https' : 'http'}://${address}`;
-  const memberOf = ({ id, name, peerAddress }: KnownNode, isLearner: boolean): Member => ({
-    ID: id,
-    name,
-    isLearner,
-    peerURLs: [urlOf(peerAddress)],
-    clientURLs: endpoints().map(urlOf),
-  });
-  const isLearner = ({ id }: KnownNode): boolean =>
-    facts.states.some(({ nodeId, role }) => nodeId === id && role === NodeRole.learner);
-  // As in etcd, these headers have no revision.
-  const headed = (members: Member[]) => ({ header: cluster.header(0), members });
-  const change = async (wanted: MemberChange, call: ApiCall): Promise<Member[]> => {
-    const ask: AdminCall<MemberList> = (leader, ...others) =>
-      leader.changeMember(wanted, ...others);
-    const { members } = await askLeader('change', ask, call);
-    return members.map(({ id, name, address, learner }) => {
-      const { host = '', peerPort = 0 } = nodeAddressOf(address) ?? {};
-      return memberOf({ id, name, peerAddress: endpointText(host, peerPort) }, learner);
-    });
+export function memberHandlers(cluster: NodeCluster, addresses: Addresses, askLeader: AskLeader) {
+  const list = async (isLinearizable: boolean, call: ApiCall) => {
+    const { members } = await cluster.describe(
+      isLinearizable ? 'linearizable' : 'best-effort',
+      call,
+    );
+    // As in etcd, these headers have no revision.
+    return { header: cluster.header(0), members: members.map((each) => memberOf(each, addresses)) };
   };
-  const changeKnown = async (type: MemberChangeType, id: Int64, address: string, call: ApiCall) => {
+  // A change is done, so its response must not fail for lack of a leader.
+  const listAfterChange = (call: ApiCall) => list(true, call).catch(() => list(false, call));
+  const change = async (id: Int64, wanted: Pick<MemberChange, 'type' | 'etcd'>, call: ApiCall) => {
     // The leader checks them too, but etcd's clients need etcd's errors to log in again.
     await cluster.checkRights('change member', call);
     if (!isNodeId(id)) throw apiError('member-not-found');
-    try {
-      return headed(await change({ type, id, address }, call));
-    } catch (error) {
-      const isUnknown = error instanceof AdminFailed && error.message.includes('is not a member');
-      throw isUnknown ? apiError('member-not-found') : error;
-    }
+    await changeAtLeader(askLeader, { ...wanted, id, address: '' }, call);
+    return listAfterChange(call);
   };
   return {
-    MemberList: decoding(METHODS.MemberList, async (_request, call) => {
-      await cluster.checkRights('list members', call);
-      return headed(nodes().map((node) => memberOf(node, isLearner(node))));
-    }),
-    MemberAdd: decoding(METHODS.MemberAdd, async (request, call) => {
+    MemberList: decoding(METHODS.MemberList, ({ linearizable }, call) => list(linearizable, call)),
+    MemberAdd: decoding(METHODS.MemberAdd, async ({ peerURLs, isLearner }, call) => {
+      const peerUrls = checkedPeerUrls(peerURLs);
+      if (peerUrls === null) throw apiError('bad-member-urls');
       await cluster.checkRights('change member', call);
-      if (!request.isLearner) throw apiError('invalid', LEARNERS_ONLY);
-      const address = addressOf(request.peerURLs);
-      // This proxy may not know the member that was added last.
-      const list: AdminCall<MemberList> = (leader, ...others) => leader.listMembers({}, ...others);
-      const before = await askLeader('read', list, call);
-      const id = Math.max(...before.members.map((member) => member.id)) + 1;
-      const members = await change({ type: ADD, id, address }, call);
-      return { ...headed(members), member: members.find(({ ID }) => ID === id) };
+      const wanted = { type: ADD, id: 0, address: '', etcd: { peerUrls, isLearner } };
+      const { changed } = await changeAtLeader(askLeader, wanted, call);
+      const member = { ID: changed, peerURLs: peerUrls, isLearner };
+      return { ...(await listAfterChange(call)), member };
     }),
     MemberRemove: decoding(METHODS.MemberRemove, ({ ID }, call) =>
-      changeKnown(REMOVE, ID, '', call),
+      change(ID, { type: REMOVE }, call),
     ),
     MemberPromote: decoding(METHODS.MemberPromote, ({ ID }, call) =>
-      changeKnown(PROMOTE, ID, '', call),
+      change(ID, { type: PROMOTE }, call),
     ),
     MemberUpdate: decoding(METHODS.MemberUpdate, ({ ID, peerURLs }, call) =>
-      changeKnown(UPDATE, ID, addressOf(peerURLs), call),
+      change(ID, { type: UPDATE, etcd: { peerUrls: peerURLs, isLearner: false } }, call),
     ),
   };
 }
@@ -120,17 +79,41 @@ export function isNodeId(id: Int64): id is number {
   return id > 0 && id <= UINT32_MAX;
 }
 
-/** etcd names only the port for the other members. That for clients is the usual distance below it. */
-function addressOf(peerUrls: readonly string[]): string {
-  const [url = ''] = peerUrls;
-  const { hostname = '', port = '' } = URL.canParse(url) ? new URL(url) : {};
-  const peerPort = Number(port);
-  if (hostname === '' || peerPort <= PEER_PORT_OFFSET) {
-    const text =
-      `the URL ${JSON.stringify(url.slice(0, 80))} needs the host of the node and its PEER_PORT, above 10000, as in ` +
-      'http://10.0.0.7:16790; for other ports use `relevo member`';
-    throw apiError('invalid', text);
+/** As in etcd, a member that has never started has no name and no client URLs. */
+function memberOf(member: MemberDescription, { endpoints, isSecure }: Addresses): Member {
+  const { id, name, isLearner } = member;
+  const scheme = isSecure ? 'https' : 'http';
+  const clientURLs = name === '' ? [] : endpoints().map((address) => `${scheme}://${address}`);
+  return { ID: id, name, isLearner, peerURLs: peerUrlsOf(member, scheme), clientURLs };
+}
+
+/** A leader that is to be removed hands over first, so that writes continue. */
+async function changeAtLeader(
+  askLeader: AskLeader,
+  change: MemberChange,
+  call: ApiCall,
+): Promise<MemberList> {
+  const ask: AdminCall<MemberList> = (leader, ...others) => leader.changeMember(change, ...others);
+  const attempt = (): Promise<MemberList> => askLeader('change', ask, call).catch(asInEtcd);
+  try {
+    return await attempt();
+  } catch (error) {
+    if (!(error instanceof RelevoError) || error.code !== 'member-leads') throw error;
   }
-  const host = hostname.replace(/^\[|\]$/g, '');
-  return nodeAddressText({ host, port: peerPort - PEER_PORT_OFFSET, peerPort });
+  await askLeader(
+    'change',
+    (leader, ...others) => leader.transferLeadership({ to: 0 }, ...others),
+    call,
+  );
+  return attempt();
+}
+
+/** Gives a refusal of the leader the status and the text of etcd. */
+function asInEtcd(error: unknown): never {
+  if (!(error instanceof AdminFailed)) throw error;
+  const code = String(error.metadata.get(CODE_TRAILER)[0]);
+  const isUnknown = error.metadata.get(OUTCOME_TRAILER)[0] === 'unknown';
+  throw isUnknown || errorRule(code) === undefined
+    ? error
+    : apiError(code as ErrorCode, error.message);
 }

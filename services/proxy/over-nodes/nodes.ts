@@ -19,7 +19,6 @@ import type { ApiDependencies, Backend } from '../backend.js';
 import { ClusterFacts } from './cluster-facts.js';
 import { NodeCluster } from './cluster.js';
 import { nodeHandlers } from './handlers.js';
-import type { KnownNode } from './members.js';
 import { NodeDialer } from './node-dialer.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
@@ -84,13 +83,6 @@ export class Nodes implements Backend {
     return this.#list.map(({ id }) => ({ id, address: this.addressOf(id) }));
   }
 
-  /** The same nodes, with their addresses for each other. */
-  get members(): readonly KnownNode[] {
-    return this.#list.map(({ id, host, peerPort }) => {
-      return { id, name: this.reportedName(id), peerAddress: endpointText(host, peerPort) };
-    });
-  }
-
   /** The id of the cluster. Until a node was connected, only its name. */
   get clusterId(): string {
     return this.#clusterId;
@@ -143,7 +135,6 @@ export class Nodes implements Backend {
     const cluster = new NodeCluster(dependencies.upstream, facts);
     const handlers = nodeHandlers(cluster, {
       ...dependencies,
-      nodes: () => this.members,
       sessionTimeoutMs: () => this.sessionTimeoutMs,
     });
     return { cluster, handlers };

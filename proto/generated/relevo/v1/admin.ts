@@ -116,6 +116,8 @@ export interface MemberList {
   lastIndex: number;
   /** The voters with which the cluster formed. A node that joins needs them. */
   firstVoters: number[];
+  /** In the response to a change: the id of the member that it was about. */
+  changed?: number | undefined;
 }
 
 export interface MemberChange {
@@ -125,6 +127,15 @@ export interface MemberChange {
   address: string;
   /** With ADD and an address: the name of the member until its node connects and reports its own. */
   name?: string | undefined;
+  /** With ADD and UPDATE: the change comes from etcd's API, and has no `address`. The leader chooses the id of a new member. */
+  etcd?: EtcdMemberChange | undefined;
+}
+
+export interface EtcdMemberChange {
+  /** They are listed as they are given. No two members have the same URL. */
+  peerUrls: string[];
+  /** With ADD: the member stays a learner until it is promoted. Otherwise the leader promotes it when it has the log. */
+  isLearner: boolean;
 }
 
 export interface HashKeysRequest {
@@ -705,7 +716,7 @@ export const Member: MessageFns<Member> = {
 };
 
 function createBaseMemberList(): MemberList {
-  return { clusterId: '', members: [], lastIndex: 0, firstVoters: [] };
+  return { clusterId: '', members: [], lastIndex: 0, firstVoters: [], changed: undefined };
 }
 
 export const MemberList: MessageFns<MemberList> = {
@@ -725,6 +736,9 @@ export const MemberList: MessageFns<MemberList> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.changed !== undefined) {
+      writer.uint32(40).uint32(message.changed);
     }
     return writer;
   },
@@ -784,6 +798,14 @@ export const MemberList: MessageFns<MemberList> = {
 
             break;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.changed = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -798,7 +820,7 @@ export const MemberList: MessageFns<MemberList> = {
 };
 
 function createBaseMemberChange(): MemberChange {
-  return { type: 0, id: 0, address: '', name: undefined };
+  return { type: 0, id: 0, address: '', name: undefined, etcd: undefined };
 }
 
 export const MemberChange: MessageFns<MemberChange> = {
@@ -814,6 +836,9 @@ export const MemberChange: MessageFns<MemberChange> = {
     }
     if (message.name !== undefined) {
       writer.uint32(34).string(message.name);
+    }
+    if (message.etcd !== undefined) {
+      EtcdMemberChange.encode(message.etcd, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -861,6 +886,71 @@ export const MemberChange: MessageFns<MemberChange> = {
             }
 
             message.name = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.etcd = EtcdMemberChange.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseEtcdMemberChange(): EtcdMemberChange {
+  return { peerUrls: [], isLearner: false };
+}
+
+export const EtcdMemberChange: MessageFns<EtcdMemberChange> = {
+  encode(message: EtcdMemberChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.peerUrls) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.isLearner !== false) {
+      writer.uint32(16).bool(message.isLearner);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EtcdMemberChange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEtcdMemberChange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.peerUrls.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isLearner = reader.bool();
             continue;
           }
         }

@@ -19,7 +19,7 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { Permission } from '../../etcd/auth.js';
-import { ResponseHeader } from '../../etcd/rpc.js';
+import { AlarmMember, AlarmRequest, AlarmResponse, ResponseHeader } from '../../etcd/rpc.js';
 
 export const protobufPackage = 'relevo.v1';
 
@@ -92,6 +92,34 @@ export interface CheckRightsRequest {
 export interface CheckRightsResponse {
   header?: ResponseHeader | undefined;
 }
+
+export interface DescribeClusterRequest {}
+
+export interface DescribeClusterResponse {
+  header?: ResponseHeader | undefined;
+  /** Ascending by id. */
+  members: MemberDescription[];
+  alarms: AlarmMember[];
+  /** 0: there was no compaction. */
+  compactRevision: number;
+  appliedIndex: number;
+  /** Approximately how much memory the data takes. */
+  dataBytes: number;
+}
+
+export interface MemberDescription {
+  id: number;
+  /** Empty until the node has started. */
+  name: string;
+  /** As in NODES; empty: unknown. */
+  address: string;
+  /** As they were given through etcd's API; empty: none were. */
+  peerUrls: string[];
+  /** It does not vote until an operator promotes it. */
+  isLearner: boolean;
+}
+
+export interface ListAlarmsRequest {}
 
 /**
  * How far a long range or a watch was sent (session.proto, Reply.position). Another node continues from here. It comes back from
@@ -771,6 +799,277 @@ export const CheckRightsResponse: MessageFns<CheckRightsResponse> = {
   },
 };
 
+function createBaseDescribeClusterRequest(): DescribeClusterRequest {
+  return {};
+}
+
+export const DescribeClusterRequest: MessageFns<DescribeClusterRequest> = {
+  encode(_: DescribeClusterRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeClusterRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeClusterRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeClusterResponse(): DescribeClusterResponse {
+  return {
+    header: undefined,
+    members: [],
+    alarms: [],
+    compactRevision: 0,
+    appliedIndex: 0,
+    dataBytes: 0,
+  };
+}
+
+export const DescribeClusterResponse: MessageFns<DescribeClusterResponse> = {
+  encode(
+    message: DescribeClusterResponse,
+    writer: BinaryWriter = new BinaryWriter(),
+  ): BinaryWriter {
+    if (message.header !== undefined) {
+      ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.members) {
+      MemberDescription.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.alarms) {
+      AlarmMember.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.compactRevision !== 0) {
+      writer.uint32(32).uint64(message.compactRevision);
+    }
+    if (message.appliedIndex !== 0) {
+      writer.uint32(40).uint64(message.appliedIndex);
+    }
+    if (message.dataBytes !== 0) {
+      writer.uint32(48).uint64(message.dataBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeClusterResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeClusterResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.header = ResponseHeader.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.members.push(MemberDescription.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.alarms.push(AlarmMember.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.compactRevision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.appliedIndex = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.dataBytes = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMemberDescription(): MemberDescription {
+  return { id: 0, name: '', address: '', peerUrls: [], isLearner: false };
+}
+
+export const MemberDescription: MessageFns<MemberDescription> = {
+  encode(message: MemberDescription, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== 0) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.name !== '') {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.address !== '') {
+      writer.uint32(26).string(message.address);
+    }
+    for (const v of message.peerUrls) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.isLearner !== false) {
+      writer.uint32(40).bool(message.isLearner);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemberDescription {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemberDescription();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.peerUrls.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isLearner = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListAlarmsRequest(): ListAlarmsRequest {
+  return {};
+}
+
+export const ListAlarmsRequest: MessageFns<ListAlarmsRequest> = {
+  encode(_: ListAlarmsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListAlarmsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListAlarmsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBasePosition(): Position {
   return {
     revision: 0,
@@ -936,6 +1235,44 @@ export const ExtensionsService = {
       Buffer.from(CheckRightsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CheckRightsResponse => CheckRightsResponse.decode(value),
   },
+  /** Returns what a proxy needs for etcd's MemberList, Status, Alarm and HashKV. */
+  describeCluster: {
+    path: '/relevo.v1.Extensions/DescribeCluster' as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DescribeClusterRequest): Buffer =>
+      Buffer.from(DescribeClusterRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DescribeClusterRequest =>
+      DescribeClusterRequest.decode(value),
+    responseSerialize: (value: DescribeClusterResponse): Buffer =>
+      Buffer.from(DescribeClusterResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DescribeClusterResponse =>
+      DescribeClusterResponse.decode(value),
+  },
+  /** Returns the active alarms. It needs no login, because health checks have none. */
+  listAlarms: {
+    path: '/relevo.v1.Extensions/ListAlarms' as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListAlarmsRequest): Buffer =>
+      Buffer.from(ListAlarmsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListAlarmsRequest => ListAlarmsRequest.decode(value),
+    responseSerialize: (value: AlarmResponse): Buffer =>
+      Buffer.from(AlarmResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AlarmResponse => AlarmResponse.decode(value),
+  },
+  /** Activates or deactivates one alarm. */
+  changeAlarm: {
+    path: '/relevo.v1.Extensions/ChangeAlarm' as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AlarmRequest): Buffer =>
+      Buffer.from(AlarmRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AlarmRequest => AlarmRequest.decode(value),
+    responseSerialize: (value: AlarmResponse): Buffer =>
+      Buffer.from(AlarmResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AlarmResponse => AlarmResponse.decode(value),
+  },
 } as const;
 
 export interface ExtensionsServer extends UntypedServiceImplementation {
@@ -951,6 +1288,12 @@ export interface ExtensionsServer extends UntypedServiceImplementation {
   describeAuth: handleUnaryCall<DescribeAuthRequest, DescribeAuthResponse>;
   /** Fails unless the caller has the right for a purpose. A proxy asks this before it answers a call by itself. */
   checkRights: handleUnaryCall<CheckRightsRequest, CheckRightsResponse>;
+  /** Returns what a proxy needs for etcd's MemberList, Status, Alarm and HashKV. */
+  describeCluster: handleUnaryCall<DescribeClusterRequest, DescribeClusterResponse>;
+  /** Returns the active alarms. It needs no login, because health checks have none. */
+  listAlarms: handleUnaryCall<ListAlarmsRequest, AlarmResponse>;
+  /** Activates or deactivates one alarm. */
+  changeAlarm: handleUnaryCall<AlarmRequest, AlarmResponse>;
 }
 
 export interface ExtensionsClient extends Client {
@@ -1021,6 +1364,54 @@ export interface ExtensionsClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CheckRightsResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns what a proxy needs for etcd's MemberList, Status, Alarm and HashKV. */
+  describeCluster(
+    request: DescribeClusterRequest,
+    callback: (error: ServiceError | null, response: DescribeClusterResponse) => void,
+  ): ClientUnaryCall;
+  describeCluster(
+    request: DescribeClusterRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: DescribeClusterResponse) => void,
+  ): ClientUnaryCall;
+  describeCluster(
+    request: DescribeClusterRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: DescribeClusterResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the active alarms. It needs no login, because health checks have none. */
+  listAlarms(
+    request: ListAlarmsRequest,
+    callback: (error: ServiceError | null, response: AlarmResponse) => void,
+  ): ClientUnaryCall;
+  listAlarms(
+    request: ListAlarmsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AlarmResponse) => void,
+  ): ClientUnaryCall;
+  listAlarms(
+    request: ListAlarmsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AlarmResponse) => void,
+  ): ClientUnaryCall;
+  /** Activates or deactivates one alarm. */
+  changeAlarm(
+    request: AlarmRequest,
+    callback: (error: ServiceError | null, response: AlarmResponse) => void,
+  ): ClientUnaryCall;
+  changeAlarm(
+    request: AlarmRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AlarmResponse) => void,
+  ): ClientUnaryCall;
+  changeAlarm(
+    request: AlarmRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AlarmResponse) => void,
   ): ClientUnaryCall;
 }
 

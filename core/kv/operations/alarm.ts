@@ -1,0 +1,68 @@
+/** Activates or deactivates an alarm (`alarms.ts`). */
+import { AlarmAction, AlarmType } from '../../../proto/generated/messages.js';
+import { int64Of } from '../../protobuf/index.js';
+import { ALARM_FIELDS, alarmName, ALARMS_MAX, type Alarm } from '../alarms.js';
+import { FIRST_RELEASE_FORMAT } from '../format-level.js';
+import * as text from '../log-text.js';
+import { refused } from '../refusal.js';
+import type { WriteDefinition } from './definition.js';
+
+export interface AlarmChange extends Alarm {
+  readonly kind: 'alarm';
+  readonly activates: boolean;
+}
+
+export interface AlarmResult {
+  readonly kind: 'alarm';
+  readonly revision: number;
+  /** The alarm was active before the change, or is active after it. */
+  readonly isListed: boolean;
+}
+
+export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm'> = {
+  kind: 'alarm',
+  formatLevel: FIRST_RELEASE_FORMAT,
+  parse: {
+    ChangeAlarm({ action, memberID, alarm: type }) {
+      const activates = action === AlarmAction.ACTIVATE;
+      return activates || action === AlarmAction.DEACTIVATE
+        ? { kind: 'alarm', activates, member: String(memberID), type }
+        : refused('invalid', `the action is ${action}; send ACTIVATE or DEACTIVATE.`);
+    },
+  },
+
+  authorize: (_, rights) => rights.root(),
+  isAudited: () => true,
+  act: ({ activates }) => (activates ? 'activate alarm' : 'deactivate alarm'),
+  subject: ({ type, member }) => `${alarmName(type)} of member ${member}`,
+
+  text: text.operation<AlarmChange>('alarm', { activates: text.flag('active'), ...ALARM_FIELDS }),
+  describe: ({ activates, type, member }) =>
+    `${activates ? 'activate' : 'deactivate'} the alarm ${alarmName(type)} of member ${member}`,
+
+  *execute({ activates, member, type }, state) {
+    const { revision } = state.keyspace;
+    const others = state.alarms.filter((each) => each.member !== member || each.type !== type);
+    const wasActive = others.length < state.alarms.length;
+    if (!activates) {
+      state.alarms = others;
+      return { kind: 'alarm', revision, isListed: wasActive };
+    }
+    if (type === AlarmType.NONE) return { kind: 'alarm', revision, isListed: false };
+    if (others.length >= ALARMS_MAX) {
+      return refused('invalid', `${ALARMS_MAX} alarms are active; run: etcdctl alarm disarm`);
+    }
+    if (!wasActive) state.alarms = [...others, { member, type }];
+    return { kind: 'alarm', revision, isListed: true };
+  },
+  remember: ({ revision, isListed }) => ({ revision, value: Number(isListed) }),
+  recall: (_, { revision, value }) => ({ kind: 'alarm', revision, isListed: value === 1 }),
+  respond: ({ revision, isListed }, change) => ({
+    header: { revision },
+    alarms: isListed ? [alarmMessage(change)] : [],
+  }),
+};
+
+export function alarmMessage({ member, type }: Alarm) {
+  return { memberID: int64Of(BigInt(member)), alarm: type };
+}

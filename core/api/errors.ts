@@ -58,6 +58,8 @@ export const ERRORS = {
   /** The request was in flight at two nodes as they died. */
   'nodes-failed': notDone('aborted'),
   internal: notDone('internal'),
+  /** The JSON gateway has no such path. */
+  'path-not-found': refused('notFound'),
   'wrong-cluster': refused('failedPrecondition'),
 
   // Limits.

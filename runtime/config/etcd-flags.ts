@@ -45,6 +45,7 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
     'set `HISTORY_REVISIONS` or `HISTORY_BYTES`',
   ),
   row('auth-token-ttl', 'set `LOGIN_TIMEOUT`'),
+  row('cors', 'set `CORS` on the proxy'),
   row('host-whitelist', 'set `DASHBOARD_HOSTS` for the dashboard'),
   row('cert-file key-file trusted-ca-file', 'set `CERT_FILE`, `KEY_FILE` and `TRUSTED_CA_FILE`'),
   row(

@@ -115,6 +115,12 @@ export const hosts: Parser<readonly string[]> = {
   parse: (text) => listOf(text, isHost),
 };
 
+export const origins: Parser<readonly string[]> = {
+  expected:
+    'expected *, or origins without a path such as https://ui.example:8443, separated by commas',
+  parse: (text) => listOf(text, (each) => /^(\*|[a-z][\w+.-]*:\/\/[\w.:[\]-]+)$/.test(each)),
+};
+
 /** A secret that is sent in HTTP headers and URLs. */
 export const token: Parser<string> = {
   expected: 'expected 16 to 200 letters, digits, dashes and underscores',

@@ -114,7 +114,7 @@ function answer(
     case '/metrics':
       options.metrics
         .text()
-        .then((text) => send(response, 200, text, options.metrics.registry.contentType))
+        .then((text) => send(response, 200, text, options.metrics.contentType))
         .catch(failResponse(response, path));
   }
 }

@@ -1,4 +1,5 @@
 /** Logs, metrics, health and reflection of a process. */
+export { addEtcdServerMetrics, type DataSize, memberLabel } from './etcd-metrics.js';
 export { addHealth, type SetServing } from './health.js';
 export {
   type HttpPort,

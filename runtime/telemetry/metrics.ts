@@ -75,14 +75,17 @@ const EVENT_LOOP_LOOK_MS = 100;
 const COMMIT = process.env.RELEVO_COMMIT ?? '';
 
 export class Metrics {
-  readonly registry = new Registry();
+  readonly #own = new Registry();
+  /** Metrics that other programs have too. They get no labels of ours, because tools such as etcdctl expect none. */
+  readonly #standard = new Registry();
+  readonly contentType: string = this.#own.contentType;
   #gathering: Promise<string> | null = null;
 
-  /** `labels` are added to every metric, for example `{ node: 'ada' }`. */
+  /** `labels` are added to every metric whose name begins with `relevo_`, for example `{ node: 'ada' }`. */
   constructor(labels: Readonly<Record<string, string>>) {
-    this.registry.setDefaultLabels({ ...labels });
+    this.#own.setDefaultLabels({ ...labels });
     collectDefaultMetrics({
-      register: this.registry,
+      register: this.#standard,
       eventLoopMonitoringPrecision: EVENT_LOOP_LOOK_MS,
     });
     const build = { release: PROGRAM.release, commit: COMMIT, nodejs: process.versions.node };
@@ -120,7 +123,7 @@ export class Metrics {
     read: () => MetricValue,
     labelNames: readonly string[],
   ): void {
-    const registers = [this.registry];
+    const registers = [this.#registryOf(name)];
     const metric: Counter | Gauge = new Kind({
       name,
       help,
@@ -128,6 +131,8 @@ export class Metrics {
       registers,
       collect() {
         metric.reset();
+        // Without labels, a reset leaves the value 0. But an empty list means that the value is unknown.
+        if (labelNames.length === 0) metric.remove({});
         const found = read();
         if (typeof found === 'number') metric.inc(found);
         else for (const { labels, value } of found) metric.inc({ ...labels }, value);
@@ -143,7 +148,7 @@ export class Metrics {
     labelNames: readonly string[],
     read: () => readonly BucketReading[],
   ): void {
-    this.registry.registerMetric(
+    this.#registryOf(name).registerMetric(
       new BucketedHistogram(
         { name, help, buckets: [...bounds], labelNames: [...labelNames] },
         read,
@@ -153,9 +158,15 @@ export class Metrics {
 
   /** Returns the metrics in Prometheus' text format. This takes milliseconds, so concurrent calls share one result. */
   text(): Promise<string> {
-    this.#gathering ??= this.registry.metrics().finally(() => {
-      this.#gathering = null;
-    });
+    this.#gathering ??= Promise.all([this.#own.metrics(), this.#standard.metrics()])
+      .then((texts) => texts.join('\n'))
+      .finally(() => {
+        this.#gathering = null;
+      });
     return this.#gathering;
+  }
+
+  #registryOf(name: string): Registry {
+    return name.startsWith('relevo_') ? this.#own : this.#standard;
   }
 }

@@ -6,6 +6,8 @@ import type {
   Request,
   Welcome,
 } from '../../core/call/frames.js';
+import type { Int64 } from '../../core/protobuf/index.js';
+import type { DataSize } from '../../runtime/telemetry/index.js';
 import type { Api } from './api/dispatch.js';
 import type { Upstream } from './api/upstream.js';
 import type { AskLeader } from './ask-leader.js';
@@ -58,6 +60,14 @@ export interface Backend {
   readonly clusterId: string;
   /** How long a session without writes lives. */
   readonly sessionTimeoutMs: number;
+  /** Whether a node that is connected knows a leader. */
+  readonly hasLeader: boolean;
+  /** Since the start. */
+  readonly leadersSeen: number;
+  /** Null: no node is connected. */
+  readonly size: DataSize | null;
+  /** For each member, by its id in etcd's API: how many connections to it have failed or broken. */
+  readonly sendFailures: readonly (readonly [id: Int64, count: number])[];
   /** What the router must know of it. */
   readonly routerConfig: Pick<RouterConfig, 'nodes'> & Partial<RouterConfig>;
   /** Connects to the nodes. Events then tell the router about them. */

@@ -31,6 +31,7 @@ import { requestShape } from '../../runtime/rpc/transport/shapes.js';
 import { awaitsReply, type Request, type Welcome } from '../../core/call/frames.js';
 import { PROGRAM } from '../../core/call/versions.js';
 import {
+  addEtcdServerMetrics,
   addHealth,
   addReflection,
   HTTP_CONNECTIONS,
@@ -45,7 +46,8 @@ import { adminService, type AdminDependencies } from './admin-service.js';
 import { leaderAsker, type AskLeader } from './ask-leader.js';
 import { clusterView } from './cluster-view.js';
 import { endpointsOf } from './api/dispatch.js';
-import { answerEtcdPage } from './api/gateway/pages.js';
+import { measured } from './api/call-metrics.js';
+import { answerEtcdPage, type PageDependencies } from './api/gateway/pages.js';
 import { jsonGateway } from './api/gateway/server.js';
 import { serveGrpc } from './api/grpc.js';
 import { sizeChecked } from './api/request-size.js';
@@ -123,6 +125,7 @@ export class RunningProxy {
   /** Made for the first connection in HTTP/1.1. */
   #gateway: HttpServer | null = null;
   readonly #openGateway: () => HttpServer;
+  readonly #pages: PageDependencies;
   readonly #clientSessions: ClientSessions;
   readonly #setServing: (isServing: boolean) => void;
   #http: HttpPort | null = null;
@@ -179,16 +182,20 @@ export class RunningProxy {
     const nameOf = this.#nodes.nameOf.bind(this.#nodes);
     const askLeader = this.#leaderAsker();
     const api = this.#nodes.api(this.#apiDependencies(held, askLeader));
-    const endpoints = endpointsOf(api, held).map((each) =>
+    const metrics = new Metrics({ proxy: config.name });
+    this.#pages = { metrics, alarms: api.alarms, hasLeader: () => this.#nodes.hasLeader };
+    const checked = endpointsOf(api, held).map((each) =>
       sizeChecked(leader.guard(each), config.requestBytesMax),
     );
+    const endpoints = measured(checked, metrics);
     const services = [...serveGrpc(this.#server, endpoints), ...OTHER_SERVICES];
     this.#openGateway = () =>
       jsonGateway(
         endpoints,
         this.#server,
-        (request, response) => answerEtcdPage(request, response, () => this.notReady()),
+        (request, response) => answerEtcdPage(request, response, this.#pages),
         { stalledReaderMs: SESSION_LIMITS.stalledReaderMs, isShortOfMemory },
+        config.corsOrigins ?? [],
       );
     const cluster = this.#cluster.bind(this);
     this.#server.addService(AdminService, adminService(this.#adminDependencies(askLeader)));
@@ -210,11 +217,12 @@ export class RunningProxy {
   }
 
   async start(): Promise<void> {
-    const { host, httpPort, name } = this.#config;
+    const { host, httpPort } = this.#config;
     this.port = await this.#server.listen(host, this.#config.port).catch((error: unknown) => {
       throw listenError(error, 'PROXY_PORT', host, this.#config.port);
     });
-    const metrics = new Metrics({ proxy: name });
+    const { metrics } = this.#pages;
+    addEtcdServerMetrics(metrics, this.#nodes);
     addProxyMetrics(
       metrics,
       () => this.view(),
@@ -227,7 +235,7 @@ export class RunningProxy {
       const limit = new ConnectionLimit(this.#limits.http);
       const secure = secureHttp(this.#identities.server, host, this.#config.plaintext);
       const others: HttpPortOptions['others'] = (request, response, keepOpen) =>
-        answerEtcdPage(request, response, notReady) ||
+        answerEtcdPage(request, response, this.#pages) ||
         this.#dashboard.answer(request, response, keepOpen);
       const options = { host, port: httpPort, metrics, notReady, limit, secure, others };
       this.#http = await startHttpPort(options);

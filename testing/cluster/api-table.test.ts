@@ -97,14 +97,14 @@ async function overHttp(
   const reader = response.body?.getReader();
   const json = JSON.parse(Buffer.from((await reader?.read())?.value as Uint8Array).toString()) as {
     result: Record<string, unknown>;
-    error: { grpc_code: number; message: string };
+    error: { code: number; message: string };
     code: number;
     message: string;
   };
   await reader?.cancel();
   if (response.ok) return { response: method.responseStream ? json.result : json };
   return {
-    status: method.responseStream ? json.error.grpc_code : json.code,
+    status: method.responseStream ? json.error.code : json.code,
     message: (method.responseStream ? json.error : json).message,
     outcome: response.headers.get('relevo-outcome'),
     code: response.headers.get('relevo-code'),

@@ -32,6 +32,14 @@ export const PROXY_SETTINGS = {
       'this proxy does, for example that of a load balancer.',
     parser: parsers.endpoints,
   }),
+  corsOrigins: derived('CORS', {
+    unit: 'origins such as https://ui.example, separated by commas, or *',
+    default: 'none',
+    reason:
+      "The web pages that may call the JSON gateway from a browser, like etcd's --cors. With *, " +
+      'any page that somebody opens in this network can read and write keys, unless users are enabled.',
+    parser: parsers.origins,
+  }),
   httpPort: setting('PROXY_HTTP_PORT', {
     default: '8080',
     reason:

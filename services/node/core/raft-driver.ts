@@ -163,6 +163,7 @@ export class RaftDriver {
     const { requests, counters, health, leadership, ports } = this.#dependencies;
     if (role === 'candidate') counters.elections++;
     if (leader !== health.contact.leader) counters.leaderChanges++;
+    if (leader !== health.contact.leader && leader !== null) counters.leadersSeen++;
     if (health.contact.follow(leader, term, now)) requests.leaderChanged();
     if (role === 'leader' && leadership.duties === null) leadership.begin(now);
     if (role !== 'leader' && leadership.duties !== null) {

@@ -110,7 +110,11 @@ export function clientUnitsOf(config: ReplicaConfig): number {
 export class ReplicaCounters {
   elections = 0;
   leaderChanges = 0;
+  /** Like `leaderChanges`, but the loss of a leader does not count. */
+  leadersSeen = 0;
   proposed = 0;
+  /** Proposals for clients that Raft refused, or whose leader was replaced before their commit. */
+  proposalsFailed = 0;
   applied = 0;
   /** The most units of work that one event did. */
   workOfEventMax = 0;

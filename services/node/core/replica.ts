@@ -209,6 +209,11 @@ export class Replica {
     return { sessions, waitingReads, openRanges, watches: watches.size };
   }
 
+  /** The proposals for clients that are in the log, and not applied yet. */
+  get pendingProposals(): number {
+    return this.#requests.proposals.inLog.size;
+  }
+
   /** The replicated state. Read only. */
   get store(): Store {
     return this.#applier.store;

@@ -222,6 +222,7 @@ export class RequestHandler {
 
   proposalRefused(reason: string, leader: NodeId | null): void {
     for (const origin of takePending(this.proposals)) {
+      this.#counters.proposalsFailed++;
       if (reason === 'too-many-uncommitted') {
         const message = 'too many writes already wait for a majority; send it again in a moment.';
         this.replies.notDone(origin, 'overloaded', message);
@@ -323,6 +324,7 @@ export class RequestHandler {
   /** The next leader may still commit these proposals, and it does not know their clients. */
   #takeInLog(): Origin[] {
     const proposals = takeInLog(this.proposals);
+    this.#counters.proposalsFailed += proposals.length;
     for (const { command, address } of proposals) auditUnknown(this.#ports, command, address);
     return proposals;
   }

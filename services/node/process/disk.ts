@@ -54,8 +54,8 @@ class Lane {
   failure: Failure | null = null;
 }
 
-/** An fsync takes less than 1 ms on flash, and about 10 ms on a spinning disk. */
-const SYNC_BOUNDS_MS = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 500, 1_000];
+/** An fsync takes less than 1 ms on flash, and about 10 ms on a spinning disk. From 1 ms to 8 s these are etcd's buckets. */
+const SYNC_BOUNDS_MS = Array.from({ length: 17 }, (_, at) => 2 ** (at - 3));
 
 export class FileDisk implements Disk {
   readonly syncs = noDurations(SYNC_BOUNDS_MS);

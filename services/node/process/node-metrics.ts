@@ -6,6 +6,7 @@ import { addProcessMetrics, bucketReading } from '../../../runtime/lifecycle/ind
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { Metrics } from '../../../runtime/telemetry/index.js';
 import { allMembers } from '../core/members.js';
+import { addEtcdMetrics } from './etcd-metrics.js';
 import type { RunningNode } from './start.js';
 
 export function addNodeMetrics(
@@ -23,6 +24,7 @@ export function addNodeMetrics(
     'Times that keys.txt could not be written.',
     () => node.keysFile.failures,
   );
+  addEtcdMetrics(metrics, node, config.nodeId);
   addRaftMetrics(metrics, node);
   addWorkMetrics(metrics, node);
   addSizeMetrics(metrics, node);

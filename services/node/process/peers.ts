@@ -21,6 +21,7 @@ import {
   RejectionLog,
   type PeerGreeting,
 } from '../../../runtime/rpc/peer/index.js';
+import { envelopeBytes } from '../../../runtime/rpc/peer/envelope.js';
 import {
   ConnectionWatch,
   type MissingConnection,
@@ -28,6 +29,7 @@ import {
 import type { NodeState } from '../../../core/call/frames.js';
 import { commonProtocol, releaseOf, type Program } from '../../../core/call/versions.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import { PeerTraffic } from '../core/peer-traffic.js';
 import type { PeerMessage, ReplicaEvent } from '../core/ports.js';
 import { allMembers, notMemberText } from '../core/members.js';
 import type { Replica } from '../core/replica.js';
@@ -55,6 +57,8 @@ export interface PeersEvents {
   readonly log: Log;
 }
 
+const clock = (): number => performance.now();
+
 export class Peers {
   readonly #config: PeersConfig;
   readonly #events: PeersEvents;
@@ -71,6 +75,7 @@ export class Peers {
   });
   /** The peers that have a stream to this node. */
   readonly #incoming = new Set<number>();
+  readonly #traffic = new Map<number, PeerTraffic>();
   readonly #watch: ConnectionWatch;
   #isClosed = false;
 
@@ -100,6 +105,7 @@ export class Peers {
       },
       closed: (from) => {
         this.#incoming.delete(from);
+        this.trafficOf(from).broken();
         events.log('info', 'peer stream closed', { peer: from });
         events.event({ type: 'peer-broken', peer: nodeId(from) });
         // Ends the link to a peer that is no member.
@@ -128,6 +134,7 @@ export class Peers {
       if (wanted.has(id)) continue;
       link.close();
       this.#links.delete(id);
+      this.#traffic.delete(id);
     }
     for (const id of wanted) if (!this.#links.has(id)) this.#links.set(id, this.#link(id));
   }
@@ -135,9 +142,24 @@ export class Peers {
   /** Returns false if the message was certainly not sent. */
   send(to: NodeId, message: PeerMessage): boolean {
     const link = this.#links.get(to);
+    const traffic = this.trafficOf(to);
     // Checked before encoding, to save the work. Raft repeats important messages.
-    if (!link?.connected || this.#isStranger(to)) return false;
-    return link.send(toWire(message, this.#replica.storage));
+    if (link?.connected === true && !this.#isStranger(to)) {
+      const envelope = toWire(message, this.#replica.storage);
+      if (link.send(envelope)) {
+        traffic.sent(message, envelopeBytes(envelope), clock);
+        return true;
+      }
+    }
+    traffic.sendFailures += 1;
+    return false;
+  }
+
+  /** Since the start. */
+  trafficOf(peer: number): PeerTraffic {
+    let traffic = this.#traffic.get(peer);
+    if (traffic === undefined) this.#traffic.set(peer, (traffic = new PeerTraffic()));
+    return traffic;
   }
 
   /** Also false for a peer that this node rejects, because nothing is sent to it. */
@@ -220,6 +242,7 @@ export class Peers {
         this.#greeted(greeting);
       },
       lost: ({ redialRefused, newIncarnation, message }) => {
+        this.trafficOf(peer).broken();
         log('info', 'lost peer', { peer, redialRefused, newIncarnation, message });
         event({ type: 'peer-broken', peer: nodeId(peer) });
         if (redialRefused || newIncarnation) event({ type: 'peer-lost', peer: nodeId(peer) });
@@ -309,6 +332,10 @@ export class Peers {
       this.#malformed.add(this.#greetings.get(from)?.address ?? '', String(error));
       return;
     }
+    const traffic = this.trafficOf(from);
+    messages.forEach((message, at) =>
+      traffic.received(message, envelopeBytes(batch[at] as Envelope), clock),
+    );
     this.#events.event({ type: 'peer', from, messages });
   }
 }

@@ -37,6 +37,7 @@ import { Observation } from './observation.js';
 import { Operators } from './operators.js';
 import { observerService } from './observer-service.js';
 import { PasswordThreads } from './password-threads.js';
+import type { PeerTraffic } from '../core/peer-traffic.js';
 import { Peers } from './peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent, Report } from '../core/ports.js';
 import { formatOfDirectory, Replica, type RecoveredReplica } from '../core/replica.js';
@@ -72,6 +73,7 @@ export interface RunningNode {
   /** The number of connected proxies and clients. */
   connections(): number;
   connectedTo(peer: number): boolean;
+  trafficOf(peer: number): PeerTraffic;
   /** How long the events of the replica take. */
   readonly durations: EventDurations;
   handle(event: ReplicaEvent): void;
@@ -198,6 +200,7 @@ function runningNode(running: NodeDependencies): RunningNode {
     keysFile,
     connections: () => clients.size,
     connectedTo: (peer) => peers.connectedTo(peer),
+    trafficOf: (peer) => peers.trafficOf(peer),
     durations: eventLoop.durations,
     handle: (event) => eventLoop.handle(event),
     stop: () => stopNode(running),

@@ -40,11 +40,13 @@ export interface Api {
   readonly cluster: Cluster;
   /** The methods that the proxy answers itself with this back end, besides those of machines.ts. */
   readonly handlers: Partial<Handlers<MethodName>>;
+  /** For health checks: reads the names of the active alarms, without a login. Rejects with a RelevoError. */
+  readonly alarms: (isLinearizable: boolean, call: ApiCall) => Promise<readonly string[]>;
 }
 
 /** `held` counts the responses that clients have not read. */
 export function endpointsOf(
-  { cluster, handlers }: Api,
+  { cluster, handlers }: Pick<Api, 'cluster' | 'handlers'>,
   held: UnreadResponses,
 ): readonly Endpoint[] {
   const own: Partial<Record<MethodName, AnyHandler>> = {

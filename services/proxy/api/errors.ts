@@ -67,6 +67,14 @@ export function failureOf(error: unknown): ApiFailure {
   return { status: Status.unavailable, code, outcome, message: text };
 }
 
+/** The gRPC status of `failureOf`, without its log. */
+export function statusOfError(error: unknown): number {
+  const isKnown = [RelevoError, MalformedMessage, AdminFailed, LoginBeforeRepeat].some(
+    (kind) => error instanceof kind,
+  );
+  return isKnown ? failureOf(error).status : Status.internal;
+}
+
 /** How etcd explains that a write may have been carried out. */
 const CAUSES = new Map([
   ['leader-changed', ', possibly due to previous leader failure'],

@@ -1,8 +1,13 @@
 /** An etcd cluster as the back end of the API. Requests and responses pass as they are, except for the proxies' own records. */
+import { ERRORS } from '../../../core/api/errors.js';
 import type { Method } from '../../../core/api/methods.js';
 import { decodeViews } from '../../../core/protobuf/index.js';
-import type { ResponseHeader } from '../../../proto/generated/messages.js';
-import { ONCE, type Done } from '../../client/index.js';
+import {
+  MemberListRequest,
+  TxnRequest,
+  type ResponseHeader,
+} from '../../../proto/generated/messages.js';
+import { ONCE, RelevoError, type Done } from '../../client/index.js';
 import { apiError } from '../api/errors.js';
 import type { ApiCall, Cluster } from '../api/handler.js';
 import { REQUEST_ID } from '../api/open-call.js';
@@ -41,13 +46,27 @@ export class EtcdCluster implements Cluster {
     if (method.path.startsWith(OUR_PACKAGE)) throw apiError('unimplemented', ONLY_ETCD);
     if (call.requestId !== null) throw apiError('unimplemented', NO_REQUEST_IDS);
     const request = cutRecords(method.name, given);
+    if (!this.#members.hasLeader && isLocal(method, request)) {
+      return this.#members.askAny(method.name, request, call);
+    }
     const isLax = call.caller.token !== undefined && !this.#members.checksRightsWithinTransactions;
     const route = routeOverEtcd(method, request, isLax);
     const envelope = envelopeOf(method, route === 'sentOnce' ? 'write' : route, request);
     if (route === 'sentOnce') {
       return this.#upstream.send(envelope, { ...call, requestId: ONCE }, this.#written);
     }
-    return this.#upstream.send(envelope, call, route === 'write' ? this.#written : payloadOf);
+    if (route !== 'write') return this.#upstream.send(envelope, call, payloadOf);
+    const response = this.#upstream.send(envelope, call, this.#written);
+    if (method.name !== 'DeleteRange' && method.name !== 'Txn') return response;
+    // A full etcd refuses the put of the record, but deletes must still make room.
+    return response.catch((error: unknown) => {
+      if (
+        !isRefusedForSpace(error) ||
+        (method.name === 'Txn' && hasPut(decodeViews(TxnRequest, request)))
+      )
+        throw error;
+      return this.#upstream.send(envelope, { ...call, requestId: ONCE }, this.#written);
+    });
   }
 
   readonly watch: Cluster['watch'] = (request, ...others) =>
@@ -58,6 +77,39 @@ export class EtcdCluster implements Cluster {
     this.#members.saw(decodeViews(AnyResponse, payload).header);
     return payload;
   };
+}
+
+/** Each member answers these by itself, also without a leader. */
+function isLocal({ name }: Method, request: Uint8Array): boolean {
+  return (
+    name === 'Status' ||
+    (name === 'MemberList' && !decodeViews(MemberListRequest, request).linearizable)
+  );
+}
+
+function isRefusedForSpace(error: unknown): boolean {
+  return (
+    error instanceof RelevoError &&
+    error.outcome !== 'unknown' &&
+    error.message === ERRORS['no-space'].etcdText
+  );
+}
+
+interface Branches {
+  readonly success: readonly Step[];
+  readonly failure: readonly Step[];
+}
+
+interface Step {
+  readonly requestPut?: unknown;
+  readonly requestTxn?: Branches | undefined;
+}
+
+function hasPut({ success, failure }: Branches): boolean {
+  return [...success, ...failure].some(
+    ({ requestPut, requestTxn }) =>
+      requestPut !== undefined || (requestTxn !== undefined && hasPut(requestTxn)),
+  );
 }
 
 const payloadOf = ({ payload }: Done): Uint8Array => payload;

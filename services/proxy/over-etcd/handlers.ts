@@ -10,6 +10,7 @@ import {
 import { apiError } from '../api/errors.js';
 import type { Cluster, Handlers, ServerStreamHandler, UnaryHandler } from '../api/handler.js';
 import { loginHandler } from '../api/machines.js';
+import { checkRangeStream } from '../api/range-stream.js';
 import type { MachineMethodName } from '../core/api/index.js';
 import type { OUR_PACKAGE } from './cluster.js';
 import { errorForClient } from './failures.js';
@@ -36,6 +37,7 @@ export function etcdHandlers(
     withClientUrls(cluster, method, clientUrls);
   return {
     RangeStream: async (request, call, responses) => {
+      checkRangeStream(request);
       const rangeResponse = await cluster.send(METHODS.Range, request, call);
       responses.write(encode(RangeStreamResponse, { rangeResponse }));
     },
@@ -69,7 +71,8 @@ function withClientUrls(
   return async (request, call) => {
     const response = decodeViews(method.response, await cluster.send(method, request, call));
     for (const member of [response.member, ...response.members]) {
-      if (member !== undefined) member.clientURLs = clientUrls();
+      // A member that has never started has none.
+      if (member?.clientURLs.length) member.clientURLs = clientUrls();
     }
     return encode(method.response, response);
   };

@@ -11,6 +11,6 @@ export class OverEtcd extends EtcdMembers implements Backend {
   api({ upstream, endpoints, isSecure }: ApiDependencies): Api {
     const cluster = new EtcdCluster(upstream, this);
     const urls = (): string[] => endpoints().map((at) => `${isSecure ? 'https' : 'http'}://${at}`);
-    return { cluster, handlers: etcdHandlers(cluster, this, urls) };
+    return { cluster, handlers: etcdHandlers(cluster, this, urls), alarms: this.alarms.bind(this) };
   }
 }

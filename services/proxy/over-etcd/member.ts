@@ -99,6 +99,8 @@ export class EtcdMember {
   pendingBytes = 0;
   /** Why it does not report its state, as it was logged; empty: it does. */
   #silence = '';
+  /** Connections that have failed or broken since the start. */
+  failuresTotal = 0;
   /** What it reported last; null while it is not connected. */
   status: StatusResponse | null = null;
 
@@ -366,6 +368,7 @@ export class EtcdMember {
       this.#events.lost();
     }
     if (this.#isClosed) return;
+    this.failuresTotal += 1;
     this.#timer = setTimeout(() => this.dial(), PAUSE_MS_MIN * 2 ** this.#failures);
     this.#failures = Math.min(this.#failures + 1, FAILURES_MAX);
   }
@@ -374,7 +377,10 @@ export class EtcdMember {
     const { header, leader, raftTerm, raftIndex, raftAppliedIndex, isLearner, version } = status;
     const isLeader = leader !== 0 && leader === header?.memberId;
     const role = isLearner ? NodeRole.learner : isLeader ? NodeRole.leader : NodeRole.follower;
-    const isCorrupt = status.errors.some((text) => text.includes('CORRUPT'));
+    // Every member reports all alarms. Requests still go there, so that an operator can disarm them.
+    const corruption = status.errors.find(
+      (text) => text.includes('CORRUPT') && text.includes(`memberID:${header?.memberId ?? 0} `),
+    );
     return {
       nodeId: this.id,
       name: this.#options.name(),
@@ -387,8 +393,8 @@ export class EtcdMember {
       appliedIndex: raftAppliedIndex,
       snapshotIndex: 0,
       revision: header?.revision ?? 0,
-      problem: isCorrupt ? 'failed' : '',
-      problemText: isCorrupt ? status.errors.join('; ') : '',
+      problem: '',
+      problemText: '',
       incarnation: String(header?.memberId ?? ''),
       dataDirectory: '',
       processId: 0,
@@ -402,6 +408,7 @@ export class EtcdMember {
       dataBytes: status.dbSizeInUse,
       dataLimitBytes: status.dbSizeQuota,
       authEnabled: false,
+      ...(corruption !== undefined && { stateDifference: corruption }),
     };
   }
 }

@@ -1,19 +1,26 @@
 /** The members of an etcd cluster, as nodes of the router. */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { MethodName } from '../../../core/api/methods.js';
 import { NO_BYTES, type Request } from '../../../core/call/frames.js';
-import { decode, type Int64 } from '../../../core/protobuf/index.js';
+import { decode, encode, type Int64 } from '../../../core/protobuf/index.js';
 import {
+  MemberListRequest,
   MemberListResponse,
+  StatusResponse,
   type Member,
   type ResponseHeader,
-  type StatusResponse,
 } from '../../../proto/generated/messages.js';
 import type { EtcdBackend } from '../../../runtime/config/index.js';
 import { HostNames } from '../../../runtime/rpc/session/index.js';
+import { apiError } from '../api/errors.js';
+import type { ApiCall } from '../api/handler.js';
+import { timeoutOf } from '../api/open-call.js';
 import type { Backend } from '../backend.js';
+import { changesFor, type Connection } from '../core/over-etcd/discovery.js';
 import type { RouterEvent } from '../core/types.js';
 import { LoginQueue } from '../login-queue.js';
-import { OwnLogin } from './login.js';
+import { errorForClient } from './failures.js';
+import { OwnLogin, tokenOf } from './login.js';
 import { EtcdMember } from './member.js';
 import { checksRightsWithinTransactions } from './routes.js';
 import { nudge, type Survivor } from './nudge.js';
@@ -22,7 +29,7 @@ import { SESSION_TTL, WriteSessions } from './write-sessions.js';
 import { identityOf } from '../../../runtime/lifecycle/index.js';
 import { dialSecurity } from '../../../runtime/rpc/transport/security.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
-import type { Log } from '../../../runtime/telemetry/index.js';
+import type { DataSize, Log } from '../../../runtime/telemetry/index.js';
 
 /** A member is asked for its state more often than that. */
 const SILENCE_MS = 500;
@@ -58,6 +65,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
   /** The member that led last, and its term. */
   #leader: Int64 = 0;
   #term = 0;
+  leadersSeen = 0;
   /** The newest revision that this proxy knows. */
   newest = 0;
   /** The highest term in any header. Clients such as Patroni take a lower one for a sign of stale data. */
@@ -143,6 +151,59 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
   get leaderLast(): readonly EtcdMember[] {
     const up = [...this.#nodes.values()].filter(({ status }) => status !== null);
     return up.sort((one, other) => Number(one.leads) - Number(other.leads));
+  }
+
+  get hasLeader(): boolean {
+    for (const { status } of this.#nodes.values())
+      if (status !== null && status.leader !== 0) return true;
+    return false;
+  }
+
+  /** Of the largest member, which reaches the quota first. */
+  get size(): DataSize | null {
+    const statuses = this.leaderLast.flatMap(({ status }) => status ?? []);
+    const [largest] = statuses.sort((one, other) => other.dbSize - one.dbSize);
+    if (largest === undefined) return null;
+    return { total: largest.dbSize, inUse: largest.dbSizeInUse, quota: largest.dbSizeQuota };
+  }
+
+  get sendFailures(): Backend['sendFailures'] {
+    return [...this.#nodes].flatMap(([node, { address, failuresTotal }]) => {
+      const isThere = ({ clientURLs }: Member): boolean =>
+        clientURLs.flatMap(addressesIn).includes(address);
+      const id = this.#memberIds.get(node) ?? this.#members.find(isThere)?.ID;
+      return id === undefined ? [] : [[id, failuresTotal] as const];
+    });
+  }
+
+  /** Asks one member, past the router. Rejects with a RelevoError. */
+  async askAny(method: MethodName, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
+    const answer = this.#anyMember().ask(
+      method,
+      request,
+      tokenOf(call.caller),
+      timeoutOf(call) || ASK_MS_MAX,
+    );
+    return answer.catch((error: unknown) => Promise.reject(errorForClient(error)));
+  }
+
+  /** See `Api.alarms`. The proxy asks as itself. A linearizable list of the members needs a majority, and no right to a key. */
+  async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
+    const ask = this.#anyMember().asProxy(timeoutOf(call));
+    try {
+      if (isLinearizable)
+        await ask('MemberList', encode(MemberListRequest, { linearizable: true }));
+      const { errors } = decode(StatusResponse, await ask('Status', NO_BYTES));
+      return errors.flatMap((text) => /alarm:\s*(\w+)/.exec(text)?.slice(1) ?? []);
+    } catch (error) {
+      throw errorForClient(error);
+    }
+  }
+
+  #anyMember(): EtcdMember {
+    const member = this.leaderLast.at(-1);
+    if (member === undefined) throw apiError('no-leader');
+    return member;
   }
 
   /** For answers that this proxy gives itself: as if the leader had answered. */
@@ -236,13 +297,15 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     this.#memberIds.set(id, header.memberId);
     this.saw(header);
     if (leader === 0 || raftTerm < this.#term) return;
+    if (raftTerm > this.#term) this.leadersSeen += 1;
     this.#leader = leader;
     this.#term = raftTerm;
   }
 
   /** Asks for the list of the members, and follows it: dials new ones, and forgets those that were removed. */
   async #follow(): Promise<void> {
-    const asked = [...this.#nodes.values()].find(({ status }) => status !== null);
+    // A learner does not answer this, and a member that is cut off has an old list.
+    const asked = this.leaderLast.findLast(({ status }) => status?.isLearner === false);
     if (asked === undefined) return;
     try {
       const answer = await asked.asProxy(ASK_MS_MAX)('MemberList', NO_BYTES);
@@ -251,24 +314,32 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
       this.#log('debug', 'list of members not read', { member: asked.address, error });
       return;
     }
-    const isListed = (id: Int64 | undefined): boolean =>
-      id === undefined || this.#members.some((member) => member.ID === id);
-    const removed = [...this.#nodes.keys()].filter((id) => !isListed(this.#memberIds.get(id)));
-    for (const id of removed) {
+    const connections = [...this.#nodes].map(
+      ([node, { address, status, failuresTotal }]): Connection => {
+        const state = status !== null ? 'up' : failuresTotal === 0 ? 'new' : 'down';
+        return { node, address, memberId: this.#memberIds.get(node), state };
+      },
+    );
+    const listed = this.#members.map(({ ID, clientURLs }) => ({
+      id: ID,
+      addresses: clientURLs.flatMap(addressesIn),
+    }));
+    const { close, dial } = changesFor(connections, listed);
+    if (close.length + dial.length === 0) return;
+    for (const id of close) {
       this.#nodes.get(id)?.close();
       this.#nodes.delete(id);
       this.#memberIds.delete(id);
     }
-    // A member without a known id may be one of the list.
-    const areKnown = this.#memberIds.size === this.#nodes.size;
-    const known = new Set(this.#memberIds.values());
-    const added = this.#members.flatMap(({ ID, clientURLs: [url] }) =>
-      areKnown && !known.has(ID) && url !== undefined ? this.#add(new URL(url).host) : [],
-    );
-    if (removed.length + added.length === 0) return;
+    const added = dial.map((address) => this.#add(address));
     this.#handle({ type: 'nodes', nodes: [...this.#nodes.keys()] });
     for (const member of added) member.dial();
   }
+}
+
+/** `host:port`; none for the URL of a socket. */
+function addressesIn(url: string): string[] {
+  return /^https?:\/\/([^/]+:\d+)\/?$/.exec(url)?.slice(1) ?? [];
 }
 
 /** A member that leads, and that this proxy does not know. */

@@ -3,6 +3,7 @@ import { Status } from '../../../core/api/errors.js';
 import { METHODS, type Method, type Route } from '../../../core/api/methods.js';
 import type { Purpose } from '../../../core/api/purposes.js';
 import { NO_BYTES } from '../../../core/call/frames.js';
+import { alarmName } from '../../../core/kv/index.js';
 import { decode, encode, fieldsOf } from '../../../core/protobuf/index.js';
 import {
   AlarmResponse,
@@ -11,7 +12,6 @@ import {
   DescribeClusterResponse,
   RangeRequest,
   ResponseHeader,
-  type AlarmMember,
 } from '../../../proto/generated/messages.js';
 import { RelevoError, type Done, type EncodedRequest } from '../../client/index.js';
 import { apiError, LoginBeforeRepeat, statusError } from '../api/errors.js';
@@ -103,15 +103,15 @@ export class NodeCluster implements Cluster {
     });
   }
 
-  /** A read that needs no login. */
-  async alarms(isLinearizable: boolean, call: ApiCall): Promise<AlarmMember[]> {
+  /** See `Api.alarms`. */
+  async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
     const envelope = envelopeOf(
       METHODS.ListAlarms,
       isLinearizable ? 'read' : 'staleRead',
       NO_BYTES,
     );
-    return decode(AlarmResponse, await this.#upstream.send(envelope, call, this.#responseOf))
-      .alarms;
+    const response = await this.#upstream.send(envelope, call, this.#responseOf);
+    return decode(AlarmResponse, response).alarms.map(({ alarm }) => alarmName(alarm));
   }
 
   #range(request: Uint8Array, call: ApiCall): Promise<Uint8Array> {

@@ -4,16 +4,14 @@ import { decode, encode, type Int64 } from '../../../core/protobuf/index.js';
 import {
   ListLeasesRequest,
   ListLeasesResponse,
-  RangeRequest,
   RangeStreamResponse,
-  SortOrder,
-  SortTarget,
   type LeaseDescription,
 } from '../../../proto/generated/messages.js';
 import { decoding } from '../api/dispatch.js';
 import { apiError } from '../api/errors.js';
 import type { Handlers, ServerStreamHandler, UnaryHandler } from '../api/handler.js';
 import { timeoutOf } from '../api/open-call.js';
+import { checkRangeStream } from '../api/range-stream.js';
 import type { AskLeader } from '../ask-leader.js';
 import type { MachineMethodName } from '../core/api/index.js';
 import type { ClientSessions } from './client-sessions.js';
@@ -49,9 +47,7 @@ export function nodeHandlers(
 /** As in etcd, only the last message has a header, `more` and `count`. */
 function rangeStream(cluster: NodeCluster): ServerStreamHandler {
   return async (request, call, responses) => {
-    if (isRearranged(decode(RangeRequest, request))) {
-      throw apiError('unimplemented', 'RangeStream has no order and no filters');
-    }
+    checkRangeStream(request);
     let hasBegun = false;
     const last = await cluster.readInParts(request, call, (pairs, isFirst) => {
       // The range began again at a newer revision, because the old one was compacted.
@@ -63,14 +59,6 @@ function rangeStream(cluster: NodeCluster): ServerStreamHandler {
     });
     responses.write(encode(RangeStreamResponse, { rangeResponse: last }));
   };
-}
-
-/** etcd refuses such a stream too. */
-function isRearranged(range: RangeRequest): boolean {
-  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = range;
-  const bounds = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
-  const isSorted = range.sortTarget !== SortTarget.KEY || range.sortOrder === SortOrder.DESCEND;
-  return isSorted || bounds.some((bound) => bound !== 0);
 }
 
 function leaseLeases(cluster: NodeCluster): UnaryHandler {

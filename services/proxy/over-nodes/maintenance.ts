@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { Status } from '../../../core/api/errors.js';
 import { METHODS } from '../../../core/api/methods.js';
+import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../../../core/api/version.js';
 import { alarmName } from '../../../core/kv/index.js';
 import { decode, decodeViews, encode } from '../../../core/protobuf/index.js';
 import {
@@ -20,7 +21,6 @@ import {
 import { AdminFailed } from '../../../runtime/rpc/admin.js';
 import { decoding } from '../api/dispatch.js';
 import { apiError } from '../api/errors.js';
-import { ETCD_VERSION } from '../api/gateway/pages.js';
 import type { ApiCall } from '../api/handler.js';
 import type { AskLeader } from '../ask-leader.js';
 import { pairsOf, type NodeCluster } from './cluster.js';
@@ -65,10 +65,10 @@ export function maintenanceHandlers(cluster: NodeCluster, askLeader: AskLeader) 
     Downgrade: decoding(METHODS.Downgrade, async ({ action, version }, call) => {
       await cluster.checkRights('downgrade', call);
       if (action === DowngradeAction.CANCEL) {
-        return { header: facts.ownHeader(), version: ETCD_VERSION.replace(/\.\d+$/, '') };
+        return { header: facts.ownHeader(), version: ETCD_CLUSTER_VERSION };
       }
       // No release of etcd can read the files of the nodes, so no version is a valid target.
-      const isVersion = /^v?\d+(?:\.\d+){0,2}(?:[-+][\w.+-]+)?$/.test(version);
+      const isVersion = /^\d+\.\d+(?:\.\d+(?:[-+][\w.+-]+)?)?$/.test(version);
       throw apiError(isVersion ? 'bad-downgrade-target' : 'bad-downgrade-format');
     }),
   };
@@ -132,7 +132,7 @@ function statusOf(facts: ClusterFacts, description: DescribeClusterResponse): St
   return {
     header: facts.ownHeader(),
     version: ETCD_VERSION,
-    storageVersion: ETCD_VERSION.replace(/\d+$/, '0'),
+    storageVersion: `${ETCD_CLUSTER_VERSION}.0`,
     // `etcdctl endpoint status` divides by it.
     dbSize: Math.max(1, dataBytes),
     dbSizeInUse: Math.max(1, dataBytes),

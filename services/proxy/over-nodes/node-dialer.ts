@@ -49,6 +49,8 @@ export class NodeDialer {
   /** Another node than the wanted one has answered: its id. Its first state shows what its list is. */
   #otherNode: number | null = null;
   #failure: DialFailure | null = null;
+  /** Since the start. */
+  failuresTotal = 0;
   isUp = false;
   #isClosed = false;
 
@@ -140,6 +142,7 @@ export class NodeDialer {
       this.#log('warn', 'node unreachable', { id: this.#id, address: this.#address, message });
     }
     this.#failures += 1;
+    this.failuresTotal += 1;
     this.#failure = { message, isRejection: rejected, count: this.#failures };
     const doubled = PAUSE_MS_MIN * 2 ** Math.min(this.#failures - 2, 8);
     const again = this.#failures === 1 ? 0 : Math.min(PAUSE_MS_MAX, doubled);

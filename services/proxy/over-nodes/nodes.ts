@@ -6,6 +6,7 @@ import {
   type NodeAddress,
   type ProxyConfig,
 } from '../../../runtime/config/index.js';
+import { isHalted } from '../../../runtime/rpc/health.js';
 import { HostNames } from '../../../runtime/rpc/session/index.js';
 import {
   ConnectionWatch,
@@ -20,7 +21,7 @@ import { ClusterFacts } from './cluster-facts.js';
 import { NodeCluster } from './cluster.js';
 import { nodeHandlers } from './handlers.js';
 import { NodeDialer } from './node-dialer.js';
-import type { Log } from '../../../runtime/telemetry/index.js';
+import type { DataSize, Log } from '../../../runtime/telemetry/index.js';
 
 /** Used until a node has reported how long an idle session lives. */
 const SESSION_TIMEOUT_MS = 60_000;
@@ -48,6 +49,11 @@ export class Nodes implements Backend {
   #isLed = false;
   /** The id of the cluster of each connected node. */
   readonly #clusters = new Map<number, string>();
+  /** The last state of each connected node of this cluster. */
+  readonly #states = new Map<number, NodeState>();
+  /** The term of the newest leader. */
+  #ledTerm = 0;
+  leadersSeen = 0;
   sessionTimeoutMs = SESSION_TIMEOUT_MS;
 
   constructor(
@@ -74,6 +80,22 @@ export class Nodes implements Backend {
     return this.#watch.problems;
   }
 
+  get hasLeader(): boolean {
+    return [...this.#states.values()].some((state) => state.leader !== 0 && !isHalted(state));
+  }
+
+  get size(): DataSize | null {
+    const [newest] = [...this.#states.values()].sort(
+      (one, other) => other.appliedIndex - one.appliedIndex,
+    );
+    if (newest === undefined) return null;
+    return { total: newest.dataBytes, inUse: newest.dataBytes, quota: newest.dataLimitBytes };
+  }
+
+  get sendFailures(): Backend['sendFailures'] {
+    return Array.from(this.#dialers, ([id, { failuresTotal }]) => [id, failuresTotal]);
+  }
+
   get routerConfig(): Backend['routerConfig'] {
     return { nodes: this.#list.map(({ id }) => id) };
   }
@@ -95,6 +117,7 @@ export class Nodes implements Backend {
       if (ids.includes(id)) continue;
       dialer.close();
       this.#dialers.delete(id);
+      this.#states.delete(id);
     }
     const added = ids.filter((id) => !this.#dialers.has(id));
     for (const id of added) this.#dialers.set(id, this.#dialerOf(id));
@@ -137,7 +160,7 @@ export class Nodes implements Backend {
       ...dependencies,
       sessionTimeoutMs: () => this.sessionTimeoutMs,
     });
-    return { cluster, handlers };
+    return { cluster, handlers, alarms: cluster.alarms.bind(cluster) };
   }
 
   /** What the cluster says comes first, then NODES. */
@@ -194,6 +217,7 @@ export class Nodes implements Backend {
 
   #lost(node: number): void {
     this.#clusters.delete(node);
+    this.#states.delete(node);
     if (![...this.#clusters.values()].includes(this.#clusterId)) this.#isLed = false;
   }
 
@@ -202,7 +226,15 @@ export class Nodes implements Backend {
     if (clusterId === this.#clusterId) return;
     this.#clusterId = clusterId;
     this.#asOf = 0;
+    this.#ledTerm = 0;
     this.#members = '';
+  }
+
+  #note(node: number, state: NodeState): void {
+    this.#states.set(node, state);
+    if (state.leader === 0 || state.term <= this.#ledTerm) return;
+    this.#ledTerm = state.term;
+    this.leadersSeen += 1;
   }
 
   /** Follows the newest state. */
@@ -255,7 +287,9 @@ export class Nodes implements Backend {
           const isOurs = this.#heard(id, state);
           if (!isOurs && this.#isLed) return;
           handle({ type: 'node-state', node: id, state });
-          if (isOurs) this.#follow(state);
+          if (!isOurs) return;
+          this.#note(id, state);
+          this.#follow(state);
         },
         replies: (replies) => handle({ type: 'node-replies', node: id, replies }),
       },

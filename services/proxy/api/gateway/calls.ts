@@ -14,6 +14,7 @@ import { failureOf } from '../errors.js';
 import { HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
 import { requestsFrom, responsesTo } from '../streams.js';
 import { CollectedText } from './collected-text.js';
+import { deadlineIn, loginIn, metadataIn } from './headers.js';
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
 import { jsonOf } from './json-responses.js';
 import type { Failure, GatewayResponse } from './responses.js';
@@ -39,9 +40,9 @@ export function answerCall(exchange: Exchange): void {
   const { endpoint, request, response, output } = exchange;
   let call: OpenCall;
   try {
-    const requestIds = request.headersDistinct[REQUEST_ID] ?? [];
+    const requestIds = metadataIn(request, REQUEST_ID);
     const hasLeader = request.headers[`grpc-metadata-${HAS_LEADER}`];
-    call = new OpenCall(callerOf(request), Infinity, requestIds, hasLeader);
+    call = new OpenCall(callerOf(request), deadlineIn(request), requestIds, hasLeader);
   } catch (error) {
     output.refuse(failureOf(error));
     return;
@@ -122,6 +123,8 @@ class RequestReader {
   readonly #splitter = new ObjectSplitter();
   readonly #body = new CollectedText();
   #isStopped = false;
+  /** Ends the requests of a stream that has had one. */
+  #endRequests: (() => void) | null = null;
 
   /** After `refuse`, no message follows. */
   constructor(
@@ -169,12 +172,16 @@ class RequestReader {
     });
   }
 
-  /** `take` gets null after the last message. */
-  readMany(take: (message: Uint8Array | null) => void): void {
+  /** `onMessage` gets null after the last message. As in etcd, malformed JSON after a request ends only the requests. */
+  readMany(onMessage: (message: Uint8Array | null) => void): void {
     const splitter = this.#splitter;
+    const take = (message: Uint8Array | null): void => {
+      this.#endRequests ??= () => onMessage(null);
+      onMessage(message);
+    };
     this.#request.on('data', (part: string) => {
       this.#read(splitter.add(part), take);
-      this.#hold(splitter.rest.length);
+      if (!this.#isStopped) this.#hold(splitter.rest.length);
     });
     this.#request.on('end', () => {
       if (splitter.rest.length > 0) this.#read([splitter.rest.take()], take);
@@ -197,6 +204,11 @@ class RequestReader {
       }
     } catch (error) {
       if (!(error instanceof InvalidJson || error instanceof TooComplex)) throw error;
+      if (error instanceof InvalidJson && this.#endRequests !== null) {
+        this.stop();
+        this.#endRequests();
+        return;
+      }
       const code = error instanceof InvalidJson ? 'invalid' : 'too-large';
       this.#refuse(refusal(code, error.message, 400));
     }
@@ -217,7 +229,9 @@ function failureIn({ code: status, details: message, metadata }: CallStatus): Fa
   return { status, outcome, code, message };
 }
 
-function callerOf({ headers: { authorization = '' }, socket }: IncomingMessage): KnownCaller {
+function callerOf(request: IncomingMessage): KnownCaller {
+  const { socket } = request;
+  const authorization = loginIn(request);
   return {
     // gRPC's metadata can't have other characters, and no login has them.
     token: /^[ -~]+$/.test(authorization) ? tokenIn(authorization) : undefined,

@@ -17,7 +17,9 @@ const HTTP_STATUS: Readonly<Partial<Record<number, number>>> = {
   [status.UNAUTHENTICATED]: 401,
   [status.PERMISSION_DENIED]: 403,
   [status.NOT_FOUND]: 404,
-  [status.CANCELLED]: 408,
+  [status.ALREADY_EXISTS]: 409,
+  [status.ABORTED]: 409,
+  [status.CANCELLED]: 499,
   [status.RESOURCE_EXHAUSTED]: 429,
   [status.UNIMPLEMENTED]: 501,
   [status.UNAVAILABLE]: 503,
@@ -56,12 +58,7 @@ export class GatewayResponse {
 
   refuse(failure: Failure): void {
     const { status: code, message } = failure;
-    // etcd had `error` up to 3.5, and has `message` now.
-    this.send(
-      JSON.stringify({ error: message, code, message }),
-      httpOf(failure),
-      headersOf(failure),
-    );
+    this.send(JSON.stringify({ code, message }), httpOf(failure), headersOf(failure));
   }
 
   /** One message of a stream. The next one must wait for `sent`. */
@@ -81,8 +78,7 @@ export class GatewayResponse {
     const http = httpOf(failure);
     if (!response.headersSent) response.writeHead(http, headersOf(failure));
     const { status: code, message } = failure;
-    const error = { grpc_code: code, http_code: http, message, http_status: '' };
-    this.#end(`${JSON.stringify({ error })}\n`);
+    this.#end(`${JSON.stringify({ error: { code, message } })}\n`);
   }
 
   #end(text: string): void {
@@ -128,6 +124,12 @@ export class GatewayResponse {
 
 const httpOf = (failure: Failure): number => failure.http ?? HTTP_STATUS[failure.status] ?? 500;
 
-function headersOf({ outcome, code }: Failure): OutgoingHttpHeaders {
-  return { ...JSON_HEADERS, [OUTCOME_TRAILER]: outcome, [CODE_TRAILER]: code };
+function headersOf(failure: Failure): OutgoingHttpHeaders {
+  const headers = {
+    ...JSON_HEADERS,
+    [OUTCOME_TRAILER]: failure.outcome,
+    [CODE_TRAILER]: failure.code,
+  };
+  if (httpOf(failure) !== 401) return headers;
+  return { ...headers, 'www-authenticate': failure.message.replace(/[^ -~]/g, '?') };
 }

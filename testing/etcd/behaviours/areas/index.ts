@@ -1,14 +1,22 @@
 /** All areas, in the order of the alphabet. */
 import type { Area } from '../behaviour.js';
+import { ALARMS } from './alarms.js';
 import { AUTH } from './auth.js';
 import { CALLS } from './calls.js';
 import { ENCODING } from './encoding.js';
+import { GATEWAY } from './gateway.js';
 import { LOCKS } from './locks.js';
+import { MAINTENANCE } from './maintenance.js';
+import { MEMBERS } from './members.js';
 
 export const AREAS: readonly Area[] = [
+  ALARMS,
   AUTH,
   CALLS,
   ENCODING,
+  GATEWAY,
   LOCKS,
+  MAINTENANCE,
+  MEMBERS,
   // The files in this folder.
 ];

@@ -1,0 +1,79 @@
+/** The metrics with etcd's names that both nodes and proxies have. deploy/monitoring/README.md lists all. */
+import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../../core/api/version.js';
+import type { Metrics, MetricValue } from './metrics.js';
+
+/** In bytes. */
+export interface DataSize {
+  /** What counts for the quota. */
+  readonly total: number;
+  readonly inUse: number;
+  /** 0: there is none, or it is unknown. */
+  readonly quota: number;
+}
+
+/** The values are read whenever metrics are requested. */
+export interface ServerReadings {
+  readonly hasLeader: boolean;
+  /** How many leaders this process has seen since its start. */
+  readonly leadersSeen: number;
+  /** Null: it is unknown, and the series are left out. */
+  readonly size: DataSize | null;
+  /** How often a member could not be reached, by its id. */
+  readonly sendFailures: Iterable<readonly [id: number | bigint, count: number]>;
+}
+
+/** The id of a member in a label. */
+export const memberLabel = (id: number | bigint): string => id.toString(16);
+
+export function addEtcdServerMetrics(metrics: Metrics, readings: ServerReadings): void {
+  const bytes = (field: keyof DataSize) => (): MetricValue => {
+    const value = readings.size?.[field];
+    return value === undefined || (field === 'quota' && value === 0) ? [] : value;
+  };
+  metrics.gauge('etcd_server_has_leader', '1 if a leader is known, otherwise 0.', () =>
+    Number(readings.hasLeader),
+  );
+  metrics.counter(
+    'etcd_server_leader_changes_seen_total',
+    'New leaders that this process has seen.',
+    () => readings.leadersSeen,
+  );
+  metrics.gauge(
+    'etcd_mvcc_db_total_size_in_bytes',
+    'Size of the data, as the quota counts it.',
+    bytes('total'),
+  );
+  metrics.gauge(
+    'etcd_mvcc_db_total_size_in_use_in_bytes',
+    'The part of that size that is in use.',
+    bytes('inUse'),
+  );
+  metrics.gauge(
+    'etcd_server_quota_backend_bytes',
+    'At this size, writes that add data are refused.',
+    bytes('quota'),
+  );
+  metrics.counter(
+    'etcd_network_peer_sent_failures_total',
+    'Messages or connections that did not reach this member.',
+    () =>
+      Array.from(readings.sendFailures, ([id, value]) => ({
+        labels: { To: memberLabel(id) },
+        value,
+      })),
+    ['To'],
+  );
+  const help = "Always 1. The label has the version of etcd's API.";
+  metrics.gauge(
+    'etcd_server_version',
+    help,
+    () => [{ labels: { server_version: ETCD_VERSION }, value: 1 }],
+    ['server_version'],
+  );
+  metrics.gauge(
+    'etcd_cluster_version',
+    help,
+    () => [{ labels: { cluster_version: ETCD_CLUSTER_VERSION }, value: 1 }],
+    ['cluster_version'],
+  );
+}

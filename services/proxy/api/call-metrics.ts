@@ -1,0 +1,191 @@
+/** Counts the calls of the API under the names of etcd's metrics. As in etcd, calls through the JSON gateway count too. */
+import { Status } from '../../../core/api/errors.js';
+import type { Method } from '../../../core/api/methods.js';
+import { addDuration, noDurations } from '../../../core/call/durations.js';
+import { bucketReading } from '../../../runtime/lifecycle/index.js';
+import type { Metrics } from '../../../runtime/telemetry/index.js';
+import type { Endpoint } from './dispatch.js';
+import { statusOfError } from './errors.js';
+import type { ApiCall, Responses } from './handler.js';
+
+/** By gRPC status, as Go spells them. */
+const CODES = [
+  'OK',
+  'Canceled',
+  'Unknown',
+  'InvalidArgument',
+  'DeadlineExceeded',
+  'NotFound',
+  'AlreadyExists',
+  'PermissionDenied',
+  'ResourceExhausted',
+  'FailedPrecondition',
+  'Aborted',
+  'OutOfRange',
+  'Unimplemented',
+  'Internal',
+  'Unavailable',
+  'DataLoss',
+  'Unauthenticated',
+];
+const OK = 0;
+const TYPES = { unary: 'unary', serverStream: 'server_stream', duplex: 'bidi_stream' } as const;
+const LABELS = ['grpc_type', 'grpc_service', 'grpc_method'];
+/** Prometheus' default buckets, which etcd has here. */
+const BOUNDS_MS = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000];
+/** These calls wait for other clients, so their time would only set off the alert for slow requests. */
+const WAITING: ReadonlySet<Method['name']> = new Set(['Lock', 'Campaign']);
+/** A client cancels at its deadline, which comes a little before the one that the server has computed. */
+const DEADLINE_SLACK_MS = 100;
+
+class MethodCounters {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly isTimed: boolean;
+  started = 0;
+  /** By gRPC status. */
+  readonly handled = CODES.map(() => 0);
+  readonly durations = noDurations(BOUNDS_MS);
+  messagesReceived = 0;
+  messagesSent = 0;
+  bytesReceived = 0;
+  bytesSent = 0;
+
+  constructor({ kind, method: { path, name } }: Endpoint) {
+    const [, service = '', method = ''] = path.split('/');
+    this.labels = { grpc_type: TYPES[kind], grpc_service: service, grpc_method: method };
+    this.isTimed = kind === 'unary' && !WAITING.has(name);
+  }
+
+  received(request: Uint8Array): Uint8Array {
+    this.messagesReceived += 1;
+    this.bytesReceived += request.length;
+    return request;
+  }
+
+  sent(response: Uint8Array): Uint8Array {
+    this.messagesSent += 1;
+    this.bytesSent += response.length;
+    return response;
+  }
+
+  /** Returns the promise of `handle` itself, so the response is not delayed. */
+  count<Result>(call: ApiCall, handled: Promise<Result>): Promise<Result> {
+    const began = performance.now();
+    this.started += 1;
+    handled.then(
+      (response) => {
+        if (response instanceof Uint8Array) this.sent(response);
+        this.#ended(call, began, OK);
+      },
+      (error: unknown) => this.#ended(call, began, statusOfError(error)),
+    );
+    return handled;
+  }
+
+  #ended({ signal, deadline }: ApiCall, began: number, answered: number): void {
+    let status = answered;
+    if (signal.aborted) {
+      status =
+        Date.now() + DEADLINE_SLACK_MS >= deadline ? Status.deadlineExceeded : Status.cancelled;
+    }
+    const at = status < CODES.length ? status : Status.unknown;
+    this.handled[at] = (this.handled[at] ?? 0) + 1;
+    addDuration(this.durations, performance.now() - began);
+  }
+}
+
+/** Returns the same endpoints, which now count their calls. */
+export function measured(endpoints: readonly Endpoint[], metrics: Metrics): Endpoint[] {
+  const all = endpoints.map((endpoint) => ({ endpoint, counters: new MethodCounters(endpoint) }));
+  addCallMetrics(
+    metrics,
+    all.map(({ counters }) => counters),
+  );
+  return all.map(({ endpoint, counters }) => counting(endpoint, counters));
+}
+
+function counting(endpoint: Endpoint, counters: MethodCounters): Endpoint {
+  const written = (responses: Responses): Responses => ({
+    ...responses,
+    write: (response) => responses.write(counters.sent(response)),
+  });
+  async function* read(requests: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const request of requests) yield counters.received(request);
+  }
+  switch (endpoint.kind) {
+    case 'unary':
+      return {
+        method: endpoint.method,
+        kind: 'unary',
+        handle: (request, call) =>
+          counters.count(call, endpoint.handle(counters.received(request), call)),
+      };
+    case 'serverStream':
+      return {
+        method: endpoint.method,
+        kind: 'serverStream',
+        handle: (request, call, responses) =>
+          counters.count(
+            call,
+            endpoint.handle(counters.received(request), call, written(responses)),
+          ),
+      };
+    case 'duplex':
+      return {
+        method: endpoint.method,
+        kind: 'duplex',
+        handle: (requests, call, responses) =>
+          counters.count(call, endpoint.handle(read(requests), call, written(responses))),
+      };
+  }
+}
+
+/** Each series is there from the start. Otherwise a rate would miss its first calls. */
+function addCallMetrics(metrics: Metrics, all: readonly MethodCounters[]): void {
+  const byMethod = [
+    ['grpc_server_started_total', 'Calls that have begun.', 'started'],
+    ['grpc_server_msg_received_total', 'Messages from clients.', 'messagesReceived'],
+    ['grpc_server_msg_sent_total', 'Messages to clients.', 'messagesSent'],
+  ] as const;
+  for (const [name, help, field] of byMethod) {
+    metrics.counter(
+      name,
+      help,
+      () => all.map((each) => ({ labels: each.labels, value: each[field] })),
+      LABELS,
+    );
+  }
+  const totals = [
+    [
+      'etcd_network_client_grpc_received_bytes_total',
+      'Bytes of the messages from clients.',
+      'bytesReceived',
+    ],
+    ['etcd_network_client_grpc_sent_bytes_total', 'Bytes of the messages to clients.', 'bytesSent'],
+  ] as const;
+  for (const [name, help, field] of totals) {
+    metrics.counter(name, help, () => all.reduce((sum, each) => sum + each[field], 0));
+  }
+  metrics.counter(
+    'grpc_server_handled_total',
+    'Calls that have ended, by status.',
+    () =>
+      all.flatMap(({ labels, handled }) =>
+        CODES.map((code, at) => ({
+          labels: { ...labels, grpc_code: code },
+          value: handled[at] ?? 0,
+        })),
+      ),
+    [...LABELS, 'grpc_code'],
+  );
+  metrics.bucketed(
+    'grpc_server_handling_seconds',
+    'Time from the request of a unary call to its response.',
+    BOUNDS_MS.map((ms) => ms / 1_000),
+    LABELS,
+    () =>
+      all
+        .filter(({ isTimed }) => isTimed)
+        .map(({ durations, labels }) => bucketReading(durations, labels)),
+  );
+}

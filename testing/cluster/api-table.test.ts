@@ -124,14 +124,17 @@ async function resultsAt(address: string, method: Method, headers?: Headers): Pr
 /** What must be the same on all ways. */
 function outlineOf(result: Result): object {
   if (!('response' in result)) return { status: status[result.status], outcome: result.outcome };
-  const { header } = (result.response['range_response'] ?? result.response) as { header: object };
+  const { header } = (result.response['range_response'] ?? result.response) as { header?: object };
+  if (header === undefined) return WITHOUT_HEADER;
   return { header: ['cluster_id', 'member_id', 'raft_term'].filter((name) => name in header) };
 }
 
 const ANSWERED = { header: ['cluster_id', 'member_id', 'raft_term'] };
+/** As in etcd. */
+const WITHOUT_HEADER = { header: [] };
 const UNIMPLEMENTED = { status: 'UNIMPLEMENTED', outcome: 'refused' };
 /** Relevo's nodes have nothing like them. */
-const ONLY_IN_ETCD: readonly MethodName[] = ['Snapshot', 'Downgrade'];
+const ONLY_IN_ETCD: readonly MethodName[] = ['Snapshot'];
 
 test.each(ALL_METHODS)('$name gives the same result on every way', async (method) => {
   const ours = await resultsAt(overNodes(), method);
@@ -141,7 +144,8 @@ test.each(ALL_METHODS)('$name gives the same result on every way', async (method
     status: expect.not.stringMatching('UNIMPLEMENTED') as string,
     outcome: 'refused',
   };
-  const allowed = ONLY_IN_ETCD.includes(method.name) ? [UNIMPLEMENTED] : [ANSWERED, refused];
+  const answered = method.name === 'Defragment' ? WITHOUT_HEADER : ANSWERED;
+  const allowed = ONLY_IN_ETCD.includes(method.name) ? [UNIMPLEMENTED] : [answered, refused];
   expect([expected]).toEqual([
     allowed.find((each) => 'header' in each === 'header' in (expected ?? {})),
   ]);
@@ -155,7 +159,9 @@ test.each(ALL_METHODS)('$name gives the same result on every way', async (method
 
 describe('a request id', () => {
   const withId = (id: string): Headers => ({ 'relevo-request-id': id });
-  const writes = ALL_METHODS.filter(({ route }) => route === 'write');
+  const writes = ALL_METHODS.filter(
+    ({ route, path }) => route === 'write' && !path.startsWith('/relevo.v1.'),
+  );
   const ofProxy = ALL_METHODS.filter(({ route }) => route === 'proxy');
   const all = (results: Result[], wanted: object): void =>
     expect(results).toMatchObject(results.map(() => wanted));

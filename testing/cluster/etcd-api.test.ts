@@ -263,35 +263,6 @@ describe('watches', () => {
   });
 });
 
-test('members are added as learners, moved and removed', async () => {
-  const cluster = open(ClusterClient);
-  const [first] = shared().cluster.nodes;
-  const [firstId, ID] = [0, 1].map((more) => String((first?.id ?? 0) + more)) as [string, string];
-  const peerURLs = ['http://127.0.0.1:16999'];
-  const moved = ['http://127.0.0.1:16998'];
-  const asVoter = call((done) => cluster.memberAdd({ peerURLs, isLearner: false }, done));
-  await expect(asVoter).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
-  const added = await call<MemberAddResponse>((done) =>
-    cluster.memberAdd({ peerURLs, isLearner: true }, done),
-  );
-  expect(added).toMatchObject({ member: { ID, peerURLs, isLearner: true } });
-  expect(added.members.map((member) => member.ID)).toEqual([firstId, ID]);
-  const promoted = call((done) => cluster.memberPromote({ ID }, done));
-  await expect(promoted).rejects.toMatchObject({ details: /has not answered|behind|log/ });
-  expect(await call((done) => cluster.memberUpdate({ ID, peerURLs: moved }, done))).toMatchObject({
-    members: [{ ID: firstId }, { ID, peerURLs: moved }],
-  });
-  const removed = await call((done) => cluster.memberRemove({ ID }, done));
-  expect(removed).toMatchObject({ members: [{ ID: firstId }] });
-  // The second one has the low 32 bits of a member.
-  for (const other of ['5', String(2n ** 63n + BigInt(firstId))]) {
-    await expect(call((done) => cluster.memberRemove({ ID: other }, done))).rejects.toMatchObject({
-      code: status.NOT_FOUND,
-      details: 'etcdserver: member not found',
-    });
-  }
-});
-
 test('the hash of the data is that of a revision', async () => {
   const maintenance = open(MaintenanceClient);
   const hashAt = (revision: number): Promise<HashKVResponse> =>

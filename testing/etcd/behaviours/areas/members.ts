@@ -19,7 +19,8 @@ interface Members {
 }
 
 const URLS = ['https://node-4.invalid:2380', 'http://[::1]:2380'];
-const UNKNOWN_ID = '18446744073709551615';
+/** Its low 32 bits are the id of a node. */
+const UNKNOWN_ID = String(2n ** 63n + 6787n);
 
 /** A member that has started shows only that. */
 function shown({ name = '', peerURLs = [], clientURLs = [], isLearner = false }: Member): Fields {

@@ -1,0 +1,229 @@
+/**
+ * Reads a bbolt file, one node at a time. Every byte is hostile. No page is read twice and no two elements overlap, so the work
+ * is bounded by the size of the file.
+ */
+import {
+  BUCKET_BYTES,
+  BUCKET_FLAG,
+  checksumOf,
+  ELEMENT_BYTES,
+  HEADER_BYTES,
+  MAGIC,
+  Meta,
+  PageType,
+  VERSION,
+  viewOf,
+} from './format.js';
+
+/** The message says what is wrong with the file, and has none of its data. */
+export class DatabaseDamaged extends Error {
+  override readonly name = 'DatabaseDamaged';
+}
+
+export interface FileBytes {
+  readonly size: number;
+  /** Returns exactly these bytes, which are within the file. The caller may keep them. */
+  read(offset: number, length: number): Uint8Array;
+}
+
+export interface StoredEntry {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  /** Where the key is in the file. The value follows it. */
+  readonly offset: number;
+  readonly isBucket: boolean;
+}
+
+const PAGE_BYTES_MIN = 512;
+const PAGE_BYTES_MAX = 1024 * 1024;
+/** Each branch has at least two children, so no real tree is that deep. */
+const DEPTH_MAX = 64;
+/** bbolt allows no longer key. */
+const KEY_BYTES_MAX = 32_768;
+/** It bounds the memory for one entry. */
+const VALUE_BYTES_MAX = 256 * 1024 * 1024;
+/** The entries of a node that end after this are read one by one. */
+const READ_AHEAD_BYTES = 64 * 1024;
+
+/** Whether the file begins like a bbolt file. */
+export function isDatabase(file: FileBytes): boolean {
+  if (file.size < Meta.version) return false;
+  return viewOf(file.read(Meta.magic, 4)).getUint32(0, true) === MAGIC;
+}
+
+/** All methods throw only `DatabaseDamaged`, and what `FileBytes.read` throws. */
+export class DatabaseReader {
+  readonly #file: FileBytes;
+  readonly #meta: MetaPage;
+  /** One bit for each page that was read. */
+  readonly #seen: Uint8Array;
+
+  constructor(file: FileBytes) {
+    const first = metaAt(file, 0);
+    const second = metaAt(file, first.pageBytes);
+    this.#file = file;
+    this.#meta = second.transaction > first.transaction ? second : first;
+    const { pages, pageBytes } = this.#meta;
+    if (pages * pageBytes > file.size) {
+      throw new DatabaseDamaged(`it has ${file.size} of ${pages * pageBytes} bytes`);
+    }
+    this.#seen = new Uint8Array(Math.ceil(pages / 8));
+  }
+
+  /** The name and the entries of each bucket, in order. Each can be read only once. */
+  *buckets(): Generator<[name: Uint8Array, entries: Iterable<StoredEntry>], void> {
+    for (const bucket of inOrder(this.#entries(this.#node(this.#meta.root), 0))) {
+      if (!bucket.isBucket || bucket.value.length < BUCKET_BYTES) {
+        throw new DatabaseDamaged(`the entry at byte ${bucket.offset} is not a bucket`);
+      }
+      yield [bucket.key, inOrder(this.#entriesOf(bucket))];
+    }
+  }
+
+  *#entriesOf({ key, value, offset }: StoredEntry): Generator<StoredEntry, void> {
+    const root = numberAt(viewOf(value), 0);
+    const inline = offset + key.length + BUCKET_BYTES;
+    const node =
+      root === 0 ? new Node(this.#file, inline, value.length - BUCKET_BYTES) : this.#node(root);
+    yield* this.#entries(node, 0);
+  }
+
+  *#entries(node: Node, depth: number): Generator<StoredEntry, void> {
+    if (node.type === PageType.leaf) {
+      yield* node.entries();
+      return;
+    }
+    if (node.type !== PageType.branch) throw node.damaged('is neither a branch nor a leaf');
+    if (depth === DEPTH_MAX) throw node.damaged(`is below ${DEPTH_MAX} other branches`);
+    for (const child of node.children()) yield* this.#entries(this.#node(child), depth + 1);
+  }
+
+  #node(id: number): Node {
+    const { pages, pageBytes } = this.#meta;
+    if (id < 2 || id >= pages) throw new DatabaseDamaged(`it has no page ${id} for a tree`);
+    const header = viewOf(this.#file.read(id * pageBytes, HEADER_BYTES));
+    if (numberAt(header, 0) !== id) throw new DatabaseDamaged(`page ${id} has another id`);
+    const end = id + 1 + header.getUint32(12, true);
+    if (end > pages) throw new DatabaseDamaged(`page ${id} is longer than the file`);
+    for (let page = id; page < end; page++) this.#visit(page);
+    return new Node(this.#file, id * pageBytes, (end - id) * pageBytes);
+  }
+
+  #visit(page: number): void {
+    const [at, bit] = [Math.floor(page / 8), 1 << (page % 8)];
+    const bits = this.#seen[at] as number;
+    if ((bits & bit) !== 0) throw new DatabaseDamaged(`page ${page} is used twice`);
+    this.#seen[at] = bits | bit;
+  }
+}
+
+/** A branch or a leaf. */
+class Node {
+  readonly type: number;
+  readonly #file: FileBytes;
+  readonly #offset: number;
+  readonly #size: number;
+  readonly #beginning: Uint8Array;
+  readonly #elements: DataView;
+
+  constructor(file: FileBytes, offset: number, size: number) {
+    this.#file = file;
+    this.#offset = offset;
+    this.#size = size;
+    this.#beginning = file.read(offset, Math.min(size, READ_AHEAD_BYTES));
+    const header = viewOf(this.#bytes(0, HEADER_BYTES));
+    this.type = header.getUint16(8, true);
+    this.#elements = viewOf(this.#bytes(HEADER_BYTES, header.getUint16(10, true) * ELEMENT_BYTES));
+  }
+
+  *children(): Generator<number, void> {
+    const elements = this.#elements;
+    if (elements.byteLength === 0) throw this.damaged('has no children');
+    for (let at = 0; at < elements.byteLength; at += ELEMENT_BYTES) {
+      yield numberAt(elements, at + 8);
+    }
+  }
+
+  *entries(): Generator<StoredEntry, void> {
+    const elements = this.#elements;
+    let end = HEADER_BYTES + elements.byteLength;
+    for (let at = 0; at < elements.byteLength; at += ELEMENT_BYTES) {
+      const start = HEADER_BYTES + at + elements.getUint32(at + 4, true);
+      const keyBytes = elements.getUint32(at + 8, true);
+      const valueBytes = elements.getUint32(at + 12, true);
+      if (start < end) throw this.damaged('has entries that overlap');
+      if (keyBytes === 0 || keyBytes > KEY_BYTES_MAX || valueBytes > VALUE_BYTES_MAX) {
+        throw this.damaged(`has a key of ${keyBytes} bytes with a value of ${valueBytes}`);
+      }
+      end = start + keyBytes + valueBytes;
+      const bytes = this.#bytes(start, end - start);
+      yield {
+        key: bytes.subarray(0, keyBytes),
+        value: bytes.subarray(keyBytes),
+        offset: this.#offset + start,
+        isBucket: (elements.getUint32(at, true) & BUCKET_FLAG) !== 0,
+      };
+    }
+  }
+
+  damaged(problem: string): DatabaseDamaged {
+    return new DatabaseDamaged(`the page at byte ${this.#offset} ${problem}`);
+  }
+
+  #bytes(start: number, length: number): Uint8Array {
+    const end = start + length;
+    if (end > this.#size) throw this.damaged('is too short for its entries');
+    if (end <= this.#beginning.length) return this.#beginning.subarray(start, end);
+    return this.#file.read(this.#offset + start, length);
+  }
+}
+
+interface MetaPage {
+  readonly pageBytes: number;
+  readonly root: number;
+  readonly pages: number;
+  readonly transaction: bigint;
+}
+
+/** bbolt falls back to the other meta page. This does not, because that would silently lose the last writes. */
+function metaAt(file: FileBytes, offset: number): MetaPage {
+  if (offset + Meta.end > file.size) throw new DatabaseDamaged('it ends within its first pages');
+  const page = file.read(offset, Meta.end);
+  const view = viewOf(page);
+  const pageBytes = view.getUint32(Meta.pageBytes, true);
+  const isValid =
+    view.getUint32(Meta.magic, true) === MAGIC &&
+    view.getUint32(Meta.version, true) === VERSION &&
+    view.getBigUint64(Meta.checksum, true) === checksumOf(page) &&
+    pageBytes >= PAGE_BYTES_MIN &&
+    pageBytes <= PAGE_BYTES_MAX;
+  if (!isValid) throw new DatabaseDamaged(`the meta page at byte ${offset} is not valid`);
+  const transaction = view.getBigUint64(Meta.transaction, true);
+  return {
+    pageBytes,
+    root: numberAt(view, Meta.root),
+    pages: numberAt(view, Meta.pages),
+    transaction,
+  };
+}
+
+/** Rounds numbers above 2^53, which no check accepts. */
+const numberAt = (view: DataView, at: number): number =>
+  view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
+
+function* inOrder(entries: Iterable<StoredEntry>): Generator<StoredEntry, void> {
+  let last: Uint8Array | null = null;
+  for (const entry of entries) {
+    if (last !== null && !isBefore(last, entry.key)) {
+      throw new DatabaseDamaged(`the entry at byte ${entry.offset} is out of order`);
+    }
+    last = entry.key;
+    yield entry;
+  }
+}
+
+function isBefore(one: Uint8Array, other: Uint8Array): boolean {
+  let at = 0;
+  while (at < one.length && one[at] === other[at]) at++;
+  return (one[at] ?? -1) < (other[at] ?? -1);
+}

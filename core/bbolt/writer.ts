@@ -1,0 +1,219 @@
+/**
+ * Writes a bbolt file from its first byte to its last, and keeps only one node for each level of a tree. The first page must
+ * name the size of the file. So the entries are read twice: `layoutOf` only counts pages, and `pagesOf` fills them.
+ */
+import {
+  BUCKET_BYTES,
+  BUCKET_FLAG,
+  checksumOf,
+  ELEMENT_BYTES,
+  HEADER_BYTES,
+  MAGIC,
+  Meta,
+  PageType,
+  VERSION,
+  viewOf,
+} from './format.js';
+
+export const PAGE_BYTES = 4096;
+
+const FREELIST_PAGE = 2;
+/** A leaf takes a further page if more than this part of it would stay empty. */
+const UNUSED_MAX = 1 / 8;
+/** etcd stops with a panic when it deletes a key below a branch with fewer children. */
+const CHILDREN_MIN = 2;
+
+export interface NewEntry {
+  readonly key: Uint8Array;
+  /** The room for the value. */
+  readonly valueBytesMax: number;
+  value(): Uint8Array;
+}
+
+export interface NewBucket {
+  readonly name: Uint8Array;
+  /** In the order of their keys, and the same at each call. */
+  entries(): Iterable<NewEntry>;
+}
+
+export interface Layout {
+  readonly root: number;
+  readonly pages: number;
+}
+
+interface Child {
+  readonly key: Uint8Array;
+  readonly id: number;
+}
+
+type Node = { readonly id: number; readonly pages: number } & (
+  | { readonly kind: 'leaf'; readonly entries: readonly NewEntry[]; readonly flags: number }
+  | { readonly kind: 'branch'; readonly children: readonly Child[] }
+);
+
+export const entryOf = (key: Uint8Array, value: Uint8Array): NewEntry => ({
+  key,
+  valueBytesMax: value.length,
+  value: () => value,
+});
+
+/** `buckets`: in the order of their names. It yields after each node, so that the caller can pause. */
+export function* layoutOf(buckets: readonly NewBucket[]): Generator<undefined, Layout> {
+  let layout = { root: 0, pages: 0 };
+  for (const { id, pages } of nodesOf(buckets)) {
+    layout = { root: id, pages: id + pages };
+    yield;
+  }
+  return layout;
+}
+
+/** The file, one node at a time. */
+export function* pagesOf(
+  buckets: readonly NewBucket[],
+  layout: Layout,
+): Generator<Uint8Array, void> {
+  yield metaPage(0, layout);
+  yield metaPage(1, layout);
+  yield newPage(FREELIST_PAGE, 1, PageType.freelist, 0);
+  for (const node of nodesOf(buckets)) {
+    yield node.kind === 'leaf' ? leafPage(node) : branchPage(node);
+  }
+}
+
+/** In the order of their pages. Children come before their parent, so the root is the last. */
+function* nodesOf(buckets: readonly NewBucket[]): Generator<Node, void> {
+  const roots: NewEntry[] = [];
+  let firstPage = FREELIST_PAGE + 1;
+  for (const bucket of buckets) {
+    const tree = new Tree(firstPage, 0);
+    const value = new Uint8Array(BUCKET_BYTES);
+    setNumber(viewOf(value), 0, yield* tree.build(bucket.entries()));
+    roots.push(entryOf(bucket.name, value));
+    firstPage = tree.nextPage;
+  }
+  yield* new Tree(firstPage, BUCKET_FLAG).build(roots);
+}
+
+const pagesFor = (bytes: number): number => Math.ceil(bytes / PAGE_BYTES);
+
+const bytesOfBranch = (children: readonly Child[]): number =>
+  children.reduce((bytes, { key }) => bytes + ELEMENT_BYTES + key.length, HEADER_BYTES);
+
+class Tree {
+  nextPage: number;
+  readonly #flags: number;
+  /** For each level from the leaves up: the nodes that have no parent yet. */
+  readonly #levels: Child[][] = [];
+
+  /** `flags`: of each entry. */
+  constructor(firstPage: number, flags: number) {
+    this.nextPage = firstPage;
+    this.#flags = flags;
+  }
+
+  /** Returns the page of the root. */
+  *build(entries: Iterable<NewEntry>): Generator<Node, number> {
+    let leaf: NewEntry[] = [];
+    let bytes = HEADER_BYTES;
+    for (const entry of entries) {
+      const added = ELEMENT_BYTES + entry.key.length + entry.valueBytesMax;
+      const room = pagesFor(bytes) * PAGE_BYTES;
+      if (bytes + added > room && room - bytes <= room * UNUSED_MAX) {
+        yield* this.#addLeaf(leaf, bytes);
+        [leaf, bytes] = [[], HEADER_BYTES];
+      }
+      leaf.push(entry);
+      bytes += added;
+    }
+    yield* this.#addLeaf(leaf, bytes);
+    for (let level = 0; ; level++) {
+      const children = this.#levels[level] as Child[];
+      if (children.length === 1) return (children[0] as Child).id;
+      yield* this.#addBranch(children, level + 1);
+    }
+  }
+
+  #addLeaf(entries: readonly NewEntry[], bytes: number): Generator<Node, void> {
+    const [id, pages] = [this.nextPage, pagesFor(bytes)];
+    const key = entries[0]?.key ?? new Uint8Array(0);
+    return this.#add({ kind: 'leaf', id, pages, entries, flags: this.#flags }, key, 0);
+  }
+
+  #addBranch(children: readonly Child[], level: number): Generator<Node, void> {
+    const [id, pages] = [this.nextPage, pagesFor(bytesOfBranch(children))];
+    return this.#add({ kind: 'branch', id, pages, children }, (children[0] as Child).key, level);
+  }
+
+  /** A full branch leaves its last children to the next one, because that may get no others. */
+  *#add(node: Node, key: Uint8Array, level: number): Generator<Node, void> {
+    this.nextPage += node.pages;
+    yield node;
+    const siblings = (this.#levels[level] ??= []);
+    siblings.push({ key, id: node.id });
+    if (siblings.length < 2 * CHILDREN_MIN || bytesOfBranch(siblings) <= PAGE_BYTES) return;
+    yield* this.#addBranch(siblings.splice(0, siblings.length - CHILDREN_MIN), level + 1);
+  }
+}
+
+function leafPage({ id, pages, entries, flags }: Extract<Node, { kind: 'leaf' }>): Uint8Array {
+  const page = newPage(id, pages, PageType.leaf, entries.length);
+  const view = viewOf(page);
+  let element = HEADER_BYTES;
+  let data = element + entries.length * ELEMENT_BYTES;
+  for (const entry of entries) {
+    const [key, value] = [entry.key, entry.value()];
+    view.setUint32(element, flags, true);
+    view.setUint32(element + 4, data - element, true);
+    view.setUint32(element + 8, key.length, true);
+    view.setUint32(element + 12, value.length, true);
+    page.set(key, data);
+    page.set(value, data + key.length);
+    element += ELEMENT_BYTES;
+    data += key.length + value.length;
+  }
+  return page;
+}
+
+function branchPage({ id, pages, children }: Extract<Node, { kind: 'branch' }>): Uint8Array {
+  const page = newPage(id, pages, PageType.branch, children.length);
+  const view = viewOf(page);
+  let element = HEADER_BYTES;
+  let data = element + children.length * ELEMENT_BYTES;
+  for (const child of children) {
+    view.setUint32(element, data - element, true);
+    view.setUint32(element + 4, child.key.length, true);
+    setNumber(view, element + 8, child.id);
+    page.set(child.key, data);
+    element += ELEMENT_BYTES;
+    data += child.key.length;
+  }
+  return page;
+}
+
+function metaPage(id: number, { root, pages }: Layout): Uint8Array {
+  const page = newPage(id, 1, PageType.meta, 0);
+  const view = viewOf(page);
+  view.setUint32(Meta.magic, MAGIC, true);
+  view.setUint32(Meta.version, VERSION, true);
+  view.setUint32(Meta.pageBytes, PAGE_BYTES, true);
+  setNumber(view, Meta.root, root);
+  setNumber(view, Meta.freelist, FREELIST_PAGE);
+  setNumber(view, Meta.pages, pages);
+  setNumber(view, Meta.transaction, id);
+  view.setBigUint64(Meta.checksum, checksumOf(page), true);
+  return page;
+}
+
+function newPage(id: number, pages: number, type: number, elements: number): Uint8Array {
+  const page = new Uint8Array(pages * PAGE_BYTES);
+  const view = viewOf(page);
+  setNumber(view, 0, id);
+  view.setUint16(8, type, true);
+  view.setUint16(10, elements, true);
+  view.setUint32(12, pages - 1, true);
+  return page;
+}
+
+function setNumber(view: DataView, at: number, value: number): void {
+  view.setBigUint64(at, BigInt(value), true);
+}

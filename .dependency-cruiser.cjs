@@ -15,7 +15,12 @@ const ALLOWED = [
   ['core/raft', [], 'Consensus has no dependencies, so it can be read and tested alone.'],
   ['core/protobuf', [], 'The codec does not depend on any message.'],
   ['core/api', ['core/protobuf', MESSAGES], 'The tables of the API are shared by every program.'],
-  ['core/kv', API, 'The replicated state applies commands, and does not know what orders them.'],
+  ['core/bbolt', [], 'The file format of bbolt does not depend on what etcd keeps in it.'],
+  [
+    'core/kv',
+    [...API, 'core/bbolt'],
+    'The replicated state applies commands, and does not know what orders them.',
+  ],
   ['core/call', ['core/api'], 'Requests and replies do not depend on their payloads.'],
   [
     'core/storage',

@@ -67,6 +67,8 @@ export const ERRORS = {
   'too-many-sessions': notDone('resourceExhausted', 'too many requests'),
   'disk-full': notDone('resourceExhausted', 'mvcc: database space exceeded'),
   'no-space': refused('resourceExhausted', 'mvcc: database space exceeded'),
+  /** The node has no memory for this download of a snapshot. */
+  'snapshot-memory': refused('resourceExhausted'),
   'too-many-leases': refused('resourceExhausted', 'too many requests'),
   'too-large': refused('invalidArgument', 'request is too large'),
   'too-many-operations': refused('invalidArgument', 'too many operations in txn request'),

@@ -93,7 +93,7 @@ const ROWS = {
   MoveLeader: clusterChange(49, 'maintenance/transfer-leadership'),
   Downgrade: clusterChange(50, 'maintenance/downgrade'),
   Defragment: { number: 51, route: 'proxy', http: ['maintenance/defragment'] },
-  Snapshot: { number: 52, route: 'proxy' },
+  Snapshot: { number: 52, route: 'read', http: ['maintenance/snapshot'] },
 
   Lock: { number: 60, route: 'proxy', http: ['lock/lock'] },
   Unlock: { number: 61, route: 'proxy', http: ['lock/unlock'] },

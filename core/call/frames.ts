@@ -4,6 +4,7 @@
  * same shape as the types that are generated from relevo/v1/session.proto, so no conversion is necessary.
  */
 import type { ErrorCode } from '../api/errors.js';
+import { METHODS } from '../api/methods.js';
 
 export type { ErrorCode };
 
@@ -165,10 +166,13 @@ export function awaitsReply(kind: RequestKind): boolean {
 
 /** Limit for the timeout of a request, in milliseconds (session.proto, Request.timeout_ms). */
 export const TIMEOUT_MS_MAX = 600_000;
+/** The same for a snapshot, which may be gigabytes over a slow network. */
+export const SNAPSHOT_MS_MAX = 24 * 3_600_000;
 
 /** The timeout of a request, in milliseconds. `ownMs` applies if the request has none. */
-export function timeoutOf({ timeoutMs }: Request, ownMs: number): number {
-  return Math.min(timeoutMs > 0 ? timeoutMs : ownMs, TIMEOUT_MS_MAX);
+export function timeoutOf({ timeoutMs, method }: Request, ownMs: number): number {
+  const max = method === METHODS.Snapshot.number ? SNAPSHOT_MS_MAX : TIMEOUT_MS_MAX;
+  return Math.min(timeoutMs > 0 ? timeoutMs : ownMs, max);
 }
 
 /** A reply with the given outcome and default values. The caller sets the other members. */

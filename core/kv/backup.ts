@@ -39,6 +39,14 @@ export function restoredHead(revision: number, keys: number, tables: BackupTable
   return headLine({ ...headOf(revision, keys, tables), epoch: null });
 }
 
+/** The same for a new cluster that goes on at the revision of a stopped one, with its history. */
+export function movedHead(
+  { revision, compacted, keys }: Pick<StateHead, 'revision' | 'compacted' | 'keys'>,
+  tables: BackupTables,
+): string {
+  return headLine({ ...headOf(revision, keys, tables), compacted, epoch: 'moved' });
+}
+
 function headOf(revision: number, keys: number, tables: BackupTables): Omit<StateHead, 'epoch'> {
   const [leases, auth] = [tables.leases.size, authLineCount(tables.auth.withoutLogins())];
   const formatLevel = leases + auth === 0 ? FIRST_FORMAT : FIRST_RELEASE_FORMAT;

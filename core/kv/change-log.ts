@@ -10,8 +10,8 @@ import type { ChangesRead, HistoryChange, HistoryPosition } from './types.js';
 import { unitsOf, type WorkCounter } from './work.js';
 
 /** Approximate size of an entry in this log, and of the object of a version without key and value, in bytes. */
-const BYTES_OF_ENTRY = 32;
-const BYTES_OF_VERSION = 104;
+export const BYTES_OF_ENTRY = 32;
+export const BYTES_OF_VERSION = 104;
 /** Fewer keys are sorted again for each read. */
 const SORTED_KEPT_FROM = 256;
 
@@ -56,6 +56,11 @@ export class ChangeLog {
   /** Approximately how many bytes a compaction of all changes would free. */
   get bytes(): number {
     return this.#freedInAll - this.#freedByCompaction;
+  }
+
+  /** Approximately how many bytes of compacted changes are not removed yet. */
+  get heldBytes(): number {
+    return Math.max(0, this.#freedByCompaction - this.#freedByRemoval);
   }
 
   compact(revision: number): void {

@@ -44,7 +44,7 @@ export interface KeyspaceState {
 export const BYTES_OF_NUMBERS = 40;
 
 /** What a key takes besides the bytes of key and value, measured with a million keys. */
-const MEMORY_OF_KEY = 200;
+export const MEMORY_OF_KEY = 200;
 
 /** V8 hashes a string of 16 KiB or more only by its length, so a Map of such keys is as slow as a list. */
 const CACHED_KEY_BYTES_MAX = 4 * 1024;
@@ -115,6 +115,11 @@ export class Keyspace {
   /** The lowest revision whose compaction leaves at most `bytes` of history; 0 if there are no more than that. */
   revisionLeaving(bytes: number): number {
     return Math.min(this.#revision, this.#changes.revisionLeaving(bytes));
+  }
+
+  /** Approximately how many bytes of compacted versions are still in memory, for example for a cursor. */
+  get heldBytes(): number {
+    return this.#changes.heldBytes;
   }
 
   get(key: ByteString): Pair | undefined {

@@ -11,8 +11,8 @@ export const LEASES_MAX = 200_000;
 /** Maximum number of leases that one holder has granted, so that no client can use them all. */
 export const LEASES_OF_HOLDER_MAX = 100_000;
 
-const MEMORY_OF_LEASE = 400;
-const MEMORY_OF_ATTACHMENT = 100;
+export const MEMORY_OF_LEASE = 400;
+export const MEMORY_OF_ATTACHMENT = 100;
 
 /** Ended leases are removed from the ordered list when there are more of them than open ones plus this number. */
 const ENDED_MAX = 1_024;

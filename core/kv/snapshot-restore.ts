@@ -2,6 +2,7 @@
 import type { Alarm } from './alarms.js';
 import type { Auth } from './auth.js';
 import { AuthReader } from './auth-lines.js';
+import type { Epoch } from './epoch.js';
 import { FIRST_FORMAT } from './format-level.js';
 import { Item, isTombstone } from './item.js';
 import { Malformed } from './json-members.js';
@@ -36,7 +37,7 @@ export interface Restored {
   readonly members: Members;
   readonly alarms: readonly Alarm[];
   readonly formatLevel: number;
-  readonly epoch: number | null;
+  readonly epoch: Epoch;
   readonly nextCompact: number;
 }
 

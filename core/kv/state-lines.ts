@@ -5,6 +5,7 @@
  */
 import { ALARMS_TEXT, type Alarm } from './alarms.js';
 import { authLineOf, type AuthLine } from './auth-lines.js';
+import type { Epoch } from './epoch.js';
 import { isRefusalCode } from '../api/errors.js';
 import { bytesMember } from './log-text.js';
 import { memberTexts, memberTextsOf } from './members.js';
@@ -47,8 +48,8 @@ export interface StateHead {
   readonly alarms?: readonly Alarm[];
   /** Left out if it is 1, so that older releases, which know no format level, can read the text. */
   readonly formatLevel: number;
-  /** See `epoch.ts`. Left out if it is 0. Null: the state was restored, and its epoch has not begun. */
-  readonly epoch: number | null;
+  /** See `epoch.ts`. Left out if it is 0. */
+  readonly epoch: Epoch;
 }
 
 /** A lease as in a snapshot. `session` is left out if it is 0. */
@@ -72,7 +73,7 @@ export function headLine(head: StateHead): string {
   const leasesText = leases === 0 ? '' : `,"leases":${leases}`;
   const authText = auth === 0 ? '' : `,"auth":${auth}`;
   const format = formatLevel === 1 ? '' : `,"format":${formatLevel}`;
-  const epoch = head.epoch === 0 ? '' : `,"epoch":${String(head.epoch)}`;
+  const epoch = head.epoch === 0 ? '' : `,"epoch":${JSON.stringify(head.epoch)}`;
   const alarms = head.alarms?.length ? `,${ALARMS_TEXT.write(head.alarms)}` : '';
   const isUsual = (head.nextCompact ?? nextCompactAfter(compacted)) === nextCompactAfter(compacted);
   const next = isUsual ? '' : `"nextCompact":${String(head.nextCompact)},`;
@@ -196,7 +197,8 @@ function fastKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | null {
 }
 
 function headOf(members: JsonMembers): StateHead {
-  const head = {
+  const { epoch } = members;
+  const head: StateHead = {
     revision: countMember(members, 'revision'),
     compacted: countMember(members, 'compacted'),
     nextCompact:
@@ -207,7 +209,7 @@ function headOf(members: JsonMembers): StateHead {
     leases: optionalCount(members, 'leases', 0),
     auth: optionalCount(members, 'auth', 0),
     formatLevel: optionalCount(members, 'format', 1),
-    epoch: members['epoch'] === null ? null : optionalCount(members, 'epoch', 0),
+    epoch: epoch === null || epoch === 'moved' ? epoch : optionalCount(members, 'epoch', 0),
     ...(members['alarms'] !== undefined && { alarms: ALARMS_TEXT.read(members, 0) }),
   };
   if (head.revision < 1) throw new Malformed('has "revision" 0; revisions begin at 1');

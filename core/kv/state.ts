@@ -1,5 +1,6 @@
 import type { Alarm } from './alarms.js';
 import type { Auth } from './auth.js';
+import type { Epoch } from './epoch.js';
 import type { Keyspace } from './keyspace.js';
 import type { LeaseTable } from './lease-table.js';
 import { noSpace } from './refusal.js';
@@ -18,8 +19,7 @@ export interface State {
   auth: Auth;
   /** In the order of their activation. A change replaces the list. */
   alarms: readonly Alarm[];
-  /** See `epoch.ts`; null: it has not begun. */
-  epoch: number | null;
+  epoch: Epoch;
   /**
    * The lowest revision that a client may compact. Only compactions by clients raise it, so that a client gets no error because the
    * cluster has compacted by itself.

@@ -10,7 +10,8 @@ import type { Applied, Command, Write } from './command.js';
 import { decodeCommand } from './command-decoding.js';
 import { rangeResult } from './answer-reader.js';
 import { branchesOf, endLease, Execution, perform, checkSteps, stepsOf } from './execution.js';
-import { epochAfter } from './epoch.js';
+import { epochAfter, idAt } from './epoch.js';
+import { DatabaseCursor } from './etcd-snapshot/export.js';
 import { FIRST_FORMAT } from './format-level.js';
 import { Keyspace } from './keyspace.js';
 import { LeaseTable } from './lease-table.js';
@@ -48,6 +49,8 @@ interface EntryInProgress {
   readonly steps: Steps<Applied>;
 }
 
+type Cursor = SnapshotCursor | RangeCursor | DatabaseCursor;
+
 type LeaseExpiry = Extract<Command, { kind: 'expire-lease' }>;
 
 const DONE = { kind: 'done' } as const;
@@ -61,7 +64,7 @@ export class Store {
   readonly #state: State;
   /** By node id. */
   readonly #members: Map<number, Member>;
-  readonly #cursors = new Set<SnapshotCursor | RangeCursor>();
+  readonly #cursors = new Set<Cursor>();
   #appliedIndex: number;
   #formatLevel: number;
   #underway: EntryInProgress | null = null;
@@ -126,7 +129,7 @@ export class Store {
 
   /** The state was restored from a backup, and a `begin-epoch` must come before any other command. */
   get awaitsEpoch(): boolean {
-    return this.#state.epoch === null;
+    return typeof this.#state.epoch !== 'number';
   }
 
   /** Users and roles. */
@@ -279,7 +282,7 @@ export class Store {
           kind: 'session-opened',
           session: this.#state.sessions.open(
             index,
-            command.session ?? (this.#state.epoch ?? 0) + index,
+            command.session ?? idAt(this.#state.epoch, index),
             command.owner,
           ),
         };
@@ -296,14 +299,17 @@ export class Store {
       case 'member':
         return this.#record(command.node, command);
       case 'begin-epoch':
-        if (!this.awaitsEpoch) return DONE;
-        this.#state.epoch = epochAfter(this.revision, command.clockUs);
-        this.#state.keyspace.skipTo(this.#state.epoch);
+        if (this.awaitsEpoch) this.#beginEpoch(epochAfter(this.revision, command.clockUs));
         return DONE;
       case 'raise-format':
         this.#formatLevel = Math.max(this.#formatLevel, command.level);
         return DONE;
     }
+  }
+
+  #beginEpoch(epoch: number): void {
+    if (this.#state.epoch !== 'moved') this.#state.keyspace.skipTo(epoch);
+    this.#state.epoch = epoch;
   }
 
   #expire(id: number, judgedBy: number): Applied {
@@ -544,7 +550,15 @@ export class Store {
     return cursor;
   }
 
-  readonly #forgetCursor = (cursor: SnapshotCursor | RangeCursor): void => {
+  /** Starts to read the present state as etcd's database, in slices. Close the cursor when you stop early. */
+  beginDatabase(): DatabaseCursor | Refused {
+    const others = [...this.#cursors].filter((each) => each instanceof DatabaseCursor);
+    const cursor = DatabaseCursor.open(this.#state, others.length, this.#forgetCursor);
+    if (cursor instanceof DatabaseCursor) this.#cursors.add(cursor);
+    return cursor;
+  }
+
+  readonly #forgetCursor = (cursor: Cursor): void => {
     this.#cursors.delete(cursor);
     this.hasWork = true;
   };

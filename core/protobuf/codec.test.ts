@@ -6,6 +6,7 @@ import * as election from '../../proto/generated/etcd/election.js';
 import * as kv from '../../proto/generated/etcd/kv.js';
 import * as lock from '../../proto/generated/etcd/lock.js';
 import * as rpc from '../../proto/generated/etcd/rpc.js';
+import * as storage from '../../proto/generated/etcd/storage.js';
 import * as messages from '../../proto/generated/messages.js';
 import * as extensions from '../../proto/generated/relevo/v1/extensions.js';
 import { decode, decodeViews, encode, fieldsOf, MalformedMessage } from './index.js';
@@ -21,7 +22,15 @@ interface Control {
   decode(bytes: Uint8Array): Properties;
 }
 
-const CONTROLS: Properties = { ...auth, ...election, ...kv, ...lock, ...rpc, ...extensions };
+const CONTROLS: Properties = {
+  ...auth,
+  ...election,
+  ...kv,
+  ...lock,
+  ...rpc,
+  ...storage,
+  ...extensions,
+};
 const TYPES = Object.entries(messages).filter(([, each]) => 'byNumber' in each) as [
   string,
   MessageType,

@@ -1466,6 +1466,49 @@ export const UnlockResponse: MessageType<UnlockResponse, UnlockResponse> = messa
   [[1, 'header', 'message', { type: () => ResponseHeader }]],
 );
 
+export interface StoredLease {
+  ID: Int64;
+  TTL: number;
+}
+export const StoredLease: MessageType<StoredLease, StoredLease> = messageType(
+  'storagepb.StoredLease',
+  () => ({ ID: 0, TTL: 0 }),
+  [
+    [1, 'ID', 'id'],
+    [2, 'TTL', 'int64'],
+  ],
+);
+
+export interface StoredUser<Bytes = string> {
+  name: Bytes;
+  password: Bytes;
+  roles: Bytes[];
+  options?: UserAddOptions | undefined;
+}
+export const StoredUser: MessageType<StoredUser, StoredUser<Uint8Array>> = messageType(
+  'storagepb.StoredUser',
+  (noBytes) => ({ name: noBytes, password: noBytes, roles: [], options: undefined }),
+  [
+    [1, 'name', 'bytes'],
+    [2, 'password', 'bytes'],
+    [3, 'roles', 'bytes', { isRepeated: true }],
+    [4, 'options', 'message', { type: () => UserAddOptions }],
+  ],
+);
+
+export interface StoredRole<Bytes = string> {
+  name: Bytes;
+  permissions: Permission<Bytes>[];
+}
+export const StoredRole: MessageType<StoredRole, StoredRole<Uint8Array>> = messageType(
+  'storagepb.StoredRole',
+  (noBytes) => ({ name: noBytes, permissions: [] }),
+  [
+    [1, 'name', 'bytes'],
+    [2, 'permissions', 'message', { isRepeated: true, type: () => Permission }],
+  ],
+);
+
 export interface OpenSessionRequest {}
 export const OpenSessionRequest: MessageType<OpenSessionRequest, OpenSessionRequest> = messageType(
   'relevo.v1.OpenSessionRequest',

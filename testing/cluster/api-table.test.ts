@@ -94,14 +94,12 @@ async function overHttp(
 ): Promise<Result> {
   const body = jsonOf(method.request, request);
   const response = await fetch(url, { method: 'POST', body, headers });
-  const reader = response.body?.getReader();
-  const json = JSON.parse(Buffer.from((await reader?.read())?.value as Uint8Array).toString()) as {
+  const json = JSON.parse(await firstLineOf(response)) as {
     result: Record<string, unknown>;
     error: { code: number; message: string };
     code: number;
     message: string;
   };
-  await reader?.cancel();
   if (response.ok) return { response: method.responseStream ? json.result : json };
   return {
     status: method.responseStream ? json.error.code : json.code,
@@ -109,6 +107,16 @@ async function overHttp(
     outcome: response.headers.get('relevo-outcome'),
     code: response.headers.get('relevo-code'),
   };
+}
+
+/** A stream has one line for each message. */
+async function firstLineOf({ body }: Response): Promise<string> {
+  let text = '';
+  for await (const part of body ?? []) {
+    text += Buffer.from(part as Uint8Array).toString();
+    if (text.includes('\n')) break;
+  }
+  return text.split('\n', 1).join();
 }
 
 /** Over gRPC, and at each path of the gateway. */
@@ -133,8 +141,6 @@ const ANSWERED = { header: ['cluster_id', 'member_id', 'raft_term'] };
 /** As in etcd. */
 const WITHOUT_HEADER = { header: [] };
 const UNIMPLEMENTED = { status: 'UNIMPLEMENTED', outcome: 'refused' };
-/** Relevo's nodes have nothing like them. */
-const ONLY_IN_ETCD: readonly MethodName[] = ['Snapshot'];
 
 test.each(ALL_METHODS)('$name gives the same result on every way', async (method) => {
   const ours = await resultsAt(overNodes(), method);
@@ -144,8 +150,8 @@ test.each(ALL_METHODS)('$name gives the same result on every way', async (method
     status: expect.not.stringMatching('UNIMPLEMENTED') as string,
     outcome: 'refused',
   };
-  const answered = method.name === 'Defragment' ? WITHOUT_HEADER : ANSWERED;
-  const allowed = ONLY_IN_ETCD.includes(method.name) ? [UNIMPLEMENTED] : [answered, refused];
+  const answered = ['Defragment', 'Snapshot'].includes(method.name) ? WITHOUT_HEADER : ANSWERED;
+  const allowed = [answered, refused];
   expect([expected]).toEqual([
     allowed.find((each) => 'header' in each === 'header' in (expected ?? {})),
   ]);

@@ -25,10 +25,10 @@ async function refusedTo(name: string | undefined): Promise<string[]> {
     .map(({ act, subject }) => `${act} ${subject}`.trim());
 }
 
-/** All other methods refuse a request for what is not the caller's. `Snapshot` only says that it does not exist. */
+/** All other methods refuse a request for what is not the caller's. */
 const FOR_ANYBODY = {
   node: ['AuthStatus', 'DescribeAuth'],
-  proxy: ['AuthStatus', 'DescribeAuth', 'Snapshot'],
+  proxy: ['AuthStatus', 'DescribeAuth'],
 };
 const FOR_EVERY_USER = {
   node: ['LeaseGrant'],

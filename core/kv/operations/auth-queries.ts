@@ -115,6 +115,6 @@ export const checkRights: QueryDefinition<
   answer: (_, { store: { revision } }) => ({ header: { revision } }),
 };
 
-function permissionMessage({ key, end, access }: Permission) {
+export function permissionMessage({ key, end, access }: Permission) {
   return { permType: ACCESSES.indexOf(access), key, rangeEnd: end ?? '' };
 }

@@ -1,4 +1,5 @@
 /** Grants a lease. The keys that are put with it are deleted when it ends. */
+import { idAt } from '../epoch.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { LEASES_MAX, LEASES_OF_HOLDER_MAX } from '../lease-table.js';
 import * as text from '../log-text.js';
@@ -49,7 +50,7 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
     }
     const full = quotaProblem(state);
     if (full !== null) return full;
-    const lease = wanted === 0 ? leases.freeId((epoch ?? 0) + index) : wanted;
+    const lease = wanted === 0 ? leases.freeId(idAt(epoch, index)) : wanted;
     leases.add({ lease, ttl, granted: index, session, user });
     return { kind: 'grant', revision: keyspace.revision, lease, ttl };
   },

@@ -15,6 +15,7 @@ import type {
   AnyQueryDefinition,
   AnyWriteDefinition,
 } from './definition.js';
+import { saveSnapshot, type SaveSnapshot } from './snapshot.js';
 import { OTHERS, QUERIES, WRITES } from './table.js';
 import { watch } from './watch.js';
 
@@ -31,7 +32,7 @@ export type WriteResult = ReturnType<(typeof WRITES)[number]['recall']>;
 export type Query = OperationOf<(typeof QUERIES)[number]>;
 export type AnyOperation = OperationOf<Definition>;
 /** An operation that the rights of its user apply to. */
-export type Guarded = WriteOperation | Query | Watch;
+export type Guarded = WriteOperation | Query | Watch | SaveSnapshot;
 
 type Parser = (request: unknown, limits: RequestLimits) => AnyOperation | Refused;
 
@@ -45,7 +46,12 @@ const byKind = <Each extends { kind: string }>(all: readonly Each[]): ReadonlyMa
 
 const WRITES_BY_KIND = byKind<AnyWriteDefinition<WriteOperation, WriteResult>>(WRITES);
 const QUERIES_BY_KIND = byKind<AnyQueryDefinition<Query>>(QUERIES);
-const GUARDED_BY_KIND = byKind<GuardedDefinition<Guarded, never>>([...WRITES, ...QUERIES, watch]);
+const GUARDED_BY_KIND = byKind<GuardedDefinition<Guarded, never>>([
+  ...WRITES,
+  ...QUERIES,
+  watch,
+  saveSnapshot,
+]);
 
 /** The methods of one operation have the same route, and responses with the same fields. */
 const METHOD_BY_KIND = new Map<string, Method>(

@@ -185,6 +185,7 @@ describe('the table', () => {
         (operation.kind === 'range' || operation.kind === 'txn') && isReadOnly(operation);
       if (isRead) expect(['read', 'staleRead']).toContain(route);
       else if (isQuery(operation)) expect(['read', 'leaderRead']).toContain(route);
+      else if (operation.kind === 'save-snapshot') expect(route).toBe('read');
       else expect(route).toBe(isWrite(operation) ? 'write' : operation.kind);
     }
   });

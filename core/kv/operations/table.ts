@@ -11,6 +11,7 @@ import { login, newPassword } from './passwords.js';
 import { put } from './put.js';
 import { range } from './range.js';
 import { revoke } from './revoke.js';
+import { saveSnapshot } from './snapshot.js';
 import { txn } from './txn.js';
 import { watch } from './watch.js';
 
@@ -44,4 +45,4 @@ export const QUERIES = [
 ] as const;
 
 /** The node has code of its own for these. */
-export const OTHERS = [watch, login, newPassword] as const;
+export const OTHERS = [watch, saveSnapshot, login, newPassword] as const;

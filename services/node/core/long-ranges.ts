@@ -1,14 +1,17 @@
 /**
- * Long ranges, which are answered in parts. Connections take turns, with pauses for other work. An open range keeps the
+ * Long ranges and snapshots for clients, which are answered in parts. Connections take turns, with pauses for other work. An open range keeps the
  * old versions of the keys that it shows. Therefore only a few ranges are open at a time, and a range whose client does
  * not read its parts is ended. Waiting ranges keep nothing.
  */
 import type {
+  DatabaseCursor,
+  DatabasePart,
   Range,
   RangeCursor,
   RangeProgress,
   RangeResult,
   Refused,
+  SaveSnapshot,
   Store,
 } from '../../../core/kv/index.js';
 import type { ConnectionId } from './ports.js';
@@ -28,12 +31,12 @@ export const OPEN_PER_CONNECTION_MAX = 32;
 export const STALLED_MS = 15_000;
 
 export interface LongRead extends WaitingRead {
-  readonly operation: Range;
+  readonly operation: Range | SaveSnapshot;
 }
 
 interface OpenRange {
   readonly read: LongRead;
-  readonly cursor: RangeCursor;
+  readonly cursor: RangeCursor | DatabaseCursor;
   /** How many more messages the client allows. It counts only if `read.credit` sets a limit. */
   credit: number;
   /** When the last part was sent, ms. */
@@ -61,11 +64,11 @@ interface Crash {
 export interface Part {
   readonly read: LongRead;
   /** A refusal or an unexpected error ends the answer. */
-  readonly result: RangeResult | Refused | Crash;
+  readonly result: RangeResult | DatabasePart | Refused | Crash;
   /** The number of parts before this one. */
   readonly number: number;
   readonly more: boolean;
-  /** With this, another node sends the parts after this one; null after the last part. */
+  /** With this, another node sends the parts after this one; null after the last part, and for a snapshot. */
   readonly position: RangeProgress | null;
 }
 
@@ -180,7 +183,10 @@ export class LongRanges {
 
   #begin(queue: RangeQueue, store: Store, now: number): Part {
     const read = queue.waiting.shift() as LongRead;
-    const cursor = orCrash(() => store.beginRange(read.operation));
+    const { operation } = read;
+    const cursor = orCrash(() =>
+      operation.kind === 'range' ? store.beginRange(operation) : store.beginDatabase(),
+    );
     if ('kind' in cursor) return { read, result: cursor, number: 0, more: false, position: null };
     this.#open += 1;
     queue.open.push({ read, cursor, credit: read.credit, movedAt: now });
@@ -244,6 +250,6 @@ export function bytesOfPairs({ pairs }: RangeResult): number {
   return bytes;
 }
 
-export function isRange(read: WaitingRead): read is LongRead {
+export function isRange(read: WaitingRead): read is WaitingRead & { readonly operation: Range } {
   return read.operation.kind === 'range';
 }

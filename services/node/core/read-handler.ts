@@ -8,6 +8,7 @@ import {
   type Operation,
   type OperationResult,
   type Query,
+  type Range,
   type RangeResult,
   type Refused,
   type Store,
@@ -111,7 +112,12 @@ export class ReadHandler {
     const operation = resume(admit(request, this.#config.limits), request.position);
     if (
       operation.kind === 'refused' ||
-      !(operation.kind === 'range' || operation.kind === 'txn' || isQuery(operation))
+      !(
+        operation.kind === 'range' ||
+        operation.kind === 'txn' ||
+        operation.kind === 'save-snapshot' ||
+        isQuery(operation)
+      )
     ) {
       this.#replies.refused({ connection, id: request.id }, misplaced(operation));
       return;
@@ -387,12 +393,18 @@ export class ReadHandler {
     const { operation } = read;
     const { store } = context;
     if (isRange(read)) this.#answerRange(read, store);
+    else if (operation.kind === 'save-snapshot') this.#beginSnapshot({ ...read, operation }, store);
     else if (isWatch(read)) this.#beginWatch(read, store, now);
     else if (isQuery(operation)) this.#answerQuery(read, operation, context, now);
     else if (operation.kind === 'txn') this.#reply(read, operation, store.read(operation));
   }
 
-  #answerRange(read: LongRead, store: Store): void {
+  #beginSnapshot(read: LongRead, store: Store): void {
+    this.#audit(read, null, store);
+    this.#answerInParts(read);
+  }
+
+  #answerRange(read: LongRead & { readonly operation: Range }, store: Store): void {
     if (
       read.operation.progress !== undefined ||
       store.isLong(read.operation, this.#config.partKeys) ||
@@ -425,14 +437,18 @@ export class ReadHandler {
   #answerParts(store: Store, now: number): void {
     for (const { read, result, ...part } of this.#longRanges.next(store, now)) {
       try {
-        // The range may have waited for long.
-        const denied = this.#denied(read, store);
+        // The range may have waited for long. A snapshot goes on, because it may take longer than a login lasts.
+        const { operation } = read;
+        const isChecked = operation.kind === 'range' || part.number === 0;
+        const denied = isChecked ? this.#denied(read, store) : null;
         if (denied !== null) {
           this.#longRanges.cancel(read.connection, read.id);
           this.#refuse(read, denied, store);
         } else if (result.kind === 'refused') this.#replies.refused(read, result);
         else if (result.kind === 'crash') this.#replies.crashed(read, result.error);
-        else this.#replies.part(read, read.operation, { ...part, result });
+        else if (result.kind === 'database-part') this.#replies.databasePart(read, result, part);
+        else if (operation.kind === 'range')
+          this.#replies.part(read, operation, { ...part, result });
       } catch (error) {
         this.#crashed(read, error);
       }

@@ -3,7 +3,7 @@
  * (dissertation, 6.4), and are answered when this node has applied the index that it returns. Reads that wait for a
  * revision are sorted by revision and by timeout, so that no event has to check all of them.
  */
-import type { Operation, Query, Watch } from '../../../core/kv/index.js';
+import type { Operation, Query, SaveSnapshot, Watch } from '../../../core/kv/index.js';
 import type { Caller } from '../../../core/call/frames.js';
 import { Heap, type HeapEntry } from '../../../core/call/heap.js';
 import { IdMap } from '../../../core/call/id-map.js';
@@ -15,7 +15,7 @@ export interface WaitingRead {
   readonly connection: ConnectionId;
   /** The id of the request on its connection. */
   readonly id: number;
-  readonly operation: Operation | Query | Watch;
+  readonly operation: Operation | Query | Watch | SaveSnapshot;
   readonly caller: Caller;
   /** The size of the request. */
   readonly bytes: number;

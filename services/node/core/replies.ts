@@ -3,6 +3,7 @@ import { encodeResponse, unitsOf, watchResponse } from '../../../core/kv/index.j
 import type {
   Applied,
   Command,
+  DatabasePart,
   Operation,
   OperationResult,
   Pair,
@@ -14,7 +15,7 @@ import type {
   WriteResult,
 } from '../../../core/kv/index.js';
 import { encode } from '../../../core/protobuf/index.js';
-import { WatchResponse } from '../../../proto/generated/messages.js';
+import { SnapshotResponse, WatchResponse } from '../../../proto/generated/messages.js';
 import {
   emptyReply,
   NO_BYTES,
@@ -111,6 +112,18 @@ export class Replies {
     const reply = this.response(to, payload, to.linearizable);
     reply.number = number;
     reply.position = next;
+    reply.more = more;
+  }
+
+  /** Adds one part of a snapshot. It has no position, so no other node can continue. */
+  databasePart(
+    to: Reader,
+    { revision, bytes, remaining }: DatabasePart,
+    { number, more }: Pick<AnswerPart, 'number' | 'more'>,
+  ): void {
+    const response = { header: { revision }, blob: bytes, remainingBytes: remaining };
+    const reply = this.response(to, encode(SnapshotResponse, response), to.linearizable);
+    reply.number = number;
     reply.more = more;
   }
 

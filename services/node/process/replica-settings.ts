@@ -1,27 +1,14 @@
 /** Makes the configuration of the replica from the settings of the process. */
 import { randomInt } from 'node:crypto';
 import process from 'node:process';
-import { getHeapStatistics } from 'node:v8';
 import { nodeId } from '../../../core/raft/index.js';
 import { endpointText, nodeAddressText, type NodeConfig } from '../../../runtime/config/index.js';
 import type { ReplicaConfig } from '../core/replica-config.js';
 
-const MIB = 1024 * 1024;
-/** For the program itself, in bytes. */
-const HEAP_FOR_OTHERS = 64 * MIB;
 /** How long a watch may need to go on at another node, with much to spare, ms. */
 const SPARED_MS = 10_000;
 /** Kubernetes needs 10 minutes of history, and 15 if the API server that compacts has failed. */
 const RECENT_MS = 20 * 60_000;
-
-/**
- * How much data fits into the heap. The other half is for the entries of the log that no snapshot covers yet, which take
- * up to half as much as the data, and for garbage.
- */
-export function capacityOfHeap(): number {
-  const share = getHeapStatistics().heap_size_limit / 2 - HEAP_FOR_OTHERS;
-  return Math.max(MIB, Math.floor(share));
-}
 
 export function replicaConfigOf(
   config: NodeConfig & { readonly capacity: number },

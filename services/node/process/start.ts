@@ -4,7 +4,12 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { endpointText, listenError, type NodeConfig } from '../../../runtime/config/index.js';
+import {
+  capacityOfHeap,
+  endpointText,
+  listenError,
+  type NodeConfig,
+} from '../../../runtime/config/index.js';
 import { hasClusterTls, type TlsIdentity } from '../../../runtime/tls/index.js';
 import {
   lockDirectory,
@@ -45,7 +50,7 @@ import type { Names } from '../core/report-text.js';
 import { prepareDirectory, startRefused } from './refused-start.js';
 import { rememberedNames } from './remembered-names.js';
 import { LogDeduplicator } from './log-deduplicator.js';
-import { capacityOfHeap, replicaConfigOf } from './replica-settings.js';
+import { replicaConfigOf } from './replica-settings.js';
 import { logReport } from './report-log.js';
 import { PRODUCTION, type FaultInjector, type NodeDisk, type Environment } from './environment.js';
 import { digest } from './digest.js';

@@ -1,4 +1,5 @@
 /** Takes requests back from a node that will not answer them. They go back into the queue, or fail. */
+import { METHODS } from '../../../core/api/methods.js';
 import { lost } from './answers.js';
 import type { ClientCalls } from './client-calls.js';
 import type { NodeConnection } from './node-connection.js';
@@ -90,7 +91,10 @@ export class Redispatcher {
       watch: readers.some(isOther),
     };
     const goes = (pending: PendingRequest): boolean =>
-      hasOther[pending.type] && mayMove(pending, now, config.readPatienceMs) && which(pending);
+      hasOther[pending.type] &&
+      canContinue(pending) &&
+      mayMove(pending, now, config.readPatienceMs) &&
+      which(pending);
     return this.#takeBack(node, reason, now, goes);
   }
 
@@ -124,6 +128,11 @@ export class Redispatcher {
       this.#dependencies.report({ type: 'taken-back', node: node.id, requests, reason });
     return requests;
   }
+}
+
+/** A snapshot would have to begin again, and its client has the beginning already. So it stays until its node is lost. */
+function canContinue({ request, isServed }: PendingRequest): boolean {
+  return !isServed || request.method !== METHODS.Snapshot.number;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The methods that the proxy does not simply pass on to etcd. One of etcd's that has no route for etcd must be here. */
 import { METHODS, type Method, type MethodName } from '../../../core/api/methods.js';
+import { isOurLease } from '../../../core/api/reserved.js';
 import { NO_BYTES } from '../../../core/call/frames.js';
 import { decodeViews, encode, type MessageType } from '../../../core/protobuf/index.js';
 import {
@@ -16,7 +17,6 @@ import type { OUR_PACKAGE } from './cluster.js';
 import { errorForClient } from './failures.js';
 import { tokenOf } from './login.js';
 import type { EtcdMembers } from './members.js';
-import { isOurLease } from './records.js';
 
 type WithoutRoute = {
   [Name in MethodName]: (typeof METHODS)[Name] extends

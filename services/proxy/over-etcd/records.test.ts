@@ -7,7 +7,8 @@ import {
   TxnRequest,
   WatchRequest,
 } from '../../../proto/generated/messages.js';
-import { cutRecords, FIRST_LEASE, recordKey, RECORDS } from './records.js';
+import { FIRST_LEASE } from '../../../core/api/reserved.js';
+import { cutRecords, recordKey, RECORDS } from './records.js';
 
 const key = recordKey(FIRST_LEASE, 1);
 const record = encode(RangeRequest, { key });

@@ -4,6 +4,7 @@
  * another to etcd.
  */
 import type { MethodName } from '../../../core/api/methods.js';
+import { isOurLease, RECORDS_PREFIX } from '../../../core/api/reserved.js';
 import { decodeViews, encode, type Int64, type MessageType } from '../../../core/protobuf/index.js';
 import {
   Compare,
@@ -20,16 +21,7 @@ import {
 import { apiError } from '../api/errors.js';
 import { decodeTxn, type Operation, type Txn } from './transactions.js';
 
-/** All keys from here on are the proxies'. */
-export const RECORDS = Buffer.from('\xff\xff\xff\xffrelevo/', 'latin1');
-
-/** The leases of proxies have ids from this on, so that they can be left out of lists. etcd itself chooses larger ids. */
-export const FIRST_LEASE = 0xe1e70 * 2 ** 32;
-export const LEASES = 2 ** 32;
-
-export function isOurLease(id: Int64): boolean {
-  return id >= FIRST_LEASE && id < FIRST_LEASE + LEASES;
-}
+export const RECORDS = Buffer.from(RECORDS_PREFIX, 'latin1');
 
 export function recordKey(lease: number, record: number): Uint8Array {
   return Buffer.concat([RECORDS, Buffer.from(`${lease.toString(36)}/${record.toString(36)}`)]);

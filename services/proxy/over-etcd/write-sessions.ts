@@ -4,6 +4,7 @@
  */
 import { createHmac, createSecretKey, randomBytes, randomInt } from 'node:crypto';
 import type { Request } from '../../../core/call/frames.js';
+import { FIRST_LEASE, LEASES } from '../../../core/api/reserved.js';
 import { decode, encode } from '../../../core/protobuf/index.js';
 import {
   LeaseGrantRequest,
@@ -17,7 +18,6 @@ import { OnceSession, type SessionResult } from '../core/once/session.js';
 import type { CallResult, EtcdCall, Member, OncePorts, Step } from '../core/once/types.js';
 import { callResultOf, isLost, notConnected, unknownOutcome } from './failures.js';
 import type { Ask, AskAs } from './login.js';
-import { FIRST_LEASE, LEASES } from './records.js';
 import { EtcdWriteCodec } from './write-codec.js';
 
 /** In seconds. As long as the cluster can't be reached for less, no write has an unknown outcome. */

@@ -12,15 +12,18 @@ import { apiError } from '../api/errors.js';
 import type { Handlers, ServerStreamHandler, UnaryHandler } from '../api/handler.js';
 import { timeoutOf } from '../api/open-call.js';
 import { checkRangeStream } from '../api/range-stream.js';
+import type { Upstream } from '../api/upstream.js';
 import type { AskLeader } from '../ask-leader.js';
 import type { MachineMethodName } from '../core/api/index.js';
 import type { ClientSessions } from './client-sessions.js';
 import type { NodeCluster } from './cluster.js';
 import { maintenanceHandlers } from './maintenance.js';
 import { memberHandlers, type Addresses } from './members.js';
+import { snapshotHandler } from './snapshot.js';
 
 export interface HandlerDependencies extends Addresses {
   readonly askLeader: AskLeader;
+  readonly upstream: Upstream;
   readonly sessions: ClientSessions;
   /** How long a session without writes lives. */
   readonly sessionTimeoutMs: () => number;
@@ -29,12 +32,13 @@ export interface HandlerDependencies extends Addresses {
 export function nodeHandlers(
   cluster: NodeCluster,
   dependencies: HandlerDependencies,
-): Handlers<Exclude<ProxyMethodName, MachineMethodName>> {
+): Handlers<Exclude<ProxyMethodName, MachineMethodName> | 'Snapshot'> {
   const { askLeader, sessions, sessionTimeoutMs } = dependencies;
   return {
     ...memberHandlers(cluster, dependencies, askLeader),
     ...maintenanceHandlers(cluster, askLeader),
     RangeStream: rangeStream(cluster),
+    Snapshot: snapshotHandler(dependencies.upstream),
     LeaseLeases: leaseLeases(cluster),
     OpenSession: decoding(METHODS.OpenSession, async (_request, call) => ({
       session: await sessions.open(call.caller, timeoutOf(call)),

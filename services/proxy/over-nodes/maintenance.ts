@@ -58,10 +58,6 @@ export function maintenanceHandlers(cluster: NodeCluster, askLeader: AskLeader) 
     }),
     Hash: decoding(METHODS.Hash, (_request, call) => hashOf(cluster, 0, call)),
     HashKV: decoding(METHODS.HashKV, ({ revision }, call) => hashOf(cluster, revision, call)),
-    Snapshot: () => {
-      const text = 'there is no database file of etcd here; use `relevo backup`';
-      return Promise.reject(apiError('unimplemented', text));
-    },
     Downgrade: decoding(METHODS.Downgrade, async ({ action, version }, call) => {
       await cluster.checkRights('downgrade', call);
       if (action === DowngradeAction.CANCEL) {

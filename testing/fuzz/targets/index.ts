@@ -4,6 +4,7 @@ import { clientResults, requestIds } from './client-results.js';
 import { clientSession } from './client-session.js';
 import { snapshotFile, restore } from './snapshot.js';
 import { backups } from './backups.js';
+import { etcdSnapshots } from './etcd-snapshots.js';
 import { apply, command } from './command.js';
 import { commandWords, promptLine } from './command-line.js';
 import { inspection, recovery } from './directories.js';
@@ -45,6 +46,7 @@ export const TARGETS: readonly Target[] = [
   commandWords,
   promptLine,
   backups,
+  etcdSnapshots,
   http2Server,
   http2Client,
   ...PLANTED_TARGETS,

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import {
   DIRECTORY_MODE,
@@ -7,13 +8,22 @@ import {
   type NodeConfig,
 } from '../../../../runtime/config/index.js';
 import { DirectoryHeld, LOCK_FILES, lockDirectory } from '../../../../runtime/lifecycle/index.js';
-import { Refused, restoreDirectory, type BackupHeader } from '../../../../core/storage/index.js';
+import type { BackupTables } from '../../../../core/kv/index.js';
+import {
+  LineTooLong,
+  Refused,
+  restoreDirectory,
+  type BackupHeader,
+} from '../../../../core/storage/index.js';
 import { BackupSource } from '../backup-reader.js';
 import { makeDirectory } from '../directory.js';
+import { EtcdSnapshotFile } from '../etcd-snapshot-file.js';
 import { ExitCode, UsageError } from '../exit-code.js';
+import { omissionsOf, refuseTooLarge } from '../import-report.js';
+import type { Invocation } from '../invocation.js';
 import { Progress } from '../progress.js';
 import { argvOf } from '../settings.js';
-import { optional, required, type Verb } from '../verb.js';
+import { optional, required, type Options, type Verb } from '../verb.js';
 
 /** The settings of a node that determine its directory, by the names of this verb's options. */
 const NODE_FLAGS = {
@@ -28,7 +38,7 @@ export const restore: Verb = {
   name: 'restore',
   usage: '<file> [directory]',
   summary:
-    'create the data directory of a node for a new cluster, from a backup or a data file of a node',
+    'create the data directory of a node for a new cluster, from a backup, a data file of a node, or a snapshot of etcd',
   completes: 'none',
   options(command: Command) {
     command
@@ -39,7 +49,12 @@ export const restore: Verb = {
       .option(
         '--data-dir <path>',
         'the directory to create, instead of the second argument (DATA_DIR)',
-      );
+      )
+      .option(
+        '--keep-revisions',
+        'keep the revisions and the history of a snapshot of etcd; only if its source took no later write',
+      )
+      .option('--skip-hash-check', "accept etcd's file member/snap/db, which has no checksum");
   },
   async run(call, args, options) {
     const file = required(args, 0);
@@ -53,23 +68,81 @@ export const restore: Verb = {
     ];
     const config = loadNodeConfig(argv, call.cli.environment, call.cli.directory);
     refuseFilled(config.dataDirectory);
-    const source = new BackupSource(file, new Progress(call));
-    const { header, head } = source.check();
-    refuseOldCluster(config, header, file);
-    await make(config, source.lines(head));
-    const { print } = call;
-    const result = { directory: config.dataDirectory, keys: head.keys, revision: head.revision };
-    if (print.isJson) print.json(result);
-    else {
-      print.line(
-        `${result.directory}: created for ${config.name} (node ${config.nodeId}) of cluster ${config.clusterId}, with ` +
-          `${head.keys} keys of revision ${head.revision}; new revisions will be much higher`,
-      );
-      print.line('run the same command for each other node, on its host. Then start all nodes');
+    const snapshot = EtcdSnapshotFile.open(file, new Progress(call));
+    try {
+      const restored =
+        snapshot === null
+          ? await fromBackup(call, file, config, options)
+          : await fromEtcd(call, snapshot, config, options);
+      report(call, config, restored);
+    } finally {
+      snapshot?.close();
     }
     return ExitCode.ok;
   },
 };
+
+interface Restored extends BackupTables {
+  readonly keys: number;
+  readonly revision: number;
+  readonly keepsRevisions: boolean;
+}
+
+async function fromBackup(
+  call: Invocation,
+  file: string,
+  config: NodeConfig,
+  options: Options,
+): Promise<Restored> {
+  const source = new BackupSource(file, new Progress(call));
+  const { header, head } = source.check();
+  if (options['keepRevisions'] === true) {
+    throw new UsageError(
+      `--keep-revisions needs the history, which a restore of ${file} does not have; use a file of \`etcdctl snapshot save\``,
+    );
+  }
+  refuseOldCluster(config, header, file);
+  await make(config, source.lines(head));
+  return { ...head, keepsRevisions: false };
+}
+
+async function fromEtcd(
+  call: Invocation,
+  snapshot: EtcdSnapshotFile,
+  config: NodeConfig,
+  options: Options,
+): Promise<Restored> {
+  const keepsRevisions = options['keepRevisions'] === true;
+  const state = snapshot.check(options['skipHashCheck'] === true);
+  refuseTooLarge(state, keepsRevisions, config);
+  await make(config, snapshot.lines(state, keepsRevisions));
+  for (const note of omissionsOf(state, keepsRevisions, config)) call.print.note(note);
+  const { revision, leases, auth, counts } = state;
+  return { keys: counts.keys, revision, leases, auth, keepsRevisions };
+}
+
+function report({ print }: Invocation, config: NodeConfig, restored: Restored): void {
+  const { keys, revision, keepsRevisions } = restored;
+  const [directory, leases, users] = [
+    config.dataDirectory,
+    restored.leases.size,
+    restored.auth.tables.users.size,
+  ];
+  if (print.isJson) {
+    print.json({ directory, keys, revision, leases, users, keepsRevisions });
+    return;
+  }
+  print.line(
+    `${directory}: created for ${config.name} (node ${config.nodeId}) of cluster ${config.clusterId}, with ` +
+      `${keys} keys of revision ${revision}; ${keepsRevisions ? 'the revisions go on from there' : 'new revisions will be much higher'}`,
+  );
+  if (leases + users > 0) {
+    print.line(
+      `it has ${leases} leases and ${users} users; authentication is ${restored.auth.enabled ? 'on' : 'off'}`,
+    );
+  }
+  print.line('run the same command for each other node, on its host. Then start all nodes');
+}
 
 /**
  * A node of the old cluster may still run. It must not be accepted as a node of the new one, because its log is longer.
@@ -91,22 +164,38 @@ function refuseFilled(directory: string): void {
   );
 }
 
+/** After a failure, nothing that it has made is left. */
 async function make(config: NodeConfig, lines: Iterable<string>): Promise<void> {
   const { clusterId, nodeId, name, nodes, dataDirectory } = config;
   const whose = { clusterId, nodeId, name, storeId: randomBytes(8).toString('hex') };
   const voters = nodes.map(({ id }) => id);
+  let unfinished: string[] = [];
   try {
-    mkdirSync(dataDirectory, { recursive: true, mode: DIRECTORY_MODE });
+    const created = mkdirSync(dataDirectory, { recursive: true, mode: DIRECTORY_MODE });
     const lock = await lockDirectory(dataDirectory);
     try {
       refuseFilled(dataDirectory);
-      makeDirectory(dataDirectory, restoreDirectory(whose, voters, lines));
+      try {
+        makeDirectory(dataDirectory, restoreDirectory(whose, voters, lines));
+      } catch (error) {
+        // Not the directories above it: the restore of another node may use them.
+        unfinished =
+          created === undefined
+            ? readdirSync(dataDirectory).map((each) => join(dataDirectory, each))
+            : [dataDirectory];
+        throw error;
+      }
       await lock.sure();
     } finally {
       await lock.release();
     }
   } catch (error) {
-    if (error instanceof Refused || error instanceof DirectoryHeld) {
+    for (const path of unfinished) rmSync(path, { recursive: true, force: true });
+    if (
+      error instanceof Refused ||
+      error instanceof DirectoryHeld ||
+      error instanceof LineTooLong
+    ) {
       throw new UsageError(error.message);
     }
     throw error;

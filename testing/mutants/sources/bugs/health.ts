@@ -106,9 +106,7 @@ export const HEALTH: readonly SourceBug[] = [
     name: 'readyz-needs-certificate',
     what: '/readyz requires a client certificate, which load balancers do not have.',
     file: 'runtime/telemetry/http.ts',
-    edits: [
-      { text: '!HEALTH_PATHS.has(path) && isRefused', replacement: 'isRefused' },
-    ],
+    edits: [{ text: '!HEALTH_PATHS.has(path) && isRefused', replacement: 'isRefused' }],
     test: {
       file: 'testing/security/who-may-connect.test.ts',
       name: 'tells nobody whether the process is healthy, and nothing else',

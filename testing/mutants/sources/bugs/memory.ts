@@ -21,7 +21,7 @@ export const MEMORY: readonly SourceBug[] = [
     name: 'unlimited-timeout',
     what: 'A request may wait for 49 days.',
     file: 'core/call/frames.ts',
-    edits: [{ text: 'ownMs, TIMEOUT_MS_MAX)', replacement: 'ownMs, Infinity)' }],
+    edits: [{ text: 'ownMs, max)', replacement: 'ownMs, Infinity)' }],
     test: {
       file: 'services/node/core/request-handler.test.ts',
       name: 'no read waits for longer than ten minutes',

@@ -1,0 +1,326 @@
+/** The state at one moment as etcd's database. It is read in slices, while writes continue. */
+import {
+  KeyValue,
+  StoredLease,
+  StoredRole,
+  StoredUser,
+} from '../../../proto/generated/messages.js';
+import {
+  entryOf,
+  layoutOf,
+  PAGE_BYTES,
+  pagesOf,
+  type NewBucket,
+  type NewEntry,
+} from '../../bbolt/index.js';
+import { encode } from '../../protobuf/index.js';
+import type { AuthTables } from '../auth.js';
+import { fromText, toBytes } from '../byte-string.js';
+import { startOf } from '../history-position.js';
+import { isTombstone, type Item } from '../item.js';
+import type { Keyspace } from '../keyspace.js';
+import type { LeasesView } from '../lease-table.js';
+import { permissionMessage } from '../operations/auth-queries.js';
+import { refused } from '../refusal.js';
+import { memoryOf, type State } from '../state.js';
+import type { ByteString, LeaseView, Pair, Refused } from '../types.js';
+import { unitsOf, type Steps } from '../work.js';
+import { merged } from './merge.js';
+import * as schema from './schema.js';
+
+/** Limits for one slice, which takes about 2 ms. */
+const UNITS_AT_ONCE = 2_000;
+const BYTES_AT_ONCE = 256 * 1024;
+/** How many keys or leases are sorted at once. */
+const RUN_LENGTH = 1_024;
+/** How much of the history is read at once, in units. */
+const HISTORY_UNITS = 256;
+
+/** So many cursors can always be open. More can if they all together have at most `INDEXED_KEYS_MAX` keys. */
+const CURSORS_MIN = 2;
+const INDEXED_KEYS_MAX = 4_000_000;
+/** A cursor ends when the state and the compacted versions in memory take more than this times the quota. */
+const MEMORY_FACTOR = 1.25;
+
+/** What a cursor reads. */
+interface MarkedState {
+  readonly revision: number;
+  readonly compacted: number;
+  readonly leases: LeasesView;
+  readonly auth: AuthTables;
+}
+
+export interface DatabasePart {
+  readonly kind: 'database-part';
+  readonly revision: number;
+  /** Empty while the node sorts and measures the data. */
+  readonly bytes: Uint8Array;
+  /** How many bytes follow this part; 0 while that is unknown. */
+  readonly remaining: number;
+}
+
+/** It takes 8 bytes for each key, and keeps the history in memory until it is closed. It closes itself at the end. */
+export class DatabaseCursor {
+  /** No other node can continue, because leases and users have no history. */
+  readonly progress = null;
+  readonly #keyspace: Keyspace;
+  readonly #present: State;
+  readonly #state: MarkedState;
+  readonly #closed: (cursor: DatabaseCursor) => void;
+  readonly #steps: Generator<Uint8Array | undefined, void>;
+  #parts = 0;
+  #remaining = 0;
+  #isOpen = true;
+
+  /** `others`: how many such cursors are open. */
+  static open(
+    state: State,
+    others: number,
+    closed: (cursor: DatabaseCursor) => void,
+  ): DatabaseCursor | Refused {
+    const keys = state.keyspace.size + state.leases.size;
+    if (others < CURSORS_MIN || (others + 1) * keys <= INDEXED_KEYS_MAX)
+      return new DatabaseCursor(state, closed);
+    return refused(
+      'snapshot-memory',
+      `this node sends ${others} snapshots already; wait until one is complete.`,
+    );
+  }
+
+  private constructor(present: State, closed: (cursor: DatabaseCursor) => void) {
+    const { keyspace, leases, auth } = present;
+    const { revision, compacted } = keyspace;
+    this.#keyspace = keyspace;
+    this.#present = present;
+    this.#state = { revision, compacted, leases: leases.view(), auth: auth.tables };
+    this.#closed = closed;
+    this.#steps = this.#file();
+  }
+
+  /** Versions that are visible from this revision on stay in memory while the cursor is open. */
+  get compacted(): number {
+    return this.#state.compacted;
+  }
+
+  /** How many parts were returned. */
+  get parts(): number {
+    return this.#parts;
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** The next part. When `isOpen` becomes false, it was the last one. */
+  next(unitsMax = UNITS_AT_ONCE): DatabasePart | Refused {
+    const { counter, heldBytes } = this.#keyspace;
+    const { quota } = this.#present;
+    if (heldBytes > quota * MEMORY_FACTOR - Math.min(quota, memoryOf(this.#present))) {
+      this.close();
+      const message =
+        'the writes during this snapshot leave no memory for it; read it faster, or raise MAX_DATA_BYTES.';
+      return refused('snapshot-memory', message);
+    }
+    const unitsEnd = counter.total + unitsMax;
+    const pieces: Uint8Array[] = [];
+    let size = 0;
+    while (this.#isOpen && counter.total < unitsEnd && size < BYTES_AT_ONCE) {
+      const { done, value } = this.#steps.next();
+      if (done === true) this.close();
+      if (value === undefined) continue;
+      pieces.push(value);
+      size += value.length;
+    }
+    this.#parts++;
+    this.#remaining -= size;
+    counter.total += unitsOf(size);
+    const { revision } = this.#state;
+    const bytes = joined(pieces, size);
+    return { kind: 'database-part', revision, bytes, remaining: this.#remaining };
+  }
+
+  /** Ends the read early. */
+  close(): void {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    this.#closed(this);
+  }
+
+  *#file(): Generator<Uint8Array | undefined, void> {
+    const { compacted, auth } = this.#state;
+    const keyRuns = yield* this.#keyRuns();
+    const leaseRuns = yield* this.#leaseRuns();
+    const contents: Partial<Record<schema.BucketName, () => Iterable<NewEntry>>> = {
+      auth: () => authEntries(auth),
+      authRoles: () => roleEntries(auth),
+      authUsers: () => userEntries(auth),
+      key: () => versionEntries(this.#versions(keyRuns), this.#state.revision),
+      lease: () => leaseEntries(leaseRuns),
+      meta: () => metaEntries(compacted),
+    };
+    const buckets = schema.BUCKETS.map((name): NewBucket => {
+      return { name: toBytes(name), entries: () => this.#counted(contents[name]?.() ?? []) };
+    });
+    const layout = yield* layoutOf(buckets);
+    this.#remaining = layout.pages * PAGE_BYTES;
+    for (const node of pagesOf(buckets, layout)) {
+      for (let at = 0; at < node.length; at += BYTES_AT_ONCE) {
+        yield node.subarray(at, at + BYTES_AT_ONCE);
+      }
+    }
+  }
+
+  *#counted(entries: Iterable<NewEntry>): Generator<NewEntry, void> {
+    for (const entry of entries) {
+      this.#keyspace.counter.total += 2;
+      yield entry;
+    }
+  }
+
+  /** The keys whose version at the compacted revision is older than that. Each run is ordered by that version's revision. */
+  *#keyRuns(): Steps<Item[][]> {
+    const { compacted } = this.#state;
+    const runs: Item[][] = [];
+    for (let from: ByteString | null = ''; from !== null;) {
+      const items = this.#keyspace.items(from, null);
+      const run: { item: Item; revision: number }[] = [];
+      let item = items.next();
+      for (let visited = 0; item !== null && visited < RUN_LENGTH; visited++, item = items.next()) {
+        const revision = item.asOf(compacted)?.modRevision ?? Infinity;
+        if (revision < compacted) run.push({ item, revision });
+      }
+      from = item?.key ?? null;
+      this.#keyspace.counter.total += run.length;
+      runs.push(run.sort((a, b) => a.revision - b.revision).map((each) => each.item));
+      yield;
+    }
+    return runs;
+  }
+
+  *#leaseRuns(): Steps<LeaseView[][]> {
+    const { leases } = this.#state;
+    const runs: LeaseView[][] = [];
+    for (let lease = leases.next(); lease !== undefined;) {
+      const run: LeaseView[] = [];
+      for (; lease !== undefined && run.length < RUN_LENGTH; lease = leases.next()) run.push(lease);
+      this.#keyspace.counter.total += 2 * run.length;
+      runs.push(run.sort((a, b) => (isLeaseBefore(a, b) ? -1 : 1)));
+      yield;
+    }
+    return runs;
+  }
+
+  /** All versions and deletions, by revision. */
+  *#versions(keyRuns: readonly Item[][]): Generator<Pair, void> {
+    const { compacted, revision } = this.#state;
+    const runs = keyRuns.map(function* (run) {
+      for (const item of run) yield item.asOf(compacted) as Pair;
+    });
+    yield* merged(runs, (one, other) => one.modRevision < other.modRevision);
+    let position = startOf(compacted);
+    while (position.revision <= revision) {
+      const { changes, next } = this.#keyspace.changesFrom(position, HISTORY_UNITS);
+      for (const { pair } of changes) if (pair.modRevision <= revision) yield pair;
+      position = next;
+    }
+  }
+}
+
+function joined(pieces: readonly Uint8Array[], size: number): Uint8Array {
+  const bytes = new Uint8Array(size);
+  let at = 0;
+  for (const piece of pieces) {
+    bytes.set(piece, at);
+    at += piece.length;
+  }
+  return bytes;
+}
+
+/**
+ * etcd's tools take the revision of a file from its last version. A restored cluster can be at a revision without a change. Then
+ * the file ends with a deletion of the empty key, which no client can see.
+ */
+function* versionEntries(versions: Iterable<Pair>, lastRevision: number): Generator<NewEntry> {
+  let [revision, sub] = [1, -1];
+  for (const version of versions) {
+    sub = version.modRevision === revision ? sub + 1 : 0;
+    revision = version.modRevision;
+    const isDeletion = isTombstone(version);
+    const key = schema.encodeRevision({ revision, sub, isDeletion });
+    const value = () => encode(KeyValue, isDeletion ? { key: version.key } : version);
+    yield { key, valueBytesMax: encodedBytesMax(version), value };
+  }
+  if (revision === lastRevision) return;
+  const last = schema.encodeRevision({ revision: lastRevision, sub: 0, isDeletion: true });
+  yield entryOf(last, new Uint8Array(0));
+}
+
+/** Each field has a tag, and a number or a length. */
+function encodedBytesMax({
+  key,
+  value,
+  modRevision,
+  createRevision,
+  version,
+  lease,
+}: Pair): number {
+  let bytes = key.length + value.length + (lease === 0 ? 0 : 11);
+  for (const number of [key.length, value.length, modRevision, createRevision, version]) {
+    bytes += 2;
+    for (let limit = 0x80; number >= limit; limit *= 0x80) bytes++;
+  }
+  return bytes;
+}
+
+/** In the file, negative ids come last. */
+function isLeaseBefore({ lease: one }: LeaseView, { lease: other }: LeaseView): boolean {
+  return one < 0 === other < 0 ? one < other : other < 0;
+}
+
+function* leaseEntries(runs: readonly LeaseView[][]): Generator<NewEntry> {
+  for (const { lease, ttl } of merged(runs, isLeaseBefore)) {
+    yield entryOf(schema.encodeInteger(lease), encode(StoredLease, { ID: lease, TTL: ttl }));
+  }
+}
+
+function metaEntries(compacted: number): NewEntry[] {
+  const version = entryOf(toBytes(schema.STORAGE_VERSION), toBytes(schema.WRITTEN_VERSION));
+  if (compacted <= 0) return [version];
+  const value = schema.encodeRevision({ revision: compacted, sub: 0, isDeletion: false });
+  return [
+    entryOf(toBytes(schema.FINISHED_COMPACTION), value),
+    entryOf(toBytes(schema.SCHEDULED_COMPACTION), value),
+    version,
+  ];
+}
+
+function authEntries({ enabled, revision }: AuthTables): NewEntry[] {
+  return [
+    entryOf(toBytes(schema.AUTH_ENABLED), Uint8Array.of(Number(enabled))),
+    entryOf(toBytes(schema.AUTH_REVISION), schema.encodeInteger(revision)),
+  ];
+}
+
+function* userEntries({ users }: AuthTables): Generator<NewEntry> {
+  for (const [name, { verifier, roles }] of byBytesOfName(users)) {
+    const user = {
+      name,
+      password: fromText(verifier),
+      roles: roles.map(fromText).sort(),
+      options: { noPassword: verifier === '' },
+    };
+    yield entryOf(toBytes(name), encode(StoredUser, user));
+  }
+}
+
+function* roleEntries({ roles }: AuthTables): Generator<NewEntry> {
+  for (const [name, permissions] of byBytesOfName(roles)) {
+    const role = { name, permissions: permissions.map(permissionMessage) };
+    yield entryOf(toBytes(name), encode(StoredRole, role));
+  }
+}
+
+function byBytesOfName<Value>(table: ReadonlyMap<string, Value>): [ByteString, Value][] {
+  const rows = [...table].map(([name, value]): [ByteString, Value] => [fromText(name), value]);
+  return rows.sort(([one], [other]) => (one < other ? -1 : 1));
+}

@@ -11,11 +11,11 @@ export class Relay {
   readonly #server = createServer({ noDelay: true });
   readonly #sockets = new Set<Socket>();
 
-  /** `target`: `host:port`. */
-  static async open(target: string): Promise<Relay> {
+  /** `target`: `host:port`. `port`: its own; 0 for any. */
+  static async open(target: string, port = 0): Promise<Relay> {
     const relay = new Relay();
     const server = relay.#server.on('connection', (socket) => relay.#pass(socket, target));
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await once(server.listen(port, '127.0.0.1'), 'listening');
     relay.address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
     return relay;
   }

@@ -75,8 +75,8 @@ export const PROGRAMS: readonly Program[] = [
   },
   {
     name: 'etcd-move',
-    file: 'dist/testing/etcd/move.js',
-    checks: 'data moves from etcd to Relevo and back',
+    file: 'dist/testing/etcd/move/main.js',
+    checks: 'data moves from etcd to Relevo and back, by snapshots',
   },
   {
     name: 'etcd-crowd',

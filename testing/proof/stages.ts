@@ -15,6 +15,8 @@ const JEST =
   `--testPathIgnorePatterns /node_modules/ /dist/ ${REPORT}`;
 /** The long form of `etcd-clients` builds it. */
 const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';
+/** The stage `kubernetes` builds it. */
+const API_SERVER = 'results/kubernetes/kube-apiserver';
 
 const SOME_LONG_TESTS = [
   'runtime/rpc/http2/nghttp2',
@@ -103,6 +105,13 @@ const ALONE: readonly Stage[] = [
   script('crowd', 'alone', 'etcd-crowd', null),
   script('calls', 'alone', 'etcd-calls', null),
   script('kubernetes', 'alone', 'kubernetes', null),
+  {
+    name: 'etcd-move-large',
+    lane: 'alone',
+    short: null,
+    long: run('etcd-move', `--mib 1024 --kubernetes ${API_SERVER}`),
+    needs: [API_SERVER],
+  },
 ];
 
 const PAIRED: readonly Stage[] = [

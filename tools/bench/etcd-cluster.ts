@@ -18,6 +18,8 @@ export interface EtcdClusterOptions {
   readonly flags?: (at: number) => readonly string[];
   /** Clients use TLS, for which `flags` must name the files. `start` then does not wait for the members. */
   readonly tls?: boolean;
+  /** False: `start` does not wait until the members answer a read without a login. */
+  readonly waits?: false;
   /** Remove all data as soon as one member ends. */
   readonly isTemporary?: boolean;
 }
@@ -52,7 +54,8 @@ export class EtcdCluster {
     const cluster = new EtcdCluster(version, addresses, members, directory);
     try {
       await Promise.all(members.map((member) => member.start()));
-      if (options.tls !== true) await Promise.all(addresses.map(untilItAnswers));
+      if (options.tls !== true && options.waits !== false)
+        await Promise.all(addresses.map(untilItAnswers));
     } catch (error) {
       await cluster.stop(true);
       throw new Error(`etcd did not start; see ${directory}`, { cause: error });

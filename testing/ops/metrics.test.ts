@@ -29,8 +29,10 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-async function liveNames(): Promise<ReadonlySet<string>> {
-  const ports = [...cluster.nodes, ...cluster.proxies].map(({ httpPort }) => httpPort);
+async function liveNames(
+  processes: readonly { readonly httpPort: number }[] = [...cluster.nodes, ...cluster.proxies],
+): Promise<ReadonlySet<string>> {
+  const ports = processes.map(({ httpPort }) => httpPort);
   const texts = await Promise.all(
     ports.map(async (port) => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()),
   );
@@ -48,6 +50,40 @@ test('a live cluster has every metric that an alert, a panel or the agent on AWS
   expect(named.size).toBeGreaterThan(20);
   const missing = [...named].filter((name) => !live.has(name));
   expect(missing).toEqual([]);
+});
+
+/** What etcd's standard alerts and dashboard name (contrib/mixin in its repository). */
+describe("the metrics with etcd's names", () => {
+  const OF_BOTH = [
+    'etcd_server_has_leader',
+    'etcd_server_leader_changes_seen_total',
+    'etcd_network_peer_sent_failures_total',
+    'etcd_mvcc_db_total_size_in_bytes',
+    'etcd_mvcc_db_total_size_in_use_in_bytes',
+    'etcd_server_quota_backend_bytes',
+    'process_resident_memory_bytes',
+  ];
+  const OF_NODES = [
+    'etcd_server_proposals_failed_total',
+    'etcd_disk_wal_fsync_duration_seconds_bucket',
+    'etcd_network_peer_round_trip_time_seconds_bucket',
+    'etcd_network_peer_sent_bytes_total',
+    'etcd_network_peer_received_bytes_total',
+  ];
+  const OF_PROXIES = [
+    'grpc_server_started_total',
+    'grpc_server_handled_total',
+    'grpc_server_handling_seconds_bucket',
+    'etcd_network_client_grpc_received_bytes_total',
+    'etcd_network_client_grpc_sent_bytes_total',
+  ];
+  const ALL = [...OF_BOTH, ...OF_NODES, ...OF_PROXIES];
+
+  test('are on the processes that can measure them, and on no others', async () => {
+    const [ofNodes, ofProxies] = [await liveNames(cluster.nodes), await liveNames(cluster.proxies)];
+    expect(ALL.filter((name) => ofNodes.has(name))).toEqual([...OF_BOTH, ...OF_NODES]);
+    expect(ALL.filter((name) => ofProxies.has(name))).toEqual([...OF_BOTH, ...OF_PROXIES]);
+  });
 });
 
 test('every alert has a test, a sentence and an action', () => {

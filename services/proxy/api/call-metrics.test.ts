@@ -1,0 +1,35 @@
+import { METHODS } from '../../../core/api/methods.js';
+import { Metrics } from '../../../runtime/telemetry/index.js';
+import { measured } from './call-metrics.js';
+import { apiError } from './errors.js';
+import type { UnaryHandler } from './handler.js';
+import { OpenCall } from './open-call.js';
+
+test('each call counts once, with the status that its client sees', async () => {
+  const metrics = new Metrics({ proxy: 'p' });
+  const handle: UnaryHandler = (request) =>
+    request.length > 0 ? Promise.resolve(new Uint8Array(7)) : Promise.reject(apiError('no-space'));
+  const [put] = measured([{ method: METHODS.Put, kind: 'unary', handle }], metrics);
+  const send = (bytes: number, deadline = Infinity, isEnded = false): Promise<unknown> => {
+    const call = new OpenCall({ address: 'a' }, deadline, []);
+    const response = (put?.handle as UnaryHandler)(new Uint8Array(bytes), call);
+    if (isEnded) call.end();
+    return response.catch(() => undefined);
+  };
+  await Promise.all([send(3), send(0), send(0, Infinity, true), send(0, Date.now(), true)]);
+  const lines = (await metrics.text())
+    .split('\n')
+    .filter((line) => /^(grpc|etcd)\w+_(total|count)\b.* [1-9]/.test(line));
+  const labels = 'grpc_type="unary",grpc_service="etcdserverpb.KV",grpc_method="Put"';
+  expect(lines).toEqual([
+    `grpc_server_started_total{${labels}} 4`,
+    `grpc_server_msg_received_total{${labels}} 4`,
+    `grpc_server_msg_sent_total{${labels}} 1`,
+    'etcd_network_client_grpc_received_bytes_total 3',
+    'etcd_network_client_grpc_sent_bytes_total 7',
+    ...['OK', 'Canceled', 'DeadlineExceeded', 'ResourceExhausted'].map(
+      (code) => `grpc_server_handled_total{${labels},grpc_code="${code}"} 1`,
+    ),
+    `grpc_server_handling_seconds_count{${labels}} 4`,
+  ]);
+});

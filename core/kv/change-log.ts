@@ -7,7 +7,7 @@ import { KeyIndex } from './key-index.js';
 import { startOf } from './history-position.js';
 import { firstPlace, placeAfter } from './search.js';
 import type { ChangesRead, HistoryChange, HistoryPosition } from './types.js';
-import { unitsOf, type WorkCounter } from './work.js';
+import { BYTES_OF_UNIT, unitsOf, type WorkCounter } from './work.js';
 
 /** Approximate size of an entry in this log, and of the object of a version without key and value, in bytes. */
 export const BYTES_OF_ENTRY = 32;
@@ -131,6 +131,7 @@ export class ChangeLog {
         }
         const change = changeOf(item, revision, sub);
         work.total += 1 + unitsOf(change.pair.value.length + (change.previous?.value.length ?? 0));
+        work.total += Math.floor(item.key.length / BYTES_OF_UNIT);
         changes.push(change);
       }
       at = after;

@@ -1710,6 +1710,19 @@ export const ListAlarmsRequest: MessageType<ListAlarmsRequest, ListAlarmsRequest
   [],
 );
 
+export interface WatchDetails {
+  newestRevision: number;
+  isResponse: boolean;
+}
+export const WatchDetails: MessageType<WatchDetails, WatchDetails> = messageType(
+  'relevo.v1.WatchDetails',
+  () => ({ newestRevision: 0, isResponse: false }),
+  [
+    [100, 'newest_revision', 'uint64'],
+    [101, 'is_response', 'bool'],
+  ],
+);
+
 export interface Position<Bytes = string> {
   revision: number;
   nextKey: Bytes;

@@ -44,6 +44,7 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
     'auto-compaction-retention auto-compaction-mode',
     'set `HISTORY_REVISIONS` or `HISTORY_BYTES`',
   ),
+  row('watch-progress-notify-interval', 'set `WATCH_PROGRESS_INTERVAL` on the proxy'),
   row('auth-token-ttl', 'set `LOGIN_TIMEOUT`'),
   row('cors', 'set `CORS` on the proxy'),
   row('host-whitelist', 'set `DASHBOARD_HOSTS` for the dashboard'),

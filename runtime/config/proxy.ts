@@ -16,11 +16,16 @@ import type { ValuesOf } from './setting.js';
 import { openSources } from './sources.js';
 import { checkProxyTls, tlsPaths } from './tls-check.js';
 
+/** etcd cuts the responses of watches at its largest request plus this. */
+const GRPC_OVERHEAD_BYTES = 512 * 1024;
+
 type ProxyValues = ValuesOf<typeof PROXY_SETTINGS>;
 type BackendValues = ValuesOf<typeof BACKEND_SETTINGS>;
 
 /** The settings (settings/proxy.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
 export interface ProxyConfig extends Omit<ProxyValues, 'dashboard' | keyof BackendValues> {
+  /** Watches that allow it get larger responses in fragments. */
+  readonly fragmentBytesMax: number;
   readonly name: string;
   readonly nodeList: string;
   readonly dashboard: DashboardConfig;
@@ -92,6 +97,7 @@ export function loadProxyConfig(
   return freeze({
     ...(own as Omit<ProxyValues, keyof BackendValues>),
     requestBytesMax: leavesLimitToEtcd ? REQUEST_BYTES_CEILING : values.requestBytesMax,
+    fragmentBytesMax: values.requestBytesMax + GRPC_OVERHEAD_BYTES,
     name: values.name ?? `proxy-${values.port}`,
     nodeList,
     ...tlsPaths(values, directory),

@@ -214,7 +214,7 @@ export class Relevo {
    * The changes of some keys, as they happen: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. It goes on
    * over lost nodes and connections: each change comes once, and in order. It ends with `break`, with its signal, or when
    * the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more slowly than old revisions
-   * are removed (HISTORY_REVISIONS).
+   * are removed (docs/decisions/history.md).
    */
   watch(selector: Data | KeySelector, options: WatchOptions = {}): AsyncIterableIterator<Changes> {
     return new Watch(this.#calls, selectorOf(selector), options);

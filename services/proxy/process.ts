@@ -56,6 +56,7 @@ import { explainRefusal } from './api/transport-errors.js';
 import { Upstream } from './api/upstream.js';
 import type { ApiDependencies, Backend } from './backend.js';
 import { HELD_BYTES_MAX, UnreadResponses } from './api/unread-responses.js';
+import { WatchStreams } from './api/machines.js';
 import { Nodes } from './over-nodes/nodes.js';
 import { onlyEtcd, OverEtcd } from './over-etcd/index.js';
 import { ClientSessions } from './over-nodes/client-sessions.js';
@@ -127,6 +128,7 @@ export class RunningProxy {
   readonly #openGateway: () => HttpServer;
   readonly #pages: PageDependencies;
   readonly #clientSessions: ClientSessions;
+  readonly #watchStreams: WatchStreams;
   readonly #setServing: (isServing: boolean) => void;
   #http: HttpPort | null = null;
   readonly #dashboard: DashboardServer;
@@ -135,6 +137,7 @@ export class RunningProxy {
 
   constructor(config: ProxyConfig, log: Log, decorate: Decorate) {
     this.#config = config;
+    this.#watchStreams = new WatchStreams(config);
     this.#log = new ReportLog(log, (node) => this.#nodes.nameOf(node));
     this.#identities = identitiesOf(proxyProfiles(config, config.backend === null), this.#log.line);
     this.#limits = shareOpenFiles({
@@ -184,7 +187,7 @@ export class RunningProxy {
     const api = this.#nodes.api(this.#apiDependencies(held, askLeader));
     const metrics = new Metrics({ proxy: config.name });
     this.#pages = { metrics, alarms: api.alarms, hasLeader: () => this.#nodes.hasLeader };
-    const checked = endpointsOf(api, held).map((each) =>
+    const checked = endpointsOf(api, held, this.#watchStreams).map((each) =>
       sizeChecked(leader.guard(each), config.requestBytesMax),
     );
     const endpoints = measured(checked, metrics);
@@ -278,6 +281,7 @@ export class RunningProxy {
     this.#events.handle({ type: 'stop' });
     const end = performance.now() + STOP_MS_MAX;
     while (this.view().inFlight > 0 && performance.now() < end) await sleep(STOP_LOOK_MS);
+    await this.#watchStreams.stop();
     this.#dashboard.close();
     this.#clientSessions.close();
     await Promise.all([this.#ownCalls, this.#longReads].map((calls) => calls.close(STOP_LOOK_MS)));

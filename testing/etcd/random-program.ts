@@ -200,7 +200,7 @@ class Author {
     return {
       key: this.#random.pick(KEYS),
       ...this.#sometimes(0.5, () => ({ range_end: this.#rangeEnd({}) })),
-      // Revision 1 is compacted. etcd still has its events; Relevo only has those after it.
+      // Revision 1 is the last one of the program before, which may differ between the two servers.
       ...this.#sometimes(0.5, () => ({ start_revision: Math.max(2, this.#someRevision()) })),
       ...this.#sometimes(this.#extremeChance, () => ({ watch_id: this.#random.pick(WATCH_IDS) })),
       ...this.#sometimes(0.4, () => ({ prev_kv: true })),

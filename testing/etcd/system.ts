@@ -12,7 +12,7 @@ import {
   type Request,
 } from './program.js';
 import { EVERYTHING, reset, type Changed } from './reset.js';
-import { Watches, type Watched, type WatchEvent } from './watches.js';
+import { Watches, type Watched } from './watches.js';
 
 /** An answer, or an error of gRPC. */
 export type Answer = Fields;
@@ -95,7 +95,7 @@ export class Server implements System {
 
   #seen({ responses, events }: Watched, last: number): Answer {
     const until = events.filter(({ kv }) => Number(kv.mod_revision) <= last);
-    return fromWire({ responses, events: byKey(until) }, this.#base) as Answer;
+    return fromWire({ responses, events: until }, this.#base) as Answer;
   }
 
   close(): void {
@@ -146,15 +146,4 @@ export class Server implements System {
 function safe({ method, request }: Request): Fields {
   const isRoot = method === 'UserAdd' && request['name'] === 'root';
   return isRoot ? { name: 'root', password: PASSWORD } : request;
-}
-
-/** Relevo sends the events of one revision in the order of their keys, and etcd in that of the operations. */
-function byKey(events: readonly WatchEvent[]): WatchEvent[] {
-  const revisions: WatchEvent[][] = [];
-  for (const event of events) {
-    const last = revisions.at(-1);
-    if (last?.[0]?.kv.mod_revision === event.kv.mod_revision) last.push(event);
-    else revisions.push([event]);
-  }
-  return revisions.flatMap((each) => each.sort((a, b) => Buffer.compare(a.kv.key, b.kv.key)));
 }

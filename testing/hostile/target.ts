@@ -29,8 +29,6 @@ const SETTINGS = {
   SNAPSHOT_ENTRIES: '2000',
   QUIET_SNAPSHOT: '500ms',
   SESSION_TIMEOUT: '10s',
-  // A compaction must come from a client, so that the checks can count it as a violation.
-  HISTORY_REVISIONS: '1000000',
 };
 
 export class Target {

@@ -61,6 +61,7 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   MAX_TXN_OPS: ['3', '4'],
   AUDIT_LOG: ['audit-1.jsonl', 'audit-2.jsonl'],
   ALLOW_FORCED_ELECTION: ['true', 'false'],
+  WATCH_PROGRESS_INTERVAL: ['5s', '6s'],
   PROXY_NAME: ['front', 'back'],
   PROXY_HOST: ['127.0.0.2', '127.0.0.3'],
   PROXY_PORT: ['5005', '5006'],

@@ -108,6 +108,13 @@ export const PROXY_SETTINGS = {
     reason: 'The maximum size of these requests. It limits memory during an election.',
     parser: parsers.byteCount(64 * KIB, 16 * GIB),
   }),
+  progressEveryMs: setting('WATCH_PROGRESS_INTERVAL', {
+    default: '10m',
+    reason:
+      'How often an idle watch gets a progress notification, if it has asked for them. This is ' +
+      "etcd's --watch-progress-notify-interval. Kubernetes clusters often use 5s.",
+    parser: parsers.duration(100, 86_400_000),
+  }),
   nodeSilenceMs: setting('NODE_SILENCE', {
     default: '300ms',
     reason:

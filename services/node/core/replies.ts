@@ -15,7 +15,11 @@ import type {
   WriteResult,
 } from '../../../core/kv/index.js';
 import { encode } from '../../../core/protobuf/index.js';
-import { SnapshotResponse, WatchResponse } from '../../../proto/generated/messages.js';
+import {
+  SnapshotResponse,
+  WatchDetails,
+  WatchResponse,
+} from '../../../proto/generated/messages.js';
 import {
   emptyReply,
   NO_BYTES,
@@ -128,9 +132,12 @@ export class Replies {
   }
 
   /** Adds a message of a watch, or the end of it, for all who get the same. */
-  watched({ reads, isFirst, result, position }: WatchMessage): void {
+  watched({ reads, isFirst, newestRevision, result, position }: WatchMessage): void {
     if (isFirst) this.units += NEW_WATCH_UNITS;
-    const payload = encode(WatchResponse, watchResponse(result));
+    const response = encode(WatchResponse, watchResponse(result));
+    const payload = isFirst
+      ? Uint8Array.of(...response, ...encode(WatchDetails, { newestRevision }))
+      : response;
     const next = position === null ? null : encodePosition(positionOfWatch(position));
     for (const read of reads) {
       const reply = this.response(read, payload, true);

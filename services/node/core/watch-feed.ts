@@ -25,6 +25,8 @@ export interface WatchMessage {
   readonly reads: readonly WaitingRead[];
   /** It begins the watch. Such a message has no changes. */
   readonly isFirst: boolean;
+  /** The revision of the node; only in a message that begins the watch. */
+  readonly newestRevision?: number;
   readonly result: WatchResult;
   /** What another node goes on with; null: the watch has ended. */
   readonly position: HistoryPosition | null;

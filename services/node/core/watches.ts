@@ -117,7 +117,8 @@ export class Watches {
     if (next.revision < store.compactedRevision) this.#compacted.add(watch);
     else this.#serve(watch);
     this.#moreAt = -Infinity;
-    return { ...messageOf([read], operation, [], next), isFirst: !isResumed };
+    const message = messageOf([read], operation, [], next);
+    return isResumed ? message : { ...message, isFirst: true, newestRevision: revision };
   }
 
   /** Allows this many further messages; 0: the client asks how far the watch is. Does nothing if there is no such watch. */

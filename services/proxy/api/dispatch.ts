@@ -18,7 +18,7 @@ import type {
   ServerStreamHandler,
   UnaryHandler,
 } from './handler.js';
-import { machineHandlers } from './machines.js';
+import { machineHandlers, type WatchStreams } from './machines.js';
 import { REQUEST_ID } from './open-call.js';
 import { Turns } from './turns.js';
 
@@ -48,9 +48,10 @@ export interface Api {
 export function endpointsOf(
   { cluster, handlers }: Pick<Api, 'cluster' | 'handlers'>,
   held: UnreadResponses,
+  watchStreams: WatchStreams,
 ): readonly Endpoint[] {
   const own: Partial<Record<MethodName, AnyHandler>> = {
-    ...machineHandlers(cluster, held),
+    ...machineHandlers(cluster, held, watchStreams),
     ...handlers,
   };
   const endpoints = ALL_METHODS.map((method): Endpoint => {

@@ -6,7 +6,6 @@ import { RelevoError, type OpenWatch } from '../../client/index.js';
 import {
   LoginCall,
   machineFor,
-  WATCH_DEFAULTS,
   WatchUpdates,
   type CallEvent,
   type CallMachine,
@@ -14,6 +13,7 @@ import {
   type LoginTurns,
   type MachineMethodName,
   type UnreadLimit,
+  type WatchConfig,
 } from '../core/api/index.js';
 import { failureOf, statusError } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
@@ -26,13 +26,38 @@ const STEP_TURNS = new Turns();
 /** Each candidate of a lock reads the keys of all others. If thousands did that at the same time, all would time out. */
 const RANGE_TURNS = new Turns(32, 'address');
 
+/** The open watch streams of a proxy. */
+export class WatchStreams {
+  readonly config: WatchConfig;
+  /** Each with the promise of its end. */
+  readonly #open = new Map<RunningCall, Promise<void>>();
+
+  constructor(config: WatchConfig) {
+    this.config = config;
+  }
+
+  run(stream: RunningCall, requests: AsyncIterable<Uint8Array>): Promise<void> {
+    const ended = stream.run(requests).finally(() => this.#open.delete(stream));
+    this.#open.set(stream, ended);
+    return ended;
+  }
+
+  /** Lets each stream tell its watches how far they are. Resolves when all have ended. */
+  async stop(): Promise<void> {
+    const ends = [...this.#open.values()];
+    for (const stream of this.#open.keys()) stream.stop();
+    await Promise.allSettled(ends);
+  }
+}
+
 /** For both back ends. `unread`: limits the events that clients have not read. */
 export function machineHandlers(
   cluster: Cluster,
   unread: UnreadLimit,
+  watchStreams: WatchStreams,
 ): Handlers<MachineMethodName> {
   const updates = new WatchUpdates((one, other) => Buffer.compare(one, other) === 0);
-  const dependencies = { config: WATCH_DEFAULTS, headers: cluster, updates, unread };
+  const dependencies = { config: watchStreams.config, headers: cluster, updates, unread };
   const maker = (method: MachineMethodName): MakeMachine => {
     return (ports, { caller }) => machineFor(method, ports, dependencies, caller.address);
   };
@@ -45,7 +70,8 @@ export function machineHandlers(
     return (request, call) => handle(request, call).catch(withUnknownStatus);
   };
   return {
-    Watch: stream('Watch'),
+    Watch: (requests, call, responses) =>
+      watchStreams.run(new RunningCall(cluster, call, responses, maker('Watch')), requests),
     LeaseKeepAlive: stream('LeaseKeepAlive'),
     Observe: stream('Observe'),
     Lock: ownership('Lock'),
@@ -101,6 +127,8 @@ class RunningCall implements CallPorts {
   #settle: (error: Error | null) => void = () => undefined;
   #isOver = false;
   #isFull = false;
+  #timer: NodeJS.Timeout | undefined;
+  #tickAt = Infinity;
   /** Lets the next request come. */
   #onReady: (() => void) | null = null;
 
@@ -123,6 +151,10 @@ class RunningCall implements CallPorts {
     if (requests instanceof Uint8Array) this.#handle({ type: 'request', message: requests });
     else this.#read(requests).catch((error: unknown) => this.#fail(error));
     return this.#ended;
+  }
+
+  stop(): void {
+    this.#handle({ type: 'stopping' });
   }
 
   readonly write: CallPorts['write'] = (parts) => {
@@ -213,9 +245,23 @@ class RunningCall implements CallPorts {
     } catch (error) {
       this.#fail(error);
     }
+    this.#setTimer();
     if (this.#onReady === null || !this.#isReady) return;
     this.#onReady();
     this.#onReady = null;
+  }
+
+  #setTimer(): void {
+    const tickAt = this.#isOver ? Infinity : (this.#machine.deadline ?? Infinity);
+    if (tickAt === this.#tickAt) return;
+    this.#tickAt = tickAt;
+    clearTimeout(this.#timer);
+    if (tickAt === Infinity) return;
+    const tick = (): void => {
+      this.#tickAt = Infinity;
+      this.#handle({ type: 'tick' });
+    };
+    this.#timer = setTimeout(tick, Math.max(1, Math.ceil(tickAt - performance.now())));
   }
 
   /** An error ends this call, and nothing else. */

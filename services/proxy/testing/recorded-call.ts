@@ -1,6 +1,7 @@
 /** The client and the back end of one machine of core/api, played by a test. */
 import type { Method } from '../../../core/api/methods.js';
 import { decode, encode, type Encodable, type MessageType } from '../../../core/protobuf/index.js';
+import { WatchRequest } from '../../../proto/generated/messages.js';
 import type { CallMachine, CallPorts, Failure } from '../core/api/index.js';
 
 export class RecordedCall implements CallPorts {
@@ -10,6 +11,8 @@ export class RecordedCall implements CallPorts {
   readonly sent: { id: number; method: string; request: unknown; isSteady: boolean }[] = [];
   /** The calls of the ports for watches, such as `taken 1`. */
   readonly watches: string[] = [];
+  /** Of each watch at the back end. */
+  readonly startRevisions: number[] = [];
   /** Undefined: the call goes on. */
   ended: Failure | null | undefined;
   hasRoom = true;
@@ -38,7 +41,7 @@ export class RecordedCall implements CallPorts {
     this.machine.handle({ type: 'result', id, result }, this.now);
   }
 
-  tell(type: 'drained' | 'cancelled' | 'requests-ended'): void {
+  tell(type: 'drained' | 'cancelled' | 'requests-ended' | 'tick' | 'stopping'): void {
     this.machine.handle({ type }, this.now);
   }
 
@@ -59,8 +62,9 @@ export class RecordedCall implements CallPorts {
     this.sent.push({ id, method: method.name, request: decode(method.request, request), isSteady });
   }
 
-  watch(id: number): void {
+  watch(id: number, request: Uint8Array): void {
     this.watches.push(`watch ${id}`);
+    this.startRevisions.push(decode(WatchRequest, request).createRequest?.startRevision ?? 0);
   }
 
   taken(id: number): void {

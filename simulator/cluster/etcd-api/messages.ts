@@ -14,6 +14,3 @@ export type CallMessage =
 
 /** Small, so that ordinary revisions are sent in fragments, and idle watches get their progress. */
 export const WATCH_CONFIG = { fragmentBytesMax: 400, progressEveryMs: 1_000 };
-
-/** Why a proxy cancels the watch of a slow client. */
-export const TOO_MUCH_UNREAD = 'the clients have not read too many bytes';

@@ -60,6 +60,14 @@ export class ServedCall implements CallPorts {
     this.passRequests();
   }
 
+  get deadline(): number {
+    return this.machine.deadline ?? Infinity;
+  }
+
+  tick(): void {
+    if (this.server.host.clock() >= this.deadline) this.handle({ type: 'tick' });
+  }
+
   /** The stream to the client has ended. */
   lose(): void {
     this.waiting.length = 0;
@@ -101,9 +109,13 @@ export class ServedCall implements CallPorts {
   }
 
   watch(id: number, request: Uint8Array): void {
+    const take = (event: CallEvent): void => {
+      this.handle(event);
+      this.passRequests();
+    };
     const callId = this.server.watches.call(METHODS.Watch, request, this.caller, {
-      message: (payload) => this.handle({ type: 'message', id, payload }),
-      result: (result) => this.handle({ type: 'result', id, result }),
+      message: (payload) => take({ type: 'message', id, payload }),
+      result: (result) => take({ type: 'result', id, result }),
     });
     this.watches.set(id, callId);
   }

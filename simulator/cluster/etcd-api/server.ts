@@ -16,7 +16,7 @@ import type { RouterView } from '../../../services/proxy/core/types.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { Environment, Signal } from '../process.js';
 import { LoginPauses } from './login-pauses.js';
-import { TOO_MUCH_UNREAD, WATCH_CONFIG } from './messages.js';
+import { WATCH_CONFIG } from './messages.js';
 import { OwnSession, type SessionHost } from './own-session.js';
 import { ServedCall } from './served-call.js';
 
@@ -61,13 +61,15 @@ export class ApiServer {
   }
 
   deadline(): number {
-    return Math.min(this.requests.deadline(), this.watches.deadline(), this.loginsAt);
+    const calls = [...this.calls.values()].map(({ deadline }) => deadline);
+    return Math.min(this.requests.deadline(), this.watches.deadline(), this.loginsAt, ...calls);
   }
 
   tick(): void {
     this.requests.handle({ type: 'tick' });
     this.watches.handle({ type: 'tick' });
     this.logins.tick(this.host.clock());
+    for (const call of this.calls.values()) call.tick();
   }
 
   /** Must follow each event of the proxy. */
@@ -126,10 +128,11 @@ export class ApiServer {
       },
       updates: new WatchUpdates((one, other) => one.every((byte, at) => byte === other[at])),
       unread: {
-        problem: (bytes) =>
-          this.unreadBytes > 0 && this.unreadBytes + bytes > UNREAD_BYTES_MAX
-            ? TOO_MUCH_UNREAD
-            : null,
+        problem: (bytes) => {
+          if (this.unreadBytes + bytes <= UNREAD_BYTES_MAX) return null;
+          this.world.count('etcd watch: paused for a slow client');
+          return 'the clients have not read too many bytes';
+        },
         hold: (bytes) => void (this.unreadBytes += bytes),
         release: (bytes) => void (this.unreadBytes -= bytes),
       },

@@ -1,6 +1,6 @@
 /**
- * A client with several watches on one stream. It creates and cancels them, asks for their progress, and may read slowly. Like etcd's
- * Go client, it creates one watch at a time, and continues all of them on a new stream if the old one ends.
+ * A client with several watches on one stream. It creates and cancels them, asks for their progress, and may read slowly. It sends requests
+ * without waiting for the responses, and continues all watches on a new stream if the old one ends.
  */
 import { decode, encode, type Int64 } from '../../../core/protobuf/index.js';
 import { FilterType, WatchResponse } from '../../../proto/generated/messages.js';
@@ -15,7 +15,7 @@ import {
   type OpenCall,
   type Script,
 } from './client.js';
-import { TOO_MUCH_UNREAD, WATCH_CONFIG } from './messages.js';
+import { WATCH_CONFIG } from './messages.js';
 import { WatchedEvents } from './watched-events.js';
 
 /** What the client knows about one stream. */
@@ -27,8 +27,10 @@ interface WatchStream {
   readonly created: Map<Int64, WatchedEvents>;
   /** The client has asked to cancel these. */
   readonly cancelled: Set<Int64>;
-  /** Its request was sent, and is not answered yet. */
-  creating: WatchedEvents | null;
+  /** Their requests were sent in this order, and are not answered yet. */
+  readonly creating: WatchedEvents[];
+  /** They were compacted, and the client has cancelled them, as etcd's Go client does. */
+  readonly compacted: Set<Int64>;
   /** The fragments so far of one response. */
   fragments: WatchResponse[];
   awaitsProgress: boolean;
@@ -82,7 +84,11 @@ export class StreamWatcher extends ApiClient {
       else this.stream?.end();
       yield* this.pause(random.exponential(PAUSE_MS));
     }
-    this.askProgress();
+    // As in etcd, a request gets no response while a watch is behind or in the future.
+    do {
+      this.askProgress();
+      yield* this.pause(PAUSE_MS);
+    } while (this.stream?.awaitsProgress === true);
   }
 
   private *keepStream(): Script {
@@ -114,14 +120,15 @@ export class StreamWatcher extends ApiClient {
       readingMs: this.random.pick([0, 0, 5, 200]),
       created: new Map(),
       cancelled: new Set(),
-      creating: null,
+      creating: [],
+      compacted: new Set(),
       fragments: [],
       awaitsProgress: false,
       unread: 0,
     };
     this.stream = stream;
     if (this.hasLeft) end();
-    else this.createNext();
+    else this.createMissing();
   }
 
   private add(): void {
@@ -137,19 +144,20 @@ export class StreamWatcher extends ApiClient {
       ? 0
       : Math.max(1, reference.revision + random.pick([1, 30, -10, -200]));
     this.watches.add(new WatchedEvents(reference, wanted, start, this.name));
-    this.createNext();
+    this.createMissing();
   }
 
-  private createNext(): void {
+  private createMissing(): void {
     const { stream } = this;
-    if (stream?.creating !== null) return;
-    const created = new Set(stream.created.values());
-    const watch = [...this.watches].find((each) => !created.has(each));
-    if (watch === undefined) return;
-    stream.creating = watch;
-    const watchId = this.random.chance(0.3) ? ++this.lastId : 0;
-    const createRequest = { ...watch.wanted, startRevision: watch.next, watchId };
-    stream.call.send(encoded('Watch', { createRequest }));
+    if (stream === null) return;
+    const known = new Set([...stream.created.values(), ...stream.creating]);
+    for (const watch of [...this.watches].filter((each) => !known.has(each))) {
+      stream.creating.push(watch);
+      watch.startRevision = watch.next;
+      const watchId = this.random.chance(0.3) ? ++this.lastId : 0;
+      const createRequest = { ...watch.wanted, startRevision: watch.next, watchId };
+      stream.call.send(encoded('Watch', { createRequest }));
+    }
   }
 
   private cancelOne(): void {
@@ -163,7 +171,10 @@ export class StreamWatcher extends ApiClient {
   private askProgress(): void {
     const { stream } = this;
     if (stream === null) return;
-    stream.awaitsProgress ||= stream.created.size > 0;
+    const hasBegun = ({ startRevision }: WatchedEvents): boolean =>
+      startRevision <= this.reference.revision;
+    const watches = [...stream.created.values()];
+    stream.awaitsProgress = watches.length > 0 && [...this.watches].every(hasBegun);
     stream.call.send(encoded('Watch', { progressRequest: {} }));
   }
 
@@ -176,6 +187,7 @@ export class StreamWatcher extends ApiClient {
       this.broken('got another response between two fragments');
     }
     if (response.created) this.takeCreated(stream, response);
+    else if (response.canceled && stream.compacted.delete(watchId)) return;
     else if (watchId === ALL_WATCHES) {
       this.world.count('etcd watch: progress of all');
       stream.awaitsProgress = false;
@@ -192,8 +204,7 @@ export class StreamWatcher extends ApiClient {
     stream: WatchStream,
     { watchId, header, canceled, cancelReason }: WatchResponse,
   ): void {
-    const watch = stream.creating ?? this.broken('got a watch that it did not ask for');
-    stream.creating = null;
+    const watch = stream.creating.shift() ?? this.broken('got a watch that it did not ask for');
     if (canceled && wantsLogin(cancelReason)) {
       stream.end();
       return;
@@ -204,7 +215,6 @@ export class StreamWatcher extends ApiClient {
       stream.created.set(watchId, watch);
       watch.created(header?.revision ?? 0);
     }
-    this.createNext();
   }
 
   private takeCanceled(stream: WatchStream, watch: WatchedEvents, response: WatchResponse): void {
@@ -217,6 +227,8 @@ export class StreamWatcher extends ApiClient {
     if (compactRevision > 0) {
       this.world.count('etcd watch: compacted');
       watch.compacted(compactRevision);
+      stream.compacted.add(watchId);
+      if (!wasAsked) stream.call.send(encoded('Watch', { cancelRequest: { watchId } }));
     } else if (wasAsked && cancelReason === '')
       this.world.count('etcd watch: cancelled by the client');
     else this.dropFor(watch, cancelReason);
@@ -225,8 +237,7 @@ export class StreamWatcher extends ApiClient {
   /** Only a limit may end a watch. */
   private dropFor(watch: WatchedEvents, reason: string): void {
     this.watches.delete(watch);
-    if (reason === TOO_MUCH_UNREAD) this.world.count('etcd watch: cancelled for a slow client');
-    else if (!reason.includes('too many requests')) watch.broken(`was cancelled: "${reason}"`);
+    if (!reason.includes('too many requests')) watch.broken(`was cancelled: "${reason}"`);
   }
 
   private takeEvents(stream: WatchStream, watch: WatchedEvents, response: WatchResponse): void {

@@ -1,6 +1,6 @@
 /**
  * Compares what one watch of etcd's API gets with the committed history: each event of its keys once, in order, and each revision as
- * a whole. No progress is ahead of the events. Source: etcd's API guarantees.
+ * a whole. No progress is ahead of the events, or behind them. Source: etcd's API guarantees.
  */
 import type { Pair } from '../../../core/kv/index.js';
 import {
@@ -17,6 +17,8 @@ export type Wanted = Omit<WatchCreateRequest, 'watchId' | 'startRevision'>;
 export class WatchedEvents {
   /** The watch has all events before this revision; 0: it begins with the next change, and was not created yet. */
   next: number;
+  /** In its last create request. */
+  startRevision = 0;
   /** A watch of the next changes must begin after this revision, because it was committed before the request. */
   private readonly committed: number;
 
@@ -45,6 +47,8 @@ export class WatchedEvents {
   took(revision: number, events: readonly Event[]): void {
     if (revision > this.reference.revision)
       this.broken(`got the revision ${revision}, which is not committed`);
+    if (revision < this.next - 1)
+      this.broken(`went back from revision ${this.next - 1} to ${revision}`);
     const due = this.due(revision);
     for (let at = 0; at < Math.max(due.length, events.length); at++) {
       const [got, wanted] = [describeEvent(events[at]), describeChange(due[at])];

@@ -122,6 +122,17 @@ export interface MemberDescription {
 export interface ListAlarmsRequest {}
 
 /**
+ * Further fields in the messages of a watch (session.proto, REQUEST_KIND_WATCH). Their numbers are free in etcd's WatchResponse. The
+ * proxy does not pass them on.
+ */
+export interface WatchDetails {
+  /** The newest revision of the node or member. It is set in the first message, and with `is_response`. */
+  newestRevision: number;
+  /** A member of etcd has sent these events, or this progress notification, as one response. The client gets the same response. */
+  isResponse: boolean;
+}
+
+/**
  * How far a long range or a watch was sent (session.proto, Reply.position). Another node continues from here. It comes back from
  * the client, so the node validates it like any other input.
  */
@@ -130,7 +141,7 @@ export interface Position {
   revision: number;
   /** The key to continue with. A range with an order or filters: the key of the last pair that was sent. */
   nextKey: Uint8Array;
-  /** The rest is only for ranges. */
+  /** The rest is only for ranges, but a watch has its sub-revision in `counted`. */
   messages: number;
   /** Pairs sent, and keys counted, which may be more (`limit`, `count_only`). */
   sent: number;
@@ -1057,6 +1068,63 @@ export const ListAlarmsRequest: MessageFns<ListAlarmsRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseWatchDetails(): WatchDetails {
+  return { newestRevision: 0, isResponse: false };
+}
+
+export const WatchDetails: MessageFns<WatchDetails> = {
+  encode(message: WatchDetails, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.newestRevision !== 0) {
+      writer.uint32(800).uint64(message.newestRevision);
+    }
+    if (message.isResponse !== false) {
+      writer.uint32(808).bool(message.isResponse);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WatchDetails {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWatchDetails();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 100: {
+            if (tag !== 800) {
+              break;
+            }
+
+            message.newestRevision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 101: {
+            if (tag !== 808) {
+              break;
+            }
+
+            message.isResponse = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;

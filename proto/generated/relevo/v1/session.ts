@@ -64,7 +64,7 @@ export enum RequestKind {
    * REQUEST_KIND_WATCH - A watch. `payload` is a WatchRequest with a `create_request`. Each message is a WatchResponse without a watch id: all
    * events up to the revision in its header were sent, unless `fragment` says that more of this revision follow. The first
    * message has no events. The watch has no time limit. It ends when the caller cancels it, or with a result that has a
-   * `compact_revision`.
+   * `compact_revision`. A message may also have the fields of WatchDetails.
    */
   REQUEST_KIND_WATCH = 10,
   /**

@@ -9,7 +9,7 @@ export { CallTurns } from './call-turns.js';
 export { LoginCall, LoginTurns, type Login } from './logins.js';
 export type * from './machine.js';
 export type { UnreadLimit } from './watch-backlog.js';
-export { WATCH_DEFAULTS, type WatchConfig, type WatchDependencies } from './watch-stream.js';
+export type { WatchConfig, WatchDependencies } from './watch-stream.js';
 export { WatchUpdates } from './watch-updates.js';
 
 export type MachineMethodName = 'Watch' | 'LeaseKeepAlive' | keyof typeof OWNERSHIP;

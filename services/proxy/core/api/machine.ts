@@ -23,6 +23,10 @@ export type CallEvent =
   | { readonly type: 'requests-ended' }
   /** There is room again, after `write` has returned false. */
   | { readonly type: 'drained' }
+  /** The machine's `deadline` may have come. */
+  | { readonly type: 'tick' }
+  /** The proxy stops soon. Only watch streams get this, and end within a second. */
+  | { readonly type: 'stopping' }
   /** The client is gone, or its deadline has passed. The results of steady requests still follow. */
   | { readonly type: 'cancelled' }
   /** A message of a watch at the back end. The port `taken` must follow, unless the watch is cancelled. */
@@ -55,6 +59,8 @@ export interface CallMachine {
   handle(event: CallEvent, now: number): void;
   /** While this is false, further requests must wait. */
   readonly takesRequests: boolean;
+  /** When the event `tick` is due, in the time of `now`. Absent or Infinity: never. */
+  readonly deadline?: number;
 }
 
 /** What the proxy knows about the cluster. */

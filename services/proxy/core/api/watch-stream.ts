@@ -1,14 +1,10 @@
 /**
- * One stream of etcdserverpb.Watch. Each watch on it is a call at the back end, which continues over lost nodes. The stream gives
- * the ids, sends each revision as a whole, reports the progress, and slows the back end down for a slow client. Source: etcd's
- * API guarantees, and server/etcdserver/api/v3rpc/watch.go.
+ * One stream of etcdserverpb.Watch. Each watch on it is a call at the back end, which continues over lost nodes. The stream answers
+ * the requests in order, gives the ids, and slows the back end down for a slow client. Source: etcd's API guarantees, and
+ * server/etcdserver/api/v3rpc/watch.go.
  */
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
-import {
-  WatchRequest,
-  WatchResponse,
-  type WatchCreateRequest,
-} from '../../../../proto/generated/messages.js';
+import { WatchRequest, type WatchCreateRequest } from '../../../../proto/generated/messages.js';
 import {
   failureWith,
   type CallEvent,
@@ -18,28 +14,18 @@ import {
   type Headers,
   type Result,
 } from './machine.js';
+import { ServedWatch } from './served-watch.js';
 import { WatchBacklog, type UnreadLimit } from './watch-backlog.js';
-import {
-  completeEvents,
-  fragmentsOf,
-  updateOf,
-  type EncodedEvent,
-  type WatchUpdate,
-  type WatchUpdates,
-} from './watch-updates.js';
+import { WatchProgress } from './watch-progress.js';
+import { reasonOf, REFUSALS, WatchResponses } from './watch-responses.js';
+import { updateOf, type EventGroup, type WatchUpdate, type WatchUpdates } from './watch-updates.js';
 
 export interface WatchConfig {
-  /** The size of the events in one fragment, for watches that allow fragments. */
+  /** A watch that allows fragments gets only responses below this size, or with one event. */
   readonly fragmentBytesMax: number;
-  /** How long a watch with `progress_notify` gets nothing before it gets its progress. */
+  /** The interval of progress notifications, for watches with `progress_notify`. */
   readonly progressEveryMs: number;
 }
-
-/** Most gRPC clients take messages of up to 4 MiB. The interval is etcd's. */
-export const WATCH_DEFAULTS: WatchConfig = Object.freeze({
-  fragmentBytesMax: 1024 * 1024,
-  progressEveryMs: 600_000,
-});
 
 /** All streams of a proxy share these. */
 export interface WatchDependencies {
@@ -49,250 +35,335 @@ export interface WatchDependencies {
   readonly unread: UnreadLimit;
 }
 
-/** In responses that concern no watch, or all of them. */
-const NO_WATCH = -1;
 /** Each request causes a response. So a client that does not read may send only this many. */
 const REQUESTS_WHILE_FULL_MAX = 32;
+/** Further requests wait in the connection while so many are not answered. */
+const UNANSWERED_MAX = 256;
 /** Limits the fields and the filters of a request. There are two different filters. */
 const REQUEST_PARTS_MAX = 1_024;
+/** How many ids of compacted watches a stream keeps. */
+const COMPACTED_IDS_MAX = 1_024;
+/** The pause of a watch for whose events the proxy had no room. */
+const PAUSE_MS = 250;
 
-interface Watch {
-  /** The id that the client knows, and that of the call at the back end. */
-  readonly id: Int64;
-  readonly callId: number;
+type BackEndEvent = Extract<CallEvent, { readonly id: number }>;
+
+/** The back end begins the watch at once. Its events wait here until all earlier requests are answered. */
+interface Creation {
+  readonly kind: 'create';
   readonly request: WatchCreateRequest;
-  /** The client has got the response `created`. */
-  isCreated: boolean;
-  /** All events up to this revision were sent. */
-  revision: number;
-  /** Events of a revision that is not complete yet. */
-  readonly kept: EncodedEvent[];
-  /** When the client last got events or the progress of this watch. */
-  sentAt: number;
+  readonly events: BackEndEvent[];
 }
+
+type Unanswered =
+  | Creation
+  | { readonly kind: 'refuse'; readonly reason: string }
+  | { readonly kind: 'cancel'; readonly watchId: Int64 }
+  | { readonly kind: 'progress' };
 
 /** A message or the result of a watch, on its way to the client. */
 interface Delivery {
-  readonly watch: Watch;
+  readonly watch: ServedWatch;
   readonly update: WatchUpdate;
   readonly isResult: boolean;
 }
 
 export class WatchStream implements CallMachine {
   readonly #ports: CallPorts;
-  readonly #dependencies: WatchDependencies;
+  readonly #updates: WatchUpdates;
+  readonly #responses: WatchResponses;
+  readonly #progress: WatchProgress;
   readonly #backlog: WatchBacklog<Delivery>;
-  readonly #byId = new Map<Int64, Watch>();
-  readonly #byCallId = new Map<number, Watch>();
+  /** The oldest first. */
+  readonly #unanswered: Unanswered[] = [];
+  /** By the id of the call. */
+  readonly #creations = new Map<number, Creation>();
+  readonly #byId = new Map<Int64, ServedWatch>();
+  readonly #byCallId = new Map<number, ServedWatch>();
+  /** As in etcd, a compacted watch keeps its id until the client cancels it, and the stream reports no progress so long. */
+  readonly #compactedIds = new Set<Int64>();
+  /** They have no call at the back end, and get a new one at `#resumeAt`, or when the client has read. */
+  readonly #paused = new Set<ServedWatch>();
+  #resumeAt = Infinity;
   #nextId = 0;
   #lastCallId = 0;
-  /** The watches that have sent nothing since the client asked for the progress of all; null: it does not wait for that. */
-  #awaited: Set<Watch> | null = null;
-  /** The client has not read enough of what was written. */
-  #isFull = false;
   #requestsWhileFull = 0;
+  #isClosed = false;
 
   /** `address`: of the client. */
-  constructor(ports: CallPorts, dependencies: WatchDependencies, address: string) {
+  constructor(
+    ports: CallPorts,
+    { config, headers, updates, unread }: WatchDependencies,
+    address: string,
+  ) {
     this.#ports = ports;
-    this.#dependencies = dependencies;
-    this.#backlog = new WatchBacklog(dependencies.unread, address);
+    this.#updates = updates;
+    this.#backlog = new WatchBacklog(unread, address);
+    this.#responses = new WatchResponses(ports, headers, config.fragmentBytesMax);
+    this.#progress = new WatchProgress({
+      ports,
+      headers,
+      responses: this.#responses,
+      watches: this.#byId,
+      everyMs: config.progressEveryMs,
+      release: () => this.#releaseAll(),
+    });
   }
 
   get takesRequests(): boolean {
-    return this.#requestsWhileFull < REQUESTS_WHILE_FULL_MAX;
+    return (
+      this.#requestsWhileFull < REQUESTS_WHILE_FULL_MAX && this.#unanswered.length < UNANSWERED_MAX
+    );
+  }
+
+  get deadline(): number {
+    if (this.#isClosed) return Infinity;
+    return Math.min(this.#progress.deadline, this.#responses.isFull ? Infinity : this.#resumeAt);
   }
 
   handle(event: CallEvent, now: number): void {
+    if (this.#isClosed) return;
+    this.#take(event, now);
+    this.#answerRequests(now);
+    if (now >= this.#resumeAt && !this.#responses.isFull) this.#resume();
+    this.#progress.step(now);
+    if (this.#progress.hasStopped) this.#interrupt('the proxy stops');
+  }
+
+  #take(event: CallEvent, now: number): void {
     switch (event.type) {
       case 'request':
-        this.#takeRequest(decode(WatchRequest, event.message, REQUEST_PARTS_MAX), now);
+        this.#takeRequest(decode(WatchRequest, event.message, REQUEST_PARTS_MAX));
         return;
       case 'message':
-        this.#takeMessage(event.id, event.payload, now);
-        return;
       case 'result':
-        this.#takeResult(event.id, event.result, now);
+        this.#takeFromBackEnd(event, now);
         return;
       case 'drained':
         this.#drain(now);
         return;
-      case 'cancelled':
-        this.#close(null, now);
+      case 'stopping':
+        this.#progress.stop(now);
         return;
+      case 'cancelled':
+        this.#close(null);
+        return;
+      case 'tick':
       case 'requests-ended':
       // The client still gets its events, as in etcd.
     }
   }
 
-  #takeRequest({ createRequest, cancelRequest, progressRequest }: WatchRequest, now: number): void {
-    if (this.#isFull) this.#requestsWhileFull += 1;
-    if (createRequest !== undefined) this.#create(createRequest, now);
-    else if (progressRequest !== undefined) this.#askProgress();
+  #takeRequest({ createRequest, cancelRequest, progressRequest }: WatchRequest): void {
+    if (this.#responses.isFull) this.#requestsWhileFull += 1;
+    if (createRequest !== undefined) this.#unanswered.push(this.#beginCreation(createRequest));
+    else if (progressRequest !== undefined) this.#unanswered.push({ kind: 'progress' });
     else if (cancelRequest !== undefined) {
-      const watch = this.#byId.get(cancelRequest.watchId);
-      if (watch !== undefined) this.#end(watch, '');
+      this.#unanswered.push({ kind: 'cancel', watchId: cancelRequest.watchId });
     }
   }
 
-  #create(request: WatchCreateRequest, now: number): void {
-    const refusal = this.#refusalOf(request);
-    if (refusal !== null) {
-      this.#refuse(refusal);
+  #beginCreation(request: WatchCreateRequest): Unanswered {
+    if (request.startRevision < 0) return { kind: 'refuse', reason: REFUSALS.negativeRevision };
+    const creation: Creation = { kind: 'create', request, events: [] };
+    this.#creations.set(this.#call(request), creation);
+    return creation;
+  }
+
+  /** Begins a watch at the back end. Returns the id of the call. */
+  #call(request: WatchCreateRequest): number {
+    const createRequest = { ...request, watchId: 0, fragment: false, progressNotify: false };
+    // A copy, because the watch may last long.
+    this.#ports.watch(++this.#lastCallId, encode(WatchRequest, { createRequest }).slice());
+    return this.#lastCallId;
+  }
+
+  #answerRequests(now: number): void {
+    for (let [next] = this.#unanswered; next !== undefined; [next] = this.#unanswered) {
+      if (next.kind === 'create' && next.events.length === 0) return;
+      this.#unanswered.shift();
+      if (next.kind === 'create') this.#answerCreation(next, now);
+      else if (next.kind === 'refuse') this.#responses.refused(next.reason);
+      else if (next.kind === 'cancel') this.#cancel(next.watchId);
+      else if (this.#compactedIds.size === 0) this.#progress.request();
+    }
+  }
+
+  #answerCreation({ request, events }: Creation, now: number): void {
+    const [first, ...later] = events as [BackEndEvent, ...BackEndEvent[]];
+    this.#creations.delete(first.id);
+    // The back end checks the rights, which etcd does before it looks at the range and the id.
+    const refusal = first.type === 'result' ? reasonIn(first.result) : this.#refusalOf(request);
+    if (first.type === 'result' || refusal !== '') {
+      this.#ports.cancel(first.id);
+      this.#responses.refused(refusal);
       return;
     }
     const id = request.watchId === 0 ? this.#newId() : request.watchId;
-    const callId = ++this.#lastCallId;
-    const watch = { id, callId, request, isCreated: false, revision: 0, kept: [], sentAt: now };
+    const watch = new ServedWatch(id, first.id, request, updateOf(first.payload), this.#updates);
     this.#byId.set(id, watch);
-    this.#byCallId.set(callId, watch);
-    this.#awaited?.add(watch);
-    const createRequest = { ...request, watchId: 0, fragment: false, progressNotify: false };
-    // A copy, because the watch may last long.
-    this.#ports.watch(callId, encode(WatchRequest, { createRequest }).slice());
+    this.#byCallId.set(first.id, watch);
+    this.#responses.created(watch);
+    this.#progress.add(watch, now);
+    this.#ports.taken(first.id);
+    for (const event of later) this.#takeFromBackEnd(event, now);
   }
 
-  /** Why the watch can't be created, with etcd's text. */
-  #refusalOf({ watchId, key, rangeEnd }: WatchCreateRequest): string | null {
-    if (watchId !== 0 && this.#byId.has(watchId)) {
-      return 'mvcc: duplicate watch ID provided on the WatchStream';
-    }
-    const isEmpty = rangeEnd !== '' && rangeEnd !== '\0' && key >= rangeEnd;
-    return isEmpty ? 'mvcc: watcher range is empty' : null;
+  /** Why the watch can't be created; empty: it can. */
+  #refusalOf({ watchId, key, rangeEnd }: WatchCreateRequest): string {
+    if (rangeEnd !== '' && rangeEnd !== '\0' && key >= rangeEnd) return REFUSALS.emptyRange;
+    return watchId !== 0 && this.#isTaken(watchId) ? REFUSALS.duplicateId : '';
+  }
+
+  #isTaken(id: Int64): boolean {
+    return this.#byId.has(id) || this.#compactedIds.has(id);
   }
 
   /** Gives no id twice, because clients also cancel watches that have ended already. */
   #newId(): number {
-    while (this.#byId.has(this.#nextId)) this.#nextId += 1;
+    while (this.#isTaken(this.#nextId)) this.#nextId += 1;
     return this.#nextId++;
   }
 
-  #takeMessage(callId: number, payload: Uint8Array, now: number): void {
-    const watch = this.#byCallId.get(callId);
-    if (watch === undefined) return;
-    const update = this.#dependencies.updates.read(payload, this.#backlog.updates);
-    const problem = this.#backlog.problem(update);
-    if (problem === null) this.#offer({ watch, update, isResult: false }, now);
-    else this.#end(watch, problem);
+  /** An unknown id gets no response. */
+  #cancel(id: Int64): void {
+    const watch = this.#byId.get(id);
+    if (watch !== undefined) this.#remove(watch);
+    if (watch !== undefined || this.#compactedIds.delete(id)) this.#responses.canceled(id);
   }
 
-  #takeResult(callId: number, result: Result, now: number): void {
-    const watch = this.#byCallId.get(callId);
-    if (watch === undefined) return;
-    if (result.outcome === 'ok') {
+  #takeFromBackEnd(event: BackEndEvent, now: number): void {
+    const watch = this.#byCallId.get(event.id);
+    if (
+      event.type === 'result' &&
+      event.result.outcome !== 'ok' &&
+      event.result.code === 'closed'
+    ) {
+      this.#interrupt(event.result.message);
+    } else if (watch === undefined) this.#creations.get(event.id)?.events.push(event);
+    else if (event.type === 'result') this.#takeResult(watch, event.result, now);
+    else {
+      const update = this.#updates.read(event.payload, this.#backlog.updates);
+      if (this.#backlog.hasRoom(update, this.#responses.isFull))
+        this.#offer({ watch, update, isResult: false }, now);
+      else this.#pause(watch, now);
+    }
+  }
+
+  #takeResult(watch: ServedWatch, result: Result, now: number): void {
+    if (hasLostLogin(result)) this.#interrupt(reasonIn(result));
+    else if (result.outcome === 'ok')
       this.#offer({ watch, update: updateOf(result.payload), isResult: true }, now);
-    } else if (continuesElsewhere(result, watch)) {
-      this.#close(failureWith('watch-interrupted', result.message), now);
-    } else this.#end(watch, result.message);
+    else this.#end(watch, reasonOf(result), 0);
   }
 
   #offer(delivery: Delivery, now: number): void {
-    if (this.#isFull) this.#backlog.add(delivery);
+    if (this.#responses.isFull) this.#backlog.add(delivery);
     else this.#deliver(delivery, now);
   }
 
   #drain(now: number): void {
-    this.#isFull = false;
+    const responses = this.#responses;
+    responses.isFull = false;
     this.#requestsWhileFull = 0;
     this.#backlog.drained();
-    for (const delivery of this.#backlog.take(() => !this.#isFull)) this.#deliver(delivery, now);
+    for (const delivery of this.#backlog.take(() => !responses.isFull))
+      this.#deliver(delivery, now);
   }
 
   #deliver({ watch, update, isResult }: Delivery, now: number): void {
-    if (!this.#byCallId.has(watch.callId)) return;
+    if (this.#byId.get(watch.id) !== watch) return;
     if (isResult) {
       this.#end(watch, update.cancelReason, update.compactRevision);
       return;
     }
-    this.#sendUpdate(watch, update, now);
-    this.#sendProgress(watch);
-    if (this.#isFull) this.#backlog.filled(update);
+    watch.isUntaken = true;
+    this.#send(watch, watch.take(update, this.#progress.limit));
+    this.#progress.heard(watch, update, now);
+    // A node does not say by itself that there are no further past events.
+    if (watch.isGathering) this.#ports.askProgress(watch.callId);
+    if (this.#responses.isFull) this.#backlog.filled(update);
+  }
+
+  /** While events wait for the progress of other watches, the back end gets no credit. */
+  #send(watch: ServedWatch, responses: readonly EventGroup[]): void {
+    for (const response of responses) this.#responses.events(watch, response);
+    if (!watch.isUntaken || (watch.holdsEvents && !watch.isGathering)) return;
+    watch.isUntaken = false;
     this.#ports.taken(watch.callId);
   }
 
-  #sendUpdate(watch: Watch, update: WatchUpdate, now: number): void {
-    const { config, headers } = this.#dependencies;
-    const { id: watchId, request } = watch;
-    const isFirst = !watch.isCreated;
-    watch.isCreated = true;
-    watch.revision = update.fragment ? update.revision - 1 : update.revision;
-    if (isFirst) {
-      // A client that has named no revision continues after the one in this header.
-      const revision = request.startRevision === 0 ? update.revision : headers.revision;
-      this.#write({ watchId, created: true }, revision);
-    }
-    const events = completeEvents(watch.kept, update);
-    const isProgressDue = request.progressNotify && now - watch.sentAt >= config.progressEveryMs;
-    if (events.length === 0 && (isFirst || !isProgressDue)) return;
-    watch.sentAt = now;
-    // A watch that begins in the future is ahead of the cluster.
-    const revision =
-      events.length > 0 ? watch.revision : Math.min(watch.revision, headers.revision);
-    // All fragments follow each other: etcd's Go client drops the responses of other watches that come between them.
-    const fragments = request.fragment ? fragmentsOf(events, config.fragmentBytesMax) : [events];
-    for (const part of fragments) {
-      this.#write({ watchId, fragment: part !== fragments.at(-1) }, revision, part);
+  #releaseAll(): void {
+    for (const watch of this.#byId.values()) {
+      if (!watch.isGathering) this.#send(watch, watch.release(this.#progress.limit));
     }
   }
 
-  /** The response follows when each watch has sent something, also those that begin meanwhile. */
-  #askProgress(): void {
-    if (this.#byId.size === 0) return;
-    this.#awaited = new Set(this.#byId.values());
-    for (const { callId } of this.#awaited) this.#ports.askProgress(callId);
+  /** The events stay in the history of the back end, where they cost nothing. etcd does not end the watch of a slow client either. */
+  #pause(watch: ServedWatch, now: number): void {
+    this.#endCall(watch);
+    this.#paused.add(watch);
+    this.#resumeAt = Math.min(this.#resumeAt, now + PAUSE_MS);
   }
 
-  /** `heard`: this watch has sent something, or has ended. */
-  #sendProgress(heard: Watch): void {
-    this.#awaited?.delete(heard);
-    if (this.#awaited === null || this.#awaited.size > 0) return;
-    this.#awaited = null;
-    if (this.#byId.size === 0) return;
-    let { revision } = this.#dependencies.headers;
-    for (const watch of this.#byId.values()) revision = Math.min(revision, watch.revision);
-    this.#write({ watchId: NO_WATCH }, revision);
-  }
-
-  /** `compactRevision`: not 0 if the next events are compacted. */
-  #end(watch: Watch, cancelReason: string, compactRevision = 0): void {
-    const { id: watchId, callId, isCreated } = watch;
-    this.#byId.delete(watchId);
-    this.#byCallId.delete(callId);
-    this.#ports.cancel(callId);
-    if (!isCreated && cancelReason !== '') this.#refuse(cancelReason);
-    else {
-      if (!isCreated) this.#write({ watchId, created: true });
-      this.#write({ watchId, canceled: true, compactRevision, cancelReason });
+  #resume(): void {
+    this.#resumeAt = Infinity;
+    for (const watch of this.#paused) {
+      watch.dropIncomplete();
+      watch.callId = this.#call({ ...watch.request, startRevision: watch.revision + 1 });
+      this.#byCallId.set(watch.callId, watch);
     }
-    this.#sendProgress(watch);
+    this.#paused.clear();
   }
 
-  #refuse(cancelReason: string): void {
-    this.#write({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
+  /** The back end has ended the watch. `compactRevision`: not 0 if its next events are compacted. */
+  #end(watch: ServedWatch, cancelReason: string, compactRevision: number): void {
+    this.#send(watch, watch.release(Infinity));
+    this.#remove(watch);
+    if (compactRevision === 0) {
+      this.#responses.canceled(watch.id, cancelReason);
+      return;
+    }
+    if (this.#compactedIds.size < COMPACTED_IDS_MAX) this.#compactedIds.add(watch.id);
+    this.#responses.compacted(watch.id, compactRevision);
   }
 
-  #write(
-    response: Partial<Omit<WatchResponse, 'events'>>,
-    revision = this.#dependencies.headers.revision,
-    events: readonly EncodedEvent[] = [],
-  ): void {
-    response.header = this.#dependencies.headers.header(revision);
-    if (!this.#ports.write([encode(WatchResponse, response), ...events])) this.#isFull = true;
+  #remove(watch: ServedWatch): void {
+    this.#byId.delete(watch.id);
+    this.#paused.delete(watch);
+    this.#progress.forget(watch);
+    this.#endCall(watch);
+    watch.clear();
   }
 
-  #close(failure: Failure | null, now: number): void {
-    this.#byId.clear();
-    this.#byCallId.clear();
-    this.#drain(now);
+  #endCall(watch: ServedWatch): void {
+    if (this.#byCallId.delete(watch.callId)) this.#ports.cancel(watch.callId);
+    watch.callId = 0;
+  }
+
+  /** For etcd's clients, a cancelled watch is over. After an error of the whole stream, they connect and log in again, and continue. */
+  #interrupt(message: string): void {
+    if (this.#isClosed) return;
+    this.#progress.tellAll();
+    this.#close(failureWith('watch-interrupted', message));
+  }
+
+  #close(failure: Failure | null): void {
+    this.#isClosed = true;
+    for (const watch of this.#byId.values()) watch.clear();
+    for (const table of [this.#byId, this.#byCallId, this.#creations, this.#paused]) table.clear();
+    this.#unanswered.length = 0;
+    this.#backlog.clear();
     this.#ports.end(failure);
   }
 }
 
-/**
- * For etcd's clients, a cancelled watch is over. After an error of the whole stream, they connect and log in again, and continue.
- * They must do that if this proxy stops (`closed`), and if the login ends after the watch has begun: etcd does not end a watch then.
- */
-function continuesElsewhere({ code }: Failure, { isCreated }: Watch): boolean {
-  if (code === 'closed') return true;
-  return isCreated && (code === 'login-expired' || code === 'not-authenticated');
+function reasonIn(result: Result): string {
+  return result.outcome === 'ok' ? updateOf(result.payload).cancelReason : reasonOf(result);
+}
+
+/** A member of etcd says this in a response, if a watch begins there again after a pause. */
+function hasLostLogin(result: Result): boolean {
+  if (result.outcome === 'ok') return reasonIn(result).includes('invalid auth token');
+  return result.code === 'login-expired' || result.code === 'not-authenticated';
 }

@@ -1,15 +1,25 @@
 /** The messages of watches at the back end. Their events stay encoded: they are only split, joined and grouped into fragments. */
 import { decode, decodeViews, fieldsOf } from '../../../../core/protobuf/index.js';
-import { Event, WatchResponse } from '../../../../proto/generated/messages.js';
+import { Event, WatchDetails, WatchResponse } from '../../../../proto/generated/messages.js';
 
 /** A field `events` of a WatchResponse, with its tag. So it is a WatchResponse with one event. */
 export type EncodedEvent = Uint8Array;
 
-export interface WatchUpdate extends Omit<WatchResponse, 'events'> {
+/** Events of one revision, in order. */
+export interface EventGroup {
+  readonly revision: number;
+  readonly events: readonly EncodedEvent[];
+}
+
+export interface WatchUpdate extends Omit<WatchResponse, 'events'>, WatchDetails {
   readonly payload: Uint8Array;
   /** All events up to this revision were sent. If `fragment` is set, more of this revision may follow. */
   readonly revision: number;
   readonly events: readonly EncodedEvent[];
+  /** `groupsOf` keeps its result here, for the other watches that get this update. */
+  groups: readonly EventGroup[] | null;
+  /** How many further responses all watches together have got for it, to get one for each revision. */
+  splits: number;
 }
 
 const EVENTS_FIELD = 11;
@@ -25,8 +35,31 @@ export function updateOf(payload: Uint8Array): WatchUpdate {
     if (number === EVENTS_FIELD) events.push(whole);
     else for (const byte of whole) others.push(byte);
   }
-  const response = decode(WatchResponse, Uint8Array.from(others));
-  return { ...response, payload, revision: response.header?.revision ?? 0, events };
+  const rest = Uint8Array.from(others);
+  const response = decode(WatchResponse, rest);
+  const revision = response.header?.revision ?? 0;
+  return {
+    ...response,
+    ...decode(WatchDetails, rest),
+    payload,
+    revision,
+    events,
+    groups: null,
+    splits: 0,
+  };
+}
+
+/** The events of the update, by revision. */
+export function groupsOf(update: WatchUpdate): readonly EventGroup[] {
+  if (update.groups !== null) return update.groups;
+  const groups: { revision: number; events: EncodedEvent[] }[] = [];
+  for (const event of update.events) {
+    const revision = revisionOf(event);
+    const last = groups.at(-1);
+    if (last?.revision === revision) last.events.push(event);
+    else groups.push({ revision, events: [event] });
+  }
+  return (update.groups = groups);
 }
 
 export function revisionOf(event: EncodedEvent): number {
@@ -36,6 +69,8 @@ export function revisionOf(event: EncodedEvent): number {
 
 /** Watches of the same keys get equal messages, one after the other. This class splits each of them once, for all streams. */
 export class WatchUpdates {
+  /** The size of the past events that all watches have gathered (served-watch.ts). */
+  gatheredBytes = 0;
   readonly #areEqual: (one: Uint8Array, other: Uint8Array) => boolean;
   /** The newest first. `payload` is the last copy that arrived, because the next watch often gets the same one. */
   readonly #recent: { payload: Uint8Array; readonly update: WatchUpdate }[] = [];
@@ -65,29 +100,13 @@ export class WatchUpdates {
   }
 }
 
-/**
- * Returns the events of all revisions that are complete with this update. `kept` has the events of the incomplete revision, and is
- * updated.
- */
-export function completeEvents(
-  kept: EncodedEvent[],
-  { revision, fragment, events }: WatchUpdate,
-): readonly EncodedEvent[] {
-  if (!fragment && kept.length === 0) return events;
-  const isComplete = (event: EncodedEvent): boolean => !fragment || revisionOf(event) < revision;
-  const [first] = kept;
-  const complete = first !== undefined && isComplete(first) ? kept.splice(0) : [];
-  for (const event of events) (isComplete(event) ? complete : kept).push(event);
-  return complete;
-}
-
-/** Splits the events of one response into at least one fragment. A fragment with one event may be larger than `bytesMax`. */
+/** Splits the events of one response into at least one fragment. Each has fewer bytes than `bytesMax`, or only one event. */
 export function fragmentsOf(events: readonly EncodedEvent[], bytesMax: number): EncodedEvent[][] {
   let fragment: EncodedEvent[] = [];
   const fragments = [fragment];
   let bytes = 0;
   for (const event of events) {
-    if (fragment.length > 0 && bytes + event.length > bytesMax) {
+    if (fragment.length > 0 && bytes + event.length >= bytesMax) {
       fragments.push((fragment = []));
       bytes = 0;
     }

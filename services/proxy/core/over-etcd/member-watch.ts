@@ -9,6 +9,7 @@ import {
 import { decode, encode, fieldsOf } from '../../../../core/protobuf/index.js';
 import {
   Position,
+  WatchDetails,
   WatchRequest,
   WatchResponse,
   type ResponseHeader,
@@ -131,7 +132,7 @@ export class MemberWatch {
       this.#isLate = false;
     } else if (update.events.length > 0) return;
     else this.#takeProgress(update);
-    this.#pass(events);
+    this.#pass(events, update);
   }
 
   #takeProgress({ created, revision, watchId }: WatchUpdate): void {
@@ -144,15 +145,22 @@ export class MemberWatch {
     }
   }
 
-  #pass(events: WatchUpdate['events']): void {
+  #pass(events: WatchUpdate['events'], { created, revision, watchId }: WatchUpdate): void {
     const reply = emptyReply(this.#id, Outcome.ok);
     reply.more = true;
     reply.number = this.#isBegun ? 1 : 0;
-    reply.payload = encode(WatchResponse, {
+    const response = encode(WatchResponse, {
       // etcd gives its newest revision, but the client must know up to where it has all events.
       header: { revision: this.#next - 1 },
       events: events.flatMap((event) => fieldsOf(event).map(({ content }) => content)),
     });
+    const details = encode(WatchDetails, {
+      newestRevision: created ? Math.max(revision, this.#options.newest) : revision,
+      isResponse: !created && watchId !== ALL_WATCHES,
+    });
+    reply.payload = new Uint8Array(response.length + details.length);
+    reply.payload.set(response);
+    reply.payload.set(details, response.length);
     // A copy, because the router keeps it until the next message.
     reply.position = encode(Position, { revision: this.#next }).slice();
     this.#isBegun = true;

@@ -8,6 +8,7 @@ import { GATEWAY } from './gateway.js';
 import { LOCKS } from './locks.js';
 import { MAINTENANCE } from './maintenance.js';
 import { MEMBERS } from './members.js';
+import { WATCH_SETTINGS, WATCHES } from './watches.js';
 
 export const AREAS: readonly Area[] = [
   ALARMS,
@@ -18,5 +19,7 @@ export const AREAS: readonly Area[] = [
   LOCKS,
   MAINTENANCE,
   MEMBERS,
+  WATCH_SETTINGS,
+  WATCHES,
   // The files in this folder.
 ];

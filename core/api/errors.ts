@@ -69,11 +69,12 @@ export const ERRORS = {
   'no-space': refused('resourceExhausted', 'mvcc: database space exceeded'),
   /** The node has no memory for this download of a snapshot. */
   'snapshot-memory': refused('resourceExhausted'),
-  'too-many-leases': refused('resourceExhausted', 'too many requests'),
   'too-large': refused('invalidArgument', 'request is too large'),
   'too-many-operations': refused('invalidArgument', 'too many operations in txn request'),
   /** The limit concerns the response to a read. */
   'response-too-large': refused('resourceExhausted'),
+  /** The proxy has no memory for the response now. It asks again by itself, so no client gets this error. */
+  'response-must-wait': refused('resourceExhausted', 'too many requests'),
 
   // The form of the request.
   /** The bytes are not a message of this method. gRPC has this status for that. */

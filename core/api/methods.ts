@@ -107,6 +107,7 @@ const ROWS = {
   ListLeases: { number: 71, route: 'leaderRead' },
   DescribeAuth: { number: 72, route: 'read' },
   CheckRights: { number: 73, route: 'read' },
+  ListLeaseKeys: { number: 79, route: 'leaderRead' },
   DescribeCluster: { number: 80, route: 'read' },
   ListAlarms: { number: 81, route: 'read' },
   ChangeAlarm: { number: 82, route: 'write' },

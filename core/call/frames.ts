@@ -98,7 +98,7 @@ export interface Reply {
   leader: number;
   number: number;
   position: Uint8Array;
-  /** The write was applied, but data that it has read is missing in `payload`. */
+  /** The request was carried out, but pairs that it has read are missing in `payload` (core/api/omitted-pairs.ts). */
   readGone?: boolean | undefined;
 }
 

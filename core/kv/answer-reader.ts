@@ -3,7 +3,7 @@ import { needsSelection, select, shownPair } from './range-selection.js';
 import type { KeyRange, Pair, Range, RangeResult } from './types.js';
 import { unitsOf, type Steps } from './work.js';
 
-/** Limit for all data that one operation reads, in bytes, because no message is larger. Data above it is left out. */
+/** Limit for all data that one operation reads, in bytes. The caller reads data above it with long ranges (`outline.ts`). */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Reads the data for one answer, up to its maximum size. */

@@ -122,24 +122,13 @@ export class Auth {
     return isRoot || covers(write, range);
   }
 
-  mayReadKeys(user: string, keys: readonly ByteString[]): boolean {
-    const { isRoot, read } = this.#rightsOf(user);
-    return isRoot || keys.every((key) => covers(read, { key, end: null }));
-  }
-
-  mayWriteKey(user: string | undefined, key: ByteString): boolean {
-    if (!this.enabled || user === undefined) return true;
-    const { isRoot, write } = this.#rightsOf(user);
-    return isRoot || covers(write, { key, end: null });
-  }
-
-  /** The parts of the keyspace that the user may not read. */
-  unreadable(user: string): KeyRange[] {
-    const { isRoot, read } = this.#rightsOf(user);
-    if (isRoot) return [];
+  /** The parts of the keyspace that the user may not read, or may not write. */
+  forbidden(user: string, access: 'read' | 'write'): KeyRange[] {
+    const rights = this.#rightsOf(user);
+    if (rights.isRoot) return [];
     const gaps: KeyRange[] = [];
     let covered: ByteString = '\0';
-    for (const permission of read) {
+    for (const permission of rights[access]) {
       if (permission.key > covered) gaps.push({ key: covered, end: permission.key });
       const upTo = endOf(permission);
       if (upTo === null) return gaps;

@@ -61,7 +61,7 @@ const GRANTED = 1;
 export function tableLines({ leases, auth }: BackupTables): string[] {
   const lines = [...leases]
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([lease, ttl]) => leaseLine({ lease, ttl, granted: GRANTED, session: 0 }));
+    .map(([lease, ttl]) => leaseLine({ lease, ttl, granted: GRANTED }));
   return [...lines, ...authLines(auth.withoutLogins())];
 }
 

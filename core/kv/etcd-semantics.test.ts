@@ -1,7 +1,7 @@
 /** The traps of etcd's key-value semantics, in the order of its API's description. */
 import { Driver, EVERYTHING, put, range, remove, txn } from './testing/driver.js';
 import type { Compare, RangeResult } from './types.js';
-import { isReadOnly, problemOf } from './validation.js';
+import { DEPTH_MAX, isReadOnly, problemOf } from './validation.js';
 
 function filled(...keys: string[]): Driver {
   const driver = new Driver();
@@ -221,12 +221,24 @@ describe('trap 4: transactions', () => {
     expect(driver.read(txn([created(3)], []))).toMatchObject({ succeeded: false });
   });
 
+  test('what etcd does not find in the request is refused only if a key would change twice', () => {
+    const driver = filled('a', 'b');
+    const thenDelete = (holds: string) =>
+      txn([], [txn([], [put('c', '1')]), txn([is('a', holds)], [remove('c')])]);
+    const refused = { kind: 'refused', code: 'duplicate-key' };
+    expect(driver.do(thenDelete('va'))).toMatchObject(refused);
+    expect(driver.do(thenDelete('other'))).toMatchObject({ kind: 'txn' });
+    expect(driver.do(txn([], [remove('b', '\0'), put('c', '2')]))).toMatchObject(refused);
+    expect(driver.do(txn([], [remove('b', '\0'), put('d', '1')]))).toMatchObject({ kind: 'txn' });
+    expect(driver.pairs()).toEqual(['a=va', 'd=1']);
+  });
+
   test('a key put twice, or put and deleted, is refused; two deletes may overlap', () => {
     const driver = filled('a', 'b');
     for (const wrong of [
       txn([], [put('a', '1'), put('a', '2')]),
       txn([], [put('a', '1'), remove('a')]),
-      txn([], [remove('\0', '\0'), put('a', '1')]),
+      txn([], [remove('\0', 'z'), put('a', '1')]),
       txn([], [put('a', '1'), txn([], [], [put('a', '2')])]),
       txn([], [remove('a', 'c'), txn([], [txn([], [put('b', '2')])])]),
       txn([], [], [txn([], [put('a', '1')]), txn([], [put('a', '2')])]),
@@ -288,10 +300,10 @@ describe('trap 6: what can be seen to be wrong before it is logged', () => {
 
   test('transactions nested too deep', () => {
     let deep = txn([], [range('a')]);
-    for (let depth = 1; depth < 128; depth++) deep = txn([], [deep]);
+    for (let depth = 1; depth < DEPTH_MAX; depth++) deep = txn([], [deep]);
     expect(problemOf(deep)).toBeNull();
     expect(new Driver().do(deep)).toMatchObject({ kind: 'txn' });
-    expect(problemOf(txn([], [deep]))?.message).toMatch('128 deep');
+    expect(problemOf(txn([], [deep]))?.message).toMatch(`${DEPTH_MAX} deep`);
   });
 });
 

@@ -22,7 +22,7 @@ import type {
   RangeResult,
   Refused,
 } from './types.js';
-import { addsData, problemOf } from './validation.js';
+import { addsData, executionClash, problemOf } from './validation.js';
 import type { Steps } from './work.js';
 
 /** Performs puts, ranges and deletes: on the state (`Execution`), or from a stored answer (`replay.ts`). */
@@ -163,6 +163,12 @@ export function checkSteps(steps: readonly Simple[], contents: Contents): Refuse
       const problem = putProblem(step, contents);
       if (problem !== null) return problem;
     }
+    if (step.kind === 'range' && step.negativeRevision !== undefined) {
+      // In etcd, the compacted revision is -1 until the first compaction.
+      if (step.negativeRevision < (keyspace.compacted || -1)) {
+        return compactedAway(step.negativeRevision, keyspace.compacted);
+      }
+    }
     if (step.kind === 'range' && step.revision !== 0) {
       if (step.revision > keyspace.revision) return inFuture(step.revision, keyspace.revision);
       if (step.revision < keyspace.compacted) {
@@ -170,7 +176,7 @@ export function checkSteps(steps: readonly Simple[], contents: Contents): Refuse
       }
     }
   }
-  return null;
+  return executionClash(steps, (key) => keyspace.get(key) !== undefined);
 }
 
 /** For a missing key, all numbers count as 0. A comparison with its value always fails. */

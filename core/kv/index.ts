@@ -60,3 +60,4 @@ export * from './types.js';
 export { isReadOnly, problemOf } from './validation.js';
 export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
 export { bytesOfPair, inRange, Keyspace } from './keyspace.js';
+export { withoutPairs } from './outline.js';

@@ -7,10 +7,6 @@ import { endOf } from './keyspace.js';
 import { firstPlace } from './search.js';
 import type { ByteString, KeyRange, LeaseId, LeaseView } from './types.js';
 
-export const LEASES_MAX = 200_000;
-/** Maximum number of leases that one holder has granted, so that no client can use them all. */
-export const LEASES_OF_HOLDER_MAX = 100_000;
-
 export const MEMORY_OF_LEASE = 400;
 export const MEMORY_OF_ATTACHMENT = 100;
 
@@ -21,32 +17,17 @@ const ENDED_MAX = 1_024;
 const ID_STEP = 2 ** 32;
 
 export interface Lease extends LeaseView {
-  /** The session that granted it; 0: none. */
-  readonly session: number;
-  /** The user who granted it; absent: nobody was logged in. */
-  readonly user?: string | undefined;
   /** 0 while it exists. Then how many leases had ended, with this one. */
   ended: number;
 }
-
-/**
- * For whom a lease counts: its user, or else its session. The users of etcd's API share the session of their proxy, and one
- * of them must not use up the leases of the others.
- */
-type Holder = Pick<Lease, 'session' | 'user'>;
-const keyOf = ({ session, user }: Holder): string | number => user ?? session;
-
-const NO_KEYS: ReadonlySet<ByteString> = new Set();
 
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, Lease>();
   /** By `granted`, then by id, with some ended leases. Views read this array, so it is only appended to or replaced. */
   #ordered: Lease[] = [];
   #ended = 0;
-  /** The number of leases that each holder has granted. */
-  readonly #ofHolder = new Map<string | number, number>();
   /** The attached keys of each lease. */
-  readonly #keys = new Map<LeaseId, Set<ByteString>>();
+  readonly #keys = new Map<LeaseId, KeyIndex<true>>();
   /** The lease of each attached key. So the deletion of a range only visits keys with a lease. */
   readonly #attached = new KeyIndex<LeaseId>();
 
@@ -58,13 +39,23 @@ export class LeaseTable {
     return this.#leases.get(lease);
   }
 
-  /** 0 without a user and a session. */
-  countOf(holder: Holder): number {
-    return this.#ofHolder.get(keyOf(holder)) ?? 0;
+  keyCountOf(lease: LeaseId): number {
+    return this.#keys.get(lease)?.size ?? 0;
   }
 
-  keysOf(lease: LeaseId): ReadonlySet<ByteString> {
-    return this.#keys.get(lease) ?? NO_KEYS;
+  #nextKeyOf(lease: LeaseId, from: ByteString): ByteString | undefined {
+    return this.#keys.get(lease)?.walk(from, null).key;
+  }
+
+  /** The keys of the lease in order, from `from` on. They may be detached meanwhile. */
+  *keysOf(lease: LeaseId, from: ByteString = ''): Iterable<ByteString> {
+    let key = this.#nextKeyOf(lease, from);
+    for (; key !== undefined; key = this.#nextKeyOf(lease, `${key}\0`)) yield key;
+  }
+
+  /** Whether a key of this range is attached to the lease. */
+  hasKeysOf(lease: LeaseId, range: KeyRange): boolean {
+    return this.#keys.get(lease)?.walk(range.key, endOf(range)).key !== undefined;
   }
 
   /** Whether a key of this range is attached to any lease. */
@@ -80,11 +71,10 @@ export class LeaseTable {
   }
 
   /** Adds a lease. It must be the last one in the order. */
-  add({ lease, ttl, granted, session, user }: Omit<Lease, 'ended'>): void {
-    const added = { lease, ttl, granted, session, user, ended: 0 };
+  add({ lease, ttl, granted }: Omit<Lease, 'ended'>): void {
+    const added = { lease, ttl, granted, ended: 0 };
     this.#leases.set(lease, added);
     this.#ordered.push(added);
-    if (keyOf(added) !== 0) this.#ofHolder.set(keyOf(added), this.countOf(added) + 1);
   }
 
   /** Removes a lease. Its keys must be detached. */
@@ -93,9 +83,6 @@ export class LeaseTable {
     if (lease === undefined) return;
     this.#leases.delete(id);
     lease.ended = ++this.#ended;
-    const others = this.countOf(lease) - 1;
-    if (others > 0) this.#ofHolder.set(keyOf(lease), others);
-    else this.#ofHolder.delete(keyOf(lease));
     if (this.#ordered.length < 2 * this.#leases.size + ENDED_MAX) return;
     this.#ordered = this.#ordered.filter((each) => each.ended === 0);
   }
@@ -107,9 +94,9 @@ export class LeaseTable {
     if (to === 0) this.#attached.delete(key);
     else this.#attached.set(key, to);
     if (to === 0) return;
-    const keys = this.#keys.get(to);
-    if (keys === undefined) this.#keys.set(to, new Set([key]));
-    else keys.add(key);
+    let keys = this.#keys.get(to);
+    if (keys === undefined) this.#keys.set(to, (keys = new KeyIndex()));
+    keys.set(key, true);
   }
 
   /** Detaches up to `max` keys of the range, because they are being deleted. Returns how many. */

@@ -1,7 +1,6 @@
 /** Leases as in etcd: https://etcd.io/docs/latest/learning/api/#lease-api */
 import { Auth } from './auth.js';
 import { BackupCheck, backupHead, restoredLine, tableLines } from './backup.js';
-import { LEASES_MAX, LEASES_OF_HOLDER_MAX } from './lease-table.js';
 import { keyLine } from './state-lines.js';
 import { productionRules } from './rules.js';
 import { Driver, EVERYTHING, put, range, remove, storeFrom, txn } from './testing/driver.js';
@@ -74,7 +73,7 @@ describe('leases', () => {
     driver.do(remove('a'));
     driver.do(txn([], [remove('b', 'c')]));
     driver.do(put('a', '2'));
-    expect(driver.store.keysOf(lease)).toEqual({ keys: ['c'], count: 1 });
+    expect(driver.store.keysOf(lease)).toEqual({ keys: ['c'], more: false });
     expect(memory).toBeGreaterThan(0);
     write(driver, { kind: 'revoke', lease });
     expect(driver.pairs()).toEqual(['a=2']);
@@ -124,42 +123,24 @@ describe('leases', () => {
     expect(driver.store.leaseCount).toBe(0);
   });
 
-  test('one user can not use up the leases of others in the same session', () => {
+  test('only the quota limits their number', () => {
     const driver = new Driver();
-    const session = driver.open();
+    const capacity = 400 * 200_100;
+    driver.apply({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity });
     const operation = { kind: 'grant', lease: 0, ttl: 9 } as const;
-    let sequence = 0;
-    const grant = (user: string): string => {
-      sequence += 1;
-      const command = { kind: 'write', session, sequence, lowestAwaited: sequence } as const;
-      return driver.store.apply(driver.store.appliedIndex + 1, '', { ...command, operation, user })
-        .kind;
-    };
-    for (let count = 0; count < LEASES_OF_HOLDER_MAX; count++) grant('eve');
-    expect([grant('eve'), grant('root')]).toEqual(['refused', 'grant']);
-  });
-
-  test('their number is limited, for each session and in total', () => {
-    const driver = new Driver();
-    const sessions = Array.from({ length: 3 }, () => driver.open());
-    const operation = { kind: 'grant', lease: 0, ttl: 9 } as const;
-    const refusals: string[] = [];
-    for (const session of sessions) {
-      for (let sequence = 1; sequence <= LEASES_OF_HOLDER_MAX + 1; sequence++) {
-        const command = { kind: 'write', session, sequence, lowestAwaited: sequence } as const;
-        const applied = driver.store.apply(driver.store.appliedIndex + 1, '', {
-          ...command,
-          operation,
-        });
-        if (applied.kind !== 'refused') continue;
-        refusals.push(applied.message);
-        break;
-      }
-    }
-    expect(driver.store.leaseCount).toBe(LEASES_MAX);
-    expect(refusals).toHaveLength(3);
-    expect(refusals[0]).toMatch(/has granted 100000 leases .* limit for one user or session/);
-    expect(refusals[2]).toMatch(/there are 200000 leases, which is the limit/);
+    const command = {
+      kind: 'write',
+      session: 0,
+      sequence: 0,
+      lowestAwaited: 0,
+      operation,
+      user: 'eve',
+    } as const;
+    const grant = () => driver.store.apply(driver.store.appliedIndex + 1, '', command);
+    let applied = grant();
+    while (applied.kind === 'grant') applied = grant();
+    expect(applied).toMatchObject({ code: 'no-space' });
+    expect(driver.store.leaseCount).toBeGreaterThan(200_000);
   });
 
   test('the end of a lease with many keys takes several slices, and shows nothing before the last', () => {
@@ -194,12 +175,12 @@ describe('leases in files', () => {
     const driver = someLeases();
     const lines = driver.lines();
     expect(lines[0]).toContain('"leases":2');
-    expect(lines).toContain('{"lease":2,"ttl":30,"granted":2,"session":1}');
+    expect(lines).toContain('{"lease":2,"ttl":30,"granted":2}');
     expect(lines).toContain('{"lease":7,"ttl":60,"granted":3}');
     const store = storeFrom(lines, driver.store.appliedIndex);
     expect([...store.lines()]).toEqual(lines);
     expect(store.memory).toBe(driver.store.memory);
-    expect(store.keysOf(2)).toEqual({ keys: ['a'], count: 1 });
+    expect(store.keysOf(2)).toEqual({ keys: ['a'], more: false });
   });
 
   test('ids of 64 bits stay exact in a snapshot and in a backup, which orders them', () => {

@@ -92,7 +92,7 @@ describe('the store, compared with a dumb one', () => {
         const now = dumb.states[dumb.revision] ?? [];
         for (const { lease } of store.leases()) {
           const keys = now.filter((pair) => pair.lease === lease).map(({ key }) => key);
-          expect(store.keysOf(lease)).toEqual({ keys, count: keys.length });
+          expect(store.keysOf(lease)).toEqual({ keys, more: false });
         }
         const copy = storeFrom(store.lines(), dumb.index);
         expect([copy.hash(), copy.memory]).toEqual([store.hash(), store.memory]);

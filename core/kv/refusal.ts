@@ -27,18 +27,6 @@ export function leaseExists(lease: LeaseId): Refused {
   return refused('lease-exists', `lease ${lease} exists already; use it, or choose another id.`);
 }
 
-export function tooManyLeases(max: number): Refused {
-  const message = `there are ${max} leases, which is the limit; revoke some, or attach more keys to each.`;
-  return refused('too-many-leases', message);
-}
-
-export function tooManyLeasesOfHolder(max: number): Refused {
-  const message =
-    `this client has granted ${max} leases that still exist, which is the limit for one user or session; ` +
-    'revoke some, or attach more keys to each.';
-  return refused('too-many-leases', message);
-}
-
 export function noKeyToKeep(key: ByteString): Refused {
   const message =
     `key ${shownKey(key)} does not exist, so it has no value or lease to keep; ` +
@@ -103,16 +91,10 @@ export function notRead(kind: string): Refused {
   );
 }
 
-export function readsTooManyKeys(keys: number, max: number): Refused {
+export function comparesTooManyKeys(keys: number, max: number): Refused {
   const message =
-    `the transaction's ranges and compares span ${keys} keys, the limit for one that only reads is ${max}; ` +
-    'read large ranges by themselves, at one revision.';
-  return refused('response-too-large', message);
-}
-
-export function readsTooMuch(): Refused {
-  const message =
-    'the transaction reads more than the 4 MiB that an answer holds; read less at a time.';
+    `the transaction's compares span ${keys} keys, the limit for a read is ${max}; ` +
+    'send it as a write, which may take several steps.';
   return refused('response-too-large', message);
 }
 

@@ -45,6 +45,8 @@ class Replay implements OperationExecutor {
   readonly #counts: Iterator<number>;
   /** The ranges that earlier steps have changed. There, a step saw the new revision of the operation itself. */
   readonly #written: KeyRange[] = [];
+  /** The keys that later steps put. If an earlier step has deleted such a key, it did not exist before either. */
+  readonly #unwritten: Set<ByteString>;
   #changed = false;
   #isCompacted = false;
 
@@ -52,6 +54,7 @@ class Replay implements OperationExecutor {
     this.#keyspace = keyspace;
     this.#reader = new AnswerReader(keyspace);
     this.#after = details.revision;
+    this.#unwritten = new Set(steps.filter(({ kind }) => kind === 'put').map(({ key }) => key));
     this.#counts = details.counts[Symbol.iterator]();
     const changed =
       steps.some((step) => step.kind === 'put') || details.counts.some((count) => count > 0);
@@ -73,6 +76,7 @@ class Replay implements OperationExecutor {
     const previous = isThere ? this.#keyspace.getAsOf(put.key, this.#before) : undefined;
     this.#changed = true;
     this.#written.push({ key: put.key, end: null });
+    this.#unwritten.delete(put.key);
     return { kind: 'put', revision: this.#after, previous: this.#reader.one(previous) };
   }
 
@@ -95,7 +99,9 @@ class Replay implements OperationExecutor {
 
   /** The revision at which the current step saw a key. */
   readonly #seen = (key: ByteString): number =>
-    this.#written.some((range) => inRange(key, range)) ? this.#after : this.#before;
+    !this.#unwritten.has(key) && this.#written.some((range) => inRange(key, range))
+      ? this.#after
+      : this.#before;
 
   #isLost(revision: number): boolean {
     const isLost = revision < this.#keyspace.compacted;

@@ -33,15 +33,12 @@ export class Rights {
     return this.#state.auth.tables.users.get(this.user)?.roles.includes(role) === true;
   }
 
-  /** Whether the user may write the keys of a lease. Only `keysMax` of them are checked, so that the work is bounded. */
-  mayWriteKeysOf(lease: LeaseId, keysMax: number): boolean {
+  /** Whether the user may read or write all keys of a lease. The work depends on the permissions, not on the keys. */
+  mayUseKeysOf(lease: LeaseId, access: 'read' | 'write'): boolean {
     const { auth, leases, keyspace } = this.#state;
-    let left = keysMax;
-    for (const key of leases.keysOf(lease)) {
-      if (left-- === 0) break;
-      keyspace.counter.total++;
-      if (!auth.mayWriteKey(this.user, key)) return false;
-    }
-    return true;
+    if (leases.keyCountOf(lease) === 0) return true;
+    const forbidden = auth.forbidden(this.user, access);
+    keyspace.counter.total += forbidden.length;
+    return !forbidden.some((range) => leases.hasKeysOf(lease, range));
   }
 }

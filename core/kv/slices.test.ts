@@ -138,16 +138,25 @@ describe('what is read in a transaction', () => {
     expect(driver.pairs()).toEqual([]);
   });
 
-  test('is refused where nothing is changed: too many keys, too many bytes', () => {
+  test('is left out of a transaction that only reads: too many keys, too many bytes', () => {
     const { store } = filled(10_001);
-    const keys = store.read(txn([], [range('k', 'l')]));
-    expect(keys).toMatchObject({ code: 'response-too-large' });
-    expect(keys).toHaveProperty('message', expect.stringContaining('span 10001 keys'));
+    const omitted = { readGone: true, results: [{ pairs: [], more: true }] };
+    const before = store.workDone;
+    expect(store.read(txn([], [range('k', 'l')]))).toMatchObject(omitted);
+    expect(store.workDone - before).toBeLessThan(10);
+    const compare = {
+      key: 'k',
+      end: 'l',
+      target: 'version',
+      result: 'greater',
+      number: 0,
+    } as const;
+    expect(store.read(txn([compare], []))).toMatchObject({ code: 'response-too-large' });
     expect(store.read(txn([], [range('k', 'l', { limit: 5 })]))).toMatchObject({ kind: 'txn' });
 
     const driver = new Driver();
     for (let n = 0; n < 10; n++) driver.do(put(`k${String(n)}`, 'x'.repeat(500_000)));
-    expect(driver.read(txn([], [range('k', 'l')]))).toMatchObject({ code: 'response-too-large' });
+    expect(driver.read(txn([], [range('k', 'l')]))).toMatchObject(omitted);
     const keysOnly = txn([], [range('k', 'l', { keysOnly: true })]);
     expect(driver.read(keysOnly)).toMatchObject({ results: [{ count: 10 }] });
   });

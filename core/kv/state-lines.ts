@@ -52,7 +52,7 @@ export interface StateHead {
   readonly epoch: Epoch;
 }
 
-/** A lease as in a snapshot. `session` is left out if it is 0. */
+/** A lease as in a snapshot. */
 export type LeaseState = Omit<Lease, 'ended'>;
 
 export type StateLine =
@@ -129,10 +129,8 @@ function answerText([sequence, { sum, answer }]: readonly [number, StoredAnswer]
   return `[${sequence},${sum},${revision},[${counts.join(',')}],[${branches.join(',')}]]`;
 }
 
-export function leaseLine({ lease, ttl, granted, session, user }: LeaseState): string {
-  const of = user === undefined ? '' : `,"user":${JSON.stringify(user)}`;
-  const by = session === 0 ? '' : `,"session":${session}`;
-  return `{"lease":${int64Text(lease)},"ttl":${ttl},"granted":${granted}${by}${of}}`;
+export function leaseLine({ lease, ttl, granted }: LeaseState): string {
+  return `{"lease":${int64Text(lease)},"ttl":${ttl},"granted":${granted}}`;
 }
 
 export function memberLine(node: number, member: Member): string {
@@ -256,8 +254,6 @@ function leaseOf(members: JsonMembers): LeaseState {
     lease: asInt64(members['lease'], 'lease'),
     ttl: countMember(members, 'ttl'),
     granted: countMember(members, 'granted'),
-    session: optionalCount(members, 'session', 0),
-    user: optionalText(members, 'user'),
   };
   if (lease.lease === 0 || lease.ttl === 0) throw new Malformed('has a lease with id or "ttl" 0');
   return lease;

@@ -9,7 +9,7 @@ import type { SnapshotRestorer, Restored } from './snapshot-restore.js';
 import type { Applied, Command, Write } from './command.js';
 import { decodeCommand } from './command-decoding.js';
 import { rangeResult } from './answer-reader.js';
-import { branchesOf, endLease, Execution, perform, checkSteps, stepsOf } from './execution.js';
+import { branchesOf, endLease, Execution, perform, checkSteps, stepsOf, type Simple } from './execution.js';
 import { epochAfter, idAt } from './epoch.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';
 import { FIRST_FORMAT } from './format-level.js';
@@ -17,6 +17,7 @@ import { Keyspace } from './keyspace.js';
 import { LeaseTable } from './lease-table.js';
 import { quotaOf, updated, type Member } from './members.js';
 import { denialOf, type Guarded } from './operations/index.js';
+import { outlineOf } from './outline.js';
 import { LONG_RANGE_KEYS, RangeCursor } from './range-cursor.js';
 import { candidatesOf, passesFilters, unitsOfValues } from './range-selection.js';
 import * as refusal from './refusal.js';
@@ -35,10 +36,9 @@ import type {
   Range,
   Refused,
   SessionView,
-  Txn,
 } from './types.js';
 import { isReadOnly, problemOf } from './validation.js';
-import { finish, type Steps, type WorkCounter } from './work.js';
+import { finish, unitsOf, type Steps, type WorkCounter } from './work.js';
 import { applyPut, applyWrite } from './writes.js';
 
 /** An entry in progress. */
@@ -57,7 +57,9 @@ const DONE = { kind: 'done' } as const;
 /** A power of two, as KEYS_DELETED_PER_UNIT. */
 const LEASES_PER_UNIT = 4;
 const LINES_AT_ONCE = 1024;
-/** Maximum number of keys that all ranges and compares of a read-only transaction may touch together. */
+/** The work for one list of a lease's keys: 4,096 short keys, or 1 MiB. */
+const LEASE_KEYS_UNITS_MAX = 4_096;
+/** The most keys that a read-only transaction visits in one event, for its ranges and compares together. */
 const TXN_READ_KEYS_MAX = 10_000;
 
 export class Store {
@@ -339,7 +341,10 @@ export class Store {
     return DONE;
   }
 
-  /** Reads the newest state. Refuses operations that would change it, and transactions that read too much. */
+  /**
+   * Reads the newest state. Refuses operations that would change it, and transactions that compare too many keys. If the ranges of
+   * a transaction are too large, it has `readGone`, and the caller reads them by themselves (core/api/omitted-pairs.ts).
+   */
   read(operation: Operation): OperationResult | Refused {
     if (operation.kind === 'range' && operation.end === null && operation.revision === 0) {
       if (operation.key !== '') return this.#get(operation);
@@ -347,19 +352,22 @@ export class Store {
     const problem = problemOf(operation);
     if (problem !== null) return problem;
     if (!isReadOnly(operation)) return refusal.notRead(operation.kind);
-    if (operation.kind === 'txn') {
-      const keys = this.#keysOf(operation, TXN_READ_KEYS_MAX);
-      if (keys > TXN_READ_KEYS_MAX) return refusal.readsTooManyKeys(keys, TXN_READ_KEYS_MAX);
-    }
+    const compared = this.#comparedKeys(operation);
+    if (compared > TXN_READ_KEYS_MAX)
+      return refusal.comparesTooManyKeys(compared, TXN_READ_KEYS_MAX);
     this.#state.keyspace.counter.beginSlice(Infinity);
     const branches = finish(branchesOf(operation, this.#state.keyspace, this.#readsAt));
-    const refused = checkSteps(stepsOf(operation, branches).steps, this.#state);
+    const { steps } = stepsOf(operation, branches);
+    const refused = checkSteps(steps, this.#state);
     if (refused !== null) return refused;
+    if (operation.kind === 'txn' && !this.#visitsAtMost(steps, TXN_READ_KEYS_MAX - compared)) {
+      return outlineOf(operation, branches[Symbol.iterator](), this.revision);
+    }
     // A long range is answered in parts, so it has no limit here.
     const bytesMax = operation.kind === 'range' ? Infinity : undefined;
     const execution = new Execution(this.#state, this.#readsAt, bytesMax);
     const result = finish(perform(operation, branches[Symbol.iterator](), execution));
-    return execution.readsTooMuch ? refusal.readsTooMuch() : result;
+    return execution.readsTooMuch ? { ...result, readGone: true } : result;
   }
 
   /** A fast path for the most frequent read: one key at the newest revision. */
@@ -379,15 +387,21 @@ export class Store {
     return this.#underway === null ? 0 : this.#state.keyspace.revision;
   }
 
-  /** How many keys the ranges and compares of the transaction span, in both branches together. */
-  #keysOf({ compares, success, failure }: Txn, max: number): number {
+  /** How many keys the compares of a transaction span, with those of the transactions in both its branches. */
+  #comparedKeys(operation: Operation): number {
+    if (operation.kind !== 'txn') return 0;
     let keys = 0;
-    for (const compare of compares) keys += this.#state.keyspace.span(compare);
-    for (const operation of [...success, ...failure]) {
-      if (operation.kind === 'txn') keys += this.#keysOf(operation, max - keys);
-      else if (operation.kind === 'range') keys += this.#keysIn(operation, max - keys);
-    }
+    for (const compare of operation.compares) keys += this.#state.keyspace.span(compare);
+    for (const step of [...operation.success, ...operation.failure])
+      keys += this.#comparedKeys(step);
     return keys;
+  }
+
+  #visitsAtMost(steps: readonly Simple[], keysMax: number): boolean {
+    let left = keysMax;
+    for (const step of steps)
+      if (step.kind === 'range' && left >= 0) left -= this.#keysIn(step, left);
+    return left >= 0;
   }
 
   /**
@@ -493,21 +507,25 @@ export class Store {
     return found;
   }
 
-  /** Up to `max` keys that are attached to the lease, and how many there are. Not while an entry is in progress. */
-  keysOf(lease: LeaseId, max = Infinity): { keys: ByteString[]; count: number } {
-    const attached = this.#state.leases.keysOf(lease);
+  /**
+   * The next keys of the lease after the key `after`, in order, and as many as one event may read. Not while an entry is in
+   * progress.
+   */
+  keysOf(lease: LeaseId, after: ByteString = ''): { keys: ByteString[]; more: boolean } {
+    const { counter } = this.#state.keyspace;
+    const unitsEnd = ++counter.total + LEASE_KEYS_UNITS_MAX;
     const keys: ByteString[] = [];
-    for (const key of attached) {
-      if (keys.length === max) break;
+    for (const key of this.#state.leases.keysOf(lease, `${after}\0`)) {
+      if (counter.total >= unitsEnd) return { keys, more: true };
+      counter.total += unitsOf(key.length);
       keys.push(key);
     }
-    this.#state.keyspace.counter.total += 1 + keys.length;
-    return { keys: keys.sort(), count: attached.size };
+    return { keys, more: false };
   }
 
   /** Whether the user may read all keys that are attached to leases. */
   mayReadAttached(user: string): boolean {
-    return this.auth.unreadable(user).every((range) => !this.#state.leases.hasKeysIn(range));
+    return this.auth.forbidden(user, 'read').every((range) => !this.#state.leases.hasKeysIn(range));
   }
 
   memberOf(node: number): Member | undefined {

@@ -46,6 +46,8 @@ export type Range = KeyRange & {
   readonly limit: number;
   /** Read the state at this revision; 0 for the newest. */
   readonly revision: number;
+  /** In a transaction: the request had this revision below 0. It reads the newest, unless etcd would take it for compacted. */
+  readonly negativeRevision?: number;
   readonly keysOnly: boolean;
   readonly countOnly: boolean;
   /** Absent: etcd's NONE. */

@@ -2,10 +2,10 @@
 import { shownKey } from './byte-string.js';
 import { inRange } from './keyspace.js';
 import { refused } from './refusal.js';
-import type { ByteString, KeyRange, Operation, Refused, Txn } from './types.js';
+import type { ByteString, KeyRange, Operation, Refused } from './types.js';
 
-/** How deep transactions may be nested. This also limits the recursion over operations. */
-export const DEPTH_MAX = 128;
+/** How deep transactions may be nested; by default, etcd allows 129. This also limits the recursion over operations. */
+export const DEPTH_MAX = 192;
 
 /** Checks an operation before it is written to the log. Returns why it is refused, or null. */
 export function problemOf(operation: Operation): Refused | null {
@@ -48,65 +48,76 @@ function noKey(what: string): Refused {
   return refused('invalid', `the ${what} has an empty key; name one of at least one byte.`);
 }
 
-/** The writes of one list of operations. `owner` is the position in that list. */
+/** The writes of one list of operations, with those of the transactions within it. */
 interface Writes {
-  readonly puts: { readonly key: ByteString; readonly owner: number }[];
-  readonly deletes: { readonly range: KeyRange; readonly owner: number }[];
+  readonly puts: Set<ByteString>;
+  readonly deletes: KeyRange[];
+}
+
+/** A transaction may put a key only once, and may not also delete it. Only one of its two lists is executed. */
+function clashOf(operation: Operation): Refused | null {
+  if (operation.kind !== 'txn') return null;
+  for (const list of [operation.success, operation.failure]) {
+    const writes = writesOf(list);
+    if (typeof writes === 'string') return changedTwice(writes);
+  }
+  return null;
 }
 
 /**
- * A transaction may put a key only once, and may not also delete it, so that a key changes only once per revision. Two
- * deletes may overlap. Conflicts between `success` and `failure` are allowed, because only one of them is executed.
- * This is stricter than etcd, where a transaction may delete what an earlier transaction in the same list has put.
+ * Returns the writes of the list, or a key that it changes twice. It finds the same as `checkIntervals` in etcd, which misses a
+ * delete that has no end, and a delete in a later transaction of the list. `executionClash` finds these if they happen.
  */
-function clashOf(operation: Operation): Refused | null {
-  if (operation.kind !== 'txn') return null;
-  const writes: Writes = { puts: [], deletes: [] };
-  const key = gather(operation, writes, 0);
-  if (key === null) return null;
+function writesOf(list: readonly Operation[]): Writes | ByteString {
+  const puts = new Set<ByteString>();
+  const deletes: KeyRange[] = list.filter((step) => step.kind === 'delete').filter(hasEnd);
+  const isTaken = (key: ByteString): boolean =>
+    puts.has(key) || deletes.some((range) => inRange(key, range));
+  for (const step of list) {
+    if (step.kind !== 'txn') continue;
+    const success = writesOf(step.success);
+    if (typeof success === 'string') return success;
+    const failure = writesOf(step.failure);
+    if (typeof failure === 'string') return failure;
+    for (const key of new Set([...success.puts, ...failure.puts])) {
+      if (isTaken(key)) return key;
+      puts.add(key);
+    }
+    for (const range of [...success.deletes, ...failure.deletes]) deletes.push(range);
+  }
+  for (const step of list) {
+    if (step.kind !== 'put') continue;
+    if (isTaken(step.key)) return step.key;
+    puts.add(step.key);
+  }
+  return { puts, deletes };
+}
+
+const hasEnd = ({ end }: KeyRange): boolean => end !== '\0';
+
+/**
+ * Refuses steps that would really change a key twice, because the history has one version of a key for each revision. `exists`: before
+ * the first step.
+ */
+export function executionClash(
+  steps: readonly Operation[],
+  exists: (key: ByteString) => boolean,
+): Refused | null {
+  for (const [at, deletion] of steps.entries()) {
+    if (deletion.kind !== 'delete') continue;
+    for (const [place, put] of steps.entries()) {
+      if (put.kind !== 'put' || !inRange(put.key, deletion)) continue;
+      if (place < at || exists(put.key)) return changedTwice(put.key);
+    }
+  }
+  return null;
+}
+
+function changedTwice(key: ByteString): Refused {
   const message =
     `key ${shownKey(key)} is put twice, or put and deleted, in one transaction; ` +
     'keep one change for each key.';
   return refused('duplicate-key', message);
-}
-
-/**
- * Adds the writes of both branches to `writes`, under `owner`. Returns a key that one branch changes twice, or null.
- */
-function gather(txn: Txn, writes: Writes, owner: number): ByteString | null {
-  const puts = new Set<ByteString>();
-  for (const branch of [txn.success, txn.failure]) {
-    const own: Writes = { puts: [], deletes: [] };
-    for (const [place, operation] of branch.entries()) {
-      if (operation.kind === 'put') own.puts.push({ key: operation.key, owner: place });
-      else if (operation.kind === 'delete') own.deletes.push({ range: operation, owner: place });
-      else if (operation.kind === 'txn') {
-        const clash = gather(operation, own, place);
-        if (clash !== null) return clash;
-      }
-    }
-    const clash = clashIn(own);
-    if (clash !== null) return clash;
-    for (const { key } of own.puts) puts.add(key);
-    for (const { range } of own.deletes) writes.deletes.push({ range, owner });
-  }
-  for (const key of puts) writes.puts.push({ key, owner });
-  return null;
-}
-
-/** Returns a key that two operations of the same list write, at least one of them with a put. Null if there is none. */
-function clashIn({ puts, deletes }: Writes): ByteString | null {
-  const owners = new Map<ByteString, number>();
-  for (const { key, owner } of puts) {
-    if (owners.has(key)) return key;
-    owners.set(key, owner);
-  }
-  for (const { range, owner } of deletes) {
-    for (const put of puts) {
-      if (put.owner !== owner && inRange(put.key, range)) return put.key;
-    }
-  }
-  return null;
 }
 
 /** Whether any branch has a put. */

@@ -1556,6 +1556,36 @@ export const ListLeasesResponse: MessageType<ListLeasesResponse, ListLeasesRespo
   ],
 );
 
+export interface ListLeaseKeysRequest<Bytes = string> {
+  lease: Int64;
+  after: Bytes;
+}
+export const ListLeaseKeysRequest: MessageType<
+  ListLeaseKeysRequest,
+  ListLeaseKeysRequest<Uint8Array>
+> = messageType('relevo.v1.ListLeaseKeysRequest', (noBytes) => ({ lease: 0, after: noBytes }), [
+  [1, 'lease', 'id'],
+  [2, 'after', 'bytes'],
+]);
+
+export interface ListLeaseKeysResponse<Bytes = string> {
+  header?: ResponseHeader | undefined;
+  keys: Bytes[];
+  more: boolean;
+}
+export const ListLeaseKeysResponse: MessageType<
+  ListLeaseKeysResponse,
+  ListLeaseKeysResponse<Uint8Array>
+> = messageType(
+  'relevo.v1.ListLeaseKeysResponse',
+  () => ({ header: undefined, keys: [], more: false }),
+  [
+    [1, 'header', 'message', { type: () => ResponseHeader }],
+    [2, 'keys', 'bytes', { isRepeated: true }],
+    [3, 'more', 'bool'],
+  ],
+);
+
 export interface LeaseDescription {
   lease: Int64;
   ttl: number;
@@ -2107,6 +2137,13 @@ export const RPCS = {
     path: '/relevo.v1.Extensions/ListLeases',
     request: ListLeasesRequest,
     response: ListLeasesResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  ListLeaseKeys: {
+    path: '/relevo.v1.Extensions/ListLeaseKeys',
+    request: ListLeaseKeysRequest,
+    response: ListLeaseKeysResponse,
     requestStream: false,
     responseStream: false,
   },

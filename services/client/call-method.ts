@@ -1,10 +1,12 @@
 /** Calls a method of the API by its name. The table of methods (core/api/methods.ts) has everything else. */
 import { METHODS, type NewRequest, type NodeMethodName } from '../../core/api/methods.js';
+import type { PairsMethod } from '../../core/api/omitted-pairs.js';
 import { RequestKind } from '../../core/call/frames.js';
 import type { MessageType, ViewsOf } from '../../core/protobuf/index.js';
 import { DEFAULT_CALL, type Calls, type CallSettings } from './calls.js';
 import { encodeRequest } from './core/encoded-request.js';
 import { ONCE } from './core/session-types.js';
+import { completeResponse, hasCode, type Read } from './large-responses.js';
 import {
   decodeResponse,
   parseRequestId,
@@ -54,6 +56,44 @@ export function callAndRead<Name extends NodeMethodName, Result>(
   const encoded = encodeRequest(name, request, options.consistency === 'stale');
   const usual = encoded.kind === RequestKind.write ? writeSettings(options) : readSettings(options);
   return calls.call(encoded, settings === undefined ? usual : { ...usual, ...settings }, read);
+}
+
+/** Like `callMethod`, for a response whose pairs a node may leave out. It reads them, unless they are compacted. */
+export async function callWithPairs<Name extends PairsMethod>(
+  calls: Calls,
+  name: Name,
+  request: NoInfer<NewRequest<Name>>,
+  options: TxnOptions,
+): Promise<Called<ViewsOf<(typeof METHODS)[Name]['response']>>> {
+  const encoded = encodeRequest(name, request, options.consistency === 'stale');
+  const isWrite = encoded.kind === RequestKind.write;
+  const send = (kind: RequestKind): Promise<Done> => {
+    const settings = kind === RequestKind.write ? writeSettings(options) : readSettings(options);
+    return calls.call({ ...encoded, kind }, settings, (done) => done);
+  };
+  let done = await send(encoded.kind).catch((error: unknown) => {
+    // Only a write may take several steps for its compares.
+    if (!isWrite && hasCode(error, 'response-too-large')) return send(RequestKind.write);
+    throw error;
+  });
+  if (done.readGone) {
+    const completing = completeResponse(name, encoded.payload, done, wholeRead(calls, options));
+    // A write is done already, so a failed read must not make it fail.
+    const payload = await (isWrite ? completing.catch(() => null) : completing);
+    if (payload !== null) done = { ...done, payload, readGone: false };
+    else if (!isWrite) return callWithPairs(calls, name, request, options);
+  }
+  const type: MessageType<unknown, WithHeader> = METHODS[name].response;
+  const response = decodeResponse(type, done.payload);
+  const called = { response, written: writtenAt(done, response), messages: done.messages };
+  return called as Called<ViewsOf<(typeof METHODS)[Name]['response']>>;
+}
+
+export function wholeRead(calls: Calls, options: TxnOptions): Read {
+  return (request) =>
+    calls.call(request, readSettings(options), ({ messages, payload }) =>
+      Buffer.concat([...messages, payload]),
+    );
 }
 
 function writeSettings({ timeoutMs, signal, requestId, once }: TxnOptions): CallSettings {

@@ -13,6 +13,7 @@ export {
 } from './calls.js';
 export { ONCE } from './core/session-types.js';
 export { RelevoError } from './error.js';
+export { completeResponse, hasCode, keysOfLease, type Read } from './large-responses.js';
 export { logIn } from './login.js';
 export { parseRequestId, type Done } from './results.js';
 export { endOfPrefix } from './requests.js';

@@ -1,9 +1,10 @@
 /** Leases: keys with a time to live. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LeaseDescription } from '../../proto/generated/messages.js';
-import { callMethod } from './call-method.js';
+import { callMethod, wholeRead } from './call-method.js';
 import { type Calls, TIMER_MS_MAX } from './calls.js';
 import { RelevoError } from './error.js';
+import { keysOfLease } from './large-responses.js';
 import { leaseIdOf } from './requests.js';
 import type {
   CallOptions,
@@ -95,10 +96,12 @@ export class LeaseCalls {
     lease: LeaseId,
     options: CallOptions & { readonly keys?: boolean } = {},
   ): Promise<LeaseStatus | null> {
-    const request = { ID: leaseIdOf(lease), keys: options.keys };
-    const { response } = await callMethod(this.#calls, 'LeaseTimeToLive', request, options);
+    const ID = leaseIdOf(lease);
+    // The keys come first, so that a lease that ends meanwhile is not shown with some of them.
+    const found = options.keys ? await keysOfLease(ID, wholeRead(this.#calls, options)) : [];
+    const { response } = await callMethod(this.#calls, 'LeaseTimeToLive', { ID }, options);
     if (response.TTL < 0) return null;
-    const keys = response.keys.map((key) => new Uint8Array(key));
+    const keys = found.map((key) => new Uint8Array(key));
     return { lease: response.ID, ttl: response.TTL, grantedTtl: response.grantedTTL, keys };
   }
 

@@ -1,7 +1,7 @@
 /** The library's API. Each method builds a request of etcd's API, calls `callMethod`, and shapes the response. */
 import { RangeResponse } from '../../proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
-import { callAndRead, callMethod } from './call-method.js';
+import { callAndRead, callMethod, callWithPairs } from './call-method.js';
 import { Calls, type MessageReader } from './calls.js';
 import { SESSION_DEFAULTS } from './core/session-types.js';
 import { parseEndpoints } from './endpoints.js';
@@ -200,13 +200,13 @@ export class Relevo {
   /** Deletes one key, or all selected keys in one revision. */
   async delete(selector: Data | KeySelector, options: DeleteOptions = {}): Promise<DeleteResult> {
     const request = deleteRequest(selectorOf(selector), options);
-    const { response, written } = await callMethod(this.#calls, 'DeleteRange', request, options);
+    const { response, written } = await callWithPairs(this.#calls, 'DeleteRange', request, options);
     return { ...written, ...deletionOf(response) };
   }
 
   /** Compares and carries out operations in one step. A transaction that can change nothing is a read. */
   async txn(txn: Txn, options: TxnOptions = {}): Promise<TxnResult> {
-    const { response, written } = await callMethod(this.#calls, 'Txn', txnRequest(txn), options);
+    const { response, written } = await callWithPairs(this.#calls, 'Txn', txnRequest(txn), options);
     return { ...written, ...branchOf(response) };
   }
 

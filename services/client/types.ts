@@ -219,9 +219,8 @@ export interface Written extends Served {
   /** The request id (`session:sequence`); empty for a read-only transaction. */
   readonly requestId: string;
   /**
-   * The write was done, but the pairs that it read (previous pairs, ranges of a transaction) are missing. Either they
-   * are larger than a message (4 MiB), or the write was repeated under its request id and they have been compacted
-   * since.
+   * The write was done, but the pairs that it read (previous pairs, ranges of a transaction) are missing. They were
+   * compacted before they could be read, usually because the write was repeated under its request id.
    */
   readonly readGone?: true;
 }

@@ -242,24 +242,18 @@ describe('a proxy before one real node', () => {
     );
   });
 
-  test('a response counts until it is read, and one above the limit for an address is refused', async () => {
+  test('a large range is answered whole, and the dashboard shows a part of it', async () => {
     const value = 'x'.repeat(1_000_000);
     for (let at = 0; at < 36; at += 1) await relevo.put(`mb/${String(at).padStart(2, '0')}`, value);
     const ask = (limit: number) => unary('Range', { key: 'mb/', rangeEnd: 'mb0', limit });
-    expect(await errorOf(ask(0))).toMatchObject({
-      status: status.RESOURCE_EXHAUSTED,
-      outcome: 'not-done',
-      code: 'overloaded',
-    });
-    // More in all than the proxy may hold at a time: what was read is held no more.
-    for (let turn = 0; turn < 12; turn += 1) expect((await ask(3)).kvs).toHaveLength(3);
+    expect((await ask(0)).kvs).toHaveLength(36);
     const keys = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/keys?prefix=mb/`);
     const shown = (await keys.json()) as { count: number; more: boolean; pairs: unknown[] };
     expect([shown.count, shown.more, shown.pairs.length > 0]).toEqual([36, true, true]);
     await relevo.delete({ prefix: 'mb/' });
   });
 
-  test('an answer too large for one message breaks no stream: a write is done, a read is refused', async () => {
+  test('a transaction and a delete get more pairs than a node sends in one message', async () => {
     const value = 'x'.repeat(900_000);
     const keys = Array.from({ length: 6 }, (_, at) => `big/${at}`);
     for (const key of keys) await relevo.put(key, value);
@@ -267,19 +261,22 @@ describe('a proxy before one real node', () => {
     const before = lost();
 
     const ranges = [{ kind: 'range', prefix: 'big/' }] as const;
-    const reading = relevo.txn({ success: ranges });
-    await expect(reading).rejects.toMatchObject({ outcome: 'refused', code: 'response-too-large' });
+    const [read] = (await relevo.txn({ success: ranges })).results;
+    expect(read?.kind === 'range' && read.pairs.map(({ keyText }) => keyText)).toEqual(keys);
 
-    const deleting = relevo.delete({ prefix: 'big/' }, { returnPrevious: true });
-    expect(await deleting).toMatchObject({ deleted: 6, previous: [], readGone: true });
+    const { previous, readGone } = await relevo.delete(
+      { prefix: 'big/' },
+      { returnPrevious: true },
+    );
+    expect([previous.map(({ text }) => text === value), readGone]).toEqual([
+      keys.map(() => true),
+      undefined,
+    ]);
     expect((await relevo.range({ prefix: 'big/' })).count).toBe(0);
 
     for (const key of keys) await relevo.put(key, value);
     const deleted = unary('DeleteRange', { key: 'big/', rangeEnd: 'big0', prevKv: true });
-    expect(await errorOf(deleted)).toMatchObject({
-      status: status.UNKNOWN,
-      details: expect.stringContaining('the write was carried out') as string,
-    });
+    expect((await deleted).prevKvs).toHaveLength(6);
     expect((await relevo.range({ prefix: 'big/' })).count).toBe(0);
     expect(lost()).toBe(before);
   });

@@ -55,7 +55,7 @@ import { RequiredLeader } from './api/required-leader.js';
 import { explainRefusal } from './api/transport-errors.js';
 import { Upstream } from './api/upstream.js';
 import type { ApiDependencies, Backend } from './backend.js';
-import { HELD_BYTES_MAX, UnreadResponses } from './api/unread-responses.js';
+import { UnreadResponses } from './api/unread-responses.js';
 import { WatchStreams } from './api/machines.js';
 import { Nodes } from './over-nodes/nodes.js';
 import { onlyEtcd, OverEtcd } from './over-etcd/index.js';
@@ -154,7 +154,7 @@ export class RunningProxy {
       socket.resume();
     };
     const held = new UnreadResponses();
-    const isShortOfMemory = (): boolean => held.bytes > HELD_BYTES_MAX / 4;
+    const isShortOfMemory = (): boolean => held.isShort;
     const port = { identity: this.#identities.server, http1, isShortOfMemory };
     this.#server = clientServer(config, this.#limits, port, this.#log);
     this.#events = new EventLoop<RouterEvent>(endProcess);
@@ -206,8 +206,7 @@ export class RunningProxy {
       config,
       log: this.#log.line,
       nameOf,
-      held,
-      transport: held.over(this.#ownClient),
+      transport: this.#ownClient,
       viewers: this.#nodes.viewers,
       calls: this.#ownCalls,
       nodes: () => this.#nodes.list,

@@ -74,6 +74,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'what etcd promises to its clients also holds through a proxy in front of it',
   },
   {
+    name: 'etcd-large',
+    file: 'dist/testing/etcd/large-responses.js',
+    checks: 'responses of 100 MiB arrive, and no small put beside them fails',
+  },
+  {
     name: 'etcd-move',
     file: 'dist/testing/etcd/move/main.js',
     checks: 'data moves from etcd to Relevo and back, by snapshots',

@@ -181,6 +181,13 @@ const PAIRED: readonly Stage[] = [
   script('backups', 'paired', 'backup-check', '--cluster 8 --file 32'),
   script('power-cuts', 'paired', 'storage-proof', 'cuts --cycles 10', 'cuts --seed $SEED'),
   {
+    name: 'etcd-large',
+    lane: 'paired',
+    short: null,
+    long: run('etcd-large', ''),
+    needs: [NEWEST_ETCD],
+  },
+  {
     name: 'newest-etcd',
     lane: 'paired',
     short: null,

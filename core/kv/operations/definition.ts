@@ -149,7 +149,7 @@ export interface StoreView {
   readonly fullMember: number | null;
   leaseOf(lease: LeaseId): LeaseView | undefined;
   leases(after: Pick<LeaseView, 'granted' | 'lease'> | undefined, max: number): LeaseView[];
-  keysOf(lease: LeaseId, max: number): { readonly keys: ByteString[] };
+  keysOf(lease: LeaseId, after?: ByteString): { keys: ByteString[]; more: boolean };
   mayReadAttached(user: string): boolean;
 }
 

@@ -1,7 +1,6 @@
 /** Grants a lease. The keys that are put with it are deleted when it ends. */
 import { idAt } from '../epoch.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
-import { LEASES_MAX, LEASES_OF_HOLDER_MAX } from '../lease-table.js';
 import * as text from '../log-text.js';
 import * as refusal from '../refusal.js';
 import { quotaProblem } from '../state.js';
@@ -41,17 +40,13 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
   text: text.operation<Grant>('grant', { lease: text.int64('lease'), ttl: text.positive('ttl') }),
   describe: ({ lease, ttl }) => `grant ${lease === 0 ? 'a lease' : `lease ${lease}`} for ${ttl} s`,
 
-  *execute({ lease: wanted, ttl }, state, { index, session, user }) {
+  *execute({ lease: wanted, ttl }, state, { index }) {
     const { leases, keyspace, epoch } = state;
     if (leases.get(wanted) !== undefined) return refusal.leaseExists(wanted);
-    if (leases.size >= LEASES_MAX) return refusal.tooManyLeases(LEASES_MAX);
-    if (leases.countOf({ session, user }) >= LEASES_OF_HOLDER_MAX) {
-      return refusal.tooManyLeasesOfHolder(LEASES_OF_HOLDER_MAX);
-    }
     const full = quotaProblem(state);
     if (full !== null) return full;
     const lease = wanted === 0 ? leases.freeId(idAt(epoch, index)) : wanted;
-    leases.add({ lease, ttl, granted: index, session, user });
+    leases.add({ lease, ttl, granted: index });
     return { kind: 'grant', revision: keyspace.revision, lease, ttl };
   },
   remember: ({ revision, lease }) => ({ revision, value: lease }),

@@ -2,15 +2,12 @@
  * The requests about leases that do not go through the log. The leader answers them, because it has the deadlines. As in etcd,
  * a lease that does not exist is no error.
  */
-import { mayNotKeepLease, mayNotSeeLease } from '../refusal.js';
-import type { LeaseId, LeaseView } from '../types.js';
+import { mayNotKeepLease, mayNotSeeLease, refused } from '../refusal.js';
+import type { ByteString, LeaseId, LeaseView } from '../types.js';
 import type { QueryDefinition } from './definition.js';
 
-/** How many keys of a lease are checked when it is kept alive. */
-const KEYS_CHECKED_MAX = 1_000;
-/** The most leases in one response, and the most keys of one lease. */
+/** The most leases in one response. */
 const LEASES_AT_ONCE = 1_000;
-const KEYS_MAX = 10_000;
 
 /** Gives the lease its full time to live again. */
 export const keepAlive: QueryDefinition<
@@ -20,7 +17,7 @@ export const keepAlive: QueryDefinition<
   kind: 'keep-alive',
   parse: { LeaseKeepAlive: ({ ID }) => ({ kind: 'keep-alive', lease: ID }) },
   authorize: ({ lease }, rights) =>
-    rights.mayWriteKeysOf(lease, KEYS_CHECKED_MAX) ? null : mayNotKeepLease(lease),
+    rights.mayUseKeysOf(lease, 'write') ? null : mayNotKeepLease(lease),
   subject: ({ lease }) => `lease ${lease}`,
   answer({ lease: ID }, { store, deadlines }) {
     const header = { revision: store.revision };
@@ -39,17 +36,20 @@ export const timeToLive: QueryDefinition<
   parse: {
     LeaseTimeToLive: ({ ID, keys }) => ({ kind: 'time-to-live', lease: ID, withKeys: keys }),
   },
-  // `answer` checks the keys that it returns.
-  authorize: () => null,
+  authorize: ({ lease, withKeys }, rights) =>
+    !withKeys || rights.mayUseKeysOf(lease, 'read') ? null : mayNotSeeLease(),
   subject: ({ lease }) => `lease ${lease}`,
-  answer({ lease: ID, withKeys }, { store, user, deadlines }) {
+  answer({ lease: ID, withKeys }, { store, deadlines }) {
     const header = { revision: store.revision };
     const lease = store.leaseOf(ID);
     if (lease === undefined) return { header, ID, TTL: -1 };
     // While an entry is being applied, some of the keys may be detached already.
     if (deadlines === null || (withKeys && store.isUnderway)) return null;
-    const { keys } = store.keysOf(ID, withKeys ? KEYS_MAX : 0);
-    if (user !== undefined && !store.auth.mayReadKeys(user, keys)) return mayNotSeeLease();
+    const { keys, more } = withKeys ? store.keysOf(ID) : { keys: [], more: false };
+    if (more) {
+      const message = `lease ${ID} has too many keys for one response; ask for them with ListLeaseKeys.`;
+      return refused('response-too-large', message);
+    }
     const TTL = Math.floor(deadlines.leftMs(lease) / 1_000);
     return { header, ID, TTL, grantedTTL: lease.ttl, keys };
   },
@@ -70,4 +70,18 @@ export const listLeases: QueryDefinition<
     const leases = found.slice(0, LEASES_AT_ONCE);
     return { header: { revision: store.revision }, leases, more: found.length > leases.length };
   },
+};
+
+export const listLeaseKeys: QueryDefinition<
+  { readonly kind: 'list-lease-keys'; readonly lease: LeaseId; readonly after: ByteString },
+  'ListLeaseKeys'
+> = {
+  kind: 'list-lease-keys',
+  parse: { ListLeaseKeys: ({ lease, after }) => ({ kind: 'list-lease-keys', lease, after }) },
+  authorize: ({ lease }, rights) => (rights.mayUseKeysOf(lease, 'read') ? null : mayNotSeeLease()),
+  subject: ({ lease }) => `lease ${lease}`,
+  answer: ({ lease, after }, { store }) =>
+    store.isUnderway
+      ? null
+      : { header: { revision: store.revision }, ...store.keysOf(lease, after) },
 };

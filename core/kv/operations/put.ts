@@ -12,9 +12,6 @@ import type { Put, PutResult, Refused } from '../types.js';
 import { problemOf } from '../validation.js';
 import type { WriteDefinition } from './definition.js';
 
-/** How many keys of a lease are checked when another one is attached to it. */
-const ATTACHED_CHECKED_MAX = 100;
-
 export const put: WriteDefinition<Put, PutResult, 'Put'> = {
   kind: 'put',
   formatLevel: FIRST_FORMAT,
@@ -25,7 +22,7 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
     const problem = rights.write(keys) ?? (prevKv ? rights.read(keys) : null);
     if (problem !== null || lease === 0) return problem;
     // Otherwise the new key could prevent the owner of the lease from revoking it.
-    return rights.mayWriteKeysOf(lease, ATTACHED_CHECKED_MAX) ? null : mayNotAttach(lease);
+    return rights.mayUseKeysOf(lease, 'write') ? null : mayNotAttach(lease);
   },
   isAudited: () => false,
   subject: ({ key }, refusal) => auditedKeys({ key, end: null }, refusal),

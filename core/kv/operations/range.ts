@@ -28,6 +28,7 @@ export const range: WriteDefinition<Range, RangeResult, 'Range'> = {
     end: text.bytesOrNull('end'),
     limit: text.count('limit'),
     revision: text.count('revision'),
+    negativeRevision: text.optional('negative-revision', text.integer),
     keysOnly: text.flag('keys-only'),
     countOnly: text.flag('count-only'),
     sortOrder: text.optional('order', (name) => text.choice(name, ORDERS)),

@@ -21,22 +21,16 @@ export const revoke: WriteDefinition<Revoke, RevokeResult, 'LeaseRevoke'> = {
   formatLevel: FIRST_RELEASE_FORMAT,
   parse: { LeaseRevoke: ({ ID }) => ({ kind: 'revoke', lease: ID }) },
 
-  // A lease may have very many keys, so `execute` checks them, in slices.
-  authorize: () => null,
+  authorize: ({ lease }, rights) =>
+    rights.mayUseKeysOf(lease, 'write') ? null : mayNotEndLease(lease),
   isAudited: () => true,
   subject: ({ lease }) => `lease ${lease}`,
 
   text: text.operation<Revoke>('revoke', { lease: text.int64('lease') }),
   describe: ({ lease }) => `revoke lease ${lease}`,
 
-  *execute({ lease }, state, { user }) {
+  *execute({ lease }, state) {
     if (state.leases.get(lease) === undefined) return noLease(lease);
-    const { counter } = state.keyspace;
-    for (const key of state.leases.keysOf(lease)) {
-      if (counter.left <= 0) yield;
-      counter.total++;
-      if (!state.auth.mayWriteKey(user, key)) return mayNotEndLease(lease);
-    }
     return { kind: 'revoke', revision: yield* endLease(state, lease) };
   },
   remember: ({ revision }) => ({ revision }),

@@ -6,7 +6,7 @@ import { describeCluster, listAlarms } from './cluster-queries.js';
 import { compact } from './compact.js';
 import { deleteRange } from './delete.js';
 import { grant } from './grant.js';
-import { keepAlive, listLeases, timeToLive } from './lease-queries.js';
+import { keepAlive, listLeaseKeys, listLeases, timeToLive } from './lease-queries.js';
 import { login, newPassword } from './passwords.js';
 import { put } from './put.js';
 import { range } from './range.js';
@@ -33,6 +33,7 @@ export const QUERIES = [
   keepAlive,
   timeToLive,
   listLeases,
+  listLeaseKeys,
   auth.authStatus,
   auth.getUser,
   auth.listUsers,

@@ -150,7 +150,13 @@ function parseStep(
 ): Operation | Refused {
   const { requestPut, requestRange, requestDeleteRange, requestTxn } = request;
   if (requestPut) return put.parse.Put(requestPut, limits);
-  if (requestRange) return range.parse.Range(requestRange, limits);
+  if (requestRange) {
+    const parsed = range.parse.Range(requestRange, limits);
+    const { revision } = requestRange;
+    return parsed.kind === 'range' && revision < 0
+      ? { ...parsed, negativeRevision: revision }
+      : parsed;
+  }
   if (requestDeleteRange) return deleteRange.parse.DeleteRange(requestDeleteRange, limits);
   if (requestTxn) return parseTxn(requestTxn, limits, operationsMax);
   // This is etcd's error for it.

@@ -169,6 +169,7 @@ export class ModelStore {
     try {
       checkForm(operation);
       this.#checkState(operation, this.#now());
+      checkChanges(operation, this.#now());
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       return { outcome: { kind: 'refused', code: error.code }, revision: 0, needs: null };
@@ -399,11 +400,33 @@ function checkClashes(operation: Operation): void {
       checkClashes(first);
       for (const second of branch.slice(at + 1)) {
         for (const a of writesOf(first)) {
-          for (const b of writesOf(second)) if (clash(a, b)) throw new Refusal('duplicate-key');
+          for (const b of writesOf(second)) {
+            const isLaterDelete =
+              first.kind === 'txn' && second.kind === 'txn' && b.kind === 'delete';
+            const isEndless = [a, b].some((each) => each.kind === 'delete' && each.end === '\0');
+            // etcd misses these two in the request.
+            if (clash(a, b) && !isLaterDelete && !isEndless) throw new Refusal('duplicate-key');
+          }
         }
       }
     });
   }
+}
+
+/** No key may change twice in the branches that are taken. */
+function checkChanges(operation: Operation, now: readonly Pair[]): void {
+  const takenOf = (each: Operation): (Put | Delete)[] => {
+    if (each.kind !== 'txn') return writesOf(each);
+    const held = each.compares.every((compare) => holds(compare, now));
+    return (held ? each.success : each.failure).flatMap(takenOf);
+  };
+  const writes = takenOf(operation);
+  writes.forEach((first, at) => {
+    for (const second of writes.slice(at + 1)) {
+      const changesBoth = first.kind === 'put' || now.some(({ key }) => key === second.key);
+      if (clash(first, second) && changesBoth) throw new Refusal('duplicate-key');
+    }
+  });
 }
 
 function writesOf(operation: Operation): (Put | Delete)[] {

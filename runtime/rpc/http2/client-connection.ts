@@ -24,6 +24,8 @@ export interface ClientOptions {
 }
 
 export interface CallEvents {
+  /** The memory of a message that has not arrived completely. */
+  readonly buffered?: (bytes: number) => void;
   readonly received: (message: Buffer) => void;
   /** The last event. Never called before `open` has returned. */
   ended(end: CallStatus): void;
@@ -46,6 +48,10 @@ const NO_FIELDS: readonly Field[] = [];
 const NO_STATUS: CallStatus = {
   code: status.INTERNAL,
   details: 'the call ended without an answer',
+};
+const NO_MEMORY: CallStatus = {
+  code: status.CANCELLED,
+  details: 'there is no memory for the response',
 };
 const TOO_LATE: CallStatus = { code: status.DEADLINE_EXCEEDED, details: 'Deadline exceeded' };
 
@@ -96,8 +102,17 @@ export class ClientConnection extends Connection {
     return stream;
   }
 
-  /** Makes a unary call. Rejects with a CallError. `timeoutMs` 0: no time limit. */
-  call(path: string, request: Uint8Array, metadata = NO_FIELDS, timeoutMs = 0): Promise<Buffer> {
+  /**
+   * Makes a unary call. Rejects with a CallError. `timeoutMs` 0: no time limit. `mayHold` gets the memory of the response while it
+   * arrives; false cancels the call.
+   */
+  call(
+    path: string,
+    request: Uint8Array,
+    metadata = NO_FIELDS,
+    timeoutMs = 0,
+    mayHold?: (bytes: number) => boolean,
+  ): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       let response: Buffer | null = null;
       const timer =
@@ -105,6 +120,9 @@ export class ClientConnection extends Connection {
       const events: CallEvents = {
         received: (message) => {
           response = message;
+        },
+        buffered: (bytes) => {
+          if (mayHold?.(bytes) === false) this.end(stream, NO_MEMORY);
         },
         ended: (end) => {
           clearTimeout(timer);
@@ -236,6 +254,10 @@ class ClientCall implements StreamListener {
     readonly events: CallEvents,
   ) {
     this.received = events.received;
+  }
+
+  buffered(bytes: number): void {
+    this.events.buffered?.(bytes);
   }
 
   halfClosed(): void {

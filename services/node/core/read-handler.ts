@@ -28,14 +28,14 @@ import type { ConnectionId, Ports } from './ports.js';
 import { resume } from './positions.js';
 import { ReadShares } from './read-shares.js';
 import { userOf } from './users.js';
-import { Reads, type WaitingRead } from './reads.js';
+import { Reads, UNREAD_BYTES_MAX, type WaitingRead } from './reads.js';
 import {
   CLIENT_BOUNDS,
   clientUnitsOf,
   type ReplicaConfig,
   type ReplicaCounters,
 } from './replica-config.js';
-import type { Replies } from './replies.js';
+import { SMALL_BYTES_MAX, type Replies } from './replies.js';
 import type { NodeRules } from './rules.js';
 import { leaseDeadlines } from '../../leader/core/index.js';
 import type { RequestContext } from './request-context.js';
@@ -413,9 +413,17 @@ export class ReadHandler {
       this.#answerInParts(read);
     } else {
       const result = store.read(read.operation);
-      if (result.kind === 'range' && isLarge(result)) this.#answerInParts(read);
+      if (result.kind === 'range' && this.#mustWait(read, result)) this.#answerInParts(read);
       else this.#reply(read, read.operation, result);
     }
+  }
+
+  /** Whether the answer takes its turn among the long ranges. A single pair can't be split, but it can wait for a slow reader. */
+  #mustWait({ connection }: WaitingRead, result: RangeResult): boolean {
+    const bytes = bytesOfPairs(result);
+    if (bytes <= SMALL_BYTES_MAX) return false;
+    if (result.pairs.length > 1 && bytes > ANSWER_BYTES_MAX) return true;
+    return this.#ports.network.unread(connection) > UNREAD_BYTES_MAX;
   }
 
   #answerInParts(read: LongRead): void {
@@ -458,9 +466,4 @@ export class ReadHandler {
 
 function isWatch(read: WaitingRead): read is WatchRead {
   return read.operation.kind === 'watch';
-}
-
-/** A single pair can't be split, so it never counts as large. */
-function isLarge(result: RangeResult): boolean {
-  return result.pairs.length > 1 && bytesOfPairs(result) > ANSWER_BYTES_MAX;
 }

@@ -1,5 +1,11 @@
 /** Collects the replies of one event, so that each connection gets them in one batch. */
-import { encodeResponse, unitsOf, watchResponse } from '../../../core/kv/index.js';
+import {
+  BYTES_OF_UNIT,
+  encodeResponse,
+  unitsOf,
+  watchResponse,
+  withoutPairs,
+} from '../../../core/kv/index.js';
 import type {
   Applied,
   Command,
@@ -30,10 +36,15 @@ import {
 } from '../../../core/call/frames.js';
 import type { ConnectionId, Ports } from './ports.js';
 import { encodePosition, positionOfWatch } from './positions.js';
+import { UNREAD_BYTES_MAX } from './reads.js';
 import type { WatchMessage } from './watch-feed.js';
 
 /** The approximate size of one part of a long reply. All parts show the same revision. */
 const PART_BYTES = 1 << 20;
+/** A response up to this size is always sent at once. A connection has a limit for its requests in flight. */
+export const SMALL_BYTES_MAX = 4 * 1024;
+/** While a connection has more unread bytes than this, larger responses leave out their pairs. */
+const BACKLOG_BYTES_MAX = 4 * UNREAD_BYTES_MAX;
 
 /** The work for a new watch, in units. It counts twice: when the request is read, and when the watch begins. */
 export const NEW_WATCH_UNITS = 50;
@@ -59,14 +70,14 @@ interface AnswerPart {
 
 export class Replies {
   readonly #nodeId: number;
-  readonly #ports: Pick<Ports, 'report'>;
+  readonly #ports: Pick<Ports, 'report' | 'network'>;
   #gathered = new Map<ConnectionId, Reply[]>();
   /** The number of collected replies. */
   count = 0;
   /** The work that they took, in units (`core/kv/work.ts`). */
   units = 0;
 
-  constructor(nodeId: number, ports: Pick<Ports, 'report'>) {
+  constructor(nodeId: number, ports: Pick<Ports, 'report' | 'network'>) {
     this.#nodeId = nodeId;
     this.#ports = ports;
   }
@@ -77,7 +88,7 @@ export class Replies {
     else if (applied.kind === 'session-opened') this.#ok(to).session = applied.session;
     else if (applied.kind === 'done' || applied.kind === 'logged-in' || command.kind !== 'write')
       this.done(to);
-    else this.#written(to, command.operation, applied);
+    else this.#result(to, command.operation, applied, true);
   }
 
   /** Adds a reply with an encoded response. */
@@ -99,7 +110,7 @@ export class Replies {
         number += 1;
       }
     } else {
-      this.whole(to, encodeResponse(operation, result));
+      this.#result(to, operation, result, to.linearizable);
     }
   }
 
@@ -201,9 +212,26 @@ export class Replies {
     return reply;
   }
 
-  #written(to: Requester, operation: WriteOperation, result: WriteResult): void {
-    const reply = this.response(to, encodeResponse(operation, result), true);
-    reply.readGone = 'readGone' in result ? result.readGone : undefined;
+  /** Without a limit for the backlog, many large responses at once would end the connection, with all its other requests. */
+  #result(
+    to: Requester,
+    operation: WriteOperation,
+    result: WriteResult,
+    linearizable: boolean,
+  ): void {
+    let sent = result;
+    let payload = encodeResponse(operation, sent);
+    if (payload.length > SMALL_BYTES_MAX && hasPairs(result) && this.#isBehind(to)) {
+      sent = withoutPairs(result);
+      payload = encodeResponse(operation, sent);
+    }
+    this.response(to, payload, linearizable).readGone =
+      'readGone' in sent ? sent.readGone : undefined;
+  }
+
+  #isBehind({ connection }: Requester): boolean {
+    const unread = connection > 0 ? this.#ports.network.unread(connection) : 0;
+    return unread + this.units * BYTES_OF_UNIT > BACKLOG_BYTES_MAX;
   }
 
   #add(connection: ConnectionId, reply: Reply): void {
@@ -228,6 +256,10 @@ export function* partsOf(result: RangeResult): Generator<[RangeResult, boolean]>
     bytes += size;
   }
   yield [from === 0 ? result : { ...result, pairs: result.pairs.slice(from) }, false];
+}
+
+function hasPairs(result: WriteResult): result is OperationResult {
+  return result.kind === 'put' || result.kind === 'delete' || result.kind === 'txn';
 }
 
 function sizeOf(pair: Pair | undefined): number {

@@ -29,9 +29,6 @@ export type Endpoint = { readonly method: Method } & (
   | { readonly kind: 'duplex'; readonly handle: DuplexHandler }
 );
 
-/** A response up to this size is not counted. Its call needs more memory. */
-const UNCOUNTED_BYTES_MAX = 512;
-
 /** They wait for other clients, so only their steps take turns (machines.ts). */
 const WAITING_METHODS: ReadonlySet<MethodName> = new Set(['Lock', 'Campaign']);
 
@@ -51,7 +48,7 @@ export function endpointsOf(
   watchStreams: WatchStreams,
 ): readonly Endpoint[] {
   const own: Partial<Record<MethodName, AnyHandler>> = {
-    ...machineHandlers(cluster, held, watchStreams),
+    ...machineHandlers(cluster, held.events, watchStreams),
     ...handlers,
   };
   const endpoints = ALL_METHODS.map((method): Endpoint => {
@@ -104,11 +101,7 @@ function withoutRequestId({ name }: Method, handler: AnyHandler): AnyHandler {
 function counted(handler: UnaryHandler, held: UnreadResponses): UnaryHandler {
   return async (request, call) => {
     const response = await handler(request, call);
-    const { length } = response;
-    if (length <= UNCOUNTED_BYTES_MAX || call.signal.aborted) return response;
-    const { address } = call.caller;
-    held.hold(length, address);
-    call.signal.addEventListener('abort', () => held.release(length, address));
+    held.hold(response, call);
     return response;
   };
 }

@@ -1,151 +1,114 @@
-/**
- * Limits the memory for responses to callers without a session stream: clients of the API, and the dashboard. They get each response
- * in one piece, so the proxy must hold all of it. A response counts from its first part until its caller has received it.
- */
-import type { Link, Transport } from '../../client/index.js';
-import { MESSAGE_BYTES_MAX } from '../../../runtime/rpc/session/index.js';
-import {
-  emptyRequest,
-  Outcome,
-  RequestKind,
-  type Reply,
-  failure,
-} from '../../../core/call/frames.js';
+/** Runs reads within the memory for large responses. `ResponseMemory` decides which of them must wait. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { hasCode, RelevoError } from '../../client/index.js';
+import { Claim, ResponseMemory, SMALL_BYTES_MAX } from '../core/api/index.js';
+import type { ApiCall } from './handler.js';
+import { UnreadEvents } from './unread-events.js';
 
-/** The limit for one response to the dashboard. */
-export const ANSWER_BYTES_MAX = MESSAGE_BYTES_MAX;
-export const HELD_BYTES_MAX = 64 * 1024 * 1024;
-/** The limit for one address, so that callers who read slowly do not block the others. */
-const HELD_BYTES_PER_ADDRESS_MAX = HELD_BYTES_MAX / 2;
+const BACKEND_PAUSE_MS = 100;
 
-export class UnreadResponses {
-  readonly #byAddress = new Map<string, number>();
-  bytes = 0;
-
-  /**
-   * Why there is no room for `bytes` more; null: there is room. `address` is empty while the answer is still arriving.
-   */
-  problem(bytes: number, address = ''): string | null {
-    const own = this.#byAddress.get(address) ?? 0;
-    if (address !== '' && own > 0 && own + bytes > HELD_BYTES_PER_ADDRESS_MAX) {
-      return (
-        `clients at ${address} have not read ${own} bytes of their answers, and the limit is ` +
-        `${HELD_BYTES_PER_ADDRESS_MAX}; read answers when they arrive, or request less data at a time`
-      );
-    }
-    if (this.bytes > 0 && this.bytes + bytes > HELD_BYTES_MAX) {
-      return (
-        `this proxy has ${this.bytes} bytes of unread answers, and the limit is ${HELD_BYTES_MAX}; ` +
-        'try again later, request less data at a time (a limit, keys only), or use the session stream'
-      );
-    }
-    return null;
-  }
-
-  /** Counts these bytes until `release` is called with the same arguments. */
-  hold(bytes: number, address = ''): void {
-    this.bytes += bytes;
-    this.#byAddress.set(address, (this.#byAddress.get(address) ?? 0) + bytes);
-  }
-
-  release(bytes: number, address = ''): void {
-    this.bytes -= bytes;
-    const left = (this.#byAddress.get(address) ?? 0) - bytes;
-    if (left <= 0) this.#byAddress.delete(address);
-    else this.#byAddress.set(address, left);
-  }
-
-  /**
-   * Wraps a transport, and counts long answers while their parts arrive. An answer that is too long is refused
-   * immediately, and the rest of it is cancelled.
-   */
-  over(transport: Transport): Transport {
-    return {
-      dial: (endpoint, events) => {
-        const cancel = (id: number): void => link.send([emptyRequest(id, RequestKind.cancel)]);
-        const partial = new PartialAnswers(this, cancel);
-        const link: Link = transport.dial(endpoint, {
-          connected: (welcome) => events.connected(welcome),
-          lost: (reason, rejected) => {
-            partial.clear();
-            events.lost(reason, rejected);
-          },
-          replies: (replies) => {
-            const passed = replies
-              .map((reply) => partial.take(reply))
-              .filter((reply) => reply !== null);
-            if (passed.length > 0) events.replies(passed);
-          },
-        });
-        return {
-          send: (requests) => link.send(requests),
-          close: () => {
-            partial.clear();
-            link.close();
-          },
-        };
-      },
-      close: () => transport.close?.(),
-    };
+/** Ends an attempt to read. `bytes`: the room that the next attempt waits for. */
+class NoRoom extends Error {
+  constructor(readonly bytes: number) {
+    super('there is no memory for the response now');
   }
 }
 
-/** The long answers that are arriving over one link. */
-class PartialAnswers {
-  readonly #held: UnreadResponses;
-  readonly #cancel: (id: number) => void;
-  /** Bytes so far, by request id; null: the answer was refused, and the rest of it is dropped. */
-  readonly #answers = new Map<number, number | null>();
+/**
+ * Makes room for a response that has this size so far, or throws. The error must end the attempt. `isWhole` false: more will
+ * follow.
+ */
+export type NeedRoom = (bytes: number, isWhole: boolean) => void;
 
-  constructor(held: UnreadResponses, cancel: (id: number) => void) {
-    this.#held = held;
-    this.#cancel = cancel;
+export class UnreadResponses {
+  readonly memory = new ResponseMemory();
+  readonly events = new UnreadEvents();
+  /** Responses that were just read. `hold` takes over their memory, so that no waiting read gets it in between. */
+  readonly #finished = new Map<Uint8Array, Claim>();
+
+  /** True while clients that read nothing should lose their calls. */
+  get isShort(): boolean {
+    return this.memory.isShort || this.events.isShort;
   }
 
-  /** The reply to pass on: this one, or an error instead of it; null: none. */
-  take(reply: Reply): Reply | null {
-    const { id, more, number: part, payload } = reply;
-    const before = this.#answers.get(id);
-    if (before === null) {
-      if (!more) this.#answers.delete(id);
-      // Another node took over the request, and starts the answer again.
-      else if (part === 0) this.#cancel(id);
-      return null;
-    }
-    if (before === undefined && !more) return reply;
-    // Part 0 starts the answer, or starts it again.
-    const kept = part === 0 ? 0 : (before ?? 0);
-    this.#held.release(before ?? 0);
-    this.#answers.delete(id);
-    const bytes = kept + payload.length;
-    const refusal = reply.outcome === Outcome.ok ? this.#checkRoom(id, bytes) : null;
-    if (refusal !== null) {
-      if (more) {
-        this.#answers.set(id, null);
-        this.#cancel(id);
+  /**
+   * Calls `attempt` until its response has room. An attempt must change nothing. Rejects with the error of an attempt, or if the
+   * call ends while it waits.
+   */
+  async read(call: ApiCall, attempt: (need: NeedRoom) => Promise<Uint8Array>): Promise<Uint8Array> {
+    const claim = new Claim(call.caller);
+    const need: NeedRoom = (bytes, isWhole) => {
+      // The room doubles, so a long range begins again only a few times.
+      if (!this.memory.grow(claim, bytes)) throw new NoRoom(isWhole ? bytes : 2 * bytes);
+    };
+    try {
+      for (;;) {
+        try {
+          const response = await attempt(need);
+          need(response.length, true);
+          return this.#finish(response, claim);
+        } catch (error) {
+          if (error instanceof NoRoom) await this.#wait(claim, error.bytes, call);
+          else if (hasCode(error, 'response-must-wait')) await this.#waitForBackend(claim, call);
+          else throw error;
+        }
       }
-      return refusal;
+    } catch (error) {
+      this.memory.release(claim);
+      throw error;
     }
-    if (more) {
-      this.#held.hold(bytes);
-      this.#answers.set(id, bytes);
-    }
-    return reply;
   }
 
-  clear(): void {
-    for (const bytes of this.#answers.values()) this.#held.release(bytes ?? 0);
-    this.#answers.clear();
+  /** Runs a stream that holds up to `bytes` at a time, when there is room for that. */
+  async stream<Result>(call: ApiCall, bytes: number, run: () => Promise<Result>): Promise<Result> {
+    const claim = new Claim(call.caller);
+    try {
+      if (!this.memory.grow(claim, bytes)) await this.#wait(claim, bytes, call);
+      return await run();
+    } finally {
+      this.memory.release(claim);
+    }
   }
 
-  #checkRoom(id: number, bytes: number): Reply | null {
-    if (bytes > ANSWER_BYTES_MAX) {
-      const message =
-        `the answer is larger than one message (${ANSWER_BYTES_MAX} bytes); set a limit and request the ` +
-        'rest after the last key, request keys only, or use the session stream';
-      return failure(id, Outcome.refused, 'response-too-large', message);
+  /** Counts a response until its call ends. */
+  hold(response: Uint8Array, { caller, signal }: ApiCall): void {
+    if (response.length <= SMALL_BYTES_MAX || signal.aborted) return;
+    const claim = this.#finished.get(response) ?? new Claim(caller);
+    this.#finished.delete(response);
+    this.memory.force(claim, response.length);
+    signal.addEventListener('abort', () => this.memory.release(claim));
+  }
+
+  #finish(response: Uint8Array, claim: Claim): Uint8Array {
+    if (response.length <= SMALL_BYTES_MAX) {
+      this.memory.release(claim);
+      return response;
     }
-    const problem = this.#held.problem(bytes);
-    return problem === null ? null : failure(id, Outcome.notDone, 'overloaded', problem);
+    this.#finished.set(response, claim);
+    setImmediate(() => {
+      if (this.#finished.delete(response)) this.memory.release(claim);
+    });
+    return response;
+  }
+
+  /** The back end is receiving too many large responses. With the turn, only this read tries again. */
+  async #waitForBackend(claim: Claim, call: ApiCall): Promise<void> {
+    await this.#wait(claim, Infinity, call);
+    await sleep(BACKEND_PAUSE_MS);
+  }
+
+  #wait(claim: Claim, bytes: number, { signal }: ApiCall): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const cancel = (): void => reject(new RelevoError('cancelled', 'not-done', 'cancelled'));
+      if (signal.aborted) {
+        cancel();
+        return;
+      }
+      signal.addEventListener('abort', cancel);
+      this.memory.wait(claim, bytes, () => {
+        signal.removeEventListener('abort', cancel);
+        resolve();
+      });
+    });
   }
 }

@@ -6,8 +6,7 @@ import type { Method, Route } from '../../../core/api/methods.js';
 import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/call/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
 import type { Calls, CallSettings, Done, EncodedRequest } from '../../client/index.js';
-import type { UnreadResponses } from './unread-responses.js';
-import { apiError } from './errors.js';
+import type { NeedRoom, UnreadResponses } from './unread-responses.js';
 import type { ApiCall, Cluster } from './handler.js';
 import { timeoutOf } from './open-call.js';
 
@@ -27,15 +26,16 @@ export type TakePart = (part: Uint8Array, isFirst: boolean) => unknown;
 
 /** All methods fail with a `RelevoError`. */
 export class Upstream {
+  /** For responses that may be large. */
+  readonly held: UnreadResponses;
   readonly #calls: Calls;
   readonly #streams: Calls;
-  readonly #held: UnreadResponses;
 
   /** `streams`: for watches and long ranges, so that they don't use up the limits of `calls`. */
   constructor(calls: Calls, streams: Calls, held: UnreadResponses) {
     this.#calls = calls;
     this.#streams = streams;
-    this.#held = held;
+    this.held = held;
   }
 
   /** For a response in one part. Resolves with what `read` returns. */
@@ -44,16 +44,10 @@ export class Upstream {
     call: ApiCall,
     read: (done: Done) => Result,
   ): Promise<Result> {
-    const { address } = call.caller;
-    this.#checkRoom(0, address);
     const isWrite = request.kind === RequestKind.write;
     // A thousand clients that log in at once may wait for minutes, because each password takes a tenth of a second.
     const defaultMs = request.kind === RequestKind.login ? TIMEOUT_MS_MAX : 0;
-    return this.#calls.call(request, settingsOf(call, isWrite, defaultMs), (done) => {
-      // A write is done already, so the size of its response must not make it fail.
-      if (!isWrite) this.#checkRoom(done.payload.length, address);
-      return read(done);
-    });
+    return this.#calls.call(request, settingsOf(call, isWrite, defaultMs), read);
   }
 
   /** For a response of any size. `take` gets the parts before the last one, which is the result. */
@@ -62,42 +56,25 @@ export class Upstream {
     return this.#streams.call(request, settings, (done) => done);
   }
 
-  /** Collects the parts before the last one, within the limits for unread responses. */
+  /** Collects the parts before the last one. `need` gets their size so far. */
   async collect(
     request: EncodedRequest,
     call: ApiCall,
+    need: NeedRoom,
   ): Promise<[parts: Uint8Array[], last: Done]> {
-    const { address } = call.caller;
-    this.#checkRoom(0, address);
     let parts: Uint8Array[] = [];
     let bytes = 0;
-    const discard = (): void => {
-      this.#held.release(bytes, address);
-      [parts, bytes] = [[], 0];
-    };
-    try {
-      const last = await this.readInParts(request, call, (part, isFirst) => {
-        if (isFirst) discard();
-        this.#checkRoom(part.length, address);
-        this.#held.hold(part.length, address);
-        bytes += part.length;
-        parts.push(part);
-      });
-      if (beganAgain(last)) discard();
-      this.#checkRoom(last.payload.length, address);
-      return [parts, last];
-    } finally {
-      discard();
-    }
+    const last = await this.readInParts(request, call, (part, isFirst) => {
+      if (isFirst) [parts, bytes] = [[], 0];
+      bytes += part.length;
+      need(bytes, false);
+      parts.push(part);
+    });
+    return [beganAgain(last) ? [] : parts, last];
   }
 
   readonly watch: Cluster['watch'] = (request, caller, signal, onMessage) =>
     this.#streams.watch(request, signal, onMessage, caller);
-
-  #checkRoom(bytes: number, address: string): void {
-    const problem = this.#held.problem(bytes, address);
-    if (problem !== null) throw apiError('overloaded', problem);
-  }
 }
 
 /** Whether the result is a whole response. Earlier parts then belong to an attempt that was given up. */

@@ -6,7 +6,7 @@ import type { ProxyConfig } from '../../../runtime/config/index.js';
 import { HAND_OVER_MS_MAX, askNode, type ClusterView } from '../../../runtime/rpc/admin.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { Viewers } from '../backend.js';
-import type { UnreadResponses } from '../api/unread-responses.js';
+import { withAnswerLimit } from './answer-limit.js';
 import type { RouterView } from '../core/types.js';
 import type { ActDependencies } from './acts.js';
 import { ClusterWatch } from './cluster-watch.js';
@@ -27,9 +27,8 @@ export interface DashboardOptions {
   readonly log: Log;
   readonly nameOf: (node: number) => string;
   readonly nodes: ActDependencies['nodes'];
-  /** The proxy's own client, with the limits of `held`. */
+  /** The proxy's own client. */
   readonly transport: Transport;
-  readonly held: UnreadResponses;
   /** The proxy's own calls. */
   readonly calls: Calls;
   /** Our certificate for connections to nodes; null: no TLS. */
@@ -40,7 +39,7 @@ export interface DashboardOptions {
 }
 
 export function dashboardServer(options: DashboardOptions): DashboardServer {
-  const { config, log, nameOf, nodes, transport, held, identity, view, cluster, viewers } = options;
+  const { config, log, nameOf, nodes, transport, identity, view, cluster, viewers } = options;
   const { supervisorSocket } = config.dashboard;
   const supervisor =
     supervisorSocket === null
@@ -68,8 +67,8 @@ export function dashboardServer(options: DashboardOptions): DashboardServer {
       if (address === undefined) throw new Error(`there is no node ${via}`);
       // Without `close`, which would also close the proxy's own identity.
       const network = networkTransport('relevo dashboard', '', identity);
-      const toNode = held.over({ dial: (endpoint, events) => network.dial(endpoint, events) });
-      const over = via === 'proxy' ? transport : toNode;
+      const toNode: Transport = { dial: (endpoint, events) => network.dial(endpoint, events) };
+      const over = withAnswerLimit(via === 'proxy' ? transport : toNode);
       return Relevo.over(over, [address], { timeoutMs: CALL_MS_MAX, token: login.token });
     },
     transfer: async (to) => {

@@ -52,10 +52,15 @@ export class EtcdCluster implements Cluster {
     const isLax = call.caller.token !== undefined && !this.#members.checksRightsWithinTransactions;
     const route = routeOverEtcd(method, request, isLax);
     const envelope = envelopeOf(method, route === 'sentOnce' ? 'write' : route, request);
-    if (route === 'sentOnce') {
-      return this.#upstream.send(envelope, { ...call, requestId: ONCE }, this.#written);
+    const upstream = this.#upstream;
+    if (route !== 'write' && route !== 'sentOnce') {
+      return upstream.held.read(call, () => upstream.send(envelope, call, payloadOf));
     }
-    if (route !== 'write') return this.#upstream.send(envelope, call, payloadOf);
+    // The response to a write can't wait for memory, because etcd sends it only once.
+    if (upstream.held.memory.isOverdrawn(call.caller.address)) throw apiError('overloaded');
+    if (route === 'sentOnce') {
+      return upstream.send(envelope, { ...call, requestId: ONCE }, this.#written);
+    }
     const response = this.#upstream.send(envelope, call, this.#written);
     if (method.name !== 'DeleteRange' && method.name !== 'Txn') return response;
     // A full etcd refuses the put of the record, but deletes must still make room.

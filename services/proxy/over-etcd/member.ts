@@ -28,6 +28,8 @@ import {
   type HostNames,
   type Security,
 } from '../../../runtime/rpc/session/index.js';
+import { apiError } from '../api/errors.js';
+import type { Arrivals } from '../core/over-etcd/arrivals.js';
 import { hasOrderedProgress, type MemberWatch } from '../core/over-etcd/member-watch.js';
 import { ProgressRounds } from '../core/over-etcd/progress-rounds.js';
 import type { NodeEvents } from '../backend.js';
@@ -63,6 +65,8 @@ export interface MemberOptions {
   readonly security: () => Security;
   readonly fastHttp2: boolean;
   readonly sessions: WriteSessions;
+  /** Shared by all members. */
+  readonly arrivals: Arrivals;
   /** The id for the router of the member with this id in etcd; 0: unknown. */
   readonly nodeOf: (memberId: Int64) => number;
   /** The number of members that vote. */
@@ -150,12 +154,13 @@ export class EtcdMember {
     message: Uint8Array,
     token: string,
     timeoutMs: number,
+    mayHold?: (bytes: number) => boolean,
   ): Promise<Uint8Array> {
     const client = this.#client;
     if (client === null) return Promise.reject(notConnected());
     const { path } = METHODS[method];
     if (this.#options.fastHttp2 && path.startsWith('/etcdserverpb.KV/')) {
-      return this.#connection().call(path, message, fieldsFor(token), timeoutMs);
+      return this.#connection().call(path, message, fieldsFor(token), timeoutMs, mayHold);
     }
     const options: CallOptions = timeoutMs === 0 ? {} : { deadline: Date.now() + timeoutMs };
     return new Promise((resolve, reject) => {
@@ -251,10 +256,22 @@ export class EtcdMember {
   #response(request: Request, method: MethodName): Promise<Uint8Array> {
     const { timeoutMs, payload: message } = request;
     const token = tokenOf(request.caller);
-    if (request.kind !== RequestKind.write || request.session === 0) {
-      return this.ask(method, message, token, timeoutMs);
-    }
+    if (request.kind !== RequestKind.write) return this.#read(request, method, token);
+    if (request.session === 0) return this.ask(method, message, token, timeoutMs);
     return this.#options.sessions.write(request, { method, message, token }, this.#target);
+  }
+
+  async #read(request: Request, method: MethodName, token: string): Promise<Uint8Array> {
+    const { arrivals } = this.#options;
+    const room = { isLost: false };
+    const mayHold = (bytes: number): boolean => !(room.isLost ||= !arrivals.set(request, bytes));
+    try {
+      return await this.ask(method, request.payload, token, request.timeoutMs, mayHold);
+    } catch (error) {
+      throw room.isLost ? apiError('response-must-wait') : error;
+    } finally {
+      arrivals.set(request, 0);
+    }
   }
 
   /** For calls of the proxy itself. */

@@ -19,6 +19,7 @@ import type { Backend } from '../backend.js';
 import { changesFor, type Connection } from '../core/over-etcd/discovery.js';
 import type { RouterEvent } from '../core/types.js';
 import { LoginQueue } from '../login-queue.js';
+import { Arrivals } from '../core/over-etcd/arrivals.js';
 import { errorForClient } from './failures.js';
 import { OwnLogin, tokenOf } from './login.js';
 import { EtcdMember } from './member.js';
@@ -48,6 +49,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
   readonly #identity: TlsIdentity | null;
   readonly #login: OwnLogin;
   readonly #sessions: WriteSessions;
+  readonly #arrivals = new Arrivals();
   #lastId = 0;
   /** By the id for the router. */
   readonly #nodes = new Map<number, EtcdMember>();
@@ -226,6 +228,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
       address,
       names: this.#hosts,
       sessions: this.#sessions,
+      arrivals: this.#arrivals,
       security: () => dialSecurity(this.#identity, address),
       nodeOf: (memberId: Int64) =>
         [...this.#memberIds].find(([, known]) => known === memberId)?.[0] ??

@@ -1,6 +1,6 @@
 /** Relevo's nodes as the back end of the API. They check and answer the requests. The proxy only completes the header. */
-import { Status } from '../../../core/api/errors.js';
 import { METHODS, type Method, type Route } from '../../../core/api/methods.js';
+import { mayOmitPairs } from '../../../core/api/omitted-pairs.js';
 import type { Purpose } from '../../../core/api/purposes.js';
 import { NO_BYTES } from '../../../core/call/frames.js';
 import { alarmName } from '../../../core/kv/index.js';
@@ -14,19 +14,19 @@ import {
   ResponseHeader,
 } from '../../../proto/generated/messages.js';
 import { RelevoError, type Done, type EncodedRequest } from '../../client/index.js';
-import { apiError, LoginBeforeRepeat, statusError } from '../api/errors.js';
+import { apiError, LoginBeforeRepeat } from '../api/errors.js';
 import type { ApiCall, Cluster } from '../api/handler.js';
 import { beganAgain, envelopeOf, routeOf, type TakePart, type Upstream } from '../api/upstream.js';
 import type { ClusterFacts } from './cluster-facts.js';
+import { LargeResponses } from './large-responses.js';
 
 /** Field 1, with a length. */
 const HEADER_TAG = 0x0a;
 /** Of RangeResponse. */
 const PAIRS_FIELD = 2;
 
-const READ_GONE =
-  'the write was carried out, but the pairs that it read are not in the answer: they are larger than 4 MiB, or were compacted ' +
-  'since then';
+/** A stream holds the messages that are on their way to it: eight of 256 KiB, or more with large values. */
+const STREAM_BYTES = 8 * 1024 * 1024;
 
 /** `best-effort`: linearizable while the cluster has a leader, and otherwise from any node. */
 type Freshness = 'linearizable' | 'best-effort';
@@ -37,11 +37,13 @@ export class NodeCluster implements Cluster {
   readonly facts: ClusterFacts;
   readonly watch: Cluster['watch'];
   readonly #upstream: Upstream;
+  readonly #large: LargeResponses;
 
   constructor(upstream: Upstream, facts: ClusterFacts) {
     this.facts = facts;
     this.watch = upstream.watch;
     this.#upstream = upstream;
+    this.#large = new LargeResponses(upstream, this.#responseOf);
   }
 
   get revision(): number {
@@ -53,9 +55,15 @@ export class NodeCluster implements Cluster {
   }
 
   send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
-    if (method.name === 'Range') return this.#range(request, call);
-    const envelope = envelopeOf(method, routeOf(method, request), request);
-    const response = this.#upstream.send(envelope, call, this.#responseOf);
+    const { name } = method;
+    if (name === 'Range') return this.#range(request, call);
+    if (name === 'LeaseTimeToLive') return this.#large.timeToLive(request, call);
+    const route = routeOf(method, request);
+    const envelope = envelopeOf(method, route, request);
+    if (name === 'Txn' && route !== 'write') return this.#large.read(envelope, call);
+    const response = mayOmitPairs(name)
+      ? this.#large.write(name, envelope, call)
+      : this.#upstream.send(envelope, call, this.#responseOf);
     return call.requestId === null ? response : response.catch(explainExpiry);
   }
 
@@ -65,8 +73,8 @@ export class NodeCluster implements Cluster {
    */
   async readInParts(request: Uint8Array, call: ApiCall, take: TakePart): Promise<Uint8Array> {
     const envelope = this.#rangeEnvelope(decode(RangeRequest, request), request);
-    const last = await this.#upstream.readInParts(envelope, call, (part, isFirst) =>
-      take(pairsOf(part), isFirst),
+    const last = await this.#upstream.held.stream(call, STREAM_BYTES, () =>
+      this.#upstream.readInParts(envelope, call, (part, isFirst) => take(pairsOf(part), isFirst)),
     );
     if (beganAgain(last)) await take(NO_BYTES, true);
     return this.#responseOf(last);
@@ -117,10 +125,14 @@ export class NodeCluster implements Cluster {
   #range(request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const range = decode(RangeRequest, request);
     const envelope = this.#rangeEnvelope(range, request);
-    if (range.rangeEnd === '') return this.#upstream.send(envelope, call, this.#responseOf);
-    return this.#upstream
-      .collect(envelope, call)
-      .then(([parts, last]) => this.#responseOf(last, parts));
+    const upstream = this.#upstream;
+    return upstream.held.read(call, (need) =>
+      range.rangeEnd === ''
+        ? upstream.send(envelope, call, this.#responseOf)
+        : upstream
+            .collect(envelope, call, need)
+            .then(([parts, last]) => this.#responseOf(last, parts)),
+    );
   }
 
   /**
@@ -134,8 +146,6 @@ export class NodeCluster implements Cluster {
 
   /** Encoded messages, one after the other, are one message with the pairs of all, and the last `count`. */
   readonly #responseOf = (last: Done, parts: readonly Uint8Array[] = NO_PARTS): Uint8Array => {
-    // Without the pairs, the client would conclude that a key does not exist.
-    if (last.readGone) throw statusError(Status.unknown, READ_GONE, 'unknown');
     const { payload, servedBy } = last;
     const end = endOfHeader(payload);
     const { revision } = decode(ResponseHeader, payload.subarray(2, end));

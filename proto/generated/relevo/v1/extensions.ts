@@ -46,6 +46,19 @@ export interface ListLeasesResponse {
   more: boolean;
 }
 
+export interface ListLeaseKeysRequest {
+  lease: string;
+  /** The last key that was listed; empty: begin with the first. */
+  after: Uint8Array;
+}
+
+export interface ListLeaseKeysResponse {
+  header?: ResponseHeader | undefined;
+  keys: Uint8Array[];
+  /** There are more. Ask again, with the last of these as `after`. */
+  more: boolean;
+}
+
 export interface LeaseDescription {
   lease: string;
   /** The seconds that it was granted for. */
@@ -344,6 +357,131 @@ export const ListLeasesResponse: MessageFns<ListLeasesResponse> = {
             }
 
             message.leases.push(LeaseDescription.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.more = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListLeaseKeysRequest(): ListLeaseKeysRequest {
+  return { lease: '0', after: new Uint8Array(0) };
+}
+
+export const ListLeaseKeysRequest: MessageFns<ListLeaseKeysRequest> = {
+  encode(message: ListLeaseKeysRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.lease !== '0') {
+      writer.uint32(8).int64(message.lease);
+    }
+    if (message.after.length !== 0) {
+      writer.uint32(18).bytes(message.after);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListLeaseKeysRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListLeaseKeysRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.lease = reader.int64().toString();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.after = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListLeaseKeysResponse(): ListLeaseKeysResponse {
+  return { header: undefined, keys: [], more: false };
+}
+
+export const ListLeaseKeysResponse: MessageFns<ListLeaseKeysResponse> = {
+  encode(message: ListLeaseKeysResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.header !== undefined) {
+      ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.keys) {
+      writer.uint32(18).bytes(v!);
+    }
+    if (message.more !== false) {
+      writer.uint32(24).bool(message.more);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListLeaseKeysResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListLeaseKeysResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.header = ResponseHeader.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.keys.push(reader.bytes());
             continue;
           }
           case 3: {
@@ -1278,6 +1416,19 @@ export const ExtensionsService = {
       Buffer.from(ListLeasesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListLeasesResponse => ListLeasesResponse.decode(value),
   },
+  /** Lists the keys of a lease in order, some thousand at a time. A lease that does not exist has none. */
+  listLeaseKeys: {
+    path: '/relevo.v1.Extensions/ListLeaseKeys' as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListLeaseKeysRequest): Buffer =>
+      Buffer.from(ListLeaseKeysRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListLeaseKeysRequest => ListLeaseKeysRequest.decode(value),
+    responseSerialize: (value: ListLeaseKeysResponse): Buffer =>
+      Buffer.from(ListLeaseKeysResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListLeaseKeysResponse =>
+      ListLeaseKeysResponse.decode(value),
+  },
   /** Returns all users and roles that the caller may see, at one moment. */
   describeAuth: {
     path: '/relevo.v1.Extensions/DescribeAuth' as const,
@@ -1352,6 +1503,8 @@ export interface ExtensionsServer extends UntypedServiceImplementation {
   openSession: handleUnaryCall<OpenSessionRequest, OpenSessionResponse>;
   /** Lists the leases with their times to live, in the order in which they were granted, at most 1,000 at a time. */
   listLeases: handleUnaryCall<ListLeasesRequest, ListLeasesResponse>;
+  /** Lists the keys of a lease in order, some thousand at a time. A lease that does not exist has none. */
+  listLeaseKeys: handleUnaryCall<ListLeaseKeysRequest, ListLeaseKeysResponse>;
   /** Returns all users and roles that the caller may see, at one moment. */
   describeAuth: handleUnaryCall<DescribeAuthRequest, DescribeAuthResponse>;
   /** Fails unless the caller has the right for a purpose. A proxy asks this before it answers a call by itself. */
@@ -1400,6 +1553,22 @@ export interface ExtensionsClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListLeasesResponse) => void,
+  ): ClientUnaryCall;
+  /** Lists the keys of a lease in order, some thousand at a time. A lease that does not exist has none. */
+  listLeaseKeys(
+    request: ListLeaseKeysRequest,
+    callback: (error: ServiceError | null, response: ListLeaseKeysResponse) => void,
+  ): ClientUnaryCall;
+  listLeaseKeys(
+    request: ListLeaseKeysRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListLeaseKeysResponse) => void,
+  ): ClientUnaryCall;
+  listLeaseKeys(
+    request: ListLeaseKeysRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListLeaseKeysResponse) => void,
   ): ClientUnaryCall;
   /** Returns all users and roles that the caller may see, at one moment. */
   describeAuth(

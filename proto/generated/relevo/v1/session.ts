@@ -245,8 +245,8 @@ export interface Reply {
    */
   sameData?: boolean | undefined;
   /**
-   * The write was applied, but data that it has read is missing in `payload`: it is too large for a message, or it was
-   * compacted before the write was repeated.
+   * The request was carried out, but pairs that it has read are missing in `payload`: they are too large for a message, or they
+   * were compacted before the write was repeated. Ranges at the revision of the response can read them, and at the one before.
    */
   readGone?: boolean | undefined;
 }

@@ -29,3 +29,4 @@ export function machineFor(
   if (method === 'LeaseKeepAlive') return new KeepAliveStream(ports);
   return new ProcedureCall(ports, (request) => OWNERSHIP[method](request));
 }
+export { Claim, ResponseMemory, SMALL_BYTES_MAX } from './response-memory.js';

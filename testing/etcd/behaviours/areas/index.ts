@@ -8,6 +8,8 @@ import { GATEWAY } from './gateway.js';
 import { LOCKS } from './locks.js';
 import { MAINTENANCE } from './maintenance.js';
 import { MEMBERS } from './members.js';
+import { RAISED_LIMITS } from './raised-limits.js';
+import { SIZES } from './sizes.js';
 import { WATCH_SETTINGS, WATCHES } from './watches.js';
 
 export const AREAS: readonly Area[] = [
@@ -19,6 +21,8 @@ export const AREAS: readonly Area[] = [
   LOCKS,
   MAINTENANCE,
   MEMBERS,
+  RAISED_LIMITS,
+  SIZES,
   WATCH_SETTINGS,
   WATCHES,
   // The files in this folder.

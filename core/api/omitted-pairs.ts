@@ -1,0 +1,242 @@
+/**
+ * Completes the response to a put, a delete or a transaction from which a node has left out the pairs, because they are too large
+ * for one message. The pairs are still in the history. So ranges at a fixed revision read them, in parts and from any node.
+ */
+import {
+  RangeRequest,
+  RangeResponse,
+  SortOrder,
+  SortTarget,
+  type KeyValue,
+  type RequestOp,
+  type ResponseOp,
+} from '../../proto/generated/messages.js';
+import { decode, decodeViews, encode, type Encodable } from '../protobuf/index.js';
+import { METHODS } from './methods.js';
+
+const OPERATIONS = {
+  Put: ['requestPut', 'responsePut'],
+  DeleteRange: ['requestDeleteRange', 'responseDeleteRange'],
+  Txn: ['requestTxn', 'responseTxn'],
+} as const;
+
+/** The methods whose responses may lack pairs. */
+export type PairsMethod = keyof typeof OPERATIONS;
+
+export const mayOmitPairs = (name: string): name is PairsMethod => Object.hasOwn(OPERATIONS, name);
+
+/** Yields encoded RangeRequests, and takes the whole RangeResponse to each. */
+export type Reads<Result> = Generator<Uint8Array, Result, Uint8Array>;
+
+type Pair = KeyValue<Uint8Array>;
+type Request = Partial<RequestOp>;
+type Response = Partial<ResponseOp<Uint8Array>>;
+
+/** A put, a range or a delete that was executed. */
+interface Step {
+  readonly request: Request;
+  readonly response: Response;
+}
+
+/** Keys as byte strings, with etcd's meaning of `rangeEnd`. */
+interface Keys {
+  readonly key: string;
+  readonly rangeEnd: string;
+}
+
+/** The response as a node sends it without pairs. Throws a `MalformedMessage`. */
+export function withoutPairs(name: PairsMethod, payload: Uint8Array): Uint8Array {
+  const message = decodeViews<object>(METHODS[name].response, payload);
+  removePairs({ [OPERATIONS[name][1]]: message });
+  return encode<object>(METHODS[name].response, message);
+}
+
+function removePairs({
+  responsePut,
+  responseDeleteRange,
+  responseRange,
+  responseTxn,
+}: Response): void {
+  if (responsePut) responsePut.prevKv = undefined;
+  if (responseDeleteRange) responseDeleteRange.prevKvs = [];
+  if (responseRange) {
+    responseRange.more ||= responseRange.kvs.length > 0;
+    responseRange.kvs = [];
+  }
+  responseTxn?.responses.forEach(removePairs);
+}
+
+/**
+ * Returns the whole encoded response; null if `outline` does not even have the results of the transaction's operations.
+ * `serializable`: any node that has the revision may answer the reads. Throws a `MalformedMessage`.
+ */
+export function* withPairs(
+  name: PairsMethod,
+  request: Uint8Array,
+  outline: Uint8Array,
+  serializable: boolean,
+): Reads<Uint8Array | null> {
+  const method = METHODS[name];
+  const [requestField, responseField] = OPERATIONS[name];
+  const message = decodeViews<{ header?: { revision: number } | undefined }>(
+    method.response,
+    outline,
+  );
+  const steps = stepsOf({
+    request: { [requestField]: decode<unknown>(method.request, request) },
+    response: { [responseField]: message },
+  });
+  if (steps === null || message.header === undefined) return null;
+  const history = new History(steps, message.header.revision, serializable);
+  for (const [at, step] of steps.entries()) yield* complete(step, at, history);
+  return encode<object>(method.response, message);
+}
+
+/** In the order of their execution. Null: a result is missing. */
+function stepsOf(step: Step): Step[] | null {
+  const [txn, result] = [step.request.requestTxn, step.response.responseTxn];
+  if (txn === undefined || result === undefined) return [step];
+  const taken = result.succeeded ? txn.success : txn.failure;
+  if (taken.length !== result.responses.length) return null;
+  const inner = taken.map((request, at) =>
+    stepsOf({ request, response: result.responses[at] ?? {} }),
+  );
+  return inner.every((steps) => steps !== null) ? inner.flat() : null;
+}
+
+function* complete({ request, response }: Step, at: number, history: History): Reads<void> {
+  const { requestPut: put, requestDeleteRange: deletion, requestRange: range } = request;
+  const { responsePut, responseDeleteRange, responseRange } = response;
+  if (put?.prevKv && responsePut && responsePut.prevKv === undefined) {
+    [responsePut.prevKv] = yield* history.pairsBefore(at, { key: put.key, rangeEnd: '' });
+  }
+  if (deletion?.prevKv && responseDeleteRange) {
+    if (responseDeleteRange.prevKvs.length === responseDeleteRange.deleted) return;
+    const { key, rangeEnd } = deletion;
+    responseDeleteRange.prevKvs = yield* history.pairsBefore(at, { key, rangeEnd });
+  }
+  if (range && responseRange?.more && responseRange.kvs.length === 0) {
+    const { kvs, more, count } = yield* history.range(at, range);
+    Object.assign(responseRange, { kvs, more, count });
+  }
+}
+
+type Found = Pick<RangeResponse<Uint8Array>, 'kvs' | 'more' | 'count'>;
+
+/** Reads the keys as each step has seen them. All changes of the steps have one revision, and a key changes only once. */
+class History {
+  /** For each step, the keys that it has changed; null: none. */
+  readonly #changes: readonly (Keys | null)[];
+  readonly #puts: readonly (string | undefined)[];
+  readonly #before: number;
+  readonly #after: number;
+  readonly #serializable: boolean;
+
+  constructor(steps: readonly Step[], revision: number, serializable: boolean) {
+    this.#changes = steps.map(changeOf);
+    this.#puts = steps.map(({ request }) => request.requestPut?.key);
+    this.#before = this.#changes.some((keys) => keys !== null) ? revision - 1 : revision;
+    this.#after = revision;
+    this.#serializable = serializable;
+  }
+
+  *range(at: number, range: RangeRequest): Reads<Found> {
+    const touches = (keys: Keys | null): boolean => keys !== null && overlap(keys, range);
+    if (range.revision > 0) return yield* this.#read(range, range.revision);
+    if (!this.#changes.slice(0, at).some(touches)) return yield* this.#read(range, this.#before);
+    if (!this.#changes.slice(at).some(touches)) return yield* this.#read(range, this.#after);
+    // No revision has the keys as they were between the two changes.
+    const keys = { key: range.key, rangeEnd: range.rangeEnd };
+    const pairs = yield* this.pairsBefore(at, keys);
+    for (const key of this.#puts.slice(0, at)) {
+      if (key === undefined || !includes(keys, key)) continue;
+      pairs.push(...(yield* this.#read({ key }, this.#after)).kvs);
+    }
+    return selected(
+      pairs.sort((one, other) => compare(one.key, other.key)),
+      range,
+    );
+  }
+
+  /** The pairs from before the first step, without those that were changed before step `at`. */
+  *pairsBefore(at: number, keys: Keys): Reads<Pair[]> {
+    const { kvs } = yield* this.#read(keys, this.#before);
+    const earlier = this.#changes
+      .slice(0, at)
+      .filter((each) => each !== null && overlap(each, keys));
+    if (earlier.length === 0) return kvs;
+    return kvs.filter((pair) => {
+      const key = textOf(pair.key);
+      return !earlier.some((each) => each !== null && includes(each, key));
+    });
+  }
+
+  *#read(range: Encodable<RangeRequest<Uint8Array>>, revision: number): Reads<Found> {
+    const serializable = this.#serializable;
+    return decodeViews(
+      RangeResponse,
+      yield encode(RangeRequest, { ...range, revision, serializable }),
+    );
+  }
+}
+
+function changeOf({ request: { requestPut, requestDeleteRange }, response }: Step): Keys | null {
+  if (requestPut) return { key: requestPut.key, rangeEnd: '' };
+  return (response.responseDeleteRange?.deleted ?? 0) > 0 ? (requestDeleteRange ?? null) : null;
+}
+
+function includes({ key, rangeEnd }: Keys, wanted: string): boolean {
+  return rangeEnd === ''
+    ? key === wanted
+    : key <= wanted && (rangeEnd === '\0' || wanted < rangeEnd);
+}
+
+const overlap = (one: Keys, other: Keys): boolean =>
+  includes(one, other.key) || includes(other, one.key);
+
+const ORDERS: Readonly<Record<number, (one: Pair, other: Pair) => number>> = {
+  [SortTarget.KEY]: (one, other) => compare(one.key, other.key),
+  [SortTarget.VERSION]: (one, other) => one.version - other.version,
+  [SortTarget.CREATE]: (one, other) => one.createRevision - other.createRevision,
+  [SortTarget.MOD]: (one, other) => one.modRevision - other.modRevision,
+  [SortTarget.VALUE]: (one, other) => compare(one.value, other.value),
+};
+
+/** What a node answers if the range has these pairs, which are in the order of their keys (core/kv/range-selection.ts). */
+function selected(pairs: readonly Pair[], range: RangeRequest): Found {
+  const { sortOrder, sortTarget, minModRevision, minCreateRevision } = range;
+  const limit = range.limit > 0 ? range.limit : Infinity;
+  const hasFilters =
+    minModRevision || range.maxModRevision || minCreateRevision || range.maxCreateRevision;
+  const candidates =
+    sortOrder === SortOrder.NONE && !hasFilters ? pairs.slice(0, limit + 1) : pairs;
+  const found = candidates.filter(
+    ({ modRevision, createRevision }) =>
+      modRevision >= minModRevision &&
+      modRevision <= (range.maxModRevision || Infinity) &&
+      createRevision >= minCreateRevision &&
+      createRevision <= (range.maxCreateRevision || Infinity),
+  );
+  const sign = sortOrder === SortOrder.DESCEND ? -1 : 1;
+  found.sort((one, other) => sign * (ORDERS[sortTarget]?.(one, other) ?? 0));
+  const shown = (pair: Pair): Pair =>
+    range.keysOnly
+      ? { ...pair, value: NO_VALUE, lease: sortTarget === SortTarget.VALUE ? pair.lease : 0 }
+      : pair;
+  return { kvs: found.slice(0, limit).map(shown), more: found.length > limit, count: pairs.length };
+}
+
+const NO_VALUE = new Uint8Array(0);
+
+function compare(one: Uint8Array, other: Uint8Array): number {
+  const length = Math.min(one.length, other.length);
+  let at = 0;
+  while (at < length && one[at] === other[at]) at++;
+  return at === length ? one.length - other.length : (one[at] ?? 0) - (other[at] ?? 0);
+}
+
+function textOf(bytes: Uint8Array): string {
+  let text = '';
+  for (const byte of bytes) text += String.fromCharCode(byte);
+  return text;
+}

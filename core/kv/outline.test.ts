@@ -1,0 +1,95 @@
+/** A response whose pairs are left out and read again equals the response that has them. */
+import fc from 'fast-check';
+import { METHODS, type NewRequest } from '../api/methods.js';
+import { withoutPairs as withoutEncodedPairs, withPairs } from '../api/omitted-pairs.js';
+import { encode } from '../protobuf/index.js';
+import { encodeResponse, parseRequest } from './operations/index.js';
+import { outlineOf, withoutPairs } from './outline.js';
+import { Driver, put } from './testing/driver.js';
+import type { Range, RangeResult, Txn, TxnResult } from './types.js';
+
+type Step = NonNullable<NewRequest<'Txn'>['success']>[number];
+
+const LIMITS = { requestBytesMax: 100_000, txnOperationsMax: 128 };
+const LETTERS = [...'abcdefgh'];
+
+const key = fc.constantFrom(...LETTERS);
+const keys = { key, rangeEnd: fc.constantFrom('', 'd', 'g', '\0', '\0') };
+const rarely = (max: number) =>
+  fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: fc.nat(max) });
+const range = fc.record({
+  requestRange: fc.record({
+    ...keys,
+    limit: fc.nat(3),
+    sortOrder: fc.nat(2),
+    sortTarget: fc.nat(4),
+    keysOnly: fc.boolean(),
+    countOnly: rarely(1).map(Boolean),
+    revision: rarely(6),
+    minModRevision: rarely(9),
+    maxCreateRevision: rarely(9),
+  }),
+});
+const step: fc.Arbitrary<Step> = fc.oneof(
+  range,
+  fc.record({ requestPut: fc.record({ key, value: key, prevKv: fc.boolean() }) }),
+  fc.record({ requestDeleteRange: fc.record({ ...keys, prevKv: fc.boolean() }) }),
+);
+const nested = step.map((inner) => ({ requestTxn: { success: [inner] } }));
+
+function filled(): Driver {
+  const driver = new Driver();
+  for (const [at, each] of [...'gbdaebd'].entries()) driver.do(put(each, `${at % 3}`));
+  return driver;
+}
+
+function completed(driver: Driver, request: Uint8Array, outline: Uint8Array): Uint8Array | null {
+  const reads = withPairs('Txn', request, outline, false);
+  let next = reads.next();
+  while (next.done !== true) {
+    const asked = parseRequest(METHODS.Range, next.value, LIMITS) as Range;
+    next = reads.next(encodeResponse(asked, driver.read(asked) as RangeResult));
+  }
+  return next.value;
+}
+
+function parsed(success: readonly Step[]) {
+  const request = encode(METHODS.Txn.request, { success });
+  return { request, operation: parseRequest(METHODS.Txn, request, LIMITS) };
+}
+
+test('for any transaction, also between two changes of a range', () => {
+  const between: Step[] = [
+    { requestPut: { key: 'c', value: '1' } },
+    { requestDeleteRange: { key: 'a', rangeEnd: 'c' } },
+    { requestRange: { key: 'a', rangeEnd: 'z', sortTarget: 4, sortOrder: 2, limit: 3 } },
+    { requestDeleteRange: { key: 'd', prevKv: true } },
+  ];
+  const steps = fc.array(fc.oneof(step, step, nested), { minLength: 3, maxLength: 5 });
+  const check = (success: Step[]): void => {
+    const driver = filled();
+    const { request, operation } = parsed(success);
+    fc.pre(operation.kind === 'txn');
+    const result = driver.do(operation);
+    fc.pre(result.kind === 'txn');
+    const whole = encodeResponse(operation, result);
+    const outline = encodeResponse(operation, withoutPairs(result));
+    expect(withoutEncodedPairs('Txn', whole)).toEqual(outline);
+    expect(completed(driver, request, outline)).toEqual(whole);
+  };
+  fc.assert(fc.property(steps, check), { numRuns: 300, examples: [[between]] });
+});
+
+test('for a transaction whose ranges the node has not read', () => {
+  const driver = filled();
+  fc.assert(
+    fc.property(fc.array(range, { maxLength: 3 }), (ranges) => {
+      const { request, operation } = parsed(ranges);
+      const txn = operation as Txn;
+      const outline = outlineOf(txn, [true].values(), driver.store.revision);
+      expect(completed(driver, request, encodeResponse(txn, outline))).toEqual(
+        encodeResponse(txn, driver.read(txn) as TxnResult),
+      );
+    }),
+  );
+});

@@ -4,7 +4,6 @@
  */
 import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import process from 'node:process';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../rpc/request-errors.js';
 import { placeOf } from '../rpc/transport/connection-limit.js';
 import { RequestMemory } from '../rpc/transport/request-memory.js';
@@ -29,10 +28,11 @@ export const HTTP_OPTIONS: ServerOptions = {
   maxHeaderSize: 64 * 1024,
 };
 
-/** `during` names the port in the log. `answer` may return a promise. */
+/** `during` names the port in the log. `answer` may return a promise. `pipelinedMax`: see `PIPELINED_MAX`. */
 export function guardedHttp(
   during: string,
   answer: (request: IncomingMessage, response: ServerResponse) => unknown,
+  pipelinedMax = PIPELINED_MAX,
 ): RequestListener {
   const waiting = new WeakMap<Socket, number>();
   const memory = new RequestMemory(PIPELINED_BYTES_MAX);
@@ -59,12 +59,13 @@ export function guardedHttp(
     const { socket } = request;
     const count = (waiting.get(socket) ?? 0) + 1;
     waiting.set(socket, count);
-    if (count > PIPELINED_MAX) socket.destroy();
+    if (count > pipelinedMax) socket.destroy();
     const release = countWaiting(request, memory);
     response.once('socket', () => {
       release();
       waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
-      process.nextTick(() => {
+      // In the next turn, so that other connections are served in between.
+      setImmediate(() => {
         if (!socket.destroyed) begin();
       });
     });

@@ -48,16 +48,22 @@ export interface HttpPort {
 export const HTTP_CONNECTIONS = { connectionsMax: 1_024 } as const;
 /** A request without any progress for this time is ended, because its response holds memory, ms. */
 const STALLED_MS = 10_000;
+/** Monitoring and browsers pipeline no requests, and each may cost milliseconds. */
+const PIPELINED_MAX = 16;
 
 /** Rejects with the system's error if it can't listen. */
 export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort> {
   const create = options.secure?.httpsServer.bind(options.secure) ?? createServer;
-  const listener = guardedHttp('the HTTP port', (request, response) => {
-    const { socket } = request;
-    socket.setTimeout(STALLED_MS);
-    response.once('close', () => socket.setTimeout(0));
-    answer(options, request, response, (ms) => socket.setTimeout(ms === Infinity ? 0 : ms));
-  });
+  const listener = guardedHttp(
+    'the HTTP port',
+    (request, response) => {
+      const { socket } = request;
+      socket.setTimeout(STALLED_MS);
+      response.once('close', () => socket.setTimeout(0));
+      answer(options, request, response, (ms) => socket.setTimeout(ms === Infinity ? 0 : ms));
+    },
+    PIPELINED_MAX,
+  );
   const probes = { keepAlive: true, keepAliveInitialDelay: PROBE_AFTER_MS };
   const server = create({ ...HTTP_OPTIONS, ...probes }, listener);
   if (options.limit !== undefined) limitConnections(server, options.limit);

@@ -40,9 +40,11 @@ const UNREAD_BYTES_MAX = 8 * CONGESTED_BYTES;
 const FRAMES_PER_TURN = 4_096;
 /** Frames that arrived together are handled together, up to this number. */
 const FRAMES_PER_TURN_MAX = 2 * FRAMES_PER_TURN;
-/** A frame of this size may hold hundreds of requests. The turn also ends if such frames have taken this long. */
+/** DATA of this size may hold hundreds of requests. The turn also ends if such frames, or those without data, have taken this long. */
 const LONG_FRAME_BYTES = 1_024;
 const TURN_MS = 10;
+/** When a connection closes, so many of its calls end in one turn. */
+const CLOSED_PER_TURN = 1_024;
 /** How long the other side may take to read a GOAWAY. */
 const CLOSING_MS = 1_000;
 
@@ -190,7 +192,7 @@ export abstract class Connection implements StreamConnection {
     const streams = this.streams.values();
     this.streams.clear();
     this.#scheduled.clear();
-    for (const stream of streams) stream.close(why);
+    closeAll(streams, why);
   }
 
   protected add(stream: Stream, id: number): void {
@@ -285,7 +287,8 @@ export abstract class Connection implements StreamConnection {
     try {
       while (!this.isClosed && this.#frames < FRAMES_PER_TURN_MAX && frame.next()) {
         this.#handle(frame);
-        const isLate = frame.length >= LONG_FRAME_BYTES && performance.now() > turnEnd;
+        const isCostly = frame.type !== FrameType.data || frame.length >= LONG_FRAME_BYTES;
+        const isLate = isCostly && performance.now() > turnEnd;
         if (isLate || this.#output.length > UNREAD_BYTES_MAX) this.charge(FRAMES_PER_TURN_MAX);
       }
     } catch (error) {
@@ -385,6 +388,11 @@ export abstract class Connection implements StreamConnection {
     this.#theirWindowBytes = windowBytes;
     this.output().add(FrameType.settings, Flag.ack, 0, NO_BYTES);
   }
+}
+
+function closeAll(streams: Stream[], why: CallStatus): void {
+  for (const stream of streams.splice(0, CLOSED_PER_TURN)) stream.close(why);
+  if (streams.length > 0) setImmediate(closeAll, streams, why);
 }
 
 /** The status of a call whose stream was reset with this code ("gRPC over HTTP2", section "Errors"). */

@@ -25,6 +25,14 @@ export interface Attack {
 
 export const GRPC_FACES: readonly Listener[] = ['proxy', 'node', 'peer'];
 
+/** More connections than each port accepts here, where a process may open 1,024 files. */
+export const OVERFULL: Readonly<Record<Listener, number>> = {
+  proxy: 900,
+  node: 900,
+  peer: 130,
+  http: 130,
+};
+
 /** The streaming method of each gRPC port. */
 export function streamPath(face: Listener): string {
   return face === 'peer' ? '/relevo.v1.Peer/Connect' : '/relevo.v1.Session/Connect';

@@ -7,17 +7,17 @@ import {
   finding,
   LISTENERS,
   GRPC_FACES,
+  OVERFULL,
   streamPath,
   type Attack,
   type Listener,
 } from './attack.js';
 
-/** How many connections are opened, and how many from one address may stay. The others get an error or a reset. */
-const CROWD: Readonly<Record<Listener, readonly [number, number]>> = {
-  proxy: [5_000, 1_024],
-  node: [2_000, 1_024],
-  peer: [300, 32],
-  http: [500, 64],
+const CROWD: Readonly<Record<Listener, number>> = {
+  proxy: 5_000,
+  node: 2_000,
+  peer: 300,
+  http: 500,
 };
 const SETTLE_MS = 1_500;
 const RESETS = 1_000;
@@ -29,7 +29,7 @@ const idleCrowd: Attack = {
   name: 'idle-crowd',
   against: LISTENERS,
   async play(target, face) {
-    const [count, allowed] = CROWD[face];
+    const [count, allowed] = [CROWD[face], OVERFULL[face]];
     const group = await ConnectionGroup.of(
       target,
       count,
@@ -40,11 +40,11 @@ const idleCrowd: Attack = {
     );
     await pause(SETTLE_MS);
     const open = group.size - group.closed;
-    const refusals = group.told.filter((text) => text.includes('limit for one address'));
+    const refusals = group.told.filter((text) => text.includes('which is its limit'));
     group.resetAll();
     return finding(`${count} connections, ${open} let in, ${refusals.length} told`, refusals[0], {
-      [`${open} connections of one address stay, over ${allowed}`]: open > allowed,
-      'no connection got a reason': refusals.length === 0,
+      [`${open} connections stay, over ${allowed}`]: open > allowed,
+      'no connection got a reason': face !== 'http' && refusals.length === 0,
     });
   },
 };

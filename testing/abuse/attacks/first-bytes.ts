@@ -1,17 +1,13 @@
 /** Connections that begin wrongly, slowly or not at all. */
 import { randomBytes } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
 import { PREFACE } from '../wire/frames.js';
 import { ConnectionGroup } from '../wire/connection-group.js';
-import { finding, GRPC_FACES, type Attack } from './attack.js';
+import { finding, GRPC_FACES, OVERFULL, type Attack } from './attack.js';
 
-/** The server gives a new connection 5 s. The rest is a margin for a slow machine. */
+/** A margin for a slow machine. */
 const CUT_MS_MAX = 8_000;
-/** The server waits 10 s for the first call. */
-const CALL_MS_MAX = 14_000;
 const EACH = 20;
 const MANY = 200;
-const SLOW_BYTE_MS = 250;
 
 /** The first bytes of a ClientHello: a handshake record with the version TLS 1.0, as all clients send it. */
 const TLS_HELLO = Buffer.concat([
@@ -20,47 +16,27 @@ const TLS_HELLO = Buffer.concat([
 ]);
 const TLS_ALERT_RECORD = 0x15;
 
+/** They may stay while the port has room. Then they must make room for newer connections. */
 const halfOpen: Attack = {
   name: 'half-open',
   against: GRPC_FACES,
-  async play(target) {
-    const silent = await ConnectionGroup.of(target, EACH, () => undefined, { acknowledges: false });
-    const prefaceOnly = await ConnectionGroup.of(target, EACH, (one) => one.send(PREFACE), {
-      acknowledges: false,
-    });
+  async play(target, face) {
+    const groupOf = (bytes: Buffer) =>
+      ConnectionGroup.of(target, EACH, (one) => one.send(bytes), { acknowledges: false });
+    const silent = await groupOf(Buffer.alloc(0));
+    const slow = await groupOf(PREFACE.subarray(0, 10));
+    const prefaceOnly = await groupOf(PREFACE);
     const callless = await ConnectionGroup.of(target, EACH, (one) => one.greet());
-    const silentCut = await silent.allClosed(CUT_MS_MAX);
-    const prefaceCut = await prefaceOnly.allClosed(CUT_MS_MAX);
-    const calllessCut = await callless.allClosed(CALL_MS_MAX);
-    for (const group of [silent, prefaceOnly, callless]) group.resetAll();
-    const told = [silent.told[0], prefaceOnly.told[0], callless.told[0]];
-    return finding(`3 x ${EACH} connections`, told.join(' | '), {
-      'a silent connection stays open': !silentCut,
-      'a preface without SETTINGS stays': !prefaceCut,
-      'a connection without a call stays open': !calllessCut,
-      'a closed connection got no reason': told.some((text) => text === undefined),
-    });
-  },
-};
-
-const slowBytes: Attack = {
-  name: 'a-byte-at-a-time',
-  against: GRPC_FACES,
-  async play(target) {
-    const group = await ConnectionGroup.of(target, EACH, (one) => {
-      void (async () => {
-        for (let at = 0; at < PREFACE.length && !one.isClosed; at += 1) {
-          one.send(PREFACE.subarray(at, at + 1));
-          await pause(SLOW_BYTE_MS);
-        }
-      })();
-    });
-    const cut = await group.allClosed(CUT_MS_MAX);
-    group.resetAll();
-    return finding(`${EACH} prefaces, a byte each ${SLOW_BYTE_MS} ms`, group.told[0], {
-      'a slow preface has no time limit': !cut,
-      'a closed connection got no reason': group.told.length < EACH,
-    });
+    const newer = await ConnectionGroup.of(target, OVERFULL[face], () => undefined);
+    const flaws = {
+      'a silent connection keeps its place': !(await silent.allClosed(CUT_MS_MAX)),
+      'half a preface keeps its place': !(await slow.allClosed(CUT_MS_MAX)),
+      'a preface without SETTINGS keeps its place': !(await prefaceOnly.allClosed(CUT_MS_MAX)),
+      'a connection without a call keeps its place': !(await callless.allClosed(CUT_MS_MAX)),
+      'a connection in HTTP/2 got no reason': callless.told.length < EACH,
+    };
+    for (const group of [silent, slow, prefaceOnly, callless, newer]) group.resetAll();
+    return finding(`4 x ${EACH} connections, then ${newer.size} more`, callless.told[0], flaws);
   },
 };
 
@@ -98,7 +74,6 @@ function garbageBytes(): Buffer {
 
 export const FIRST_BYTES: readonly Attack[] = [
   halfOpen,
-  slowBytes,
   foreign('garbage', garbageBytes, (group) => group.told[0]),
   foreign(
     'tls-hello',

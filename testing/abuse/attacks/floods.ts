@@ -1,5 +1,6 @@
 /** Attacks with very many frames on one connection. Each frame costs the server some work. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { METHODS } from '../../../core/api/methods.js';
 import {
   data,
   field,
@@ -23,7 +24,7 @@ const CUT_MS_MAX = 18_000;
 const FRAMES_MAX = 20_000;
 const RST_ENHANCE_YOUR_CALM = 11;
 const HEADER_BYTES = 12_000;
-const HEADERS = 3;
+const HEADERS = 6;
 
 interface Flood {
   readonly name: string;
@@ -32,7 +33,6 @@ interface Flood {
   readonly frameOf: (number: number, path: string) => Buffer;
   /** Null: the text is not checked, because grpc-js sends none. */
   readonly told: string | null;
-  readonly p99MsFloor?: number;
 }
 
 const NO_HEADERS_YET = 0;
@@ -41,14 +41,6 @@ const STORED_FIELD = field('x', 'y'.repeat(4_000)).fill(0x40, 0, 1);
 const NEWEST_FIELD = 0xbe;
 
 const FLOODS: readonly Flood[] = [
-  {
-    name: 'rapid-reset',
-    opensStream: false,
-    frameOf: (number, path) =>
-      Buffer.concat([headers(1 + 2 * number, path), reset(1 + 2 * number)]),
-    told: 'too many calls were reset',
-    p99MsFloor: 600,
-  },
   {
     name: 'continuation-flood',
     opensStream: false,
@@ -64,17 +56,6 @@ const FLOODS: readonly Flood[] = [
     name: 'empty-data-flood',
     opensStream: true,
     frameOf: () => data(1, Buffer.alloc(0)),
-    told: null,
-  },
-  {
-    // A window that grows by 0 makes the server reset the stream (CVE-2025-8671).
-    name: 'provoked-resets',
-    opensStream: false,
-    frameOf: (number, path) =>
-      Buffer.concat([
-        headers(1 + 2 * number, path),
-        frame(TYPE.windowUpdate, FLAG.none, 1 + 2 * number, Buffer.alloc(4)),
-      ]),
     told: null,
   },
   {
@@ -108,7 +89,6 @@ const FLOODS: readonly Flood[] = [
 const floods = FLOODS.map((flood): Attack => ({
   name: flood.name,
   against: GRPC_FACES,
-  ...(flood.p99MsFloor !== undefined && { p99MsFloor: flood.p99MsFloor }),
   play: async (target, face) => {
     const one = new RawConnection(target).greet();
     const sent = await pour(one, flood, face);
@@ -142,6 +122,40 @@ async function pour(one: RawConnection, flood: Flood, face: Listener): Promise<n
   return sent;
 }
 
+/** The server reads 5,000 of them at once, and then 2,000 a second. */
+const RESETS = 11_000;
+const RESETS_MS_MIN = 2_500;
+
+/** Calls that end as soon as they are made. The server must read them slowly, and serve others in between. */
+function resetFlood(name: string, endOf: (stream: number) => Buffer): Attack {
+  return {
+    name,
+    against: GRPC_FACES,
+    p99MsFloor: 600,
+    async play(target, face) {
+      const path = face === 'proxy' ? METHODS.Watch.path : streamPath(face);
+      const ids = Array.from({ length: RESETS }, (_, at) => 1 + 2 * at);
+      const calls = Buffer.concat(ids.flatMap((id) => [headers(id, path), endOf(id)]));
+      const one = new RawConnection(target).greet();
+      const began = performance.now();
+      // The server closes the connection when it has read this malformed frame.
+      one.send(calls, data(0, Buffer.alloc(1)));
+      await one.closed;
+      const ms = Math.round(performance.now() - began);
+      return finding(`${RESETS} calls were read in ${ms} ms`, one.goAway?.text, {
+        'the calls were read at full speed': ms < RESETS_MS_MIN,
+      });
+    },
+  };
+}
+
+const resetFloods = [
+  // CVE-2023-44487
+  resetFlood('rapid-reset', (id) => reset(id)),
+  // A window that grows by 0 makes the server reset the stream (CVE-2025-8671).
+  resetFlood('provoked-resets', (id) => frame(TYPE.windowUpdate, FLAG.none, id, Buffer.alloc(4))),
+];
+
 const longHeaders: Attack = {
   name: 'long-headers',
   against: GRPC_FACES,
@@ -167,4 +181,4 @@ const longHeaders: Attack = {
   },
 };
 
-export const FRAME_FLOODS: readonly Attack[] = [...floods, longHeaders];
+export const FRAME_FLOODS: readonly Attack[] = [...resetFloods, ...floods, longHeaders];

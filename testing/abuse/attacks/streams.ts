@@ -9,12 +9,11 @@ import { encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import { headers, message } from '../wire/frames.js';
 import { endsOf, GREETING, GrpcConnection, type GrpcCall } from '../wire/grpc-connection.js';
 import { RawConnection } from '../wire/raw-connection.js';
-import { finding, GRPC_FACES, streamPath, type Attack, type Listener } from './attack.js';
+import { finding, GRPC_FACES, streamPath, type Attack } from './attack.js';
 import { ReplyCount } from './reply-count.js';
 
 // As numbers, because that is what arrives.
 const DEADLINE_EXCEEDED: number = status.DEADLINE_EXCEEDED;
-const UNAVAILABLE: number = status.UNAVAILABLE;
 const RESOURCE_EXHAUSTED: number = status.RESOURCE_EXHAUSTED;
 
 /** The prefix of a large range. Its keys are written before the attacks begin. */
@@ -22,17 +21,21 @@ export const LARGE_PREFIX = 'large/';
 /** The prefix of a range that fits into no message. */
 export const HUGE_PREFIX = 'huge/';
 export const HUGE_MIB = 40;
-/** The server's limit of 5 s for a greeting. In this test it is also the limit for a request's body. */
+/** The server's limit of 5 s for a greeting. */
 const STALLED_MS_MAX = 9_000;
 /** The server closes a reader that reads nothing for 15 s after its last answer is ready. */
 const UNREAD_MS_MAX = 28_000;
 /** Unread bytes that almost fill the flow-control window. The rest waits in the server. */
 const FILLED_BYTES = 60_000;
 const STREAMS = 1_000;
-/** How many streams one connection may have open. */
-const STREAMS_MAX: Readonly<Record<Listener, number>> = { proxy: 128, node: 128, peer: 4, http: 0 };
+/** More calls than the memory of the proxy's port has room for. */
+const OPEN_CALLS = 30_000;
+const PEER_STREAMS_MAX = 4;
 const REFUSED_STREAM = 7;
-const BODIES = 20;
+const BODIES = 300;
+const BODY_BYTES = 1024 * 1024;
+/** The server lets 64 MiB of them arrive. */
+const BODIES_READ_MAX = 64;
 const READERS = 4;
 const RANGES = 8;
 const UNARY_RANGES = 4;
@@ -60,10 +63,29 @@ const endless: Attack = {
     raw.reset();
     polite.destroy();
     return finding(`${STREAMS} streams, ${STREAMS - refused} let in`, end?.details, {
-      [`${STREAMS - refused} streams were let in, over ${STREAMS_MAX[face]}`]:
-        STREAMS - refused > STREAMS_MAX[face],
+      [`${STREAMS - refused} streams were let in, over ${PEER_STREAMS_MAX}`]:
+        face === 'peer' && STREAMS - refused > PEER_STREAMS_MAX,
       [`${STREAMS - frames.length} streams stay`]: frames.length < STREAMS,
       'no stream got a reason': end?.code !== DEADLINE_EXCEEDED,
+    });
+  },
+};
+
+const openCalls: Attack = {
+  name: 'open-calls',
+  against: ['proxy'],
+  // All of them end in one turn of the event loop.
+  p99MsFloor: 1_000,
+  async play(target) {
+    const raw = new RawConnection(target).greet();
+    const ids = Array.from({ length: OPEN_CALLS }, (_, at) => 1 + 2 * at);
+    raw.send(Buffer.concat(ids.map((id) => headers(id, METHODS.Watch.path))));
+    await Promise.race([raw.closed, pause(UNREAD_MS_MAX, undefined, { ref: false })]);
+    const { isClosed, goAway } = raw;
+    raw.reset();
+    return finding(`${OPEN_CALLS} watch streams`, goAway?.text, {
+      'the connection stays': !isClosed,
+      'it got no reason': goAway?.text.includes('open calls at this port') !== true,
     });
   },
 };
@@ -74,18 +96,17 @@ const stalledBodies: Attack = {
   async play(target, face) {
     const connection = new GrpcConnection(target);
     const path = face === 'proxy' ? METHODS.Put.path : '/relevo.v1.Admin/Cluster';
-    const calls = Array.from({ length: BODIES }, () => connection.call(path));
-    for (const { stream } of calls) stream.write(message(Buffer.alloc(100), 1_000));
-    const slow = connection.call(path);
-    const dribble = setInterval(() => slow.stream.write(Buffer.alloc(1)), 100);
-    slow.stream.write(message(Buffer.alloc(0), 1_000));
-    const ends = await endsOf([...calls, slow], STALLED_MS_MAX);
-    clearInterval(dribble);
-    connection.destroy();
-    const wrong = ends.find(({ code }) => code !== UNAVAILABLE);
-    return finding(`${BODIES} half bodies, one a byte at a time`, ends[0]?.details, {
-      [`a body that stalls ended with ${wrong?.code} ${wrong?.details}`]: wrong !== undefined,
+    const body = message(Buffer.alloc(BODY_BYTES - 1), BODY_BYTES);
+    let read = 0;
+    for (let count = 0; count < BODIES; count += 1)
+      connection.call(path).stream.write(body, (error) => (read += error ? 0 : 1));
+    await pause(STALLED_MS_MAX);
+    const found = finding(`${BODIES} bodies without their last byte, ${read} read`, '', {
+      'no body was read': read === 0,
+      [`${read} bodies were read, over ${BODIES_READ_MAX}`]: read > BODIES_READ_MAX,
     });
+    connection.destroy();
+    return found;
   },
 };
 
@@ -192,6 +213,7 @@ const unaryFlood: Attack = {
 
 export const STREAM_ATTACKS: readonly Attack[] = [
   endless,
+  openCalls,
   stalledBodies,
   unread,
   unaryFlood,

@@ -13,8 +13,8 @@ import { promisify } from 'node:util';
 import { DAY_MS, issuedIn, read, TERMS } from '../../runtime/tls/testing/certificates.js';
 
 const RENEWED_MS_MAX = 20_000;
-/** Certificates of ada, bob, cy and the proxy. */
-const EXPECTED = [3, 3, 3, 2];
+/** Identities of ada, bob, cy and the proxy. A node loads server.pem twice: for clients, and for proxies. */
+const EXPECTED = [4, 4, 4, 2];
 
 const NAMES = ['ada', 'bob', 'cy', 'proxy'];
 const COMMAND = join(import.meta.dirname, '../../services/client/bin/relevo.js');

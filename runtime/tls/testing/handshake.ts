@@ -45,7 +45,10 @@ export async function handshake(
         socket.pause().unshift(hello);
         gate.enter(socket, hello, {
           passed: (secure) => resolve(callerNames(secure.end()) ?? 'no names'),
-          refused: (secure, why) => resolve(secure.end() && why),
+          refused: (secure, why) => {
+            secure.end();
+            resolve(why);
+          },
           failed: resolve,
         });
       });

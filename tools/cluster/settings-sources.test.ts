@@ -26,7 +26,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** Two values of each setting that are not the default, and are valid without other settings. */
+/** Two values of each setting that are not the default, and are valid with `flagsNeededBy`. */
 const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   NODES: ['6787=127.0.0.1:6001', '6787=127.0.0.1:6002'],
   CLUSTER_NAME: ['one', 'two'],
@@ -86,6 +86,24 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   MAX_LAG_ENTRIES: ['7', '8'],
   READ_FROM_LEADER: ['false', 'true'],
   TLS_DIR: ['tls-1', 'tls-2'],
+  CERT_FILE: ['1.pem', '2.pem'],
+  KEY_FILE: ['1.pem', '2.pem'],
+  TRUSTED_CA_FILE: ['1.pem', '2.pem'],
+  CLIENT_CRL_FILE: ['1.pem', '2.pem'],
+  PEER_CERT_FILE: ['1.pem', '2.pem'],
+  PEER_KEY_FILE: ['1.pem', '2.pem'],
+  PEER_CLIENT_CERT_FILE: ['1.pem', '2.pem'],
+  PEER_CLIENT_KEY_FILE: ['1.pem', '2.pem'],
+  PEER_TRUSTED_CA_FILE: ['1.pem', '2.pem'],
+  PEER_CRL_FILE: ['1.pem', '2.pem'],
+  CLIENT_CERT_ALLOWED_HOSTNAME: ['ada', 'bob,cy'],
+  PEER_CERT_ALLOWED_CN: ['ada', 'bob,cy'],
+  PEER_CERT_ALLOWED_HOSTNAME: ['ada', 'bob,cy'],
+  PROXY_CERT_ALLOWED_CN: ['ada', 'bob,cy'],
+  PROXY_CERT_ALLOWED_HOSTNAME: ['ada', 'bob,cy'],
+  CLIENT_CERT_AUTH: ['optional', 'true'],
+  TLS_MIN_VERSION: ['TLS1.3', 'TLS1.2'],
+  CIPHER_SUITES: ['TLS_RSA_WITH_AES_128_CBC_SHA', 'TLS_RSA_WITH_AES_256_CBC_SHA'],
   PLAINTEXT: ['http', 'all'],
   MAX_CONNECTIONS: ['7', '8'],
   REQUESTS_PER_CONNECTION: ['7', '8'],
@@ -100,7 +118,18 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   RELEVO_TIMEOUT: ['2s', '3s'],
   RELEVO_CONSISTENCY: ['stale', 'linearizable'],
   RELEVO_USER: ['ada:secret', 'bob:secret'],
+  RELEVO_CACERT: ['1.pem', '2.pem'],
+  RELEVO_CERT: ['1.pem', '2.pem'],
+  RELEVO_KEY: ['1.key', '2.key'],
 };
+
+/** The flags without which a setting for certificates is an error. */
+function flagsNeededBy(name: string): string[] {
+  if (name === 'RELEVO_KEY') return ['--cert=own.pem'];
+  if (!/(CERT|KEY|CA|CRL)_FILE$|_CERT_A/.test(name)) return [];
+  if (name === 'PEER_CLIENT_KEY_FILE') return ['--tls-dir=tls', '--peer-client-cert-file=own.pem'];
+  return ['--tls-dir=tls', ...(name.startsWith('PROXY_') ? ['--peer-cert-allowed-cn=own'] : [])];
+}
 
 type Load = (argv: string[], environment: Record<string, string>, directory: string) => unknown;
 
@@ -125,7 +154,7 @@ test.each(cases)('$command: $name', ({ setting: { name, flag }, load }) => {
   const prefixed = name.startsWith('RELEVO_') ? name : `RELEVO_${name}`;
   const read = (argv: string[], environment: Record<string, string>, file = ''): unknown => {
     writeFileSync(join(folder, '.env'), file);
-    return load(argv, environment, folder);
+    return load([...flagsNeededBy(name), ...argv], environment, folder);
   };
   const expected = read([`${flag}=${wanted}`], {});
   expect(read([`${flag}=${wanted}`], { [prefixed]: other, [name]: other }, `${name}=${other}`)) //
@@ -162,7 +191,9 @@ describe('npm start', () => {
     ...new Set(tables.flatMap((table) => Object.values(table).map(({ name }) => name))),
   ];
 
-  test.each(names.filter((name) => !OWN.has(name)))('reads %s', (name) => {
+  const isValidAlone = (name: string): boolean => flagsNeededBy(name).length === 0;
+
+  test.each(names.filter((name) => !OWN.has(name) && isValidAlone(name)))('reads %s', (name) => {
     const [wanted, other] = samplesOf(name);
     const expected = started({ [`RELEVO_${name}`]: wanted });
     const isCheck = name === 'QUORUM';

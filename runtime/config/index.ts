@@ -32,7 +32,12 @@ export {
   type ProxyConfig,
 } from './proxy.js';
 export { DATA_FOLDER, noteRunning } from './folder-cluster.js';
-export { CHOSEN_FOR_EACH, readLocalCluster, type LocalCluster } from './local-cluster.js';
+export {
+  CHOSEN_FOR_EACH,
+  OWN_CERTIFICATES,
+  readLocalCluster,
+  type LocalCluster,
+} from './local-cluster.js';
 export { prefixedName } from './names.js';
 export type { SettingTable } from './setting.js';
 export { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from './settings/index.js';

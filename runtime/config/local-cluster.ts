@@ -22,6 +22,13 @@ const READ = {
   proxyHttpPort: PROXY_SETTINGS.httpPort,
 } as const;
 
+/** `npm start` refuses them, because its own clients could not connect. */
+export const OWN_CERTIFICATES = Object.values({
+  ...CLIENT_PORT_FILES,
+  ...PEER_FILES,
+  ...PEER_NAMES,
+});
+
 /** Settings that must differ between processes, or are not for a cluster of Relevo. `npm start` chooses them. */
 export const CHOSEN_FOR_EACH: readonly string[] = [
   NODE_SETTINGS.nodeId,
@@ -40,7 +47,7 @@ export const CHOSEN_FOR_EACH: readonly string[] = [
   PROXY_SETTINGS.supervisorSocket,
   PROXY_SETTINGS.endpoints,
   ...Object.values(BACKEND_SETTINGS),
-  ...Object.values({ ...CLIENT_PORT_FILES, ...PEER_FILES, ...PEER_NAMES }),
+  ...OWN_CERTIFICATES,
 ].map(({ name }) => name);
 
 /** Null: the setting is not given. */

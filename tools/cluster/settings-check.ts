@@ -4,6 +4,7 @@ import {
   ConfigError,
   loadNodeConfig,
   loadProxyConfig,
+  OWN_CERTIFICATES,
   type Problem,
 } from '../../runtime/config/index.js';
 import { ClusterError } from './error.js';
@@ -43,6 +44,14 @@ function placeProblems({ local, options }: Layout): readonly Problem[] {
       'this folder is for one process, but npm start runs several; remove the setting and use --tls, which creates a ' +
       'folder for each';
     problems.push(problem(tls, '', expected));
+  }
+  const own = unread.find((each) =>
+    OWN_CERTIFICATES.some(({ name }) => each.startsWith(`${name} `)),
+  );
+  if (own !== undefined) {
+    const expected =
+      'npm start makes its own certificates with --tls; to use yours, start the services with npm run follower and npm run proxy';
+    problems.push(problem(own, '', expected));
   }
   return problems;
 }

@@ -12,6 +12,7 @@ import {
   loadNodeConfig,
   loadProxyConfig,
   NODE_SETTINGS,
+  OWN_CERTIFICATES,
   PROXY_SETTINGS,
   type SettingTable,
 } from '../../runtime/config/index.js';
@@ -70,6 +71,7 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   DASHBOARD: ['false', 'true'],
   DASHBOARD_TOKEN: ['a'.repeat(16), 'b'.repeat(16)],
   DASHBOARD_HOSTS: ['a.example', 'b.example'],
+  CORS: ['https://a.example', 'https://b.example'],
   CONTROL: ['false', 'false'],
   SUPERVISOR_SOCKET: ['one.sock', 'two.sock'],
   BACKEND: ['etcd://127.0.0.1:1', 'etcds://a.example:2'],
@@ -202,7 +204,13 @@ describe('npm start', () => {
     expect(started({}, `${name}=${wanted}`)).toEqual(expected);
   });
 
-  test.each([...OWN].filter((name) => name !== 'TLS_DIR'))(
+  const refused = ['TLS_DIR', ...OWN_CERTIFICATES.map(({ name }) => name)];
+
+  test.each(refused)('refuses %s, and names --tls', (name) => {
+    expect(() => started({ [name]: samplesOf(name)[0] })).toThrow(/--tls/);
+  });
+
+  test.each([...OWN].filter((name) => !refused.includes(name)))(
     'says that it chooses %s for each process',
     (name) => {
       const [given] = samplesOf(name);

@@ -538,6 +538,7 @@ export class Store {
    */
   work(steps: number): boolean {
     if (this.#underway !== null) return false;
+    for (const cursor of this.#cursors) if (cursor instanceof DatabaseCursor) cursor.checkMemory();
     let oldestMarker = this.#heldFrom;
     for (const { compacted } of this.#cursors) oldestMarker = Math.min(oldestMarker, compacted);
     const { compacted } = this.#state.keyspace;

@@ -108,8 +108,8 @@ test('a snapshot ends before the versions that it holds back use up the memory',
   overwrite(8);
   expect(cursor.next(1).kind).toBe('database-part');
   overwrite(8);
-  expect(cursor.next(1)).toMatchObject({ code: 'snapshot-memory' });
   expect(cursor.isOpen).toBe(false);
+  expect(cursor.next(1)).toMatchObject({ code: 'snapshot-memory' });
 });
 
 test('the indexes of all open snapshots have a bound', () => {

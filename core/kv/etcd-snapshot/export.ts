@@ -41,6 +41,8 @@ const CURSORS_MIN = 2;
 const INDEXED_KEYS_MAX = 4_000_000;
 /** A cursor ends when the state and the compacted versions in memory take more than this times the quota. */
 const MEMORY_FACTOR = 1.25;
+const NO_MEMORY =
+  'the writes during this snapshot leave no memory for it; read it faster, or raise MAX_DATA_BYTES.';
 
 /** What a cursor reads. */
 interface MarkedState {
@@ -111,16 +113,10 @@ export class DatabaseCursor {
     return this.#isOpen;
   }
 
-  /** The next part. When `isOpen` becomes false, it was the last one. */
+  /** The next part. When `isOpen` becomes false, it was the last one. A refusal: `checkMemory` has closed it. */
   next(unitsMax = UNITS_AT_ONCE): DatabasePart | Refused {
-    const { counter, heldBytes } = this.#keyspace;
-    const { quota } = this.#present;
-    if (heldBytes > quota * MEMORY_FACTOR - Math.min(quota, memoryOf(this.#present))) {
-      this.close();
-      const message =
-        'the writes during this snapshot leave no memory for it; read it faster, or raise MAX_DATA_BYTES.';
-      return refused('snapshot-memory', message);
-    }
+    if (!this.#isOpen) return refused('snapshot-memory', NO_MEMORY);
+    const { counter } = this.#keyspace;
     const unitsEnd = counter.total + unitsMax;
     const pieces: Uint8Array[] = [];
     let size = 0;
@@ -137,6 +133,13 @@ export class DatabaseCursor {
     const { revision } = this.#state;
     const bytes = joined(pieces, size);
     return { kind: 'database-part', revision, bytes, remaining: this.#remaining };
+  }
+
+  /** Closes it if the versions that it holds back endanger the node. Call it after each compaction, because the client may pause. */
+  checkMemory(): void {
+    const { quota } = this.#present;
+    const room = quota * MEMORY_FACTOR - Math.min(quota, memoryOf(this.#present));
+    if (this.#keyspace.heldBytes > room) this.close();
   }
 
   /** Ends the read early. */

@@ -51,6 +51,17 @@ const idsOf = (parts: readonly Part[]): number[] => parts.map(({ read }) => read
 const numbersOf = (parts: readonly Part[]): number[] => parts.map(({ number }) => number);
 
 describe('LongRanges', () => {
+  test('the client of a snapshot may pause for longer than that of a range', () => {
+    const ranges = new LongRanges(() => 0);
+    const waiting = { credit: 1, dueAt: Infinity };
+    ranges.add(readOf(1, 1, waiting));
+    ranges.add(readOf(1, 2, { ...waiting, operation: { kind: 'save-snapshot' } }));
+    const store = filled();
+    expect(idsOf([...ranges.next(store, 0), ...ranges.next(store, 10)])).toEqual([1, 2]);
+    expect(ranges.expire(2 * STALLED_MS).map(({ id }) => id)).toEqual([1]);
+    expect(ranges.expire(3_600_000).map(({ id }) => id)).toEqual([2]);
+  });
+
   test('parts come one at a time, in turn, with pauses between', () => {
     const store = filled();
     const shares = new ReadShares();

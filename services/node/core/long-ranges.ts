@@ -29,6 +29,8 @@ export const OPEN_MAX = 128;
 export const OPEN_PER_CONNECTION_MAX = 32;
 /** A range is ended if no part could be sent for this long. */
 export const STALLED_MS = 15_000;
+/** The same for a snapshot. It can't continue later, and it limits the memory that it holds by itself. */
+const SNAPSHOT_STALLED_MS = 600_000;
 
 export interface LongRead extends WaitingRead {
   readonly operation: Range | SaveSnapshot;
@@ -146,7 +148,7 @@ export class LongRanges {
   }
 
   /**
-   * Removes and returns the reads that have timed out, or whose parts could not be sent for `STALLED_MS`; all if `now`
+   * Removes and returns the reads that have timed out, or whose parts could not be sent for too long; all if `now`
    * is Infinity.
    */
   expire(now: number): WaitingRead[] {
@@ -241,7 +243,12 @@ function orCrash<Result>(read: () => Result): Result | Crash {
 
 /** When the range times out if no further part is sent, ms. */
 function endOf({ read, movedAt }: Pick<OpenRange, 'read'> & Partial<OpenRange>): number {
-  return movedAt === undefined ? read.dueAt : Math.min(read.dueAt, movedAt + STALLED_MS);
+  return movedAt === undefined ? read.dueAt : Math.min(read.dueAt, movedAt + stallMsOf(read));
+}
+
+/** How long the client of this read may take no part. */
+export function stallMsOf({ operation }: WaitingRead): number {
+  return operation.kind === 'save-snapshot' ? SNAPSHOT_STALLED_MS : STALLED_MS;
 }
 
 export function bytesOfPairs({ pairs }: RangeResult): number {

@@ -22,7 +22,7 @@ import {
   type Request,
 } from '../../../core/call/frames.js';
 import { admit, misplaced } from './admission.js';
-import { bytesOfPairs, isRange, LongRanges, STALLED_MS, type LongRead } from './long-ranges.js';
+import { bytesOfPairs, isRange, LongRanges, stallMsOf, type LongRead } from './long-ranges.js';
 import { auditRecord } from './audit.js';
 import type { ConnectionId, Ports } from './ports.js';
 import { resume } from './positions.js';
@@ -277,7 +277,7 @@ export class ReadHandler {
     for (const read of [...this.#reads.expire(now), ...this.#longRanges.expire(now)]) {
       const message =
         read.dueAt > now
-          ? `the client has not read the answer for ${STALLED_MS / 1_000} s; read it as it arrives, or ask for less.`
+          ? `the client has not read the answer for ${stallMsOf(read) / 1_000} s; read it as it arrives, or ask for less.`
           : 'it could not be answered in time; nothing was changed, ask again.';
       this.#replies.notDone(read, 'timeout', message);
     }

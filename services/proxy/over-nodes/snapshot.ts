@@ -2,14 +2,17 @@
 import { createHash } from 'node:crypto';
 import { Status } from '../../../core/api/errors.js';
 import { METHODS } from '../../../core/api/methods.js';
+import { ETCD_CLUSTER_VERSION } from '../../../core/api/version.js';
 import { SNAPSHOT_MS_MAX } from '../../../core/call/frames.js';
-import { WRITTEN_VERSION } from '../../../core/kv/index.js';
 import { decodeViews, encode } from '../../../core/protobuf/index.js';
 import { SnapshotResponse } from '../../../proto/generated/messages.js';
 import { RelevoError } from '../../client/index.js';
 import { statusError } from '../api/errors.js';
 import type { Responses, ServerStreamHandler } from '../api/handler.js';
 import { beganAgain, envelopeOf, type Upstream } from '../api/upstream.js';
+
+/** The parts that are on their way to the client: up to 24 of about 256 KiB. */
+const HELD_BYTES = 8 * 1024 * 1024;
 
 /** Without a leader it is the state of any node, as in etcd: an operator needs a snapshot most when the majority is lost. */
 export function snapshotHandler(upstream: Upstream): ServerStreamHandler {
@@ -18,8 +21,10 @@ export function snapshotHandler(upstream: Upstream): ServerStreamHandler {
     const download = new Download(responses);
     const read = async (route: 'read' | 'staleRead'): Promise<void> => {
       const envelope = envelopeOf(METHODS.Snapshot, route, request);
-      const last = await upstream.readInParts(envelope, call, (...part) => download.add(...part));
-      await download.add(last.payload, beganAgain(last));
+      await upstream.held.stream(call, HELD_BYTES, async () => {
+        const last = await upstream.readInParts(envelope, call, (...part) => download.add(...part));
+        await download.add(last.payload, beganAgain(last));
+      });
     };
     await read('read').catch((error: unknown) => {
       if (error instanceof RelevoError && error.code === 'no-leader') return read('staleRead');
@@ -58,7 +63,7 @@ class Download {
   }
 
   #write(blob: Uint8Array, remainingBytes: number): void {
-    const response = { blob, remainingBytes, version: WRITTEN_VERSION };
+    const response = { blob, remainingBytes, version: `${ETCD_CLUSTER_VERSION}.0` };
     this.#responses.write(encode(SnapshotResponse, response));
   }
 }

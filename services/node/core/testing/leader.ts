@@ -14,7 +14,8 @@ import { CLIENT_BOUNDS, ReplicaCounters, type ReplicaConfig } from '../replica-c
 import type { RequestContext } from '../request-context.js';
 import { RequestHandler } from '../request-handler.js';
 
-const LEADER = { sessionTimeoutMs: 60_000 } as LeaderConfig;
+const HISTORY = { revisions: Infinity, sparedMs: 0, bytesMax: Infinity, recentMs: 0 };
+const LEADER = { sessionTimeoutMs: 60_000, history: HISTORY } as LeaderConfig;
 const LIMITS = { requestBytesMax: 999, txnOperationsMax: 9 };
 
 export class LoneLeader {

@@ -10,6 +10,7 @@ import { MAINTENANCE } from './maintenance.js';
 import { MEMBERS } from './members.js';
 import { RAISED_LIMITS } from './raised-limits.js';
 import { SIZES } from './sizes.js';
+import { SNAPSHOTS } from './snapshots.js';
 import { WATCH_SETTINGS, WATCHES } from './watches.js';
 
 export const AREAS: readonly Area[] = [
@@ -23,6 +24,7 @@ export const AREAS: readonly Area[] = [
   MEMBERS,
   RAISED_LIMITS,
   SIZES,
+  SNAPSHOTS,
   WATCH_SETTINGS,
   WATCHES,
   // The files in this folder.

@@ -9,7 +9,15 @@ import type { SnapshotRestorer, Restored } from './snapshot-restore.js';
 import type { Applied, Command, Write } from './command.js';
 import { decodeCommand } from './command-decoding.js';
 import { rangeResult } from './answer-reader.js';
-import { branchesOf, endLease, Execution, perform, checkSteps, stepsOf, type Simple } from './execution.js';
+import {
+  branchesOf,
+  endLease,
+  Execution,
+  perform,
+  checkSteps,
+  stepsOf,
+  type Simple,
+} from './execution.js';
 import { epochAfter, idAt } from './epoch.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';
 import { FIRST_FORMAT } from './format-level.js';

@@ -51,10 +51,12 @@ class Move {
     if (kubernetes !== undefined) {
       const directory = join(this.#folder, 'kubernetes');
       this.#kubernetes = await Kubernetes.start(kubernetes, directory, this.#store.address);
-      console.log(await this.#kubernetes.step(this.#store.name));
     }
+    await this.#useKubernetes();
     await this.#moveTo((file) => startRelevo(this.#folder, file, mib));
     await this.#use();
+    // A watch can go on after a move only if its last event is not compacted.
+    await this.#useKubernetes();
     await this.#moveTo((file) => startEtcd(this.#programs, this.#folder, file));
     // etcd now removes most entries of the tree that Relevo wrote.
     await this.#contents.clear();
@@ -71,6 +73,10 @@ class Move {
   async #use(): Promise<void> {
     await this.#contents.change(this.#options.mib, ++this.#round);
     await this.#contents.compact();
+  }
+
+  async #useKubernetes(): Promise<void> {
+    if (this.#kubernetes !== null) console.log(await this.#kubernetes.step(this.#store.name));
   }
 
   async #moveTo(start: (snapshot: string) => Promise<Store>): Promise<void> {
@@ -95,7 +101,7 @@ class Move {
     );
     await this.#contents.unseal();
     await this.#kubernetes?.connect(this.#store.address);
-    if (this.#kubernetes !== null) console.log(await this.#kubernetes.step(this.#store.name));
+    await this.#useKubernetes();
   }
 }
 

@@ -36,7 +36,7 @@ const RUN_LENGTH = 1_024;
 /** How much of the history is read at once, in units. */
 const HISTORY_UNITS = 256;
 
-/** So many cursors can always be open. More can if they all together have at most `INDEXED_KEYS_MAX` keys. */
+/** This number of cursors can always be open. More can if they all together have at most `INDEXED_KEYS_MAX` keys. */
 const CURSORS_MIN = 2;
 const INDEXED_KEYS_MAX = 4_000_000;
 /** A cursor ends when the state and the compacted versions in memory take more than this times the quota. */
@@ -308,7 +308,7 @@ function* userEntries({ users }: AuthTables): Generator<NewEntry> {
   for (const [name, { verifier, roles }] of byBytesOfName(users)) {
     const user = {
       name,
-      password: fromText(verifier),
+      password: verifier,
       roles: roles.map(fromText).sort(),
       options: { noPassword: verifier === '' },
     };

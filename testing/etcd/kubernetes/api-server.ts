@@ -71,8 +71,8 @@ export class ApiServer {
     return new ApiServer(port, directory, [program, ...words]);
   }
 
-  async waitUntilReady(): Promise<void> {
-    const end = performance.now() + READY_MS_MAX;
+  async waitUntilReady(limitMs = READY_MS_MAX): Promise<void> {
+    const end = performance.now() + limitMs;
     while (!(await isReady(this.address))) {
       if (performance.now() > end) {
         const lines = readFileSync(this.logFile, 'utf8').trim().split('\n').slice(-LINES_SHOWN);

@@ -8,6 +8,8 @@ import { Relay } from '../relay.js';
 
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
 const OBJECTS_OF_STEP = 20;
+/** After a long move, the server waits up to two minutes before it dials its store again. */
+const READY_MS_MAX = 600_000;
 
 interface KubernetesObject {
   readonly metadata: { readonly name: string; readonly resourceVersion: string };
@@ -47,7 +49,7 @@ export class Kubernetes {
 
   /** Lists the objects, replaces each at the version that it had, and adds some. Throws unless the watch shows exactly that. */
   async step(name: string): Promise<string> {
-    await this.#server.waitUntilReady();
+    await this.#server.waitUntilReady(READY_MS_MAX);
     const list = await this.#call<KubernetesObject & { items: KubernetesObject[] }>('GET', '');
     const expected = [...this.#objects.values()].map(versionOf).sort().join();
     if (list.items.map(versionOf).sort().join() !== expected) throw new Error('the list differs');

@@ -59,7 +59,7 @@ export const etcdSnapshots: Target = {
   name: 'etcd-snapshot',
   about:
     'databases of etcd, with altered pages or entries: a reason why not, or a state that a node reads and exports',
-  weight: 2,
+  weight: 1,
   shows: 'hex',
   make(random): Input {
     const contents = someContents(random);

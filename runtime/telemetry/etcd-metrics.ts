@@ -25,7 +25,15 @@ export interface ServerReadings {
 /** The id of a member in a label. */
 export const memberLabel = (id: number | bigint): string => id.toString(16);
 
-export function addEtcdServerMetrics(metrics: Metrics, readings: ServerReadings): void {
+/**
+ * `sender`: further labels for the failures. etcd's alert for members that are down ignores failures that have only the labels of
+ * their job. It counts the targets that are down instead, and a job of proxies has no target for a member.
+ */
+export function addEtcdServerMetrics(
+  metrics: Metrics,
+  readings: ServerReadings,
+  sender: Readonly<Record<string, string>> = {},
+): void {
   const bytes = (field: keyof DataSize) => (): MetricValue => {
     const value = readings.size?.[field];
     return value === undefined || (field === 'quota' && value === 0) ? [] : value;
@@ -58,10 +66,10 @@ export function addEtcdServerMetrics(metrics: Metrics, readings: ServerReadings)
     'Messages or connections that did not reach this member.',
     () =>
       Array.from(readings.sendFailures, ([id, value]) => ({
-        labels: { To: memberLabel(id) },
+        labels: { To: memberLabel(id), ...sender },
         value,
       })),
-    ['To'],
+    ['To', ...Object.keys(sender)],
   );
   const help = "Always 1. The label has the version of etcd's API.";
   metrics.gauge(

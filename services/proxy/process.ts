@@ -224,7 +224,7 @@ export class RunningProxy {
       throw listenError(error, 'PROXY_PORT', host, this.#config.port);
     });
     const { metrics } = this.#pages;
-    addEtcdServerMetrics(metrics, this.#nodes);
+    addEtcdServerMetrics(metrics, this.#nodes, { proxy: this.#config.name });
     addProxyMetrics(
       metrics,
       () => this.view(),

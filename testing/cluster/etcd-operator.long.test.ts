@@ -100,7 +100,7 @@ test(
       );
       expect(await metrics()).toMatch(
         new RegExp(
-          `^etcd_network_peer_sent_failures_total\\{To="${first?.id.toString(16)}"\\} [1-9]`,
+          `^etcd_network_peer_sent_failures_total\\{To="${first?.id.toString(16)}",proxy=".+"\\} [1-9]`,
           'm',
         ),
       );

@@ -19,6 +19,15 @@ test('a round trip lasts from the first heartbeat of a round to its reply', () =
   });
 });
 
+test('an idle leader, whose round stays the same, measures each heartbeat', () => {
+  const traffic = new PeerTraffic();
+  for (const at of [0, 100, 200]) {
+    traffic.sent(heartbeat('request', 1), 5, () => at);
+    traffic.received(heartbeat('reply', 1), 7, () => at + 2);
+  }
+  expect(traffic.roundTrips).toMatchObject({ count: 3, sumMs: 6 });
+});
+
 test('the time of an outage is no round trip', () => {
   const traffic = new PeerTraffic();
   traffic.sent(heartbeat('request', 1), 5, () => 0);

@@ -97,6 +97,7 @@ export class Peers {
       opened: (greeting) => {
         refusals.forget();
         this.#incoming.add(greeting.nodeId);
+        this.trafficOf(greeting.nodeId).broken();
         this.#greeted(greeting);
         this.#links.get(greeting.nodeId)?.hurry();
       },

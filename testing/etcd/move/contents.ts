@@ -100,7 +100,8 @@ export class Contents {
   /** Ends the leases of other programs that would expire during the move, and enables authentication. */
   async seal(): Promise<void> {
     for (const [ID, ttl] of await this.#leases()) {
-      if (ttl < 600) await this.#call('Lease/LeaseRevoke', { ID });
+      // It may have expired meanwhile, so the response does not matter.
+      if (ttl < 600) await this.#subject.call('Lease/LeaseRevoke', { ID });
     }
     await this.#call('KV/Put', { key: Buffer.from('sealed') });
     await this.#call('Auth/AuthEnable');
@@ -225,7 +226,7 @@ export class Contents {
     const { leases = [] } = await this.#call<{ leases?: { ID: string }[] }>('Lease/LeaseLeases');
     const found: [string, number][] = [];
     for (const ID of leases.map((each) => each.ID).sort()) {
-      const { grantedTTL } = await this.#call<{ grantedTTL: string }>('Lease/LeaseTimeToLive', {
+      const { grantedTTL = 0 } = await this.#call<{ grantedTTL?: string }>('Lease/LeaseTimeToLive', {
         ID,
       });
       found.push([ID, Number(grantedTTL)]);

@@ -117,7 +117,9 @@ function* complete({ request, response }: Step, at: number, history: History): R
   }
   if (range && responseRange?.more && responseRange.kvs.length === 0) {
     const { kvs, more, count } = yield* history.range(at, range);
-    Object.assign(responseRange, { kvs, more, count });
+    // As bytes, which `encode` takes as they are. The objects of many ranges together may not fit into the heap.
+    const encoded = encode(RangeResponse, { header: responseRange.header, kvs, more, count });
+    Object.assign(response, { responseRange: encoded });
   }
 }
 

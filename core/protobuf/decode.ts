@@ -52,19 +52,22 @@ export interface EncodedField {
 
 /** Splits a message into its fields, and decodes none. Throws only `MalformedMessage`. */
 export function fieldsOf(bytes: Uint8Array): EncodedField[] {
+  return [...eachFieldOf(bytes)];
+}
+
+/** The same, one at a time, for a message with very many fields. */
+export function* eachFieldOf(bytes: Uint8Array): Iterable<EncodedField> {
   const reader = new Reader(bytes, true, Infinity);
-  const fields: EncodedField[] = [];
   while (reader.at < bytes.length) {
     const start = reader.at;
     const tag = reader.tag();
     const content = reader.skip(tag & 7, bytes.length);
-    fields.push({
+    yield {
       number: tag >>> 3,
       whole: bytes.subarray(start, reader.at),
       content: bytes.subarray(content, reader.at),
-    });
+    };
   }
-  return fields;
 }
 
 type Properties = Record<string, unknown>;

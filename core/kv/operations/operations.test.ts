@@ -230,7 +230,9 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', ({ metho
       const changed = [...written, ...deleted].map(({ key }) => key).sort();
       expect(store.revision).toBe(revision + Math.min(1, changed.length));
       const history = store.changesFrom({ revision: revision + 1, sub: 0, key: '' }, Infinity);
-      expect('changes' in history && history.changes.map(({ pair }) => pair.key).sort()).toEqual(changed);
+      expect('changes' in history && history.changes.map(({ pair }) => pair.key).sort()).toEqual(
+        changed,
+      );
     }
   });
 

@@ -1,11 +1,19 @@
 /** Runs reads within the memory for large responses. `ResponseMemory` decides which of them must wait. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { getHeapStatistics } from 'node:v8';
 import { hasCode, RelevoError } from '../../client/index.js';
 import { Claim, ResponseMemory, SMALL_BYTES_MAX } from '../core/api/index.js';
+import { apiError } from './errors.js';
 import type { ApiCall } from './handler.js';
 import { UnreadEvents } from './unread-events.js';
 
 const BACKEND_PAUSE_MS = 100;
+/**
+ * etcd's limit, or less on a small host. A node with the same memory holds half as much data, so only a transaction that reads the
+ * same keys many times reaches it.
+ */
+const RESPONSE_BYTES_MAX = Math.min(2 ** 31 - 1, getHeapStatistics().heap_size_limit);
+const TOO_LARGE = `the response has more than ${RESPONSE_BYTES_MAX} bytes, the most that this proxy can hold; read it in pages`;
 
 /** Ends an attempt to read. `bytes`: the room that the next attempt waits for. */
 class NoRoom extends Error {
@@ -38,6 +46,7 @@ export class UnreadResponses {
   async read(call: ApiCall, attempt: (need: NeedRoom) => Promise<Uint8Array>): Promise<Uint8Array> {
     const claim = new Claim(call.caller);
     const need: NeedRoom = (bytes, isWhole) => {
+      if (bytes > RESPONSE_BYTES_MAX) throw apiError('response-too-large', TOO_LARGE);
       // The room doubles, so a long range begins again only a few times.
       if (!this.memory.grow(claim, bytes)) throw new NoRoom(isWhole ? bytes : 2 * bytes);
     };

@@ -16,7 +16,7 @@ import { requestsFrom, responsesTo } from '../streams.js';
 import { CollectedText } from './collected-text.js';
 import { deadlineIn, loginIn, metadataIn } from './headers.js';
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
-import { jsonOf } from './json-responses.js';
+import { jsonOf, jsonPiecesOf, WHOLE_BYTES_MAX } from './json-responses.js';
 import type { Failure, GatewayResponse } from './responses.js';
 
 /** One request and its response. */
@@ -55,7 +55,10 @@ export function answerCall(exchange: Exchange): void {
   new RequestReader(exchange, (failure) => output.refuse(failure)).readOne((message) => {
     endpoint
       .handle(message, call)
-      .then((encoded) => output.send(responseText(endpoint, encoded)))
+      .then(async (encoded) => {
+        if (encoded.length <= WHOLE_BYTES_MAX) output.send(responseText(endpoint, encoded));
+        else await output.sendInPieces(jsonPiecesOf(endpoint.method.response, encoded));
+      })
       .catch((error: unknown) => output.refuse(failureOf(error)));
   });
 }

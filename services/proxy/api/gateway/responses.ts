@@ -56,6 +56,27 @@ export class GatewayResponse {
     this.#end(text);
   }
 
+  /** A long response to a unary call. It takes each piece when the client has room for it, and lets other calls run in between. */
+  async sendInPieces(pieces: Iterable<string>): Promise<void> {
+    const response = this.#response;
+    if (response.headersSent) return;
+    response.writeHead(200, JSON_HEADERS);
+    let text = '';
+    try {
+      for (const piece of pieces) {
+        text += piece;
+        if (text.length < PIECE_BYTES) continue;
+        // If the connection is closed meanwhile, this never goes on, and is collected as garbage.
+        await new Promise((sent) => this.#write(Buffer.from(text), () => setImmediate(sent)));
+        text = '';
+      }
+    } catch (error) {
+      response.destroy();
+      throw error;
+    }
+    this.#end(text);
+  }
+
   refuse(failure: Failure): void {
     const { status: code, message } = failure;
     this.send(JSON.stringify({ code, message }), httpOf(failure), headersOf(failure));

@@ -32,6 +32,15 @@ async function txns(subject: Subject, lists: readonly Fields[][]): Promise<Json[
   return responses;
 }
 
+/** The pairs that a transaction reads through the gateway, without their revisions. */
+async function pairsInJson(subject: Subject): Promise<Json> {
+  const success = [{ request_range: { key: btoa(ALL.key), range_end: btoa(ALL.range_end) } }];
+  const { body } = await subject.http('/v3/kv/txn', JSON.stringify({ success }));
+  const { responses } = body as { responses: { response_range: { kvs: Fields[] } }[] };
+  const pairs = responses.flatMap((each) => each.response_range.kvs);
+  return digest({ pairs: pairs.map(({ key = '', value = '' }) => [key, value]) });
+}
+
 async function putMany(
   subject: Subject,
   count: number,
@@ -90,7 +99,8 @@ export const SIZES: Area = {
         for (const depth of [63, 128, 129]) {
           // In the list that is not taken, because the client's library can't read such a deep response.
           let txn = encode(TxnRequest, {});
-          for (let level = 0; level < depth; level++) txn = encode(TxnRequest, { failure: [{ requestTxn: txn }] });
+          for (let level = 0; level < depth; level++)
+            txn = encode(TxnRequest, { failure: [{ requestTxn: txn }] });
           responses.push(await subject.callEncoded('KV/Txn', Buffer.from(txn)));
         }
         return responses;
@@ -111,6 +121,7 @@ export const SIZES: Area = {
         ];
         return [
           ...(await txns(subject, [[all, nested(sorted)], between])),
+          await pairsInJson(subject),
           digest(await subject.call('KV/DeleteRange', { ...ALL, prev_kv: true })),
         ];
       },

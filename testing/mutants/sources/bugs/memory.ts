@@ -5,15 +5,15 @@ export const MEMORY: readonly SourceBug[] = [
   {
     name: 'unary-answer-collected-first',
     what: 'The proxy collects a whole answer before it checks the size.',
-    file: 'services/proxy/api/unread-responses.ts',
+    file: 'services/proxy/dashboard/answer-limit.ts',
     edits: [
       {
-        text: 'reply.outcome === Outcome.ok ?',
-        replacement: 'reply.outcome === Outcome.ok && !more ?',
+        text: 'reply.outcome === Outcome.ok &&',
+        replacement: 'reply.outcome === Outcome.ok && !more &&',
       },
     ],
     test: {
-      file: 'services/proxy/api/unread-responses.test.ts',
+      file: 'services/proxy/dashboard/answer-limit.test.ts',
       name: 'an answer that is too long is refused and cancelled as soon as it is, and the rest is dropped',
     },
   },

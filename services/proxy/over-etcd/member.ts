@@ -47,12 +47,16 @@ const DIAL_MS_MAX = 1_000;
 /** The pause before the next attempt doubles with each failure, up to 1.3 s. */
 const PAUSE_MS_MIN = 20;
 const FAILURES_MAX = 6;
+/** A new stream takes grpc-js about a millisecond, so thousands at once would stop the event loop. */
+const WATCHES_PER_TURN = 16;
 
 /** etcd's answers have no size limit. */
 const OPTIONS: ChannelOptions = {
   ...CHANNEL_OPTIONS,
   'grpc.max_receive_message_length': -1,
   'grpc.max_send_message_length': -1,
+  // The answer to a PING may wait behind the events of all watches. The router finds a silent member much earlier.
+  'grpc.keepalive_timeout_ms': 20_000,
   'grpc.initial_reconnect_backoff_ms': 20,
   'grpc.max_reconnect_backoff_ms': 250,
 };
@@ -98,6 +102,8 @@ export class EtcdMember {
   #isClosed = false;
   /** By the id of their request. */
   readonly #watches = new Map<number, MemberWatch>();
+  /** Watches that have no stream yet, the oldest first. The router neither grants nor cancels before the first reply. */
+  readonly #newWatches: Request[] = [];
   readonly #progress = new ProgressRounds(this.#watches);
   /** The bytes of requests without an answer. */
   pendingBytes = 0;
@@ -215,9 +221,14 @@ export class EtcdMember {
       this.#watches.delete(id);
       return;
     }
-    if (kind === RequestKind.watch) this.#watch(request);
-    else void this.#answer(request);
+    if (kind !== RequestKind.watch) void this.#answer(request);
+    else if (this.#newWatches.push(request) === 1) setImmediate(this.#openWatches);
   }
+
+  readonly #openWatches = (): void => {
+    for (const request of this.#newWatches.splice(0, WATCHES_PER_TURN)) this.#watch(request);
+    if (this.#newWatches.length > 0) setImmediate(this.#openWatches);
+  };
 
   async #answer(request: Request): Promise<void> {
     const { id, kind, payload, session } = request;
@@ -379,6 +390,7 @@ export class EtcdMember {
     this.#hangUp();
     this.status = null;
     this.#watches.clear();
+    this.#newWatches.length = 0;
     if (this.#isUp) {
       this.#isUp = false;
       this.#log('warn', 'member lost', { member: this.#options.address });

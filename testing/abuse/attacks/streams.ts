@@ -36,9 +36,12 @@ const BODIES = 300;
 const BODY_BYTES = 1024 * 1024;
 /** The server lets 64 MiB of them arrive. */
 const BODIES_READ_MAX = 64;
+/** What stalled readers may leave unread at a proxy. Each of these streams holds at least 1 MiB. */
+const STALLED_MIB_MAX = 64;
 const READERS = 4;
 const RANGES = 8;
-const UNARY_RANGES = 4;
+/** For each reader. Together they are more than stalled readers may leave unread. */
+const UNARY_RANGES = 20;
 /** For each reader. */
 const FLOOD_RANGES = 8;
 const SESSIONS = 3_000;
@@ -127,8 +130,10 @@ const unread: Attack = {
     // The others got a short answer, which does not count as a stalled reader.
     const stays = (): number =>
       all.filter(({ stream }) => !stream.destroyed && stream.readableLength > FILLED_BYTES).length;
-    while (stays() === 0 && performance.now() < end) await pause(100);
-    while (stays() > 0 && performance.now() < end) await pause(100);
+    // A proxy lets paused clients keep what it has room for.
+    const allowed = face === 'proxy' ? STALLED_MIB_MAX : 0;
+    while (stays() <= allowed && performance.now() < end) await pause(100);
+    while (stays() > allowed && performance.now() < end) await pause(100);
     const open = stays();
     const codes = [...new Set(all.map(({ stream }) => stream.rstCode))].join(', ');
     for (const connection of connections) connection.destroy();
@@ -136,7 +141,7 @@ const unread: Attack = {
       `${READERS} sessions of ${RANGES} ranges of 1 MiB, ${unary.length} unary ranges`,
       `RST_STREAM ${codes}`,
       {
-        [`${open} streams that nobody reads stay`]: open > 0,
+        [`${open} streams that nobody reads stay`]: open > allowed,
         'no stream was ended for it': !codes.includes('11'),
       },
     );

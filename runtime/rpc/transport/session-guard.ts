@@ -55,6 +55,7 @@ export class SessionGuard implements HoldingConnection {
   #heldBytes = 0;
   #unreadBytes = 0;
   #ending = false;
+  #isReplaced = false;
 
   constructor(
     session: ServerHttp2Session,
@@ -144,7 +145,14 @@ export class SessionGuard implements HoldingConnection {
     const wasReset =
       stream.rstCode !== NGHTTP2_NO_ERROR && stream.rstCode !== NGHTTP2_ENHANCE_YOUR_CALM;
     if (!wasReset) this.#budget.answered();
-    else if (!this.#resets.spend(performance.now())) this.#session.close();
+    else if (!this.#resets.spend(performance.now())) this.#askForNewConnection();
+  }
+
+  /** The client closes this one when its calls have ended. If the server did that, calls on their way would fail. */
+  #askForNewConnection(): void {
+    if (this.#isReplaced || this.#session.destroyed) return;
+    this.#isReplaced = true;
+    this.#session.goaway();
   }
 
   readonly #spend = (): void => {

@@ -10,6 +10,7 @@ export const MIB = 1024 * 1024;
 const LIMIT = 1.5 * MIB;
 const ALL = { key: 'k', range_end: 'l' };
 const OPERATIONS_MAX = 128;
+const TWO_CHANGES = 'Two changes of a key in one transaction';
 const DUPLICATE = { code: 3, error: 'etcdserver: duplicate key given in txn request' };
 
 /** An error as it is. A long response as its size and hash. */
@@ -188,6 +189,27 @@ export const SIZES: Area = {
           [never, nested(put)],
         ]);
       },
+      differs: {
+        row: TWO_CHANGES,
+        over: [
+          DUPLICATE,
+          {
+            header: { revision: 2 },
+            succeeded: true,
+            responses: [
+              {
+                response_txn: {
+                  header: {},
+                  succeeded: true,
+                  responses: [{ response_put: { header: { revision: 2 } } }],
+                },
+              },
+              { response_txn: { header: {}, succeeded: true } },
+            ],
+          },
+          DUPLICATE,
+        ],
+      },
     },
     {
       name: 'a key that is deleted and put in one transaction',
@@ -196,7 +218,7 @@ export const SIZES: Area = {
         const fromKey = { request_delete_range: { key: 'a', range_end: '\0' } };
         return txns(subject, [[fromKey, { request_put: { key: 'k' } }]]);
       },
-      differs: { row: 'Two changes of a key in one transaction', relevo: [DUPLICATE] },
+      differs: { row: TWO_CHANGES, relevo: [DUPLICATE], over: [DUPLICATE] },
     },
   ],
 };

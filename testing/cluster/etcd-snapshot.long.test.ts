@@ -13,7 +13,7 @@ const KEYS = 48;
 const VALUE = 'x'.repeat(1024 * 1024);
 
 /** Reads the first message, waits for `meanwhile`, and reads the rest. Resolves with the state in the file. */
-async function download(cluster: Cluster, meanwhile: () => Promise<void> = async () => undefined) {
+async function download(cluster: Cluster, meanwhile?: () => Promise<void>) {
   const client = new Client(cluster.endpoints[0] ?? '', credentials.createInsecure());
   const same = (message: Buffer): Buffer => message;
   const blobs: Uint8Array[] = [];
@@ -21,7 +21,7 @@ async function download(cluster: Cluster, meanwhile: () => Promise<void> = async
     const call = client.makeServerStreamRequest(METHODS.Snapshot.path, same, same, Buffer.alloc(0));
     for await (const message of call) {
       if (blobs.push(decodeViews(SnapshotResponse, message as Buffer).blob) === 1)
-        await meanwhile();
+        await meanwhile?.();
     }
   } finally {
     client.close();

@@ -120,9 +120,12 @@ export class DatabaseCursor {
     const unitsEnd = counter.total + unitsMax;
     const pieces: Uint8Array[] = [];
     let size = 0;
-    while (this.#isOpen && counter.total < unitsEnd && size < BYTES_AT_ONCE) {
+    while (counter.total < unitsEnd && size < BYTES_AT_ONCE) {
       const { done, value } = this.#steps.next();
-      if (done === true) this.close();
+      if (done === true) {
+        this.close();
+        break;
+      }
       if (value === undefined) continue;
       pieces.push(value);
       size += value.length;

@@ -213,7 +213,7 @@ export class Contents {
       if ('code' in response || 'canceled' in response) throw new Error(JSON.stringify(response));
       for (const event of (response['events'] ?? []) as { kv: { mod_revision: number } }[]) {
         hash.update(JSON.stringify(event));
-        revision = Number(event.kv.mod_revision);
+        revision = event.kv.mod_revision;
         count += 1;
       }
     }
@@ -226,9 +226,12 @@ export class Contents {
     const { leases = [] } = await this.#call<{ leases?: { ID: string }[] }>('Lease/LeaseLeases');
     const found: [string, number][] = [];
     for (const ID of leases.map((each) => each.ID).sort()) {
-      const { grantedTTL = 0 } = await this.#call<{ grantedTTL?: string }>('Lease/LeaseTimeToLive', {
-        ID,
-      });
+      const { grantedTTL = 0 } = await this.#call<{ grantedTTL?: string }>(
+        'Lease/LeaseTimeToLive',
+        {
+          ID,
+        },
+      );
       found.push([ID, Number(grantedTTL)]);
     }
     return found;

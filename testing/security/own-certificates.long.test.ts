@@ -58,7 +58,10 @@ const flagsOf = (name: string | null): string[] => [
 ];
 
 const relevo = (name: string | null, ...command: string[]) =>
-  runRelevo(['--endpoints', PROXY, ...flagsOf(name), ...command], files.directory).answered;
+  runRelevo(
+    ['--endpoints', PROXY, '--timeout', '60s', ...flagsOf(name), ...command],
+    files.directory,
+  ).answered;
 
 beforeAll(async () => {
   files.issue('ca', { isAuthority: true });
@@ -78,7 +81,7 @@ beforeAll(async () => {
     await relevo(null, 'set', 'a', 'secret'),
     await relevo(null, 'auth', 'enable', 'pw'),
   ];
-  expect(results).toMatchObject([{ status: 0 }, { status: 0 }]);
+  for (const result of results) expect(result).toMatchObject({ status: 0, err: '' });
 }, 2 * START_MS);
 
 afterAll(async () => {

@@ -3,7 +3,6 @@ package main
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"flag"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
-	"golang.org/x/crypto/bcrypt"
 )
 
 var (
@@ -125,9 +123,7 @@ func logins(client *clientv3.Client) string {
 	must(client.UserAdd(ctx, "root", "root"))
 	must(client.UserGrantRole(ctx, "root", "root"))
 	for at := range *users {
-		hash := must(bcrypt.GenerateFromPassword([]byte(nameOf(at)), bcrypt.DefaultCost))
-		add := &etcdserverpb.AuthUserAddRequest{Name: nameOf(at), HashedPassword: base64.StdEncoding.EncodeToString(hash)}
-		must(etcdserverpb.NewAuthClient(client.ActiveConnection()).UserAdd(ctx, add))
+		must(client.UserAdd(ctx, nameOf(at), nameOf(at)))
 		must(client.UserGrantRole(ctx, nameOf(at), "root"))
 	}
 	must(client.AuthEnable(ctx))

@@ -93,8 +93,8 @@ export class Contents {
   }
 
   /** Resolves when the old versions have left the store's files. */
-  async compact(): Promise<void> {
-    await this.#call('KV/Compact', { revision: await this.revision(), physical: true });
+  async compact(revision: number): Promise<void> {
+    await this.#call('KV/Compact', { revision, physical: true });
   }
 
   /** Ends the leases of other programs that would expire during the move, and enables authentication. */

@@ -68,7 +68,9 @@ export class Kubernetes {
   }
 
   async #write(method: string, path: string, metadata: object, step: string): Promise<void> {
-    const object = await this.#call<KubernetesObject>(method, path, { metadata, data: { step } });
+    // A write that changes nothing makes no event.
+    const data = { step, objects: String(this.#objects.size) };
+    const object = await this.#call<KubernetesObject>(method, path, { metadata, data });
     this.#objects.set(object.metadata.name, object);
     const line = (await this.#events?.next())?.value ?? 'null';
     const event = JSON.parse(line) as { object: KubernetesObject } | null;

@@ -47,20 +47,17 @@ class Move {
   async run(): Promise<void> {
     const { mib, kubernetes } = this.#options;
     await this.#contents.fill(mib);
-    await this.#use();
     if (kubernetes !== undefined) {
       const directory = join(this.#folder, 'kubernetes');
       this.#kubernetes = await Kubernetes.start(kubernetes, directory, this.#store.address);
     }
-    await this.#useKubernetes();
+    await this.#use();
     await this.#moveTo((file) => startRelevo(this.#folder, file, mib));
     await this.#use();
-    // A watch can go on after a move only if its last event is not compacted.
-    await this.#useKubernetes();
     await this.#moveTo((file) => startEtcd(this.#programs, this.#folder, file));
     // etcd now removes most entries of the tree that Relevo wrote.
     await this.#contents.clear();
-    await this.#contents.compact();
+    await this.#contents.compact(await this.#contents.revision());
     console.log(`${this.#store.name} goes on at revision ${await this.#contents.revision()}`);
   }
 
@@ -72,7 +69,10 @@ class Move {
 
   async #use(): Promise<void> {
     await this.#contents.change(this.#options.mib, ++this.#round);
-    await this.#contents.compact();
+    const revision = await this.#contents.revision();
+    // The watch of Kubernetes can go on after a move only if its last event is not compacted.
+    await this.#useKubernetes();
+    await this.#contents.compact(revision);
   }
 
   async #useKubernetes(): Promise<void> {

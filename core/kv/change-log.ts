@@ -67,9 +67,9 @@ export class ChangeLog {
     this.#freedByCompaction = this.#freedUpTo(revision);
   }
 
-  /** The share of one revision in what a compaction frees, in bytes. */
-  bytesAt(revision: number): number {
-    return this.#freedUpTo(revision) - this.#freedUpTo(revision - 1);
+  /** The share of the revisions from `first` to `last` in what a compaction frees, in bytes. */
+  bytesBetween(first: number, last: number): number {
+    return first > last ? 0 : this.#freedUpTo(last) - this.#freedUpTo(first - 1);
   }
 
   /** The lowest revision after which the changes have at most `bytes`; 0 if all have. */

@@ -182,3 +182,26 @@ test('a client can compact each revision once, also one that the cluster has com
   expect(kinds(3, 3, 2)).toEqual(['compact', 'refused', 'refused']);
   expect(driver.store.compactedRevision).toBe(4);
 });
+
+test('compacted changes are held for watches, but only up to a size', () => {
+  const driver = new Driver();
+  const { store } = driver;
+  const value = 'x'.repeat(1024 * 1024);
+  store.holdChanges(2);
+  const isHeldAfter = (puts: number): boolean => {
+    for (let left = puts; left > 0; left--) {
+      const operation = put('a', value);
+      store.apply(store.appliedIndex + 1, '', {
+        kind: 'write',
+        session: 0,
+        sequence: 0,
+        lowestAwaited: 0,
+        operation,
+      });
+    }
+    store.apply(store.appliedIndex + 1, '', compaction(store.revision));
+    while (store.work(100));
+    return 'changes' in store.heldChangesFrom({ revision: 2, sub: 0, key: '' }, 1);
+  };
+  expect([isHeldAfter(20), isHeldAfter(20)]).toEqual([true, false]);
+});

@@ -109,7 +109,12 @@ export class Keyspace {
    * They are not part of `memory`: a deletion and a compaction must make room, also if no other write is possible.
    */
   get compactedBytes(): number {
-    return this.#changes.bytesAt(this.#compacted);
+    return this.#changes.bytesBetween(this.#compacted, this.#compacted);
+  }
+
+  /** About how many bytes the changes between `revision` and the compacted revision take, as long as they are not removed. */
+  bytesCompactedAfter(revision: number): number {
+    return this.#changes.bytesBetween(revision + 1, this.#compacted - 1);
   }
 
   /** The lowest revision whose compaction leaves at most `bytes` of history; 0 if there are no more than that. */

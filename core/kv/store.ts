@@ -64,6 +64,8 @@ type LeaseExpiry = Extract<Command, { kind: 'expire-lease' }>;
 const DONE = { kind: 'done' } as const;
 /** A power of two, as KEYS_DELETED_PER_UNIT. */
 const LEASES_PER_UNIT = 4;
+/** Compacted changes do not count for the quota. So no more than this is held for watches that do not keep up. */
+const HELD_BYTES_MAX = 32 * 1024 * 1024;
 const LINES_AT_ONCE = 1024;
 /** The work for one list of a lease's keys: 4,096 short keys, or 1 MiB. */
 const LEASE_KEYS_UNITS_MAX = 4_096;
@@ -464,7 +466,7 @@ export class Store {
   }
 
   /**
-   * Keeps the changes from `revision` on for `heldChangesFrom`, whatever is compacted later, and gives up earlier ones. Infinity
+   * Keeps the changes from `revision` on for `heldChangesFrom`, also if they are compacted later, and gives up earlier ones. Infinity
    * gives up all. So a watch that keeps up loses nothing if a node applies some writes and their compaction at once.
    */
   holdChanges(revision: number): void {
@@ -547,6 +549,7 @@ export class Store {
   work(steps: number): boolean {
     if (this.#underway !== null) return false;
     for (const cursor of this.#cursors) if (cursor instanceof DatabaseCursor) cursor.checkMemory();
+    if (this.#state.keyspace.bytesCompactedAfter(this.#heldFrom) > HELD_BYTES_MAX) this.#heldFrom = Infinity;
     let oldestMarker = this.#heldFrom;
     for (const { compacted } of this.#cursors) oldestMarker = Math.min(oldestMarker, compacted);
     const { compacted } = this.#state.keyspace;

@@ -258,7 +258,7 @@ describe('watches', () => {
     await call((done) => open(KVClient).compact({ revision, physical: true }, done));
     ask(create({ key, startRevision: 1 }));
     expect(await next()).toMatchObject({ created: true });
-    expect(await next()).toMatchObject({ canceled: true, compactRevision: revision + 1 });
+    expect(await next()).toMatchObject({ canceled: true, compactRevision: revision });
     end();
   });
 });

@@ -41,8 +41,10 @@ test('it is the same as the values at each revision, as far back as they exist',
         const history = await client.history(key);
         expect(history).toMatchObject({ revision, from, omitted: 0 });
         // What existed at the last compaction is known too.
-        const expected = await readOneByOne(client, key, Math.max(1, from - 1), revision);
-        expect(history.changes.map(told)).toEqual(expected);
+        const expected = await readOneByOne(client, key, from, revision);
+        // A read can't show a deletion at the compacted revision.
+        const lines = history.changes.map(told).filter((line) => line !== `${from} deleted`);
+        expect(lines).toEqual(expected);
       }
     };
     await compare(1);
@@ -62,7 +64,7 @@ test('it is the same as the values at each revision, as far back as they exist',
       const url = `http://${cluster.endpoints[0]}/v3/kv/compaction`;
       const body = JSON.stringify({ revision: compacted });
       expect(await fetch(url, { method: 'POST', body })).toMatchObject({ ok: true });
-      await compare(compacted + 1);
+      await compare(compacted);
     }
   });
 });

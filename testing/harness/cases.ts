@@ -144,6 +144,8 @@ export const CASES = {
   'long-life': {
     ...DEFAULTS,
     about: 'memory, files and latency stay flat for hours',
+    // By default the history grows for longer than this run.
+    settings: { HISTORY_REVISIONS: '10000' },
     clients: [],
     faults: ['live-long'],
     seconds: 7_200,

@@ -30,7 +30,8 @@ export async function measureSteadiness(
   minutes: number,
   say: (text: string) => void,
 ): Promise<Finding[]> {
-  const subject = await startRelevo(root);
+  // By default the history grows for a long time.
+  const subject = await startRelevo(root, { HISTORY_REVISIONS: '10000' });
   const callers = new CallerProcess('relevo', subject.endpoints);
   const processes = [...subject.cluster.nodes, ...subject.cluster.proxies];
   const look = (): Promise<number[]> =>

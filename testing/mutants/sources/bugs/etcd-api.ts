@@ -16,8 +16,18 @@ export const ETCD_API: readonly SourceBug[] = [
   {
     name: 'progress-ahead-of-events',
     what: 'A stream reports the newest revision of the cluster as its progress, although a watch is behind.',
-    file: 'services/proxy/core/api/watch-stream.ts',
-    edits: [{ text: 'revision = Math.min(revision, watch.revision);', replacement: 'void watch;' }],
+    file: 'services/proxy/core/api/watch-progress.ts',
+    edits: [{ text: 'this.#answer(round.limit);', replacement: 'responses.progressOfAll(watches.values(), this.#dependencies.headers.revision);' }],
+    test: WATCHES,
+  },
+  {
+    name: 'progress-behind-events',
+    what: 'A stream reports the revision of its slowest watch, although another has sent later events.',
+    file: 'services/proxy/core/api/watch-progress.ts',
+    edits: [
+      { text: 'round.chooseLimit(begun, responses.newest);', replacement: 'void begun;' },
+      { text: 'revision < responses.newest || ', replacement: '' },
+    ],
     test: WATCHES,
   },
   {
@@ -27,7 +37,7 @@ export const ETCD_API: readonly SourceBug[] = [
     edits: [
       {
         text: 'this.#ports.taken(watch.callId);',
-        replacement: 'else this.#ports.taken(watch.callId);',
+        replacement: 'if (!this.#responses.isFull) this.#ports.taken(watch.callId);',
       },
     ],
     test: WATCHES,
@@ -35,22 +45,22 @@ export const ETCD_API: readonly SourceBug[] = [
   {
     name: 'revision-sent-in-pieces',
     what: 'The parts of a large revision reach the client as separate responses.',
-    file: 'services/proxy/core/api/watch-stream.ts',
-    edits: [{ text: 'completeEvents(watch.kept, update);', replacement: 'update.events;' }],
+    file: 'services/proxy/core/api/served-watch.ts',
+    edits: [{ text: 'update.fragment ? update.revision - 1 : update.revision', replacement: 'update.revision' }],
     test: WATCHES,
   },
   {
     name: 'fragments-too-large',
     what: 'A fragment has more events than fit into it.',
     file: 'services/proxy/core/api/watch-updates.ts',
-    edits: [{ text: 'bytes + event.length > bytesMax', replacement: 'bytes > bytesMax' }],
+    edits: [{ text: 'bytes + event.length >= bytesMax', replacement: 'bytes > bytesMax' }],
     test: WATCHES,
   },
   {
     name: 'unread-events-count-forever',
     what: 'What a client has not read still counts after its stream has ended.',
     file: 'services/proxy/core/api/watch-stream.ts',
-    edits: [{ text: 'this.#drain(now);\n    this.#ports.end', replacement: 'this.#ports.end' }],
+    edits: [{ text: 'this.#backlog.clear();', replacement: '' }],
     test: WATCHES,
   },
   {

@@ -115,13 +115,11 @@ export const HEALTH: readonly SourceBug[] = [
   {
     name: 'old-term-in-watch',
     what: 'A watch that repeats old events gets them with the term of that time.',
-    file: 'services/proxy/core/api/watch-stream.ts',
+    file: 'services/proxy/core/api/watch-responses.ts',
     edits: [
       {
-        text: 'response.header = this.#dependencies.headers.header(revision);',
-        replacement:
-          'const shared: object & { header?: never } = events[0] ?? {};\n' +
-          'response.header = shared.header ??= this.#dependencies.headers.header(revision);',
+        text: '[this.#encode(fields, revision), ...events]',
+        replacement: '[(((events[0] ?? {}) as { head?: Uint8Array }).head ??= this.#encode(fields, revision)), ...events]',
       },
     ],
     test: {

@@ -1,5 +1,6 @@
 /** Turns a request of the JSON gateway into a call of a handler. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { EventEmitter } from 'node:events';
+import type { IncomingMessage } from 'node:http';
 import { Readable, Writable } from 'node:stream';
 import { ERRORS, type ErrorCode } from '../../../../core/api/errors.js';
 import { tokenIn, type KnownCaller } from '../../../../runtime/rpc/login.js';
@@ -17,14 +18,17 @@ import { CollectedText } from './collected-text.js';
 import { deadlineIn, loginIn, metadataIn } from './headers.js';
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
 import { jsonOf, jsonPiecesOf, WHOLE_BYTES_MAX } from './json-responses.js';
-import type { Failure, GatewayResponse } from './responses.js';
+import type { Failure, Output } from './responses.js';
 
 /** One request and its response. */
 export interface Exchange {
   readonly endpoint: Endpoint;
   readonly request: IncomingMessage;
-  readonly response: ServerResponse;
-  readonly output: GatewayResponse;
+  /** The JSON of the requests. */
+  readonly body: Readable;
+  /** Emits `close` at the end. */
+  readonly response: EventEmitter;
+  readonly output: Output;
   readonly limits: RequestLimits;
   /** The limit for the JSON text of one request. */
   readonly bodyBytesMax: number;
@@ -69,7 +73,7 @@ function answerStream(
   endpoint: Exclude<Endpoint, { kind: 'unary' }>,
   call: OpenCall,
 ): void {
-  const { request, output } = exchange;
+  const { body, output } = exchange;
   const results = new Writable({
     objectMode: true,
     write: (encoded: Uint8Array, _encoding, done) => {
@@ -98,9 +102,9 @@ function answerStream(
     reader.readOne((message) => endWith(endpoint.handle(message, call, responses)));
     return;
   }
-  const messages = new Readable({ objectMode: true, read: () => request.resume() });
+  const messages = new Readable({ objectMode: true, read: () => body.resume() });
   reader.readMany((message) => {
-    if (!messages.push(message)) request.pause();
+    if (!messages.push(message)) body.pause();
   });
   endWith(endpoint.handle(requestsFrom(messages, responses, call), call, responses));
 }
@@ -119,7 +123,7 @@ function responseText({ method }: Endpoint, encoded: Uint8Array): string {
 /** Reads the messages in the body of a request, within the limits of the port. */
 class RequestReader {
   readonly #endpoint: Endpoint;
-  readonly #request: IncomingMessage;
+  readonly #request: Readable;
   readonly #memory: CallMemory;
   readonly #bodyBytesMax: number;
   readonly #refuse: (failure: Failure) => void;
@@ -131,12 +135,12 @@ class RequestReader {
 
   /** After `refuse`, no message follows. */
   constructor(
-    { endpoint, request, response, limits, bodyBytesMax }: Exchange,
+    { endpoint, request, body, response, limits, bodyBytesMax }: Exchange,
     refuse: (failure: Failure) => void,
   ) {
     this.#endpoint = endpoint;
     this.#bodyBytesMax = bodyBytesMax;
-    this.#request = request.setEncoding('latin1');
+    this.#request = body.setEncoding('latin1');
     this.#refuse = (failure) => {
       this.stop();
       refuse(failure);

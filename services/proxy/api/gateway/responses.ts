@@ -38,6 +38,14 @@ export interface StalledReaders {
   isShortOfMemory(): boolean;
 }
 
+/** Where a call writes its responses. */
+export type Output = Pick<
+  GatewayResponse,
+  'refuse' | 'sendInPieces' | 'sendResult' | 'endStream'
+> & {
+  send(text: string): void;
+};
+
 /** One response. Everything after its end is ignored. */
 export class GatewayResponse {
   readonly #response: ServerResponse;
@@ -61,20 +69,12 @@ export class GatewayResponse {
     const response = this.#response;
     if (response.headersSent) return;
     response.writeHead(200, JSON_HEADERS);
-    let text = '';
     try {
-      for (const piece of pieces) {
-        text += piece;
-        if (text.length < PIECE_BYTES) continue;
-        // If the connection is closed meanwhile, this never goes on, and is collected as garbage.
-        await new Promise((sent) => this.#write(Buffer.from(text), () => setImmediate(sent)));
-        text = '';
-      }
+      this.#end(await writePieces(pieces, (text, sent) => this.#write(Buffer.from(text), sent)));
     } catch (error) {
       response.destroy();
       throw error;
     }
-    this.#end(text);
   }
 
   refuse(failure: Failure): void {
@@ -141,6 +141,22 @@ export class GatewayResponse {
       goOn();
     });
   }
+}
+
+/** Writes the pieces in turns of the event loop, each when the one before was sent. Returns the rest, which is short. */
+export async function writePieces(
+  pieces: Iterable<string>,
+  write: (text: string, sent: () => void) => void,
+): Promise<string> {
+  let text = '';
+  for (const piece of pieces) {
+    text += piece;
+    if (text.length < PIECE_BYTES) continue;
+    // If the connection is closed meanwhile, this never goes on, and is collected as garbage.
+    await new Promise((sent) => write(text, () => setImmediate(sent)));
+    text = '';
+  }
+  return text;
 }
 
 const httpOf = (failure: Failure): number => failure.http ?? HTTP_STATUS[failure.status] ?? 500;

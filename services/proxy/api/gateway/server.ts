@@ -3,6 +3,7 @@
  * messages are those of proto/etcd as JSON: bytes in base64, 64-bit numbers as text, names as in the .proto files.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { WebSocketServer } from 'ws';
 import type { GrpcServer } from '../../../../runtime/rpc/transport/grpc-server.js';
 import { requestShape } from '../../../../runtime/rpc/transport/shapes.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '../../../../runtime/telemetry/index.js';
@@ -10,6 +11,7 @@ import type { Endpoint } from '../dispatch.js';
 import { answerCall, refusal } from './calls.js';
 import { addCorsHeaders, originProblem } from './headers.js';
 import { GatewayResponse, type StalledReaders } from './responses.js';
+import { answerWebSocket, upgradingOnly } from './websocket.js';
 
 /**
  * Give it connections with `emit('connection', socket)`. The limits are those of the port, whose largest message has room for
@@ -25,7 +27,7 @@ export function jsonGateway(
   const byPath = new Map<string, Endpoint>(
     endpoints.flatMap((each) => (each.method.http ?? []).map((path) => [`/v3/${path}`, each])),
   );
-  const limits = { memory, shapeOf: requestShape };
+  const port = { limits: { memory, shapeOf: requestShape }, bodyBytesMax: messageBytesMax };
   const answer = (request: IncomingMessage, response: ServerResponse): void => {
     const path = pathOf(request);
     const endpoint = byPath.get(path);
@@ -39,9 +41,27 @@ export function jsonGateway(
     else if (problem !== null) output.refuse(refusal('permission-denied', problem, 403));
     else if (request.method !== 'POST')
       output.refuse(refusal('unimplemented', 'Method Not Allowed', 501));
-    else answerCall({ endpoint, request, response, output, limits, bodyBytesMax: messageBytesMax });
+    else answerCall({ ...port, endpoint, request, body: request, response, output });
   };
-  const server = createServer(HTTP_OPTIONS, guardedHttp('the JSON gateway', answer));
+  const isWebSocket = (request: IncomingMessage): boolean =>
+    request.headers.upgrade?.toLowerCase() === 'websocket' &&
+    byPath.has(pathOf(request)) &&
+    originProblem(request, origins) === null;
+  const options = { ...HTTP_OPTIONS, IncomingMessage: upgradingOnly(isWebSocket) };
+  const server = createServer(options, guardedHttp('the JSON gateway', answer));
+  const webSockets = new WebSocketServer({
+    noServer: true,
+    maxPayload: messageBytesMax,
+    autoPong: false,
+    handleProtocols: (offered) => offered.has('Bearer') && 'Bearer',
+  });
+  server.on('upgrade', (request, socket, head) => {
+    const endpoint = byPath.get(pathOf(request)) as Endpoint;
+    webSockets.handleUpgrade(request, socket, head, (webSocket) =>
+      answerWebSocket(webSocket, { ...port, endpoint, request }, stalled),
+    );
+  });
+  server.once('close', () => webSockets.clients.forEach((each) => each.terminate()));
   // It has no port of its own. Node keeps track of connections only after this event.
   server.emit('listening');
   return server;

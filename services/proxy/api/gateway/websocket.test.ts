@@ -1,0 +1,98 @@
+import { once } from 'node:events';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { createServer } from 'node:net';
+import { WebSocket } from 'ws';
+import { METHODS } from '../../../../core/api/methods.js';
+import { decode, encode } from '../../../../core/protobuf/index.js';
+import { listen } from '../../../../runtime/rpc/transport/connection-gate.js';
+import { RequestMemory } from '../../../../runtime/rpc/transport/request-memory.js';
+import type { Endpoint } from '../dispatch.js';
+import { apiError } from '../errors.js';
+import { jsonGateway } from './server.js';
+
+const { LeaseKeepAlive, Authenticate } = METHODS;
+const ENDPOINTS: Endpoint[] = [
+  {
+    method: LeaseKeepAlive,
+    kind: 'duplex',
+    async handle(requests, _call, responses) {
+      for await (const request of requests) {
+        const { ID } = decode(LeaseKeepAlive.request, request);
+        if (ID === 0) throw apiError('lease-not-found');
+        responses.write(encode(LeaseKeepAlive.response, { ID }));
+      }
+    },
+  },
+  {
+    method: Authenticate,
+    kind: 'unary',
+    handle: (_request, { caller }) =>
+      Promise.resolve(encode(Authenticate.response, { token: caller.token })),
+  },
+];
+
+const stalled = { stalledReaderMs: 30_000, isShortOfMemory: () => false };
+const limits = { memory: new RequestMemory(20_000), messageBytesMax: 100_000 };
+const gateway = jsonGateway(ENDPOINTS, limits, () => false, stalled, ['http://allowed']);
+const server = createServer((socket) => gateway.emit('connection', socket));
+let url = '';
+
+beforeAll(async () => {
+  url = `http://127.0.0.1:${await listen(server, { host: '127.0.0.1', port: 0 })}/v3`;
+});
+afterAll(() => {
+  server.close();
+  gateway.close().closeAllConnections();
+});
+
+/** All messages until the server closes the connection. */
+async function responsesTo(socket: WebSocket, ...requests: string[]): Promise<string[]> {
+  const responses: string[] = [];
+  socket.on('message', (data: Buffer) => responses.push(data.toString()));
+  await once(socket, 'open');
+  for (const request of requests) socket.send(request);
+  await once(socket, 'close');
+  return responses;
+}
+
+test('a stream has one message for each response, and one for its error', async () => {
+  expect(
+    await responsesTo(new WebSocket(`${url}/lease/keepalive`), '{"ID":1}', '{"ID":2}', '{}'),
+  ).toEqual([
+    '{"result":{"ID":"1"}}',
+    '{"result":{"ID":"2"}}',
+    '{"error":{"code":5,"message":"etcdserver: requested lease not found"}}',
+  ]);
+});
+
+test('a page of an allowed origin gives its token as a subprotocol', async () => {
+  const socket = new WebSocket(`${url}/auth/authenticate`, ['Bearer', 'secret.1'], {
+    origin: 'http://allowed',
+  });
+  expect(await responsesTo(socket, '{}')).toEqual(['{"token":"secret.1"}']);
+});
+
+test('a page of another origin is refused', async () => {
+  const socket = new WebSocket(`${url}/lease/keepalive`, { origin: 'http://other' });
+  await expect(once(socket, 'open')).rejects.toThrow('403');
+});
+
+test('an unfinished message counts for the memory of the port', async () => {
+  const socket = new WebSocket(`${url}/lease/keepalive`);
+  await once(socket, 'open');
+  socket.send(' '.repeat(30_000), { fin: false });
+  expect(await once(socket, 'close')).toContain(1006);
+});
+
+test('a request that offers HTTP/2 gets a usual response, with the headers of CORS', async () => {
+  const headers = {
+    connection: 'Upgrade',
+    upgrade: 'h2c',
+    authorization: 'a',
+    origin: 'http://allowed',
+  };
+  const request = httpRequest(`${url}/auth/authenticate`, { method: 'POST', headers }).end('{}');
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  expect(response.headers['access-control-allow-origin']).toBe('http://allowed');
+  expect((await response.toArray()).join('')).toBe('{"token":"a"}');
+});

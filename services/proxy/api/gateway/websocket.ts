@@ -1,0 +1,118 @@
+/** Calls of the JSON gateway over a WebSocket, as etcd has them: one message for each request and each response. */
+import { IncomingMessage } from 'node:http';
+import { Readable } from 'node:stream';
+import type { WebSocket } from 'ws';
+import { guardListeners, requestErrors } from '../../../../runtime/rpc/request-errors.js';
+import { CallMemory } from '../../../../runtime/rpc/transport/call-memory.js';
+import { answerCall, type Exchange } from './calls.js';
+import { writePieces, type Failure, type Output, type StalledReaders } from './responses.js';
+
+/** About the memory that a chunk from the socket takes besides its bytes. */
+const CHUNK_BYTES = 256;
+
+/**
+ * A class for the requests of a server. Node hands over the connection of each request with the header `Upgrade`. But some
+ * clients offer HTTP/2 in that way, and must get a usual response. So only requests for which `isWanted` holds are upgrades.
+ */
+export function upgradingOnly(
+  isWanted: (request: IncomingMessage) => boolean,
+): typeof IncomingMessage {
+  const offered = new WeakSet<object>();
+  class Request extends IncomingMessage {}
+  Object.defineProperty(Request.prototype, 'upgrade', {
+    get(this: IncomingMessage): boolean {
+      return offered.has(this) && isWanted(this);
+    },
+    set(this: IncomingMessage, isOffered: unknown) {
+      if (isOffered === true) offered.add(this);
+      else offered.delete(this);
+    },
+  });
+  return Request;
+}
+
+export function answerWebSocket(
+  socket: WebSocket,
+  exchange: Omit<Exchange, 'body' | 'response' | 'output'>,
+  stalled: StalledReaders,
+): void {
+  const { endpoint, request } = exchange;
+  const fail = (error: unknown): void => {
+    requestErrors.add('http', 'a WebSocket', error);
+    socket.terminate();
+  };
+  const body = new Readable({ read: () => socket.resume() });
+  guardListeners(socket, fail);
+  guardListeners(body, fail);
+  // The library closes the connection after a frame that is not valid.
+  socket.on('error', () => undefined);
+  const delivered = countUnfinished(socket, exchange);
+  let isComplete = false;
+  socket.on('message', (message: Buffer) => {
+    delivered();
+    if (isComplete) return;
+    if (!body.push(message)) socket.pause();
+    isComplete = endpoint.kind !== 'duplex';
+    if (isComplete) body.push(null);
+  });
+  // A client that reads nothing must not make the responses pile up.
+  socket.on('ping', (data) => {
+    if (socket.bufferedAmount === 0) socket.pong(data);
+  });
+  request.headers.authorization ??= bearerIn(request);
+  answerCall({ ...exchange, body, response: socket, output: outputTo(socket, stalled) });
+}
+
+/** Counts the bytes of an unfinished message for the memory of the port. Call the result when a message is complete. */
+function countUnfinished(
+  socket: WebSocket,
+  { request, endpoint, limits }: Pick<Exchange, 'request' | 'endpoint' | 'limits'>,
+): () => void {
+  const { remoteAddress, remotePort } = request.socket;
+  const memory = new CallMemory(
+    limits,
+    endpoint.method.path,
+    `${remoteAddress}:${remotePort}`,
+    () => socket.terminate(),
+  );
+  let bytes = 0;
+  let lastChunk = 0;
+  request.socket.prependListener('data', ({ length }: Buffer) => {
+    lastChunk = length + CHUNK_BYTES;
+    memory.buffered((bytes += lastChunk));
+  });
+  socket.once('close', () => memory.release());
+  // The last chunk may have the beginning of the next message.
+  return () => memory.buffered((bytes = lastChunk));
+}
+
+/** A browser can set no header, so it gives its token as the subprotocols `Bearer, TOKEN`. */
+function bearerIn({ headers }: IncomingMessage): string | undefined {
+  return /^Bearer, *(.+)$/.exec(headers['sec-websocket-protocol'] ?? '')?.[1];
+}
+
+function outputTo(socket: WebSocket, stalled: StalledReaders): Output {
+  const write = (text: string, sent: () => void, fin = true): void => {
+    const timer = setInterval(() => {
+      if (stalled.isShortOfMemory()) socket.terminate();
+    }, stalled.stalledReaderMs).unref();
+    socket.send(text, { fin }, (error) => {
+      clearInterval(timer);
+      if (!error) sent();
+    });
+  };
+  const end = (text: string): void => write(text, () => socket.close());
+  const errorOf = ({ status: code, message }: Failure): object => ({ code, message });
+  return {
+    send: end,
+    sendInPieces: (pieces) =>
+      writePieces(pieces, (text, sent) => write(text, sent, false)).then(end, (error: unknown) => {
+        socket.terminate();
+        throw error;
+      }),
+    refuse: (failure) => end(JSON.stringify(errorOf(failure))),
+    sendResult: (json, sent) => write(`{"result":${json}}`, sent),
+    endStream: (failure) =>
+      failure === null ? socket.close() : end(JSON.stringify({ error: errorOf(failure) })),
+  };
+}

@@ -234,7 +234,7 @@ class Author {
   #manyRanges(): Fields[] {
     const length = this.#random.integer(10, 50);
     return Array.from({ length }, () => ({
-      request_range: { key: 'a', ...this.#rangeInTxn(0.002) },
+      request_range: { key: 'a', ...this.#range(0.002) },
     }));
   }
 
@@ -250,14 +250,8 @@ class Author {
     if (kind < 5 && (isOuter || this.#innerDelete)) {
       return { request_delete_range: this.#deletionInTxn() };
     }
-    if (kind < 10) return { request_range: this.#rangeInTxn() };
+    if (kind < 10) return { request_range: this.#range() };
     return { request_txn: this.#txn(depth - 1) };
-  }
-
-  /** Without a negative revision. Only in a transaction does etcd take that for a compacted one. */
-  #rangeInTxn(revisionChance?: number): Fields {
-    const { revision = 0, ...rest } = this.#range(revisionChance);
-    return Number(revision) > 0 ? { ...rest, revision } : rest;
   }
 
   /** Mostly a key that the transaction has not written yet: it may change a key only once. */

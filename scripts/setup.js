@@ -34,7 +34,7 @@ function installIfNeeded(needsDev) {
   const hasDev = existsSync('node_modules/jest');
   if (installed === lock && (hasDev || !needsDev)) return;
   const withDev = needsDev || hasDev;
-  const what = withDev ? 'with those for tests, 310 MB' : '50 MB';
+  const what = withDev ? 'with those for tests, 350 MB' : '50 MB';
   console.error(`relevo: installing packages (${what}; only once) ...`);
   const begun = Date.now();
   // `npm ci` is stricter: it requires the packages of all platforms in the lock file, but a registry may offer only

@@ -15,6 +15,7 @@ process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 /** A command of an installed package, run with the current version of Node. */
 const tool = (path, ...args) => ({ path: `node_modules/${path}`, args });
 
+// The native compiler checks the types, which is several times faster. Lint needs the older one, which has an API.
 // The slowest checks come first, so that the last ones to finish are short.
 const checks = [
   {
@@ -22,7 +23,7 @@ const checks = [
     mend: 'npm run fix, and correct the rest by hand',
     run: tool('eslint/bin/eslint.js', '--max-warnings', '0', '.'),
   },
-  { name: 'types', mend: 'by hand', run: tool('typescript/bin/tsc', '-p', 'tsconfig.json') },
+  { name: 'types', mend: 'by hand', run: tool('typescript-native/bin/tsc', '-p', 'tsconfig.json') },
   {
     name: 'types of pure code',
     mend: 'by hand: pure code must not use Node, clocks or I/O',
@@ -31,7 +32,7 @@ const checks = [
   {
     name: 'types of the page',
     mend: 'by hand, in dashboard/',
-    run: tool('typescript/bin/tsc', '-p', 'dashboard/tsconfig.json'),
+    run: tool('typescript-native/bin/tsc', '-p', 'dashboard/tsconfig.json'),
   },
   {
     name: 'format',

@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import process from 'node:process';
 
 const NODE_TYPES = 'node_modules/@types/node/index.d.ts';
-const TSC = 'node_modules/typescript/bin/tsc';
+const TSC = 'node_modules/typescript-native/bin/tsc';
 
 /** Returns the errors of the compiler, or how Node's types were imported; null if all is well. */
 export async function pureTypes() {

@@ -107,7 +107,7 @@ describe('lint rules', () => {
   });
 
   test("the compiler of pure code does not know Node's types", () => {
-    const tsc = 'node_modules/typescript/bin/tsc';
+    const tsc = 'node_modules/typescript-native/bin/tsc';
     const { status, output } = runNode(directory, tsc, '-p', 'tsconfig.pure.json');
     expect(status).not.toBe(0);
     for (const file of ['timer', 'process', 'buffer', 'console', 'builtin']) {

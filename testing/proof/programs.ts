@@ -104,6 +104,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'two API servers, while the leader is killed',
   },
   {
+    name: 'etcd-applications',
+    file: 'dist/testing/etcd/applications/main.js',
+    checks: 'Vault and Vineyard, while the leader is killed',
+  },
+  {
     name: 'patroni',
     file: 'dist/testing/etcd/patroni/main.js',
     checks: 'PostgreSQL with Patroni, while hosts die',

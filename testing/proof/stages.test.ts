@@ -29,7 +29,12 @@ test('each test program of the documents has a stage, and nearly all have a shor
     [...programs].filter((name) => !scriptsIn(commands).includes(name)).sort();
   expect(missingIn(longForms)).toEqual([]);
   // The short form of the long tests names their files.
-  expect(missingIn(shortForms)).toEqual(['etcd-crowd', 'kubernetes', 'test:long']);
+  expect(missingIn(shortForms)).toEqual([
+    'etcd-applications',
+    'etcd-crowd',
+    'kubernetes',
+    'test:long',
+  ]);
 });
 
 test('the long form of the simulator has new seeds in each run, and no short form has', () => {

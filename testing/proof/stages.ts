@@ -104,6 +104,7 @@ const ALONE: readonly Stage[] = [
   script('fairness', 'alone', 'bench', null, 'fairness'),
   script('crowd', 'alone', 'etcd-crowd', null),
   script('calls', 'alone', 'etcd-calls', null),
+  script('etcd-applications', 'alone', 'etcd-applications', null),
   script('kubernetes', 'alone', 'kubernetes', null),
   {
     name: 'etcd-move-large',

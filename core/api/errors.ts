@@ -44,7 +44,7 @@ const notDone = rule('not-done');
 export const ERRORS = {
   // The way to the node.
   'no-leader': notDone('unavailable', 'request timed out'),
-  /** For a call with the metadata `hasleader`. */
+  /** For a call with the metadata `hasleader`, and for a keep-alive. */
   'leader-required': notDone('unavailable', 'no leader'),
   'not-leader': notDone('unavailable', 'request timed out'),
   'no-follower': notDone('unavailable', 'request timed out'),

@@ -97,7 +97,7 @@ export const SERVICE_SETTINGS = {
       'The maximum size of a write, and so of a key with its value. Set it on all nodes and proxies. ' +
       "It is etcd's --max-request-bytes. Other requests wait while a large one is written. A proxy " +
       'in front of etcd leaves the limit to etcd, unless you set it.',
-    parser: parsers.byteCount(KIB, REQUEST_BYTES_CEILING),
+    parser: parsers.byteCount(256, REQUEST_BYTES_CEILING),
   }),
   requestTimeoutMs: setting('REQUEST_TIMEOUT', {
     default: '30s',

@@ -164,6 +164,16 @@ export function pairsOf(response: Uint8Array): Uint8Array {
   return Buffer.concat(pairs.map(({ whole }) => whole));
 }
 
+/** A RangeResponse with more than `count` pairs becomes two: one with only that many pairs, and one with the rest. */
+export function splitPairs(response: Uint8Array, count: number): Uint8Array[] {
+  const fields = fieldsOf(response);
+  const pairs = fields.filter(({ number }) => number === PAIRS_FIELD);
+  if (pairs.length <= count) return [response];
+  const first = pairs.slice(0, count);
+  const rest = fields.filter((field) => !first.includes(field));
+  return [first, rest].map((some) => Buffer.concat(some.map(({ whole }) => whole)));
+}
+
 /** The header of a node is the first field and has only the revision, so its length takes one byte. */
 function endOfHeader(response: Uint8Array): number {
   const length = response[1] ?? Infinity;

@@ -16,10 +16,13 @@ import type { Upstream } from '../api/upstream.js';
 import type { AskLeader } from '../ask-leader.js';
 import type { MachineMethodName } from '../core/api/index.js';
 import type { ClientSessions } from './client-sessions.js';
-import type { NodeCluster } from './cluster.js';
+import { splitPairs, type NodeCluster } from './cluster.js';
 import { maintenanceHandlers } from './maintenance.js';
 import { memberHandlers, type Addresses } from './members.js';
 import { snapshotHandler } from './snapshot.js';
+
+/** As in etcd, a RangeStream with more pairs has more than one message. */
+const FIRST_PAIRS = 10;
 
 export interface HandlerDependencies extends Addresses {
   readonly askLeader: AskLeader;
@@ -61,7 +64,9 @@ function rangeStream(cluster: NodeCluster): ServerStreamHandler {
       responses.write(encode(RangeStreamResponse, { rangeResponse: pairs }));
       return responses.drained();
     });
-    responses.write(encode(RangeStreamResponse, { rangeResponse: last }));
+    for (const rangeResponse of splitPairs(last, FIRST_PAIRS)) {
+      responses.write(encode(RangeStreamResponse, { rangeResponse }));
+    }
   };
 }
 

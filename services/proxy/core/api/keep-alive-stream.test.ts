@@ -33,5 +33,5 @@ test('an error ends the stream, and no response follows it', () => {
   const call = streamWith(2);
   call.fail(1, 'no-leader');
   call.respond(LeaseKeepAliveResponse, { ID: 2 });
-  expect([call.ended?.code, call.written]).toEqual(['no-leader', []]);
+  expect([call.ended?.code, call.written]).toEqual(['leader-required', []]);
 });

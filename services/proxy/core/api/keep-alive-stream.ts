@@ -1,6 +1,6 @@
 /** One stream of LeaseKeepAlive. Each request goes to the back end by itself. While there is no leader, it waits like any other. */
 import { METHODS } from '../../../../core/api/methods.js';
-import type { CallEvent, CallMachine, CallPorts } from './machine.js';
+import { failureWith, type CallEvent, type CallMachine, type CallPorts } from './machine.js';
 
 /** How many leases of one stream are kept alive at the same time. */
 const IN_FLIGHT_MAX = 64;
@@ -31,7 +31,10 @@ export class KeepAliveStream implements CallMachine {
       this.#inFlight -= 1;
       if (result.outcome !== 'ok') {
         this.#isOver = true;
-        this.#ports.end(result);
+        // In etcd, only this call says so when it has waited in vain for a leader.
+        this.#ports.end(
+          result.code === 'no-leader' ? failureWith('leader-required', result.message) : result,
+        );
         return;
       }
       if (!this.#ports.write([result.payload])) this.#isFull = true;

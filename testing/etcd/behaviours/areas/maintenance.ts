@@ -100,6 +100,16 @@ export const MAINTENANCE: Area = {
       ['Election/Resign', {}],
     ),
     {
+      name: 'a RangeStream of 11 keys has two messages',
+      needsNewest: true,
+      async run(subject) {
+        const success = 'abcdefghijk'.split('').map((key) => ({ request_put: { key } }));
+        await subject.call('KV/Txn', { success });
+        const stream = subject.stream('KV/RangeStream').send({ key: 'a', range_end: 'z' }).end();
+        return stream.take(3);
+      },
+    },
+    {
       name: 'orders and filters of RangeStream',
       needsNewest: true,
       async run(subject) {

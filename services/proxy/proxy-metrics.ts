@@ -39,6 +39,8 @@ export function addProxyMetrics(
     ({ inFlight }) => inFlight,
   );
   gauge('watches', 'Number of open watches.', ({ watches }) => watches);
+  // etcd has it on its client port. The nodes count the same watches.
+  metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Open watches.', () => view().watches);
   counter(
     'resends',
     'Number of requests that were sent again, to another node or a new leader.',

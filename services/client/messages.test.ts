@@ -1,5 +1,6 @@
 /** From the library's arguments to etcd's requests, and from etcd's responses to its results. */
 import fc from 'fast-check';
+import { METHODS } from '../../core/api/methods.js';
 import { emptyReply, Outcome, RequestKind, type Reply } from '../../core/call/frames.js';
 import { decode, encode } from '../../core/protobuf/index.js';
 import { anyMessage } from '../../core/protobuf/testing/arbitraries.js';
@@ -34,6 +35,20 @@ async function answered<Result>(
       ...part,
     })),
   );
+  const client = await Relevo.over(server, ['server']);
+  return call(client).finally(() => client.close());
+}
+
+/** Makes a write whose response lacks its pairs, which are compacted. */
+async function compacted<Result>(
+  call: (client: Relevo) => Promise<Result>,
+  outline: Uint8Array,
+): Promise<Result> {
+  const server = new AgreeingServer(({ id, method }) => [
+    method === METHODS.Range.number
+      ? { ...emptyReply(id, Outcome.refused), code: 'revision-compacted' }
+      : { ...emptyReply(id, Outcome.ok), payload: outline, readGone: true },
+  ]);
   const client = await Relevo.over(server, ['server']);
   return call(client).finally(() => client.close());
 }
@@ -84,15 +99,16 @@ test('a repeated write whose response is compacted is done, and says what is lef
   expect(await answered(put, { payload: encode(PutResponse, { header }) })).not.toHaveProperty(
     'readGone',
   );
-  const deletion = { payload: encode(DeleteRangeResponse, { header, deleted: 2 }), readGone: true };
-  expect(await answered((client) => client.delete('k'), deletion)).toMatchObject({
-    deleted: 2,
+  const outline = encode(DeleteRangeResponse, { header, deleted: 2 });
+  const deletion = compacted((client) => client.delete('k', { returnPrevious: true }), outline);
+  expect(await deletion).toMatchObject({ deleted: 2, readGone: true });
+  const responses = [{ responseDeleteRange: outline }];
+  const branch = encode(TxnResponse, { header, succeeded: true, responses });
+  const success = [{ kind: 'delete', key: 'k', returnPrevious: true }] as const;
+  expect(await compacted((client) => client.txn({ success }), branch)).toMatchObject({
+    succeeded: true,
     readGone: true,
   });
-  const branch = { payload: encode(TxnResponse, { header }), readGone: true };
-  expect(
-    await answered((client) => client.txn({ success: [{ kind: 'delete', key: 'k' }] }), branch),
-  ).toMatchObject({ succeeded: false, readGone: true });
 });
 
 test.each([

@@ -195,7 +195,7 @@ describe('watches', () => {
         { kind: 'delete', key: 'e/1' },
       ],
     });
-    expect(shown(await next())).toBe('0: 1e/1=<a,0e/2=b<');
+    expect(shown(await next())).toBe('0: 0e/2=b<,1e/1=<a');
 
     ask({ $case: 'progressRequest', value: {} });
     expect(await next()).toMatchObject({

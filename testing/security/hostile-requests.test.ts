@@ -57,7 +57,7 @@ test('a refusal of 800 KB of input reaches its sender, and breaks no connection 
   session.send([{ ...emptyRequest(1, request.kind), ...request }]);
   await journal.until((all) => repliesIn(all).length > 0);
   closeAll();
-  expect(repliesIn(journal.entries)).toMatchObject([{ code: 'malformed' }]);
+  expect(repliesIn(journal.entries)).toMatchObject([{ code: 'invalid' }]);
   expect(repliesIn(journal.entries)[0]?.message.length).toBeLessThan(200);
 });
 
@@ -84,15 +84,15 @@ test('a compressed transaction of two million compares is refused before its str
 
 test.each([
   ['watch', '}\n'.repeat(18), 400],
-  ['lease/keepalive', '{"ID":-1}\nx', 400],
+  ['lease/keepalive', '{"ID":"x"}\n{"ID":1}', 400],
   ['election/observe', '{"name":1}', 400],
 ])('a stream of the gateway with wrong text ends: %s (%#)', async (path, body, code) => {
   expect(await exchange(proxy().port, post(path, body))).toContain(`HTTP/1.1 ${code}`);
 });
 
-test('a stream of the gateway ends if wrong text follows after its first response', async () => {
+test('wrong text after the first response ends the requests of a stream, as in etcd', async () => {
   const socket = connect(proxy().port, '127.0.0.1').on('error', () => undefined);
-  const request = post('watch', '{"create_request":{"key":"Yg==","range_end":"YQ=="}}\nx');
+  const request = post('lease/keepalive', '{"ID":1}\nx');
   socket.write(request.slice(0, -1));
   let response = '';
   for await (const data of socket) {
@@ -100,7 +100,7 @@ test('a stream of the gateway ends if wrong text follows after its first respons
     response += String(data);
     if (response.endsWith('\r\n0\r\n\r\n')) break;
   }
-  expect(response).toMatch(/^HTTP\/1.1 200.*invalid JSON/s);
+  expect(response).toMatch(/^HTTP\/1.1 200.*"ID":"1"/s);
 });
 
 test.each([

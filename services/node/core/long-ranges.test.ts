@@ -125,8 +125,8 @@ describe('LongRanges', () => {
       while (store.work(1_000));
       return store.workDone - before;
     };
-    // The first version of each key replaced none, so there is nothing to keep for it.
-    expect(removed()).toBe(KEYS);
+    // The first version of each key replaced none, so there is nothing to keep for it. The change at the range's revision stays.
+    expect(removed()).toBe(KEYS - 1);
     expect(ranges.expire(STALLED_MS - 1)).toEqual([]);
     expect(ranges.expire(STALLED_MS).map(({ id }) => id)).toEqual([1]);
     expect(removed()).toBe(100);

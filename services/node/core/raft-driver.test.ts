@@ -1,4 +1,5 @@
 /** A leader whose disk and whose follower are played by the test. */
+import { LINE_BYTES_MAX } from '../../../core/storage/line-file.js';
 import { SnapshotRestorer } from '../../../core/kv/index.js';
 import {
   emptyRequest,
@@ -254,7 +255,7 @@ test('a node stops before a committed entry that it cannot read', () => {
 
 test('a snapshot with a line that no node could read is given up, and the log stays', () => {
   const marker = { kind: 'snapshot' } as const;
-  const [node, first] = followerWith([putOf('a', 'v'.repeat(33 << 20)), marker, putOf('b')]);
+  const [node, first] = followerWith([putOf('a', 'v'.repeat(LINE_BYTES_MAX)), marker, putOf('b')]);
   const { raft, counters, store } = node.replica;
   expect([raft.snapshot, raft.firstIndex, store.keyCount]).toEqual([null, 1, 2]);
   expect(counters.snapshotsFailed).toBe(1);

@@ -23,9 +23,10 @@ import type { PeerMessage, Ports, Report } from './ports.js';
 import { RequestHandler } from './request-handler.js';
 import type { RequestContext } from './request-context.js';
 import { digest } from '../process/digest.js';
+import { WHOLE_HISTORY } from './testing/leader.js';
 
 const CLIENT = 7;
-const LEADER = { sessionTimeoutMs: 1_000 } as LeaderConfig;
+const LEADER = { sessionTimeoutMs: 1_000, history: WHOLE_HISTORY } as LeaderConfig;
 const LIMITS = { requestBytesMax: 999, txnOperationsMax: 9 };
 /** A request without its kind. */
 const messageOf: (
@@ -80,6 +81,7 @@ class Bench {
       name: 'ada',
       seed: 5,
       readTimeoutMs: 30_000,
+      electionTimeoutMsMin: 1_000,
       electionTimeoutMsMax: 2_000,
       leader: LEADER,
       bounds: { ...CLIENT_BOUNDS, ...bounds },
@@ -318,7 +320,7 @@ describe('leases', () => {
     const bench = leader(new Store());
     const message = messageOf('LeaseGrant', { TTL: 1 });
     bench.ask(RequestKind.write, 1, message);
-    expect(bench.desk.proposals.bodies).toEqual([{ kind: 'command', text: '"grant":{"ttl":3}' }]);
+    expect(bench.desk.proposals.bodies).toEqual([{ kind: 'command', text: '"grant":{"ttl":2}' }]);
   });
 
   test('a request of the wrong kind is refused', () => {

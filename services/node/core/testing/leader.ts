@@ -14,8 +14,8 @@ import { CLIENT_BOUNDS, ReplicaCounters, type ReplicaConfig } from '../replica-c
 import type { RequestContext } from '../request-context.js';
 import { RequestHandler } from '../request-handler.js';
 
-const HISTORY = { revisions: Infinity, sparedMs: 0, bytesMax: Infinity, recentMs: 0 };
-const LEADER = { sessionTimeoutMs: 60_000, history: HISTORY } as LeaderConfig;
+export const WHOLE_HISTORY = { revisions: Infinity, sparedMs: 0, bytesMax: Infinity, recentMs: 0 };
+const LEADER = { sessionTimeoutMs: 60_000, history: WHOLE_HISTORY } as LeaderConfig;
 const LIMITS = { requestBytesMax: 999, txnOperationsMax: 9 };
 
 export class LoneLeader {
@@ -49,6 +49,7 @@ export class LoneLeader {
       name: 'ada',
       seed: 5,
       readTimeoutMs: 30_000,
+      electionTimeoutMsMin: 1_000,
       electionTimeoutMsMax: 2_000,
       leader: LEADER,
       bounds: { ...CLIENT_BOUNDS, sessionsMax },

@@ -8,6 +8,7 @@ import { GATEWAY } from './gateway.js';
 import { LOCKS } from './locks.js';
 import { MAINTENANCE } from './maintenance.js';
 import { MEMBERS } from './members.js';
+import { PROTECTION } from './protection.js';
 import { RAISED_LIMITS } from './raised-limits.js';
 import { SIZES } from './sizes.js';
 import { SNAPSHOTS } from './snapshots.js';
@@ -22,10 +23,10 @@ export const AREAS: readonly Area[] = [
   LOCKS,
   MAINTENANCE,
   MEMBERS,
+  PROTECTION,
   RAISED_LIMITS,
   SIZES,
   SNAPSHOTS,
   WATCH_SETTINGS,
   WATCHES,
-  // The files in this folder.
 ];

@@ -5,11 +5,15 @@ import { digest, MIB, puts } from './sizes.js';
 
 const LIMIT = 10 * MIB;
 
+const JSON_PUTS = Array.from({ length: 10_000 }, (_, at) => ({
+  request_put: { key: btoa(`k${at}`), value: btoa('v'), prev_kv: true },
+}));
+
 export const RAISED_LIMITS: Area = {
   name: 'raised-limits',
   setup: {
-    flags: [`--max-request-bytes=${LIMIT}`, '--max-txn-ops=1000'],
-    settings: { MAX_REQUEST_BYTES: '10MiB', MAX_TXN_OPS: '1000' },
+    flags: [`--max-request-bytes=${LIMIT}`, '--max-txn-ops=10000'],
+    settings: { MAX_REQUEST_BYTES: '10MiB', MAX_TXN_OPS: '10000' },
   },
   behaviours: [
     {
@@ -29,10 +33,11 @@ export const RAISED_LIMITS: Area = {
       },
     },
     {
-      name: 'a transaction has 1,000 operations',
+      name: 'a transaction has 10,000 operations, also in JSON',
       run: async (subject) => [
-        digest(await subject.call('KV/Txn', { success: puts(1_000) })),
-        await subject.call('KV/Txn', { success: puts(1_001) }),
+        digest(await subject.call('KV/Txn', { success: puts(10_000) })),
+        await subject.call('KV/Txn', { success: puts(10_001) }),
+        (await subject.http('/v3/kv/txn', JSON.stringify({ failure: JSON_PUTS })))['status'] ?? 0,
       ],
     },
   ],

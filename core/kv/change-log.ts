@@ -146,8 +146,10 @@ export class ChangeLog {
       if (changed.key >= key) yield changed;
       return;
     }
-    for (const walk = changed.walk(key, null); walk.value !== undefined; walk.advance()) {
+    const walk = changed.walk(key, null);
+    while (walk.value !== undefined) {
       yield walk.value;
+      walk.advance();
     }
   }
 

@@ -11,7 +11,7 @@ import type { Range, RangeResult, Txn, TxnResult } from './types.js';
 type Step = NonNullable<NewRequest<'Txn'>['success']>[number];
 
 const LIMITS = { requestBytesMax: 100_000, txnOperationsMax: 128 };
-const LETTERS = [...'abcdefgh'];
+const LETTERS = Array.from('abcdefgh');
 
 const key = fc.constantFrom(...LETTERS);
 const keys = { key, rangeEnd: fc.constantFrom('', 'd', 'g', '\0', '\0') };
@@ -39,7 +39,7 @@ const nested = step.map((inner) => ({ requestTxn: { success: [inner] } }));
 
 function filled(): Driver {
   const driver = new Driver();
-  for (const [at, each] of [...'gbdaebd'].entries()) driver.do(put(each, `${at % 3}`));
+  for (const [at, each] of Array.from('gbdaebd').entries()) driver.do(put(each, `${at % 3}`));
   return driver;
 }
 

@@ -549,7 +549,8 @@ export class Store {
   work(steps: number): boolean {
     if (this.#underway !== null) return false;
     for (const cursor of this.#cursors) if (cursor instanceof DatabaseCursor) cursor.checkMemory();
-    if (this.#state.keyspace.bytesCompactedAfter(this.#heldFrom) > HELD_BYTES_MAX) this.#heldFrom = Infinity;
+    if (this.#state.keyspace.bytesCompactedAfter(this.#heldFrom) > HELD_BYTES_MAX)
+      this.#heldFrom = Infinity;
     let oldestMarker = this.#heldFrom;
     for (const { compacted } of this.#cursors) oldestMarker = Math.min(oldestMarker, compacted);
     const { compacted } = this.#state.keyspace;

@@ -2,13 +2,7 @@
  * The HTTP port of every service: /livez (and its older name /healthz), /readyz and /metrics. With TLS, health checks
  * need no client certificate, because load balancers have none. Everything else has the rules of the port for clients.
  */
-import {
-  createServer,
-  type IncomingMessage,
-  type Server,
-  type ServerOptions,
-  type ServerResponse,
-} from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { listen, PROBE_AFTER_MS } from '../rpc/transport/connection-gate.js';

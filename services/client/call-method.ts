@@ -85,8 +85,7 @@ export async function callWithPairs<Name extends PairsMethod>(
   }
   const type: MessageType<unknown, WithHeader> = METHODS[name].response;
   const response = decodeResponse(type, done.payload);
-  const called = { response, written: writtenAt(done, response), messages: done.messages };
-  return called as Called<ViewsOf<(typeof METHODS)[Name]['response']>>;
+  return { response, written: writtenAt(done, response), messages: done.messages };
 }
 
 export function wholeRead(calls: Calls, options: TxnOptions): Read {

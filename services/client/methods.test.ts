@@ -22,6 +22,11 @@ const NOT_SENT: Partial<Record<NodeMethodName, string>> = {
   RoleGet: 'DescribeAuth has it',
   RoleList: 'DescribeAuth has it',
   CheckRights: 'only proxies ask it',
+  DescribeCluster: 'only proxies ask it',
+  ListAlarms: 'only proxies ask it',
+  ChangeAlarm: 'only proxies ask it',
+  Snapshot: "it has etcd's format; the library makes backups as text",
+  ListLeaseKeys: 'timeToLive sends it with the option keys',
 };
 
 test('the library sends every method that our nodes answer', async () => {

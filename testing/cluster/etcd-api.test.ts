@@ -5,7 +5,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { credentials, status, type Client, type ServiceError } from '@grpc/grpc-js';
 import type { KeyValue } from '../../proto/generated/etcd/kv.js';
 import {
-  ClusterClient,
   KVClient,
   LeaseClient,
   RangeRequest,
@@ -14,7 +13,6 @@ import {
   PutRequest,
   type HashKVResponse,
   type LeaseKeepAliveResponse,
-  type MemberAddResponse,
   type RangeResponse,
   type RangeStreamResponse,
   WatchClient,

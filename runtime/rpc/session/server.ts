@@ -11,7 +11,7 @@ import {
   protocolProblem,
   type Versions,
 } from '../../../core/call/versions.js';
-import { callerOf, certificateIn, hostOf, type KnownCaller } from '../login.js';
+import { callerOf, certificateIn, type KnownCaller } from '../login.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel.js';
 import {
   answerStream,

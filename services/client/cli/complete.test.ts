@@ -108,7 +108,7 @@ describe('completion at the prompt', () => {
 
   test("offers flags, the verb's own too, and their values", async () => {
     expect(await offered('get --m')).toEqual(['--min-rev ']);
-    expect(await offered('ls --k')).toEqual(['--key64', '--keys']);
+    expect(await offered('ls --k')).toEqual(['--key', '--key64', '--keys']);
     expect(await offered('set --m')).toEqual([]);
     expect(await offered('get -o nd')).toEqual(['ndjson ']);
     expect(await offered('--output ')).toEqual(['table', 'json', 'ndjson', 'raw']);

@@ -41,8 +41,19 @@ export class LoginBeforeRepeat extends Error {
   }
 }
 
+/** A refusal that reaches the client with its text and its code, but with the status UNKNOWN. */
+export class WithoutStatus extends Error {
+  override readonly name = 'WithoutStatus';
+
+  constructor(readonly refusal: RelevoError) {
+    super(refusal.message);
+  }
+}
+
 /** What a client gets for anything that a handler throws. Logs the errors that are bugs. */
 export function failureOf(error: unknown): ApiFailure {
+  if (error instanceof WithoutStatus)
+    return { ...failureOf(error.refusal), status: Status.unknown };
   if (error instanceof LoginBeforeRepeat) {
     return { ...failureOf(apiError(error.code)), outcome: 'unknown' };
   }

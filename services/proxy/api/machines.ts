@@ -1,6 +1,5 @@
 /** Runs the state machines of core/api as handlers. It only turns promises and signals into events; the machines decide. */
 import { performance } from 'node:perf_hooks';
-import { Status } from '../../../core/api/errors.js';
 import { NO_BYTES } from '../../../core/call/frames.js';
 import { RelevoError, type OpenWatch } from '../../client/index.js';
 import {
@@ -15,7 +14,7 @@ import {
   type UnreadLimit,
   type WatchConfig,
 } from '../core/api/index.js';
-import { failureOf, statusError } from './errors.js';
+import { failureOf, WithoutStatus } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
 import { Turns } from './turns.js';
 
@@ -86,7 +85,7 @@ export function machineHandlers(
 /** etcd's locks and elections pass on the text of a refusal, but not its status. */
 function withUnknownStatus(error: unknown): never {
   if (!(error instanceof RelevoError) || error.outcome !== 'refused') throw error;
-  throw statusError(Status.unknown, error.message);
+  throw new WithoutStatus(error);
 }
 
 /** Authenticate in front of etcd. */

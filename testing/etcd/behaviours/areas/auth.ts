@@ -11,10 +11,10 @@ const LOGIN_FAILED = {
   error: 'etcdserver: authentication failed, invalid user ID or password',
 };
 
-type Call = readonly [method: string, request?: Fields];
+type Step = readonly [method: string, request?: Fields];
 
 /** Calls methods of the service Auth, one after the other. */
-async function each(subject: Subject, calls: readonly Call[], as: Headers = {}): Promise<Fields[]> {
+async function each(subject: Subject, calls: readonly Step[], as: Headers = {}): Promise<Fields[]> {
   const responses: Fields[] = [];
   for (const [method, request] of calls) {
     responses.push(await subject.call(`Auth/${method}`, request, as));
@@ -35,7 +35,7 @@ async function enable(subject: Subject): Promise<Headers> {
 /** Adds ada, who may read and write the keys from b up to d, and returns her login. */
 async function addAda(subject: Subject, root: Headers): Promise<Headers> {
   const perm = { permType: 'READWRITE', key: 'b', range_end: 'd' };
-  const calls: Call[] = [
+  const calls: Step[] = [
     ['UserAdd', { name: 'ada', password: PASSWORD }],
     ['RoleAdd', { name: 'some' }],
     ['RoleGrantPermission', { name: 'some', perm }],
@@ -45,8 +45,8 @@ async function addAda(subject: Subject, root: Headers): Promise<Headers> {
   return subject.login('ada', PASSWORD);
 }
 
-const grant = (name: string, perm: Fields): Call => ['RoleGrantPermission', { name, perm }];
-const logIn = (name: string, password: string): Call => ['Authenticate', { name, password }];
+const grant = (name: string, perm: Fields): Step => ['RoleGrantPermission', { name, perm }];
+const logIn = (name: string, password: string): Step => ['Authenticate', { name, password }];
 
 export const AUTH: Area = {
   name: 'auth',
@@ -108,7 +108,7 @@ export const AUTH: Area = {
         const first = await revision();
         const root = await enable(subject);
         const seen = [await revision(root)];
-        const calls: Call[] = [
+        const calls: Step[] = [
           ['AuthEnable'],
           ['UserGrantRole', { user: 'root', role: 'root' }],
           ['RoleAdd', { name: 'some' }],
@@ -155,7 +155,7 @@ export const AUTH: Area = {
         const ada = await addAda(subject, root);
         await subject.call('Lease/LeaseGrant', { ID: 1, TTL: 600 }, ada);
         await subject.call('KV/Put', { key: 'x', lease: 1 }, root);
-        const own: Call[] = [
+        const own: Step[] = [
           ['UserGet', { name: 'ada' }],
           ['UserGet', { name: 'root' }],
           ['RoleGet', { role: 'some' }],
@@ -185,7 +185,7 @@ export const AUTH: Area = {
       name: 'a user who was added without a password never gets one, and an empty one locks a user',
       async run(subject) {
         const root = await enable(subject);
-        const calls: Call[] = [
+        const calls: Step[] = [
           ['UserAdd', { name: 'bob', ...NO_PASSWORD }],
           ['UserChangePassword', { name: 'bob', hashedPassword: HASH }],
           logIn('bob', 'hashed'),
@@ -213,7 +213,7 @@ export const AUTH: Area = {
       name: 'a hash for a new user, and one that is no hash',
       async run(subject) {
         const root = await enable(subject);
-        const calls: Call[] = [
+        const calls: Step[] = [
           ['UserAdd', { name: 'ada', hashedPassword: HASH }],
           logIn('ada', 'hashed'),
           logIn('ada', ''),

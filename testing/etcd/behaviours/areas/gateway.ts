@@ -20,7 +20,7 @@ function requests(name: string, ...all: readonly Request[]): Behaviour {
       const seen: Json[] = [];
       for (const request of all)
         seen.push({
-          request: request.slice(0, 2).join(' '),
+          request: request.length === 1 ? request[0] : `${request[0]} ${request[1] ?? ''}`,
           ...withoutRevisions(await subject.http(...request)),
         });
       return seen;

@@ -49,7 +49,13 @@ export const AVAILABILITY: readonly SourceBug[] = [
     name: 'stop-cancels-watches',
     what: "A proxy that stops cancels the watches of etcd's clients, which then do not go on at another proxy.",
     file: 'services/proxy/core/api/watch-stream.ts',
-    edits: [{ text: "this.#close(failureWith('watch-interrupted', message));", replacement: 'for (const id of [...this.#byId.keys()]) this.#cancel(id);\nthis.#close(null);' }],
+    edits: [
+      {
+        text: "this.#close(failureWith('watch-interrupted', message));",
+        replacement:
+          'for (const id of [...this.#byId.keys()]) this.#cancel(id);\nthis.#close(null);',
+      },
+    ],
     test: {
       file: 'testing/cluster/interruptions.test.ts',
       name: 'a proxy that stops ends the stream of an etcd watch, and does not cancel the watch',

@@ -17,7 +17,13 @@ export const ETCD_API: readonly SourceBug[] = [
     name: 'progress-ahead-of-events',
     what: 'A stream reports the newest revision of the cluster as its progress, although a watch is behind.',
     file: 'services/proxy/core/api/watch-progress.ts',
-    edits: [{ text: 'this.#answer(round.limit);', replacement: 'responses.progressOfAll(watches.values(), this.#dependencies.headers.revision);' }],
+    edits: [
+      {
+        text: 'this.#answer(round.limit);',
+        replacement:
+          'responses.progressOfAll(watches.values(), this.#dependencies.headers.revision);',
+      },
+    ],
     test: WATCHES,
   },
   {
@@ -46,7 +52,12 @@ export const ETCD_API: readonly SourceBug[] = [
     name: 'revision-sent-in-pieces',
     what: 'The parts of a large revision reach the client as separate responses.',
     file: 'services/proxy/core/api/served-watch.ts',
-    edits: [{ text: 'update.fragment ? update.revision - 1 : update.revision', replacement: 'update.revision' }],
+    edits: [
+      {
+        text: 'update.fragment ? update.revision - 1 : update.revision',
+        replacement: 'update.revision',
+      },
+    ],
     test: WATCHES,
   },
   {

@@ -119,7 +119,8 @@ export const HEALTH: readonly SourceBug[] = [
     edits: [
       {
         text: '[this.#encode(fields, revision), ...events]',
-        replacement: '[(((events[0] ?? {}) as { head?: Uint8Array }).head ??= this.#encode(fields, revision)), ...events]',
+        replacement:
+          '[(((events[0] ?? {}) as { head?: Uint8Array }).head ??= this.#encode(fields, revision)), ...events]',
       },
     ],
     test: {

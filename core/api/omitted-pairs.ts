@@ -11,7 +11,7 @@ import {
   type RequestOp,
   type ResponseOp,
 } from '../../proto/generated/messages.js';
-import { decode, decodeViews, encode, type Encodable } from '../protobuf/index.js';
+import { copies, decode, decodeViews, encode, type Encodable } from '../protobuf/index.js';
 import { METHODS } from './methods.js';
 
 const OPERATIONS = {
@@ -168,7 +168,7 @@ class History {
       .filter((each) => each !== null && overlap(each, keys));
     if (earlier.length === 0) return kvs;
     return kvs.filter((pair) => {
-      const key = textOf(pair.key);
+      const key = copies.read(pair.key, 0, pair.key.length);
       return !earlier.some((each) => each !== null && includes(each, key));
     });
   }
@@ -235,10 +235,4 @@ function compare(one: Uint8Array, other: Uint8Array): number {
   let at = 0;
   while (at < length && one[at] === other[at]) at++;
   return at === length ? one.length - other.length : (one[at] ?? 0) - (other[at] ?? 0);
-}
-
-function textOf(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return text;
 }

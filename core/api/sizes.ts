@@ -27,3 +27,18 @@ export function countedBytesOfWrite(bytes: number): number {
   const lengthBytes = Math.max(1, Math.ceil((32 - Math.clz32(bytes)) / 7));
   return ENTRY_HEADER_BYTES + lengthBytes + bytes;
 }
+
+/** MAX_WATCHES limits the memory of watches up to this size. */
+const SHORT_WATCH_BYTES_MAX = KIB;
+
+/** A process accepts no further long watch while its open ones have this size together. */
+export const LONG_WATCHES_BYTES_MAX = 32 * MIB;
+
+export const TOO_MANY_LONG_WATCHES =
+  `the open watches hold ${LONG_WATCHES_BYTES_MAX} bytes of keys that are longer than ${SHORT_WATCH_BYTES_MAX} bytes; ` +
+  'use shorter keys, or fewer watches';
+
+/** What a watch counts for `LONG_WATCHES_BYTES_MAX`. `bytes`: of its keys, or of its whole request. */
+export function countedBytesOfWatch(bytes: number): number {
+  return bytes > SHORT_WATCH_BYTES_MAX ? bytes : 0;
+}

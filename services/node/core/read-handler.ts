@@ -2,6 +2,7 @@
  * Answers reads. A linearizable read waits for its ReadIndex request and until this node has applied that index. Long
  * answers are sent in parts. Each read gets exactly one answer, unless its connection is closed.
  */
+import { TOO_MANY_LONG_WATCHES } from '../../../core/api/sizes.js';
 import { answerQuery, isQuery, LOGIN_ENDED, needsLeader } from '../../../core/kv/index.js';
 import {
   unitsOf,
@@ -343,6 +344,10 @@ export class ReadHandler {
   #beginWatch(read: WatchRead, store: Store, now: number): void {
     const { watchesMax } = this.#config.bounds ?? CLIENT_BOUNDS;
     const { size } = this.watches;
+    if (!this.watches.hasRoomForKeys(read)) {
+      this.#replies.notDone(read, 'overloaded', TOO_MANY_LONG_WATCHES);
+      return;
+    }
     if (size < watchesMax) {
       this.#replies.watched(this.watches.add(read, store, now));
       return;

@@ -260,6 +260,21 @@ describe('what clients make a node hold is bounded, and one more is told which b
     expect(bench.replies.find(({ id }) => id === 3)?.message).toContain('MAX_WATCHES is 2');
   });
 
+  test('watches with long keys', () => {
+    const bench = new Bench({}, { ...leads, store: begun() });
+    const begin = (id: number, key: string): void => {
+      bench.ask(RequestKind.watch, id, messageOf('Watch', { createRequest: { key } }));
+      bench.desk.reads.confirmed(bench.desk.reads.question() ?? 0, 1);
+      bench.settle(0);
+    };
+    const long = 'k'.repeat(2 ** 19);
+    for (let id = 1; id <= 65; id++) begin(id, long);
+    begin(66, 'short');
+    bench.desk.reads.watches.cancel(CLIENT, 1);
+    begin(67, long);
+    expect(bench.refused).toEqual([[65, 'overloaded']]);
+  });
+
   test('no read waits for longer than ten minutes', () => {
     const bench = new Bench({}, { store: begun() });
     bench.ask(RequestKind.staleRead, 1, { ...READ, minRevision: 9, timeoutMs: 2 ** 32 - 1 });

@@ -236,7 +236,8 @@ export class WatchFeed {
       if (topic === undefined) break;
       const reads: WaitingRead[] = [];
       let watch = nextOf(topic);
-      const weight = weightOf(topic.changes);
+      // The position in each message may have a long key too.
+      const weight = Math.max(weightOf(topic.changes), this.at.key.length / MESSAGE_BYTES);
       for (; watch !== null && left > 0; left -= weight) {
         if (topic.isOver || takes(watch)) reads.push(watch.read);
         else {
@@ -312,7 +313,7 @@ export class WatchFeed {
 }
 
 /** A larger message counts as several. Else one event could fill a connection beyond its limit. */
-const MESSAGE_BYTES = 16 * 1024;
+export const MESSAGE_BYTES = 16 * 1024;
 /** Changes stop waiting for more when they count as this many messages. */
 const GATHERED_WEIGHT_MAX = 2;
 
@@ -357,5 +358,7 @@ function positionFor(wants: Watch, at: HistoryPosition): HistoryPosition {
 /** Watches of another user are not the same, because the rights are checked once for each message. */
 export function nameOf({ operation, caller }: WatchRead): string {
   const { key, end, puts, deletes, previous } = operation;
-  return JSON.stringify([key, end, puts, deletes, previous, caller.token, caller.certificate]);
+  const rest = [key.length, end?.length, puts, deletes, previous, caller.token, caller.certificate];
+  // In JSON, the keys could be six times as long.
+  return JSON.stringify(rest) + key + (end ?? '');
 }

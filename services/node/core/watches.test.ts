@@ -413,3 +413,19 @@ describe('a request for progress is answered later', () => {
     expect(resultsOf(watches, store)).toHaveLength(1);
   });
 });
+
+test('a long key in the position counts for the size of the messages of one event', () => {
+  const driver = new Driver();
+  const watches = new Watches(() => 0, NODE_RULES, 1);
+  for (let id = 0; id < 200; id++) watches.add(read(id, wanting()), driver.store, 0);
+  driver.do(txn([], [put('a', '1'), put('b'.repeat(2 ** 20), '2')]));
+  let sent = 0;
+  for (let now = 0; now < 100; now++) {
+    for (let id = 0; id < 200; id++) watches.grant(1, id, 0);
+    const long = watches.next(driver.store, now).filter(({ position }) => position?.key !== '');
+    const count = long.flatMap(({ reads }) => reads).length;
+    expect(count).toBeLessThan(10);
+    sent += count;
+  }
+  expect(sent).toBe(200);
+});

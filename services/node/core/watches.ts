@@ -5,10 +5,12 @@
  * Most watches are at the end of the history (`#live`). Those that begin in the past, or whose client was slow, read it
  * together (`#late`) until they have caught up.
  */
+import { countedBytesOfWatch, LONG_WATCHES_BYTES_MAX } from '../../../core/api/sizes.js';
 import { isBefore, startOf, type HistoryPosition, type Store } from '../../../core/kv/index.js';
 import type { ConnectionId } from './ports.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 import {
+  MESSAGE_BYTES,
   messageOf,
   nameOf,
   WatchFeed,
@@ -37,6 +39,8 @@ export class Watches {
   readonly #readUnits: number;
   readonly #open = new Map<ConnectionId, Map<number, OpenWatch>>();
   #size = 0;
+  /** Of the watches with long keys. */
+  #longBytes = 0;
   #live: WatchFeed;
   #late: WatchFeed | null = null;
   /** They form the next `#late`. */
@@ -74,6 +78,11 @@ export class Watches {
 
   sizeOf(connection: ConnectionId): number {
     return this.#open.get(connection)?.size ?? 0;
+  }
+
+  /** False if this watch has long keys, and too many others have them too. */
+  hasRoomForKeys(read: WatchRead): boolean {
+    return this.#longBytes < LONG_WATCHES_BYTES_MAX || longBytesOf(read) === 0;
   }
 
   /** The token of each watch that has one. */
@@ -114,6 +123,7 @@ export class Watches {
     const open = this.#open.get(connection) ?? new Map<number, OpenWatch>();
     this.#open.set(connection, open.set(id, watch));
     this.#size += 1;
+    this.#longBytes += longBytesOf(read);
     if (next.revision < store.compactedRevision) this.#compacted.add(watch);
     else this.#serve(watch);
     this.#moreAt = -Infinity;
@@ -147,6 +157,7 @@ export class Watches {
     open.delete(id);
     if (open.size === 0) this.#open.delete(connection);
     this.#size -= 1;
+    this.#longBytes -= longBytesOf(watch.read);
     if (this.#size === 0) {
       this.#holder?.holdChanges(Infinity);
       this.#holder = null;
@@ -213,7 +224,8 @@ export class Watches {
 
   /** A watch that is behind, or has no credit, comes here again through `#serve` or `grant`. */
   #progressOfAsked(): WatchMessage[] {
-    if (this.#live.isSending) return [];
+    // Each message would have the key of this place. The feed moves on in the next event.
+    if (this.#live.isSending || this.#live.at.key.length > MESSAGE_BYTES) return [];
     const messages: WatchMessage[] = [];
     for (const watch of [...this.#asked].slice(0, MESSAGES_AT_ONCE)) {
       this.#asked.delete(watch);
@@ -273,6 +285,10 @@ export class Watches {
       }
     }
   }
+}
+
+function longBytesOf({ operation: { key, end, from } }: WatchRead): number {
+  return countedBytesOfWatch(key.length + (end?.length ?? 0) + (from?.key.length ?? 0));
 }
 
 function earliestOf(watches: Iterable<OpenWatch>): HistoryPosition {

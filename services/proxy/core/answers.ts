@@ -1,4 +1,5 @@
 /** Replies that the router gives itself, when no node can answer. */
+import { TOO_MANY_LONG_WATCHES } from '../../../core/api/sizes.js';
 import {
   Outcome,
   type Reply,
@@ -95,6 +96,10 @@ export function tooManyWatches(id: number, open: number, config: RouterConfig): 
     `the proxy has ${open} watches open; MAX_WATCHES is ${config.watchesMax}; ` +
     'close those that are not needed any more';
   return failure(id, Outcome.notDone, 'overloaded', text);
+}
+
+export function tooManyLongWatches(id: number): Reply {
+  return failure(id, Outcome.notDone, 'overloaded', TOO_MANY_LONG_WATCHES);
 }
 
 export function overloadedQueue(id: number, config: RouterConfig): Reply {

@@ -2,7 +2,11 @@
  * The calls of the clients: it keeps each client to its limits, passes messages on, and gives each call exactly one
  * result. Replies of one event go to each client in one batch.
  */
-import { receivedBytesMax } from '../../../core/api/sizes.js';
+import {
+  countedBytesOfWatch,
+  LONG_WATCHES_BYTES_MAX,
+  receivedBytesMax,
+} from '../../../core/api/sizes.js';
 import {
   Outcome,
   RequestKind,
@@ -15,11 +19,12 @@ import {
   overloadedConnection,
   stopping,
   tooLarge,
+  tooManyLongWatches,
   tooManySessions,
   tooManyWatches,
 } from './answers.js';
 import { FairShare } from './fair-share.js';
-import { ClientLink, readdressed, type PendingRequest } from './pending-request.js';
+import { ClientLink, isOwed, readdressed, type PendingRequest } from './pending-request.js';
 import type { RequestType } from './request-type.js';
 import type { RequestLog } from '../../../core/call/request-log.js';
 import { countOutcome, countSettled, noMetrics, type RequestMetrics } from './request-metrics.js';
@@ -38,6 +43,8 @@ export class ClientCalls {
   watches = 0;
   /** The proxy is stopping and refuses new requests. */
   stopped = false;
+  /** Of the watches with long keys. */
+  #longWatchBytes = 0;
   readonly #sessions = new OpenSessions();
   readonly #config: RouterConfig;
   readonly #ports: RouterPorts;
@@ -72,6 +79,7 @@ export class ClientCalls {
     if (client === undefined) return undefined;
     this.links.delete(connection);
     this.watches -= client.watches;
+    this.#longWatchBytes -= client.longWatchBytes;
     this.shares.closed(client);
     client.open = false;
     return client;
@@ -91,9 +99,10 @@ export class ClientCalls {
     }
     if (this.stopped) return stopping(id);
     if (request.kind === RequestKind.watch) {
-      if (this.watches < config.watchesMax) return null;
+      const fits = this.#longWatchBytes < LONG_WATCHES_BYTES_MAX || longBytesOf(request) === 0;
+      if (fits && this.watches < config.watchesMax) return null;
       this.overloaded += 1;
-      return tooManyWatches(id, this.watches, config);
+      return fits ? tooManyWatches(id, this.watches, config) : tooManyLongWatches(id);
     }
     if (
       client.requests >= config.requestsPerConnection ||
@@ -110,15 +119,36 @@ export class ClientCalls {
   /** Counts a call that was accepted, until it is settled. */
   accept(pending: PendingRequest): void {
     const { client, request, type } = pending;
-    if (pending.isWatch) {
-      client.watches += 1;
-      this.watches += 1;
-    } else {
+    if (pending.isWatch) this.#countWatch(pending, 1);
+    else {
       client.requests += 1;
       client.bytes += pending.bytes;
     }
     if (pending.isPromptWrite) this.shares.accepted(client);
     else if (type !== 'write') client.reads.set(request.id, pending);
+  }
+
+  #countWatch(pending: PendingRequest, change: 1 | -1): void {
+    pending.client.watches += change;
+    this.watches += change;
+    this.#countLong(pending, change > 0 ? longBytesOf(pending.request) : 0);
+  }
+
+  #countLong(pending: PendingRequest, bytes: number): void {
+    const growth = bytes - pending.longBytes;
+    pending.longBytes = bytes;
+    pending.client.longWatchBytes += growth;
+    this.#longWatchBytes += growth;
+  }
+
+  /**
+   * After `pass`. A position may have a long key, and stays here while the client allows no further message. False: there is no
+   * room for it, so the watch must end.
+   */
+  keepsPosition(watch: PendingRequest): boolean {
+    const bytes = isOwed(watch) ? 0 : countedBytesOfWatch(watch.position?.length ?? 0);
+    this.#countLong(watch, longBytesOf(watch.request) + bytes);
+    return bytes === 0 || this.#longWatchBytes - bytes < LONG_WATCHES_BYTES_MAX;
   }
 
   /** Answers a request that was refused on arrival. */
@@ -143,10 +173,8 @@ export class ClientCalls {
     if (!client.open || pending.isSettled) return;
     pending.isSettled = true;
     const ms = now - pending.arrived;
-    if (pending.isWatch) {
-      client.watches -= 1;
-      this.watches -= 1;
-    } else {
+    if (pending.isWatch) this.#countWatch(pending, -1);
+    else {
       client.requests -= 1;
       client.bytes -= pending.bytes;
     }
@@ -195,4 +223,8 @@ export class ClientCalls {
     this.#batch = [];
     for (const [connection, replies] of batches) this.#ports.toClient(connection, replies);
   }
+}
+
+function longBytesOf({ payload, position }: Request): number {
+  return countedBytesOfWatch(payload.length + (position?.length ?? 0));
 }

@@ -24,6 +24,8 @@ export class ClientLink {
   /** Its reads by the client's id. The client may allow more messages for them, and cancel them. */
   readonly reads = new IdMap<PendingRequest>();
   watches = 0;
+  /** Of its watches with long keys. */
+  longWatchBytes = 0;
 
   constructor(
     readonly connection: number,
@@ -76,6 +78,8 @@ export class PendingRequest implements OutgoingCall {
   isSettled = false;
   counts = false;
   position: Uint8Array | undefined;
+  /** What a watch counts for `LONG_WATCHES_BYTES_MAX`. */
+  longBytes = 0;
 
   /**
    * `request`: as the client sent it, with the client's own id. `order`: of arrival; requests that are sent again keep

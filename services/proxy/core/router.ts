@@ -22,6 +22,7 @@ import {
   suspected,
   timedOut,
   unknownKind,
+  tooManyLongWatches,
 } from './answers.js';
 import { ClientCalls } from './client-calls.js';
 import { hasLostTooOften, mustWait } from './lost-attempts.js';
@@ -341,6 +342,10 @@ export class Router {
       }
       node.calls.received(pending, reply);
       this.#clients.pass(pending, reply);
+      if (pending.isWatch && !this.#clients.keepsPosition(pending)) {
+        node.end(pending);
+        this.#clients.settle(pending, tooManyLongWatches(pending.request.id), now);
+      }
       return;
     }
     node.end(pending, true);

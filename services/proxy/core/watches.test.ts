@@ -145,3 +145,32 @@ describe('watches', () => {
     expect(sent).toMatchObject([{ kind: RequestKind.watch, position: new Uint8Array([100]) }]);
   });
 });
+
+test('watches with long keys share a limit, until they or their connection end', () => {
+  const bench = trio();
+  const long = (id: number): Request => watch(id, { payload: new Uint8Array(2 ** 20) });
+  const many = Array.from({ length: 33 }, (_, at) => long(at + 1));
+  bench.request(50, ...many, watch(34));
+  expect(bench.takeAnswers(50)).toMatchObject([{ id: 33, code: 'overloaded' }]);
+  bench.request(50, watch(1, { kind: RequestKind.cancel }), long(35), long(36));
+  expect(bench.takeAnswers(50)).toMatchObject([{ id: 1 }, { id: 36, code: 'overloaded' }]);
+  bench.handle({ type: 'client-closed', connection: 50 });
+  bench.handle({ type: 'client-opened', connection: 51 });
+  bench.request(51, ...many);
+  expect(bench.takeAnswers(51)).toMatchObject([{ id: 33, code: 'overloaded' }]);
+});
+
+test('a long position counts for that limit while its client allows no further message', () => {
+  const bench = new Bench([1]);
+  bench.elect(1);
+  bench.handle({ type: 'client-opened', connection: 50 });
+  const position = new Uint8Array(8 * 2 ** 20);
+  for (const [at, credit] of [1, 1, 1, 1, 2, 1].entries()) {
+    bench.request(50, watch(at + 1, { credit }));
+    const first = reply(asked(bench, 1).id, { more: true, position });
+    bench.handle({ type: 'node-replies', node: 1, replies: [first] });
+  }
+  const results = bench.takeAnswers(50).filter(({ more }) => !more);
+  expect(results).toMatchObject([{ id: 6, code: 'overloaded' }]);
+  expect(bench.takeSent(1)).toMatchObject([{ kind: RequestKind.cancel }]);
+});

@@ -71,26 +71,43 @@ function clashOf(operation: Operation): Refused | null {
 function writesOf(list: readonly Operation[]): Writes | ByteString {
   const puts = new Set<ByteString>();
   const deletes: KeyRange[] = list.filter((step) => step.kind === 'delete').filter(hasEnd);
-  const isTaken = (key: ByteString): boolean =>
-    puts.has(key) || deletes.some((range) => inRange(key, range));
+  /** Returns a key that is taken already, or null. */
+  const take = (keys: readonly ByteString[]): ByteString | null => {
+    for (const key of keys) {
+      if (puts.has(key)) return key;
+      puts.add(key);
+    }
+    if (deletes.length === 0) return null;
+    const sorted = [...keys].sort();
+    for (const range of deletes) {
+      const key = sorted[placeOf(range.key, sorted)];
+      if (key !== undefined && inRange(key, range)) return key;
+    }
+    return null;
+  };
   for (const step of list) {
     if (step.kind !== 'txn') continue;
     const success = writesOf(step.success);
     if (typeof success === 'string') return success;
     const failure = writesOf(step.failure);
     if (typeof failure === 'string') return failure;
-    for (const key of new Set([...success.puts, ...failure.puts])) {
-      if (isTaken(key)) return key;
-      puts.add(key);
-    }
+    const taken = take([...new Set([...success.puts, ...failure.puts])]);
+    if (taken !== null) return taken;
     for (const range of [...success.deletes, ...failure.deletes]) deletes.push(range);
   }
-  for (const step of list) {
-    if (step.kind !== 'put') continue;
-    if (isTaken(step.key)) return step.key;
-    puts.add(step.key);
+  const own = list.filter((step) => step.kind === 'put').map(({ key }) => key);
+  return take(own) ?? { puts, deletes };
+}
+
+/** The place of the first of the sorted keys that is not before `key`. Nested transactions may have 20,000 keys. */
+function placeOf(key: ByteString, sorted: readonly ByteString[]): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] as ByteString) < key) low = middle + 1;
+    else high = middle;
   }
-  return { puts, deletes };
+  return low;
 }
 
 const hasEnd = ({ end }: KeyRange): boolean => end !== '\0';
@@ -103,11 +120,18 @@ export function executionClash(
   steps: readonly Operation[],
   exists: (key: ByteString) => boolean,
 ): Refused | null {
-  for (const [at, deletion] of steps.entries()) {
+  if (!steps.some(({ kind }) => kind === 'delete')) return null;
+  const places = new Map<ByteString, number>();
+  for (const [place, step] of steps.entries()) if (step.kind === 'put') places.set(step.key, place);
+  const unseen = [...places.keys()].sort();
+  // Only the last delete of a key matters, so each key is looked at once.
+  for (const [at, deletion] of [...steps.entries()].reverse()) {
     if (deletion.kind !== 'delete') continue;
-    for (const [place, put] of steps.entries()) {
-      if (put.kind !== 'put' || !inRange(put.key, deletion)) continue;
-      if (place < at || exists(put.key)) return changedTwice(put.key);
+    const first = placeOf(deletion.key, unseen);
+    let end = first;
+    while (end < unseen.length && inRange(unseen[end] as ByteString, deletion)) end += 1;
+    for (const key of unseen.splice(first, end - first)) {
+      if ((places.get(key) as number) < at || exists(key)) return changedTwice(key);
     }
   }
   return null;

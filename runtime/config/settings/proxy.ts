@@ -37,7 +37,8 @@ export const PROXY_SETTINGS = {
     default: 'none',
     reason:
       "The web pages that may call the JSON gateway from a browser, like etcd's --cors. With *, " +
-      'any page that somebody opens in this network can read and write keys, unless users are enabled.',
+      'any page that somebody opens in this network can read and write keys, unless users are enabled. ' +
+      'Only a page whose origin is listed acts as the user in the certificate of the browser.',
     parser: parsers.origins,
   }),
   httpPort: setting('PROXY_HTTP_PORT', {

@@ -15,7 +15,7 @@ import { failureOf } from '../errors.js';
 import { HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
 import { requestsFrom, responsesTo } from '../streams.js';
 import { CollectedText } from './collected-text.js';
-import { deadlineIn, loginIn, metadataIn } from './headers.js';
+import { deadlineIn, loginIn, metadataIn, usesCertificate } from './headers.js';
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
 import { jsonOf, jsonPiecesOf, WHOLE_BYTES_MAX } from './json-responses.js';
 import type { Failure, Output } from './responses.js';
@@ -32,6 +32,8 @@ export interface Exchange {
   readonly limits: RequestLimits;
   /** The limit for the JSON text of one request. */
   readonly bodyBytesMax: number;
+  /** The setting CORS. */
+  readonly origins: readonly string[];
 }
 
 /** An error of the gateway itself, with its own text and HTTP status. */
@@ -46,7 +48,7 @@ export function answerCall(exchange: Exchange): void {
   try {
     const requestIds = metadataIn(request, REQUEST_ID);
     const hasLeader = request.headers[`grpc-metadata-${HAS_LEADER}`];
-    call = new OpenCall(callerOf(request), deadlineIn(request), requestIds, hasLeader);
+    call = new OpenCall(callerOf(exchange), deadlineIn(request), requestIds, hasLeader);
   } catch (error) {
     output.refuse(failureOf(error));
     return;
@@ -236,13 +238,14 @@ function failureIn({ code: status, details: message, metadata }: CallStatus): Fa
   return { status, outcome, code, message };
 }
 
-function callerOf(request: IncomingMessage): KnownCaller {
+function callerOf({ request, origins }: Exchange): KnownCaller {
   const { socket } = request;
   const authorization = loginIn(request);
+  const name = callerNames(socket)?.name;
   return {
     // gRPC's metadata can't have other characters, and no login has them.
     token: /^[ -~]+$/.test(authorization) ? tokenIn(authorization) : undefined,
     address: String(socket.remoteAddress),
-    certificate: callerNames(socket)?.name,
+    certificate: name === undefined || usesCertificate(request, origins) ? name : '',
   };
 }

@@ -50,6 +50,17 @@ export function originProblem(
   return `web pages from ${shown} may not use this API; to allow them, set CORS=${shown} on the proxy`;
 }
 
+/**
+ * Whether the name in the client's certificate counts. A browser shows its certificate for any page, so a page that only `*`
+ * allows must log in.
+ */
+export function usesCertificate(
+  { headers: { origin } }: IncomingMessage,
+  origins: readonly string[],
+): boolean {
+  return origin === undefined || origins.includes(origin);
+}
+
 /** Lets the pages of an allowed origin read the response. */
 export function addCorsHeaders(
   { headers: { origin = '' } }: IncomingMessage,

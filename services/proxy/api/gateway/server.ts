@@ -27,7 +27,11 @@ export function jsonGateway(
   const byPath = new Map<string, Endpoint>(
     endpoints.flatMap((each) => (each.method.http ?? []).map((path) => [`/v3/${path}`, each])),
   );
-  const port = { limits: { memory, shapeOf: requestShape }, bodyBytesMax: messageBytesMax };
+  const port = {
+    limits: { memory, shapeOf: requestShape },
+    bodyBytesMax: messageBytesMax,
+    origins,
+  };
   const answer = (request: IncomingMessage, response: ServerResponse): void => {
     const path = pathOf(request);
     const endpoint = byPath.get(path);

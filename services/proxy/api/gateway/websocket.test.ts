@@ -5,6 +5,7 @@ import { WebSocket } from 'ws';
 import { METHODS } from '../../../../core/api/methods.js';
 import { decode, encode } from '../../../../core/protobuf/index.js';
 import { listen } from '../../../../runtime/rpc/transport/connection-gate.js';
+import { admit, ConnectionLimit } from '../../../../runtime/rpc/transport/connection-limit.js';
 import { RequestMemory } from '../../../../runtime/rpc/transport/request-memory.js';
 import type { Endpoint } from '../dispatch.js';
 import { apiError } from '../errors.js';
@@ -95,4 +96,21 @@ test('a request that offers HTTP/2 gets a usual response, with the headers of CO
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   expect(response.headers['access-control-allow-origin']).toBe('http://allowed');
   expect((await response.toArray()).join('')).toBe('{"token":"a"}');
+});
+
+test('an open WebSocket keeps its place at a full port', async () => {
+  const limit = new ConnectionLimit({ connectionsMax: 1 });
+  const full = createServer((socket) =>
+    admit(limit, socket) === null ? gateway.emit('connection', socket) : socket.destroy(),
+  );
+  const address = `ws://127.0.0.1:${await listen(full, { host: '127.0.0.1', port: 0 })}`;
+  const sockets = [new WebSocket(`${address}/v3/lease/keepalive`)];
+  try {
+    await once(sockets[0] as WebSocket, 'open');
+    sockets.push(new WebSocket(`${address}/v3/lease/keepalive`));
+    await expect(once(sockets[1] as WebSocket, 'open')).rejects.toThrow();
+  } finally {
+    for (const socket of sockets) socket.terminate();
+    full.close();
+  }
 });

@@ -1,4 +1,5 @@
 /** The metrics of a process. Hot paths count in plain fields, which are read only when metrics are requested. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   collectDefaultMetrics,
   Counter,
@@ -74,12 +75,17 @@ const EVENT_LOOP_LOOK_MS = 100;
 /** The commit from which an artefact was built. `scripts/artefact/bundle.js` replaces this expression. */
 const COMMIT = process.env.RELEVO_COMMIT ?? '';
 
+/** After the metrics were gathered, the next gathering waits so many times as long, but at most `PAUSE_MS_MAX`. */
+const PAUSE_FACTOR = 4;
+const PAUSE_MS_MAX = 500;
+
 export class Metrics {
   readonly #own = new Registry();
   /** Metrics that other programs have too. They get no labels of ours, because tools such as etcdctl expect none. */
   readonly #standard = new Registry();
   readonly contentType: string = this.#own.contentType;
   #gathering: Promise<string> | null = null;
+  #pauseEndsAt = 0;
 
   /** `labels` are added to every metric whose name begins with `relevo_`, for example `{ node: 'ada' }`. */
   constructor(labels: Readonly<Record<string, string>>) {
@@ -156,14 +162,24 @@ export class Metrics {
     );
   }
 
-  /** Returns the metrics in Prometheus' text format. This takes milliseconds, so concurrent calls share one result. */
+  /**
+   * Returns the current metrics in Prometheus' text format. This takes milliseconds, and any client may ask. So there is a pause
+   * after each time, and the calls within it share the next result.
+   */
   text(): Promise<string> {
-    this.#gathering ??= Promise.all([this.#own.metrics(), this.#standard.metrics()])
-      .then((texts) => texts.join('\n'))
-      .finally(() => {
-        this.#gathering = null;
-      });
+    this.#gathering ??= this.#gather().finally(() => {
+      this.#gathering = null;
+    });
     return this.#gathering;
+  }
+
+  async #gather(): Promise<string> {
+    await sleep(Math.max(0, this.#pauseEndsAt - performance.now()));
+    const began = performance.now();
+    const texts = await Promise.all([this.#own.metrics(), this.#standard.metrics()]);
+    const now = performance.now();
+    this.#pauseEndsAt = now + Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (now - began));
+    return texts.join('\n');
   }
 
   #registryOf(name: string): Registry {

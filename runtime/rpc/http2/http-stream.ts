@@ -15,6 +15,8 @@ export function httpExchange(
   reset: () => void,
 ): HttpExchange {
   const body = new Duplex({
+    // It holds one part. Further bytes wait in the stream, which joins and counts them.
+    readableHighWaterMark: 1,
     read: () => stream.resume(),
     write: (bytes: Buffer, _encoding, sent) => stream.writeBytes(bytes, sent, false),
     final: (sent) => stream.writeBytes(NO_BYTES, sent, true),

@@ -303,12 +303,17 @@ export class Stream {
     return at;
   }
 
+  /** In parts, because the memory of a delivered part no longer counts. */
   #deliverBytes(bytes: Buffer, start: number, end: number): number {
-    if (this.#isPaused || this.#isBusy || start === end) return start;
-    this.#isBusy = true;
-    this.listener?.received(bytes.subarray(start, end));
-    this.#isBusy = false;
-    return end;
+    let at = start;
+    while (at < end && !this.#isPaused && !this.#isBusy && this.#isWanted) {
+      const next = Math.min(end, at + FRAME_BYTES_MAX);
+      this.#isBusy = true;
+      this.listener?.received(bytes.subarray(at, next));
+      this.#isBusy = false;
+      at = next;
+    }
+    return at;
   }
 
   #continue(): void {

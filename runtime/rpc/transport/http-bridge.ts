@@ -123,7 +123,9 @@ class MemorySocket extends Socket {
 
   /** `remoteAddress`: what both ends report. */
   static pair(remoteAddress: string): [MemorySocket, MemorySocket] {
-    const [one, other] = [new MemorySocket(), new MemorySocket()];
+    // A buffer would hold an object for each byte that a client sends in a frame of its own.
+    const options = { allowHalfOpen: false, highWaterMark: 1 };
+    const [one, other] = [new MemorySocket(options), new MemorySocket(options)];
     [one.#other, other.#other] = [other, one];
     for (const end of [one, other]) {
       Object.defineProperty(end, 'remoteAddress', { value: remoteAddress });

@@ -31,5 +31,31 @@ test('each call counts once, with the status that its client sees', async () => 
       (code) => `grpc_server_handled_total{${labels},grpc_code="${code}"} 1`,
     ),
     `grpc_server_handling_seconds_count{${labels}} 4`,
+    'etcd_server_client_requests_total{client_api_version="unknown",type="unary"} 4',
+  ]);
+});
+
+test('calls count by the version of their client, which causes no series with other texts', async () => {
+  const metrics = new Metrics({ proxy: 'p' });
+  const handle = (): Promise<never> => Promise.reject(apiError('no-space'));
+  const endpoints = measured(
+    [
+      { method: METHODS.Put, kind: 'unary', handle },
+      { method: METHODS.Range, kind: 'unary', handle },
+      { method: METHODS.Snapshot, kind: 'serverStream', handle },
+    ],
+    metrics,
+  );
+  for (const endpoint of endpoints) {
+    for (const version of ['3.7', '3.999', 'x"y']) {
+      const call = new OpenCall({ address: 'a' }, Infinity, [], undefined, version);
+      await (endpoint.handle as UnaryHandler)(new Uint8Array(0), call).catch(() => undefined);
+    }
+  }
+  expect((await metrics.text()).match(/(?<=^etcd_server_client_requests_total).*/gm)).toEqual([
+    '{client_api_version="3.7",type="unary"} 2',
+    '{client_api_version="unknown",type="unary"} 4',
+    '{client_api_version="3.7",type="stream"} 1',
+    '{client_api_version="unknown",type="stream"} 2',
   ]);
 });

@@ -37,11 +37,17 @@ const BOUNDS_MS = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000];
 const WAITING: ReadonlySet<Method['name']> = new Set(['Lock', 'Campaign']);
 /** A client cancels at its deadline, which comes a little before the one that the server has computed. */
 const DEADLINE_SLACK_MS = 100;
+/** Only these versions of clients get a series, so a client can't cause more than 20 for each type. */
+const API_VERSIONS: ReadonlySet<unknown> = new Set(
+  Array.from({ length: 20 }, (_, minor) => `3.${minor}`),
+);
 
 class MethodCounters {
   readonly labels: Readonly<Record<string, string>>;
   readonly isTimed: boolean;
   started = 0;
+  /** The calls that have begun, by the version of their client. */
+  readonly byVersion = new Map<string, number>();
   /** By gRPC status. */
   readonly handled = CODES.map(() => 0);
   readonly durations = noDurations(BOUNDS_MS);
@@ -72,6 +78,8 @@ class MethodCounters {
   count<Result>(call: ApiCall, handled: Promise<Result>): Promise<Result> {
     const began = performance.now();
     this.started += 1;
+    const version = API_VERSIONS.has(call.apiVersion) ? String(call.apiVersion) : 'unknown';
+    this.byVersion.set(version, (this.byVersion.get(version) ?? 0) + 1);
     handled.then(
       (response) => {
         if (response instanceof Uint8Array) this.sent(response);
@@ -97,11 +105,28 @@ class MethodCounters {
 /** Returns the same endpoints, which now count their calls. */
 export function measured(endpoints: readonly Endpoint[], metrics: Metrics): Endpoint[] {
   const all = endpoints.map((endpoint) => ({ endpoint, counters: new MethodCounters(endpoint) }));
-  addCallMetrics(
-    metrics,
-    all.map(({ counters }) => counters),
+  const methods = all.map(({ counters }) => counters);
+  addCallMetrics(metrics, methods);
+  metrics.counter(
+    'etcd_server_client_requests_total',
+    'Calls that have begun, by the version of their client.',
+    () => ['unary', 'stream'].flatMap((type) => callsByVersion(methods, type)),
+    ['client_api_version', 'type'],
   );
   return all.map(({ endpoint, counters }) => counting(endpoint, counters));
+}
+
+function callsByVersion(all: readonly MethodCounters[], type: string) {
+  const totals = new Map<string, number>();
+  for (const { labels, byVersion } of all) {
+    if ((labels['grpc_type'] === 'unary') !== (type === 'unary')) continue;
+    for (const [version, calls] of byVersion)
+      totals.set(version, (totals.get(version) ?? 0) + calls);
+  }
+  return [...totals].map(([version, value]) => ({
+    labels: { client_api_version: version, type },
+    value,
+  }));
 }
 
 function counting(endpoint: Endpoint, counters: MethodCounters): Endpoint {

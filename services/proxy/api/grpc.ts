@@ -12,7 +12,7 @@ import { bufferOf } from '../../../runtime/rpc/transport/generated-codecs.js';
 import type { Endpoint } from './dispatch.js';
 import { failureOf } from './errors.js';
 import type { UnaryHandler } from './handler.js';
-import { HAS_LEADER, OpenCall, REQUEST_ID } from './open-call.js';
+import { API_VERSION, HAS_LEADER, OpenCall, REQUEST_ID } from './open-call.js';
 import { requestsFrom, responsesTo } from './streams.js';
 
 type UnaryCall = ServerUnaryCall<Uint8Array, Uint8Array>;
@@ -44,7 +44,8 @@ export function callOf(grpc: GrpcCall): OpenCall {
   const deadline = Number(grpc.getDeadline());
   const { metadata } = grpc;
   const [hasLeader] = metadata.get(HAS_LEADER);
-  const call = new OpenCall(callerOf(grpc), deadline, metadata.get(REQUEST_ID), hasLeader);
+  const [version] = metadata.get(API_VERSION);
+  const call = new OpenCall(callerOf(grpc), deadline, metadata.get(REQUEST_ID), hasLeader, version);
   // gRPC emits this event at the end of every call, also after a complete response.
   grpc.on('cancelled', () => call.end());
   if (grpc.cancelled) call.end();

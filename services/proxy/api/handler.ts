@@ -19,6 +19,8 @@ export interface ApiCall {
   readonly requestId: CallSettings['requestId'];
   /** From the metadata `hasleader` (required-leader.ts). */
   readonly requiresLeader?: boolean;
+  /** From gRPC's metadata `client-api-version`, unchecked. */
+  readonly apiVersion?: unknown;
 }
 
 /** The responses of a stream. */

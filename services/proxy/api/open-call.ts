@@ -8,6 +8,8 @@ import type { ApiCall } from './handler.js';
 export const REQUEST_ID = 'relevo-request-id';
 /** The same for etcd's request to fail without a leader. In HTTP it has the prefix `grpc-metadata-`. */
 export const HAS_LEADER = 'hasleader';
+/** etcd's Go client sends its version under this name, such as `3.7`. */
+export const API_VERSION = 'client-api-version';
 /** How many earlier responses of a session are kept for repeated writes (extensions.proto). */
 const RESPONSES_KEPT = 100;
 
@@ -17,20 +19,23 @@ export class OpenCall implements ApiCall, CancelSignal {
   readonly deadline: number;
   readonly requestId: ApiCall['requestId'];
   readonly requiresLeader: boolean;
+  readonly apiVersion: unknown;
   readonly signal: CancelSignal = this;
   aborted = false;
   readonly #listeners: (() => void)[] = [];
 
   /**
    * `requestIds`: the values of `REQUEST_ID`. Throws a RelevoError unless there is none, or one that is well-formed.
-   * `hasLeader`: the value of `HAS_LEADER`.
+   * `hasLeader`: the value of `HAS_LEADER`. `apiVersion`: that of `API_VERSION`.
    */
   constructor(
     caller: KnownCaller,
     deadline: number,
     requestIds: readonly unknown[],
     hasLeader?: unknown,
+    apiVersion?: unknown,
   ) {
+    this.apiVersion = apiVersion;
     this.requiresLeader = hasLeader === 'true';
     this.caller = caller;
     this.deadline = deadline;

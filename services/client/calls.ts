@@ -241,12 +241,14 @@ export class Calls {
   /**
    * Begins a watch. `payload`: an encoded WatchRequest with a `createRequest`. It ends with its signal, or when its next change is compacted.
    * `caller` absent: the user of this client. If that login ends, the watch continues with a new one.
+   * `minRevision` not 0: it may begin while the cluster has no leader (session.proto).
    */
   watch(
     payload: Uint8Array,
     signal: AbortSignal,
     onMessage: MessageReader,
     caller?: Caller,
+    minRevision = 0,
   ): OpenWatch {
     const login = caller === undefined ? this.login : null;
     let callId = 0;
@@ -259,6 +261,7 @@ export class Calls {
       callId = this.#lastCall + 1;
       const settings = {
         ...DEFAULT_CALL,
+        minRevision,
         signal,
         onMessage: login === null ? onMessage : take,
         caller: by,

@@ -3,7 +3,7 @@
  * answers are sent in parts. Each read gets exactly one answer, unless its connection is closed.
  */
 import { TOO_MANY_LONG_WATCHES } from '../../../core/api/sizes.js';
-import { answerQuery, isQuery, LOGIN_ENDED, needsLeader } from '../../../core/kv/index.js';
+import { answerQuery, isQuery, LOGIN_ENDED, needsLeader, startOf } from '../../../core/kv/index.js';
 import {
   unitsOf,
   type Operation,
@@ -160,17 +160,21 @@ export class ReadHandler {
 
   /**
    * Begins a watch, or goes on with one of another node. It waits like a linearizable read, so that it misses nothing that
-   * was acknowledged before, and does not begin on a node that has lost the leader.
+   * was acknowledged before, and does not begin on a node that has lost the leader. With `minRevision` it begins at once.
    */
-  watch(connection: ConnectionId, request: Request, now: number): void {
+  watch(connection: ConnectionId, request: Request, store: Store, now: number): void {
     const operation = resume(admit(request, this.#config.limits), request.position);
     if (operation.kind !== 'watch') {
       this.#replies.refused({ connection, id: request.id }, misplaced(operation));
       return;
     }
-    const read = this.#waiting(connection, request, operation, now);
+    // A node without data would later send the whole history as new changes.
+    const skipsLeader = request.minRevision > 0 && store.appliedIndex > 0;
+    const newest = Math.max(store.revision, request.minRevision);
+    const from = operation.from ?? (skipsLeader ? startOf(newest + 1) : null);
+    const read = this.#waiting(connection, request, { ...operation, from }, now);
     if (!this.#mayWait(read)) return;
-    if (this.#rules.watchAsksLeader()) this.#reads.collect(read);
+    if (!skipsLeader && this.#rules.watchAsksLeader()) this.#reads.collect(read);
     else this.#reads.awaitRevision(read);
   }
 

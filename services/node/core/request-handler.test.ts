@@ -2,6 +2,8 @@
 import { jest } from '@jest/globals';
 import { writeDefinition } from '../../../core/kv/index.js';
 import { encodeCommand, Store } from '../../../core/kv/index.js';
+import { decode } from '../../../core/protobuf/index.js';
+import { WatchResponse } from '../../../proto/generated/messages.js';
 import { nodeId } from '../../../core/raft/index.js';
 import { encodeRequest } from '../../client/core/encoded-request.js';
 import {
@@ -286,6 +288,32 @@ describe('what clients make a node hold is bounded, and one more is told which b
     bench.settle(600_099);
     expect(bench.refused).toEqual([[1, 'timeout']]);
   });
+});
+
+test('a watch with a known revision begins without a leader, and not before that revision', () => {
+  const store = new Store();
+  store.skip(1);
+  const bench = new Bench({}, { leader: null, store });
+  const now = messageOf('Watch', { createRequest: { key: 'a' } });
+  const past = messageOf('Watch', { createRequest: { key: 'a', startRevision: 1 } });
+  bench.ask(RequestKind.watch, 1, { ...now, minRevision: 1 });
+  bench.ask(RequestKind.watch, 2, { ...now, minRevision: 9 });
+  bench.ask(RequestKind.watch, 3, { ...past, minRevision: 9 });
+  bench.ask(RequestKind.watch, 4, now);
+  bench.settle(0);
+  const beginsAfter = [1, 2, 3, 4].map((watch) => {
+    const first = bench.replies.find(({ id }) => id === watch);
+    return first && (decode(WatchResponse, first.payload).header?.revision ?? 0);
+  });
+  expect(beginsAfter).toEqual([store.revision, 9, 0, undefined]);
+});
+
+test('a node without data begins no watch without a leader', () => {
+  const bench = new Bench({}, { leader: null, store: new Store() });
+  const message = messageOf('Watch', { createRequest: { key: 'a' } });
+  bench.ask(RequestKind.watch, 1, { ...message, minRevision: 1 });
+  bench.settle(0);
+  expect(bench.replies).toEqual([]);
 });
 
 describe('leases', () => {

@@ -176,7 +176,7 @@ export class RequestHandler {
     } else if (request.kind === RequestKind.read) {
       this.reads.read(connection, request, true, context, now);
     } else if (request.kind === RequestKind.watch) {
-      this.reads.watch(connection, request, now);
+      this.reads.watch(connection, request, context.store, now);
     } else if (context.role === 'leader') {
       this.#write({ connection, id, session, sequence }, request, context, now);
     } else if (forward(this.#forwardDependencies, connection, request, context.leader, now)) {

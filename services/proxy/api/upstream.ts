@@ -5,7 +5,7 @@
 import type { Method, Route } from '../../../core/api/methods.js';
 import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/call/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
-import type { Calls, CallSettings, Done, EncodedRequest } from '../../client/index.js';
+import type { Calls, CallSettings, Done, EncodedRequest, OpenWatch } from '../../client/index.js';
 import type { NeedRoom, UnreadResponses } from './unread-responses.js';
 import type { ApiCall, Cluster } from './handler.js';
 import { timeoutOf } from './open-call.js';
@@ -73,8 +73,13 @@ export class Upstream {
     return [beganAgain(last) ? [] : parts, last];
   }
 
-  readonly watch: Cluster['watch'] = (request, caller, signal, onMessage) =>
-    this.#streams.watch(request, signal, onMessage, caller);
+  /** `revision`: the newest one that this proxy knows. With it, a watch can begin while there is no leader, as in etcd. */
+  watch(
+    revision: number,
+    ...[request, caller, signal, onMessage]: Parameters<Cluster['watch']>
+  ): OpenWatch {
+    return this.#streams.watch(request, signal, onMessage, caller, Math.max(1, revision));
+  }
 }
 
 /** Whether the result is a whole response. Earlier parts then belong to an attempt that was given up. */

@@ -182,11 +182,19 @@ export class ClientCalls {
       if (pending.isPromptWrite) this.shares.answered(client, now);
       if (request.kind !== RequestKind.write) this.#sessions.answered(client.sessions, reply);
     } else client.reads.delete(request.id);
-    // How long a watch was open says nothing about the cluster.
-    if (pending.isWatch) countOutcome(this.metrics[type], reply.outcome);
-    else countSettled(this.metrics[type], reply.outcome, ms);
-    this.#logIfFailed(request, type, reply, pending.isWatch ? 0 : ms);
+    if (pending.isWatch) this.#reportEndOfWatch(request, reply);
+    else {
+      countSettled(this.metrics[type], reply.outcome, ms);
+      this.#logIfFailed(request, type, reply, ms);
+    }
     this.reply(client.connection, reply);
+  }
+
+  /** How long a watch was open says nothing about the cluster, and a cancellation is its usual end. */
+  #reportEndOfWatch(request: Request, reply: Reply): void {
+    const isCancelled = reply.code === 'cancelled';
+    countOutcome(this.metrics.watch, isCancelled ? Outcome.ok : reply.outcome);
+    if (!isCancelled) this.#logIfFailed(request, 'watch', reply, 0);
   }
 
   /** Logs the request if it failed or was slow. A refused read is an error of the client, not of the cluster. */

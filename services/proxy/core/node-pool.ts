@@ -19,6 +19,9 @@ const ONLY_BUSY_MS = 4_000;
 const PATIENCE_MAX = 16;
 const PATIENT_FOR_MS = 60_000;
 
+/** Longer than an election, and than the time after which a watch with `hasleader` fails. */
+const OUTAGE_MS = 3_000;
+
 /** A node with one of these problems can't take over the leadership. */
 const UNFIT_TO_LEAD: ReadonlySet<string> = new Set([
   'disk-full',
@@ -79,6 +82,12 @@ export class NodePool {
       ({ fresh, state }, at) =>
         this.nodes[at] !== than && fresh && state !== null && !UNFIT_TO_LEAD.has(state.problem),
     );
+  }
+
+  /** Whether no node has been in touch with a leader for longer than an election takes. */
+  isInOutage(now: number): boolean {
+    const { writer, readers } = this.routes;
+    return writer === null && readers.length === 0 && now >= this.#writerSince + OUTAGE_MS;
   }
 
   /** The next node for requests of this type; null if none takes more. */

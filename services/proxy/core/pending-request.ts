@@ -77,6 +77,8 @@ export class PendingRequest implements OutgoingCall {
   /** The client has its result, or does not want it any more. */
   isSettled = false;
   counts = false;
+  /** It is a watch, and this attempt goes to a node that has no leader to ask. */
+  skipsLeader = false;
   position: Uint8Array | undefined;
   /** What a watch counts for `LONG_WATCHES_BYTES_MAX`. */
   longBytes = 0;
@@ -114,7 +116,7 @@ export function frameFor(pending: PendingRequest, now: number): Request {
     lowestAwaited: request.lowestAwaited,
     // A watch has no time limit.
     timeoutMs: pending.isWatch ? 0 : Math.max(1, Math.ceil(pending.deadline - now)),
-    minRevision: request.minRevision,
+    minRevision: pending.isWatch && !pending.skipsLeader ? 0 : request.minRevision,
     payload: request.payload,
     // 0 would mean: without a limit.
     credit: request.credit === 0 ? 0 : Math.max(1, credit),

@@ -277,19 +277,23 @@ export class Router {
   /** Sends waiting requests until no node takes more, or until the limit for one event is reached. */
   #sendWaiting(now: number): void {
     const { queueRequestsAtOnce, queueBytesAtOnce } = this.#config;
-    const mayGo = ({ client, type, bytes, losses }: PendingRequest): boolean =>
+    const isInOutage = this.#nodePool.isInOutage(now);
+    const mayGo = ({ client, type, bytes, losses, request }: PendingRequest): boolean =>
+      (type !== 'watch' || !isInOutage || request.minRevision > 0) &&
       (losses === null || !mustWait(losses, this.#nodePool.nodes)) &&
       (type !== 'write' || this.#clients.shares.allows(client, bytes, now));
     let requests = 0;
     let bytes = 0;
     for (const type of REQUEST_TYPES) {
+      const skipsLeader = type === 'watch' && isInOutage;
       for (let next = this.#queue.next(type, mayGo); next !== null;) {
         this.#hasMore ||= requests >= queueRequestsAtOnce || bytes >= queueBytesAtOnce;
-        const node = this.#hasMore ? null : this.#nodePool.pick(type);
+        const node = this.#hasMore ? null : this.#nodePool.pick(skipsLeader ? 'stale' : type);
         if (node === null) break;
         this.#queue.take(next);
         requests += 1;
         bytes += next.bytes;
+        next.skipsLeader = skipsLeader;
         if (hasLostTooOften(next)) this.#clients.settle(next, suspected(next), now);
         else this.#send(next, node, now);
         next = this.#queue.next(type, mayGo);

@@ -133,6 +133,39 @@ describe('watches', () => {
     expect(first).toMatchObject({ outcome: Outcome.ok });
   });
 
+  test('that their client cancels have not failed', () => {
+    const bench = trio();
+    begun(bench);
+    bench.request(50, { ...watch(1), kind: RequestKind.cancel });
+    const { outcomes } = bench.router.view().served.watch;
+    expect([outcomes[Outcome.ok], outcomes[Outcome.notDone]]).toEqual([1, 0]);
+    expect(bench.reports.filter(({ type }) => type === 'request')).toEqual([]);
+  });
+
+  test('with a known revision go to a node without a leader, but only in an outage', () => {
+    const bench = trio();
+    for (const node of [1, 3]) bench.handle({ type: 'node-lost', node });
+    bench.state(2, { leader: 0, problem: 'no-leader' });
+    bench.handle({ type: 'client-opened', connection: 51 });
+    bench.request(51, watch(1));
+    bench.request(50, watch(1, { minRevision: 5 }));
+    bench.passHeard(2_900);
+    expect(bench.takeSent(2)).toEqual([]);
+    bench.passHeard(100);
+    const sent = bench.takeSent(2);
+    expect(sent).toMatchObject([{ kind: RequestKind.watch, minRevision: 5 }]);
+    bench.handle({ type: 'node-replies', node: 2, replies: [message(sent[0]?.id ?? 0, 0, 100)] });
+    expect(bench.takeAnswers(50)).toMatchObject([{ id: 1, more: true }]);
+
+    // The others elect a leader, and node 2 stays cut off from them.
+    for (const node of [1, 3]) bench.connect(node);
+    bench.state(3, { term: 2, leader: 1 });
+    expect(bench.takeSent(3)).toMatchObject([
+      { minRevision: 0, position: undefined },
+      { minRevision: 0, position: new Uint8Array([100]) },
+    ]);
+  });
+
   test('wait for a node as long as there is none', () => {
     const bench = trio();
     begun(bench);

@@ -75,7 +75,7 @@ export class EtcdCluster implements Cluster {
   }
 
   readonly watch: Cluster['watch'] = (request, ...others) =>
-    this.#upstream.watch(cutRecords('Watch', request), ...others);
+    this.#upstream.watch(this.revision, cutRecords('Watch', request), ...others);
 
   /** A watch that begins after a write must not get its event. */
   readonly #written = ({ payload }: Done): Uint8Array => {

@@ -41,7 +41,7 @@ export class NodeCluster implements Cluster {
 
   constructor(upstream: Upstream, facts: ClusterFacts) {
     this.facts = facts;
-    this.watch = upstream.watch;
+    this.watch = (...watch) => upstream.watch(facts.revision, ...watch);
     this.#upstream = upstream;
     this.#large = new LargeResponses(upstream, this.#responseOf);
   }

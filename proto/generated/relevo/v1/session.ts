@@ -143,7 +143,11 @@ export interface Request {
   lowestAwaited: number;
   /** The time limit in milliseconds, at most 600,000 (ten minutes); 0: the default of the receiver. */
   timeoutMs: number;
-  /** For reads: the answer must include this revision. */
+  /**
+   * For reads: the answer must include this revision. For a watch, if not 0: the node does not ask the leader, and a watch
+   * without a start revision begins after this revision, or after the node's if that is newer. A proxy passes it on only
+   * when it has had no leader for 3 s.
+   */
   minRevision: number;
   /** The encoded request of `method`, as a gRPC client of that method sends it. */
   payload: Uint8Array;

@@ -9,6 +9,7 @@ import { LOCKS } from './locks.js';
 import { MAINTENANCE } from './maintenance.js';
 import { MEMBERS } from './members.js';
 import { PROTECTION } from './protection.js';
+import { QUOTA } from './quota.js';
 import { RAISED_LIMITS } from './raised-limits.js';
 import { SIZES } from './sizes.js';
 import { SNAPSHOTS } from './snapshots.js';
@@ -24,6 +25,7 @@ export const AREAS: readonly Area[] = [
   MAINTENANCE,
   MEMBERS,
   PROTECTION,
+  QUOTA,
   RAISED_LIMITS,
   SIZES,
   SNAPSHOTS,

@@ -111,6 +111,7 @@ const ROWS = {
   DescribeCluster: { number: 80, route: 'read' },
   ListAlarms: { number: 81, route: 'read' },
   ChangeAlarm: { number: 82, route: 'write' },
+  HeldRange: { number: 83, route: 'read' },
 } as const satisfies { readonly [Name in MethodName]: Row<RequestOf<Name>> };
 
 function authChange(number: number, path: string) {

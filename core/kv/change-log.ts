@@ -75,8 +75,17 @@ export class ChangeLog {
   /** The lowest revision after which the changes have at most `bytes`; 0 if all have. */
   revisionLeaving(bytes: number): number {
     const wanted = this.#freedInAll - bytes;
-    if (wanted <= this.#freedByCompaction) return 0;
-    const isEnough = (at: number): boolean => (this.#freed[at] as number) >= wanted;
+    return wanted <= this.#freedByCompaction ? 0 : this.#revisionFreeing(wanted);
+  }
+
+  /** The lowest revision after which the changes up to `last` have at most `bytes`; 0 if all have that are not removed. */
+  revisionHolding(bytes: number, last: number): number {
+    const wanted = this.#freedUpTo(last) - bytes;
+    return wanted <= this.#freedByRemoval ? 0 : this.#revisionFreeing(wanted);
+  }
+
+  #revisionFreeing(bytes: number): number {
+    const isEnough = (at: number): boolean => (this.#freed[at] as number) >= bytes;
     return this.#revisions[firstPlace(this.#first, this.#freed.length - 1, isEnough)] ?? 0;
   }
 

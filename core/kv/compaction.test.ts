@@ -183,8 +183,12 @@ test('a client can compact each revision once, also one that the cluster has com
   expect(driver.store.compactedRevision).toBe(4);
 });
 
-test('compacted changes are held for watches, but only up to a size', () => {
+test.each([
+  ['some MiB without a quota', 0, [true, false, false]],
+  ['what is free of the quota', 50 * 1024 * 1024, [true, true, false]],
+])('compacted changes are held for watches, but only up to %s', (_, capacity, expected) => {
   const driver = new Driver();
+  driver.apply({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity });
   const { store } = driver;
   const value = 'x'.repeat(1024 * 1024);
   store.holdChanges(2);
@@ -203,5 +207,5 @@ test('compacted changes are held for watches, but only up to a size', () => {
     while (store.work(100));
     return 'changes' in store.heldChangesFrom({ revision: 2, sub: 0, key: '' }, 1);
   };
-  expect([isHeldAfter(20), isHeldAfter(20)]).toEqual([true, false]);
+  expect([20, 20, 20].map(isHeldAfter)).toEqual(expected);
 });

@@ -171,7 +171,7 @@ export function checkSteps(steps: readonly Simple[], contents: Contents): Refuse
     }
     if (step.kind === 'range' && step.revision !== 0) {
       if (step.revision > keyspace.revision) return inFuture(step.revision, keyspace.revision);
-      if (step.revision < keyspace.compacted) {
+      if (step.revision < (step.isHeld ? keyspace.oldestHeld : keyspace.compacted)) {
         return compactedAway(step.revision, keyspace.compacted);
       }
     }

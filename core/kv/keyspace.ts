@@ -70,6 +70,7 @@ export class Keyspace {
   #bytes = 0;
   /** compacted <= revision. */
   #compacted = 0;
+  #oldestHeld = 0;
   readonly counter: WorkCounter;
 
   constructor(counter = new WorkCounter()) {
@@ -82,6 +83,14 @@ export class Keyspace {
 
   get compacted(): number {
     return this.#compacted;
+  }
+
+  /**
+   * The oldest revision whose pairs are all still in memory, with all later changes. It is at most `compacted`, and differs between
+   * replicas.
+   */
+  get oldestHeld(): number {
+    return this.#oldestHeld;
   }
 
   /** The number of keys at the newest revision, without changes that are still in progress. */
@@ -112,9 +121,9 @@ export class Keyspace {
     return this.#changes.bytesBetween(this.#compacted, this.#compacted);
   }
 
-  /** About how many bytes the changes between `revision` and the compacted revision take, as long as they are not removed. */
-  bytesCompactedAfter(revision: number): number {
-    return this.#changes.bytesBetween(revision + 1, this.#compacted - 1);
+  /** The lowest revision for which the changes between it and the compacted revision take at most `bytes`; 0: all fit. */
+  revisionHolding(bytes: number): number {
+    return this.#changes.revisionHolding(bytes, this.#compacted - 1);
   }
 
   /** The lowest revision whose compaction leaves at most `bytes` of history; 0 if there are no more than that. */
@@ -280,7 +289,7 @@ export class Keyspace {
 
   /** Goes on at a higher revision. All earlier ones count as compacted, so that no watch takes the gap for a quiet time. */
   skipTo(revision: number): void {
-    this.#revision = revision;
+    this.#revision = this.#oldestHeld = revision;
     this.compact(revision);
   }
 
@@ -290,6 +299,7 @@ export class Keyspace {
    */
   work(steps: number, floor: number): boolean {
     const goal = Math.min(this.#compacted, floor) - 1;
+    this.#oldestHeld = Math.max(this.#oldestHeld, goal);
     for (let left = steps; ; left--) {
       const changed = this.#changes.oldest(goal);
       if (changed === undefined) return false;
@@ -332,7 +342,7 @@ export class Keyspace {
   ): Steps<Keyspace> {
     const keyspace = new Keyspace(counter);
     keyspace.#revision = revision;
-    keyspace.#compacted = compacted;
+    keyspace.#compacted = keyspace.#oldestHeld = compacted;
     keyspace.#live = live;
     keyspace.#size = live.size;
     keyspace.#bytes = bytes;

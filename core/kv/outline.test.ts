@@ -1,6 +1,6 @@
 /** A response whose pairs are left out and read again equals the response that has them. */
 import fc from 'fast-check';
-import { METHODS, type NewRequest } from '../api/methods.js';
+import { METHODS, type Method, type NewRequest } from '../api/methods.js';
 import { withoutPairs as withoutEncodedPairs, withPairs } from '../api/omitted-pairs.js';
 import { encode } from '../protobuf/index.js';
 import { encodeResponse, parseRequest } from './operations/index.js';
@@ -47,7 +47,7 @@ function completed(driver: Driver, request: Uint8Array, outline: Uint8Array): Ui
   const reads = withPairs('Txn', request, outline, false);
   let next = reads.next();
   while (next.done !== true) {
-    const asked = parseRequest(METHODS.Range, next.value, LIMITS) as Range;
+    const asked = parseRequest(METHODS.HeldRange, next.value, LIMITS) as Range;
     next = reads.next(encodeResponse(asked, driver.read(asked) as RangeResult));
   }
   return next.value;
@@ -92,4 +92,40 @@ test('for a transaction whose ranges the node has not read', () => {
       );
     }),
   );
+});
+
+test('also if a compaction follows at once, as long as the node holds the changes', () => {
+  const driver = filled();
+  const { store } = driver;
+  const { request, operation } = parsed([
+    { requestDeleteRange: { key: 'a', rangeEnd: 'z', prevKv: true } },
+  ]);
+  const whole = encodeResponse(operation as Txn, driver.do(operation as Txn) as TxnResult);
+  store.holdChanges(store.revision);
+  driver.do(put('a', 'later'));
+  driver.compact(store.revision);
+  while (store.work(100));
+
+  expect(completed(driver, request, withoutEncodedPairs('Txn', whole))).toEqual(whole);
+
+  const past = encode(METHODS.Range.request, { key: 'a', revision: store.revision - 2 });
+  const kindFor = (method: Method) => store.read(parseRequest(method, past, LIMITS) as Range).kind;
+  expect([METHODS.HeldRange, METHODS.Range].map(kindFor)).toEqual(['range', 'refused']);
+  store.holdChanges(Infinity);
+  while (store.work(100));
+  expect(kindFor(METHODS.HeldRange)).toBe('refused');
+});
+
+test('also for a transaction that is sent again after a compaction', () => {
+  const driver = filled();
+  const session = driver.open();
+  const { request, operation } = parsed([
+    { requestRange: { key: 'a' } },
+    { requestPut: { key: 'a', value: 'new' } },
+  ]);
+  const send = () =>
+    encodeResponse(operation as Txn, driver.write(session, 1, operation as Txn) as TxnResult);
+  const first = send();
+  driver.compact(driver.store.revision);
+  expect(completed(driver, request, send())).toEqual(first);
 });

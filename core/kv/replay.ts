@@ -1,5 +1,5 @@
 /** Builds the result of a put, range, delete or transaction again. The data that it has read is taken from the history. */
-import { AnswerReader, rangeResult } from './answer-reader.js';
+import { AnswerReader } from './answer-reader.js';
 import type { Remembered } from './cached-answer.js';
 import {
   perform,
@@ -82,7 +82,8 @@ class Replay implements OperationExecutor {
 
   *range(range: Range): Steps<RangeResult> {
     if (this.#isLost(range.revision === 0 ? this.#before : range.revision)) {
-      return rangeResult(range, [], 0, this.revision);
+      // Without `more`, it would pass for an empty range (`outline.ts`).
+      return { kind: 'range', revision: this.revision, pairs: [], more: true, count: 0 };
     }
     const at = range.revision === 0 ? this.#seen : range.revision;
     return yield* this.#reader.range(range, at, this.revision);

@@ -64,7 +64,8 @@ type LeaseExpiry = Extract<Command, { kind: 'expire-lease' }>;
 const DONE = { kind: 'done' } as const;
 /** A power of two, as KEYS_DELETED_PER_UNIT. */
 const LEASES_PER_UNIT = 4;
-/** Compacted changes do not count for the quota. So no more than this is held for watches that do not keep up. */
+/** Compacted changes that are held may take what is free of the quota. At the quota they may take a share more, up to a size. */
+const HELD_SHARE_MAX = 1 / 8;
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 const LINES_AT_ONCE = 1024;
 /** The work for one list of a lease's keys: 4,096 short keys, or 1 MiB. */
@@ -466,19 +467,23 @@ export class Store {
   }
 
   /**
-   * Keeps the changes from `revision` on for `heldChangesFrom`, also if they are compacted later, and gives up earlier ones. Infinity
-   * gives up all. So a watch that keeps up loses nothing if a node applies some writes and their compaction at once.
+   * Keeps the changes from `revision` on in memory, also if they are compacted later, and gives up earlier ones. Infinity gives up
+   * all. If they don't fit beside the data, the oldest go anyway.
    */
   holdChanges(revision: number): void {
-    const { compacted } = this.#state.keyspace;
-    if (revision <= compacted && revision < this.#heldFrom) return;
-    if (this.#heldFrom < compacted) this.hasWork = true;
+    if (this.#heldFrom < this.compactedRevision) this.hasWork = true;
     this.#heldFrom = revision;
   }
 
-  /** Like `changesFrom`, but changes that are held do not count as compacted. */
+  /** The oldest revision that `heldChangesFrom` can read. It is at most the compacted one, and differs between replicas. */
+  get oldestHeldChange(): number {
+    const { compacted, oldestHeld } = this.#state.keyspace;
+    return Math.min(compacted, oldestHeld + 1);
+  }
+
+  /** Like `changesFrom`, for a watch that is open already: changes that are still in memory do not count as compacted. */
   heldChangesFrom(place: HistoryPosition, units: number): ChangesRead | Refused {
-    if (place.revision < this.#heldFrom) return this.changesFrom(place, units);
+    if (place.revision < this.oldestHeldChange) return this.changesFrom(place, units);
     return this.#state.keyspace.changesFrom(place, units);
   }
 
@@ -549,14 +554,19 @@ export class Store {
   work(steps: number): boolean {
     if (this.#underway !== null) return false;
     for (const cursor of this.#cursors) if (cursor instanceof DatabaseCursor) cursor.checkMemory();
-    if (this.#state.keyspace.bytesCompactedAfter(this.#heldFrom) > HELD_BYTES_MAX)
-      this.#heldFrom = Infinity;
-    let oldestMarker = this.#heldFrom;
+    const oldestFitting = this.#state.keyspace.revisionHolding(this.#heldBytesMax);
+    let oldestMarker = Math.max(this.#heldFrom, oldestFitting);
     for (const { compacted } of this.#cursors) oldestMarker = Math.min(oldestMarker, compacted);
     const { compacted } = this.#state.keyspace;
     const floor = this.#state.rules.compactionSparesMarkers(compacted, oldestMarker);
     this.hasWork = this.#state.keyspace.work(steps, floor);
     return this.hasWork;
+  }
+
+  get #heldBytesMax(): number {
+    const { quota } = this;
+    const free = quota === Infinity ? 0 : quota - this.memory;
+    return Math.max(free, Math.min(HELD_BYTES_MAX, quota * HELD_SHARE_MAX));
   }
 
   /** Starts to read the present state in slices, while writes continue. Close the cursor when you stop early. */

@@ -59,6 +59,8 @@ export type Range = KeyRange & {
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
+  /** It may read a compacted revision that is still in memory. Never in the log, because replicas differ in that. */
+  readonly isHeld?: true;
   /** Set if another node has sent the first part of the answer: what it sent. */
   readonly progress?: RangeProgress;
 };

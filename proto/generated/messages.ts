@@ -2147,6 +2147,13 @@ export const RPCS = {
     requestStream: false,
     responseStream: false,
   },
+  HeldRange: {
+    path: '/relevo.v1.Extensions/HeldRange',
+    request: RangeRequest,
+    response: RangeResponse,
+    requestStream: false,
+    responseStream: false,
+  },
   DescribeAuth: {
     path: '/relevo.v1.Extensions/DescribeAuth',
     request: DescribeAuthRequest,

@@ -15,7 +15,7 @@ export const hasCode = (error: unknown, code: string): error is RelevoError =>
   error instanceof RelevoError && error.code === code;
 
 /**
- * Reads the pairs that `outline` lacks. Resolves with the whole response; null if the pairs are compacted, or if the caller has
+ * Reads the pairs that `outline` lacks. Resolves with the whole response; null if the pairs were compacted more than some seconds ago, or if the caller has
  * lost the right to see them. Rejects with the error of a read.
  */
 export async function completeResponse(
@@ -29,7 +29,8 @@ export async function completeResponse(
   try {
     let next = reads.next();
     while (next.done !== true) {
-      next = reads.next(await read({ kind, method: METHODS.Range.number, payload: next.value }));
+      const method = METHODS.HeldRange.number;
+      next = reads.next(await read({ kind, method, payload: next.value }));
     }
     return next.value;
   } catch (error) {

@@ -26,6 +26,7 @@ const NOT_SENT: Partial<Record<NodeMethodName, string>> = {
   ListAlarms: 'only proxies ask it',
   ChangeAlarm: 'only proxies ask it',
   Snapshot: "it has etcd's format; the library makes backups as text",
+  HeldRange: 'it is sent only if a response lacks its pairs',
   ListLeaseKeys: 'timeToLive sends it with the option keys',
 };
 

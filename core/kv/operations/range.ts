@@ -14,10 +14,10 @@ import type { WriteDefinition } from './definition.js';
 const ORDERS = ['ascend', 'descend'] as const;
 const TARGETS = ['version', 'create', 'mod', 'value'] as const;
 
-export const range: WriteDefinition<Range, RangeResult, 'Range'> = {
+export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> = {
   kind: 'range',
   formatLevel: FIRST_FORMAT,
-  parse: { Range: parseRange },
+  parse: { Range: parseRange, HeldRange: parseHeldRange },
 
   authorize: (keys, rights) => rights.read(keys),
   isAudited: () => false,
@@ -37,7 +37,8 @@ export const range: WriteDefinition<Range, RangeResult, 'Range'> = {
     maxModRevision: text.optional('max-mod', text.integer),
     minCreateRevision: text.optional('min-create', text.integer),
     maxCreateRevision: text.optional('max-create', text.integer),
-    // Only a read has it.
+    // Only a read has these.
+    isHeld: { write: () => '', read: () => undefined },
     progress: { write: () => '', read: () => undefined },
   }),
   describe: (keys) => `get ${describeKeys(keys)}`,
@@ -55,6 +56,11 @@ export const range: WriteDefinition<Range, RangeResult, 'Range'> = {
     return { header: { revision }, kvs, more, count };
   },
 };
+
+function parseHeldRange(request: RangeRequest): Range | Refused {
+  const parsed = parseRange(request);
+  return parsed.kind === 'range' ? { ...parsed, isHeld: true } : parsed;
+}
 
 function parseRange(request: RangeRequest): Range | Refused {
   const { key, keysOnly, countOnly, sortOrder, sortTarget } = request;

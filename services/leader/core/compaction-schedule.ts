@@ -1,4 +1,5 @@
 /** Decides when the leader compacts the history by itself. docs/decisions/history.md has the reasons. */
+import { RecentRevisions } from './recent-revisions.js';
 
 export interface HistoryLimits {
   /** The number of past revisions that stay readable; Infinity: there is no such limit. */
@@ -27,8 +28,6 @@ export interface HistoryView {
 
 /** How far the history may exceed a limit before a compaction is worth a log entry. */
 const SLACK = 1.25;
-/** How many times in its period a `RecentRevisions` notes the newest revision. */
-const MARKS = 10;
 
 export class CompactionSchedule {
   readonly #limits: HistoryLimits;
@@ -77,28 +76,4 @@ function forRoom(history: HistoryView): number {
   const { revision, compactedRevision, bytes, compactedBytes, room, revisionLeaving } = history;
   if (bytes + compactedBytes <= room / 2) return 0;
   return Math.min(revision, Math.max(compactedRevision + 1, revisionLeaving(room / 2 / SLACK)));
-}
-
-/** Knows which revisions are younger than a period. For a new leader, all are. */
-class RecentRevisions {
-  readonly #periodMs: number;
-  /** The newest revision at some times, the oldest first. */
-  readonly #marks: { readonly at: number; readonly revision: number }[] = [];
-
-  constructor(periodMs: number) {
-    this.#periodMs = periodMs;
-  }
-
-  /** A revision that was the newest one at least a period ago; 0 if none is known. `revision`: the newest one now. */
-  before(revision: number, now: number): number {
-    if (this.#periodMs === 0) return revision;
-    const last = this.#marks.at(-1);
-    if (last === undefined || now >= last.at + this.#periodMs / MARKS) {
-      this.#marks.push({ at: now, revision });
-    }
-    const start = now - this.#periodMs;
-    while ((this.#marks[1]?.at ?? Infinity) <= start) this.#marks.shift();
-    const [oldest] = this.#marks;
-    return oldest !== undefined && oldest.at <= start ? oldest.revision : 0;
-  }
 }

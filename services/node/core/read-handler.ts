@@ -85,7 +85,7 @@ export class ReadHandler {
     this.#reads = new Reads(rules, this.shares);
     const unread = (connection: ConnectionId): number => ports.network.unread(connection);
     this.#longRanges = new LongRanges(unread, this.shares, config.partKeys);
-    this.watches = new Watches(unread, rules, config.watchUnits);
+    this.watches = new Watches(unread, rules, config.watchUnits, config.heldMs);
   }
 
   /** Ranges that are being read. Each keeps the old versions of the keys that it shows. */

@@ -86,6 +86,8 @@ export interface ReplicaConfig {
   readonly partKeys?: number;
   /** The work to read the changes for one message of a watch, in units. Default: 500. */
   readonly watchUnits?: number;
+  /** The changes of this time, in ms, stay in memory through a compaction (`Watches.hold`). Absent: 0. */
+  readonly heldMs?: number;
   readonly rules?: ReplicaRules;
   /** The protocol versions and format levels of this node. Default: those of this release. */
   readonly program?: Program;

@@ -36,6 +36,8 @@ export interface OpenWatch {
   readonly read: WatchRead;
   /** Equal for watches that can share their messages. */
   readonly name: string;
+  /** It began at this revision when that was the compacted one, so it gets no previous pairs for it, as in etcd; 0: none. */
+  readonly compactedStart: number;
   /** How many more messages the client allows. It counts only if `read.credit` sets a limit. */
   credit: number;
   /** Its client has asked how far it is, and it could not answer yet. */
@@ -51,6 +53,7 @@ interface Topic {
   readonly feed: WatchFeed;
   readonly wants: Watch;
   readonly name: string;
+  readonly compactedStart: number;
   /** Earlier changes are not for them. */
   readonly from: HistoryPosition;
   readonly watches: Set<OpenWatch>;
@@ -70,7 +73,6 @@ export class WatchFeed {
   /** Where the changes begin that are being sent. */
   #before: HistoryPosition;
   readonly #rules: NodeRules;
-  readonly #isLive: boolean;
   readonly #topics = new RangeMap<Topic>();
   /** Those whose `from` is reached, by what they want. */
   readonly #reached = new Map<string, Topic>();
@@ -82,10 +84,10 @@ export class WatchFeed {
   #sending: Topic[] = [];
   /** Topics whose last message said that more of a revision may follow, with that revision. Their clients wait for its end. */
   readonly #partial = new Map<Topic, number>();
+  /** The compacted revision, for the watches that end. */
+  #compacted = 0;
 
-  /** `isLive`: it follows the end of the history, and a compaction takes no changes away that it has not read. */
-  constructor(at: HistoryPosition, rules: NodeRules, isLive: boolean) {
-    this.#isLive = isLive;
+  constructor(at: HistoryPosition, rules: NodeRules) {
     this.at = at;
     this.#rules = rules;
     this.#before = at;
@@ -118,6 +120,7 @@ export class WatchFeed {
       feed: this,
       wants,
       name: watch.name,
+      compactedStart: watch.compactedStart,
       from: watch.next,
       watches: new Set([watch]),
       changes: [],
@@ -171,9 +174,9 @@ export class WatchFeed {
       return;
     }
     const from = earlier?.next ?? this.at;
-    const read = this.#isLive ? store.heldChangesFrom(from, units) : store.changesFrom(from, units);
+    const read = store.heldChangesFrom(from, units);
     if ('kind' in read) {
-      if (earlier === null) this.#end(startOf(store.compactedRevision));
+      if (earlier === null) this.#end(store);
       else this.#distribute(earlier);
       return;
     }
@@ -196,7 +199,8 @@ export class WatchFeed {
           continue;
         }
         if (changes.length === 0) touched.push(topic);
-        changes.push(wants.previous ? change : { pair: change.pair, previous: null });
+        const hasPrevious = wants.previous && revision !== topic.compactedStart;
+        changes.push(hasPrevious ? change : { pair: change.pair, previous: null });
       }
     }
     for (const [topic, revision] of this.#partial) {
@@ -206,8 +210,10 @@ export class WatchFeed {
     this.#send(touched);
   }
 
-  /** The history begins at this place. Ends the watches that are before it. */
-  #end(oldest: HistoryPosition): void {
+  /** Ends the watches whose next changes are gone. */
+  #end({ oldestHeldChange, compactedRevision }: Store): void {
+    const oldest = startOf(oldestHeldChange);
+    this.#compacted = compactedRevision;
     this.at = oldest;
     const over = [...this.#reached.values(), ...this.#ahead].filter(({ from }) =>
       isBefore(from, oldest),
@@ -216,13 +222,14 @@ export class WatchFeed {
     this.#send(over);
   }
 
-  /** Lets those watches know how far the history is that have got no changes for long. */
-  tellProgress(): void {
-    if (this.isSending || isInsideRevision(this.at)) return;
+  /** Lets those watches know how far the history is that have got no changes for long. Returns false if it can't now. */
+  tellProgress(): boolean {
+    if (this.isSending || isInsideRevision(this.at)) return false;
     this.#settle();
     this.#before = this.at;
     const revision = this.at.revision - 1;
     this.#send([...this.#reached.values()].filter(({ told }) => told < revision));
+    return true;
   }
 
   /**
@@ -249,7 +256,7 @@ export class WatchFeed {
       }
       if (reads.length > 0) {
         const { wants, changes, isOver } = topic;
-        messages.push(messageOf(reads, wants, changes, this.at, isOver ? this.at.revision : 0));
+        messages.push(messageOf(reads, wants, changes, this.at, isOver ? this.#compacted : 0));
       }
       if (watch !== null) break;
       this.#sending.shift();
@@ -356,9 +363,10 @@ function positionFor(wants: Watch, at: HistoryPosition): HistoryPosition {
 }
 
 /** Watches of another user are not the same, because the rights are checked once for each message. */
-export function nameOf({ operation, caller }: WatchRead): string {
+export function nameOf({ operation, caller }: WatchRead, compactedStart: number): string {
   const { key, end, puts, deletes, previous } = operation;
-  const rest = [key.length, end?.length, puts, deletes, previous, caller.token, caller.certificate];
+  const { token, certificate } = caller;
+  const rest = [key.length, end?.length, puts, deletes, previous, token, certificate];
   // In JSON, the keys could be six times as long.
-  return JSON.stringify(rest) + key + (end ?? '');
+  return JSON.stringify([rest, compactedStart]) + key + (end ?? '');
 }

@@ -28,6 +28,12 @@ function read(id: number, operation: Watch, credit = 0, connection = 1): WatchRe
 const shown = ({ pair: { key, modRevision, version } }: Change): string =>
   `${version === 0 ? '-' : '+'}${key}@${modRevision}`;
 
+/** As a node does it in each event. */
+function removeCompacted(watches: Watches, store: Store, now: number): void {
+  watches.hold(store, now);
+  while (store.hasWork) store.work(100);
+}
+
 /** What the client of one watch sees, over several nodes. */
 class Client {
   readonly seen: string[] = [];
@@ -227,6 +233,17 @@ describe('watches', () => {
     expect(watches.next(store, 2 * PROGRESS_EVERY_MS)).toEqual([]);
   });
 
+  test('an idle watch hears it also if each event has a change for another watch', () => {
+    const watches = new Watches(() => 0);
+    watches.add(read(1, wanting({ key: 'idle', end: null })), store, 0);
+    watches.add(read(2, wanting({ key: 'x', end: null })), store, 0);
+    const messages = [-1, 0, 1].flatMap((ms) => {
+      driver.do(put('x', 'busy'));
+      return watches.next(store, PROGRESS_EVERY_MS + ms);
+    });
+    expect(messages.map(({ reads }) => reads[0]?.id)).toEqual([2, 1, 2]);
+  });
+
   test('ends, with the oldest revision, if its next change is compacted', () => {
     const watches = new Watches(() => 0);
     const slow = read(1, wanting(), 1);
@@ -239,6 +256,7 @@ describe('watches', () => {
     for (const value of ['3', '4', '5']) driver.do(put('x', value));
     watches.next(store, 1);
     driver.compact(store.revision - 1);
+    removeCompacted(watches, store, 1);
     watches.grant(1, 1, 5);
 
     const messages = [2, 3, 4].flatMap((now) => watches.next(store, now));
@@ -255,7 +273,7 @@ describe('watches', () => {
     watches.add(read(1, wanting({ previous: true })), store, 0);
     for (const value of ['6', '7', '8']) driver.do(put('y', value));
     driver.compact(store.revision);
-    while (store.work(100));
+    removeCompacted(watches, store, 0);
     watches.add(read(2, wanting({ from })), store, 1);
 
     const changes = [
@@ -267,7 +285,7 @@ describe('watches', () => {
       { reads: [{ id: 1 }], result: { changes, oldest: 0 } },
       { reads: [{ id: 2 }], result: { changes: [], oldest: store.revision } },
     ]);
-    expect(store.hasWork).toBe(true);
+    removeCompacted(watches, store, 1);
     expect(store.heldChangesFrom(from, 9)).toMatchObject({ code: 'revision-compacted' });
   });
 
@@ -284,6 +302,46 @@ describe('watches', () => {
     expect([watches.size, watches.sizeOf(1), watches.sizeOf(2)]).toEqual([1, 0, 1]);
     expect(watches.cancel(2, 3)).toBe(true);
     expect(watches.deadline).toBe(Infinity);
+  });
+});
+
+describe('after a compaction at the newest revision, a node that had no watches', () => {
+  const HELD_MS = 10_000;
+  const from = { revision: 3, sub: 0, key: '' };
+
+  function resultsAt(now: number, wants: Partial<Watch>): WatchMessage['result'][] {
+    const driver = new Driver();
+    const { store } = driver;
+    const watches = new Watches(() => 0, NODE_RULES, undefined, HELD_MS);
+    driver.do(put('a', '1'));
+    removeCompacted(watches, store, 0);
+    driver.do(put('a', '2'));
+    driver.do(remove('a', 'b'));
+    driver.compact(store.revision);
+    for (const time of [PROGRESS_EVERY_MS, now]) removeCompacted(watches, store, time);
+    watches.add(read(1, wanting({ previous: true, from, ...wants })), store, 0);
+    return resultsOf(watches, store);
+  }
+
+  test('continues the watch of a lost node, with the previous pairs', () => {
+    const changes = [{ previous: { value: '1' } }, { previous: { value: '2' } }];
+    expect(resultsAt(HELD_MS, { isResumed: true })[0]).toMatchObject({ changes, oldest: 0 });
+  });
+
+  test('gives such a watch its new position at once, also if it is idle', () => {
+    const idle = { key: 'idle', end: null, isResumed: true };
+    expect(resultsAt(HELD_MS, idle)).toMatchObject([{ revision: 4, changes: [], oldest: 0 }]);
+  });
+
+  test('does so only for a while', () => {
+    expect(resultsAt(2 * HELD_MS, { isResumed: true })).toMatchObject([{ oldest: 4 }]);
+  });
+
+  test('shows a new watch nothing of what it holds', () => {
+    expect(resultsAt(HELD_MS, {})).toMatchObject([{ changes: [], oldest: 4 }]);
+    expect(resultsAt(HELD_MS, { from: { ...from, revision: 4 } })).toMatchObject([
+      { changes: [{ previous: null }] },
+    ]);
   });
 });
 
@@ -388,7 +446,9 @@ describe('a revision that is read in parts', () => {
       isResumed: true,
     });
     watches.add(read(1, moved), driver.store, 0);
-    expect(resultsOf(watches, driver.store)).toMatchObject([{ isPartial: false, changes: [] }]);
+    // The second message is the progress that each moved watch gets.
+    const ended = { isPartial: false, changes: [] };
+    expect(resultsOf(watches, driver.store)).toMatchObject([ended, ended]);
   });
 });
 

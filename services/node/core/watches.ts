@@ -4,9 +4,12 @@
  *
  * Most watches are at the end of the history (`#live`). Those that begin in the past, or whose client was slow, read it
  * together (`#late`) until they have caught up.
+ *
+ * A compaction ends no watch that keeps up, wherever it goes on: each node holds the changes of the last seconds (`hold`).
  */
 import { countedBytesOfWatch, LONG_WATCHES_BYTES_MAX } from '../../../core/api/sizes.js';
 import { isBefore, startOf, type HistoryPosition, type Store } from '../../../core/kv/index.js';
+import { RecentRevisions } from '../../leader/core/index.js';
 import type { ConnectionId } from './ports.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 import {
@@ -51,8 +54,7 @@ export class Watches {
   readonly #blocked = new Set<OpenWatch>();
   /** They have begun before the compacted revision, and end with the next call of `next`. */
   readonly #compacted = new Set<OpenWatch>();
-  /** The state that holds changes for `#live`. */
-  #holder: Store | null = null;
+  readonly #recent: RecentRevisions;
   #lookAt = Infinity;
   #progressAt = Infinity;
   /** `#live` gathers changes until this time. */
@@ -60,16 +62,18 @@ export class Watches {
   /** When work is due that the last event left. */
   #moreAt = Infinity;
 
-  /** `unread`: returns the bytes of replies in the send buffer of a connection. */
+  /** `unread`: returns the bytes of replies in the send buffer of a connection. `heldMs`: see `hold`. */
   constructor(
     unread: (connection: ConnectionId) => number,
     rules: NodeRules = NODE_RULES,
     readUnits = READ_UNITS,
+    heldMs = 0,
   ) {
+    this.#recent = new RecentRevisions(heldMs);
     this.#readUnits = readUnits;
     this.#unread = unread;
     this.#rules = rules;
-    this.#live = new WatchFeed(startOf(0), rules, true);
+    this.#live = new WatchFeed(startOf(0), rules);
   }
 
   get size(): number {
@@ -102,21 +106,23 @@ export class Watches {
 
   /** Begins the watch, or goes on with it. Returns its first message. */
   add(read: WatchRead, store: Store, now: number): WatchMessage {
-    const { revision } = store;
+    const { revision, compactedRevision } = store;
     const { operation, connection, id, credit } = read;
     const { from, isResumed } = operation;
     const first = from ?? startOf(revision + 1);
     const next = isResumed ? this.#rules.resumesWatchAt(first) : first;
     if (this.#size === 0) {
-      this.#live = new WatchFeed(startOf(revision + 1), this.#rules, true);
-      this.#hold(store);
+      this.#live = new WatchFeed(startOf(revision + 1), this.#rules);
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
+    const compactedStart = !isResumed && next.revision === compactedRevision ? next.revision : 0;
     const watch: OpenWatch = {
       read,
-      name: nameOf(read),
+      name: nameOf(read, compactedStart),
+      compactedStart,
       credit: credit - 1,
-      owesProgress: false,
+      // Otherwise a watch that moves again and again would keep its old position.
+      owesProgress: isResumed,
       topic: null,
       next,
     };
@@ -124,7 +130,8 @@ export class Watches {
     this.#open.set(connection, open.set(id, watch));
     this.#size += 1;
     this.#longBytes += longBytesOf(read);
-    if (next.revision < store.compactedRevision) this.#compacted.add(watch);
+    const oldest = isResumed ? store.oldestHeldChange : compactedRevision;
+    if (next.revision < oldest) this.#compacted.add(watch);
     else this.#serve(watch);
     this.#moreAt = -Infinity;
     const message = messageOf([read], operation, [], next);
@@ -158,10 +165,6 @@ export class Watches {
     if (open.size === 0) this.#open.delete(connection);
     this.#size -= 1;
     this.#longBytes -= longBytesOf(watch.read);
-    if (this.#size === 0) {
-      this.#holder?.holdChanges(Infinity);
-      this.#holder = null;
-    }
     return true;
   }
 
@@ -183,13 +186,12 @@ export class Watches {
   next(store: Store, now: number): WatchMessage[] {
     if (this.#size === 0) return [];
     this.#lookAgain(now);
-    this.#live.read(store, this.#readUnits, now < this.#gatherUntil && this.#asked.size === 0);
-    this.#hold(store);
-    this.#readLate(store);
-    if (now >= this.#progressAt) {
+    // Before the next changes are read. A busy node would otherwise always have some to send.
+    if (now >= this.#progressAt && this.#live.tellProgress()) {
       this.#progressAt = now + PROGRESS_EVERY_MS;
-      this.#live.tellProgress();
     }
+    this.#live.read(store, this.#readUnits, now < this.#gatherUntil && this.#asked.size === 0);
+    this.#readLate(store);
     const takes = (watch: OpenWatch): boolean => this.#takes(watch, now);
     const messages = this.#live.messages(MESSAGES_AT_ONCE, takes);
     const sent = messages.reduce(
@@ -210,9 +212,13 @@ export class Watches {
     return messages;
   }
 
-  #hold(store: Store): void {
-    this.#holder = store;
-    store.holdChanges(this.#live.at.revision);
+  /**
+   * Lets the store hold the changes that the watches here have not read, and those of the last `heldMs`, from which the watches of
+   * other nodes may go on. Call it before each `Store.work`, also without watches.
+   */
+  hold(store: Store, now: number): void {
+    const recent = this.#recent.before(store.revision, now) + 1;
+    store.holdChanges(this.#size === 0 ? recent : Math.min(recent, this.#live.at.revision));
   }
 
   #nextWorkAt({ revision }: Store): number {
@@ -240,7 +246,7 @@ export class Watches {
   /** Serves those that are behind. */
   #readLate(store: Store): void {
     if (this.#late === null && this.#waiting.size > 0) {
-      this.#late = new WatchFeed(earliestOf(this.#waiting), this.#rules, false);
+      this.#late = new WatchFeed(earliestOf(this.#waiting), this.#rules);
       for (const watch of this.#waiting) this.#late.add(watch);
       this.#waiting.clear();
     }

@@ -7,6 +7,8 @@ import type { ReplicaConfig } from '../core/replica-config.js';
 
 /** How long a watch may need to go on at another node, with much to spare, ms. */
 const SPARED_MS = 10_000;
+/** The position of an idle watch may be 5 s old when its node is lost, and an election may take 10 s. */
+const HELD_MS = 20_000;
 /** Kubernetes needs 10 minutes of history, and 15 if the API server that compacts has failed. */
 const RECENT_MS = 20 * 60_000;
 
@@ -24,6 +26,7 @@ export function replicaConfigOf(
     nodes: new Map(config.nodes.map((node) => [nodeId(node.id), nodeAddressText(node)])),
     seed: randomInt(2 ** 31),
     asksToLead,
+    heldMs: HELD_MS,
     leader: {
       snapshot: {
         entriesMax: config.snapshotEntries,

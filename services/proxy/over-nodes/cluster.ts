@@ -56,7 +56,7 @@ export class NodeCluster implements Cluster {
 
   send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const { name } = method;
-    if (name === 'Range') return this.#range(request, call);
+    if (name === 'Range' || name === 'HeldRange') return this.#range(method, request, call);
     if (name === 'LeaseTimeToLive') return this.#large.timeToLive(request, call);
     const route = routeOf(method, request);
     const envelope = envelopeOf(method, route, request);
@@ -72,7 +72,7 @@ export class NodeCluster implements Cluster {
    * response. If the range has begun again with that part, `take` gets an empty first part before.
    */
   async readInParts(request: Uint8Array, call: ApiCall, take: TakePart): Promise<Uint8Array> {
-    const envelope = this.#rangeEnvelope(decode(RangeRequest, request), request);
+    const envelope = this.#rangeEnvelope(METHODS.Range, decode(RangeRequest, request), request);
     const last = await this.#upstream.held.stream(call, STREAM_BYTES, () =>
       this.#upstream.readInParts(envelope, call, (part, isFirst) => take(pairsOf(part), isFirst)),
     );
@@ -122,9 +122,9 @@ export class NodeCluster implements Cluster {
     return decode(AlarmResponse, response).alarms.map(({ alarm }) => alarmName(alarm));
   }
 
-  #range(request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
+  #range(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const range = decode(RangeRequest, request);
-    const envelope = this.#rangeEnvelope(range, request);
+    const envelope = this.#rangeEnvelope(method, range, request);
     const upstream = this.#upstream;
     return upstream.held.read(call, (need) =>
       range.rangeEnd === ''
@@ -139,9 +139,9 @@ export class NodeCluster implements Cluster {
    * A node waits for a revision that it does not have yet, if old data is allowed. Only a linearizable read finds out that no node
    * has it.
    */
-  #rangeEnvelope(range: RangeRequest, request: Uint8Array): EncodedRequest {
+  #rangeEnvelope(method: Method, range: RangeRequest, request: Uint8Array): EncodedRequest {
     const isKnown = range.revision <= 0 || range.revision <= this.revision;
-    return envelopeOf(METHODS.Range, isKnown ? METHODS.Range.route(range) : 'read', request);
+    return envelopeOf(method, isKnown ? METHODS.Range.route(range) : 'read', request);
   }
 
   /** Encoded messages, one after the other, are one message with the pairs of all, and the last `count`. */

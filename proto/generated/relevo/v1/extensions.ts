@@ -19,7 +19,14 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { Permission } from '../../etcd/auth.js';
-import { AlarmMember, AlarmRequest, AlarmResponse, ResponseHeader } from '../../etcd/rpc.js';
+import {
+  AlarmMember,
+  AlarmRequest,
+  AlarmResponse,
+  RangeRequest,
+  RangeResponse,
+  ResponseHeader,
+} from '../../etcd/rpc.js';
 
 export const protobufPackage = 'relevo.v1';
 
@@ -1429,6 +1436,21 @@ export const ExtensionsService = {
     responseDeserialize: (value: Buffer): ListLeaseKeysResponse =>
       ListLeaseKeysResponse.decode(value),
   },
+  /**
+   * Like Range, but it also reads a revision that was compacted a moment ago, if the node still holds it. It reads the pairs that
+   * a response has left out (session.proto, Reply.read_gone).
+   */
+  heldRange: {
+    path: '/relevo.v1.Extensions/HeldRange' as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RangeRequest): Buffer =>
+      Buffer.from(RangeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RangeRequest => RangeRequest.decode(value),
+    responseSerialize: (value: RangeResponse): Buffer =>
+      Buffer.from(RangeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RangeResponse => RangeResponse.decode(value),
+  },
   /** Returns all users and roles that the caller may see, at one moment. */
   describeAuth: {
     path: '/relevo.v1.Extensions/DescribeAuth' as const,
@@ -1505,6 +1527,11 @@ export interface ExtensionsServer extends UntypedServiceImplementation {
   listLeases: handleUnaryCall<ListLeasesRequest, ListLeasesResponse>;
   /** Lists the keys of a lease in order, some thousand at a time. A lease that does not exist has none. */
   listLeaseKeys: handleUnaryCall<ListLeaseKeysRequest, ListLeaseKeysResponse>;
+  /**
+   * Like Range, but it also reads a revision that was compacted a moment ago, if the node still holds it. It reads the pairs that
+   * a response has left out (session.proto, Reply.read_gone).
+   */
+  heldRange: handleUnaryCall<RangeRequest, RangeResponse>;
   /** Returns all users and roles that the caller may see, at one moment. */
   describeAuth: handleUnaryCall<DescribeAuthRequest, DescribeAuthResponse>;
   /** Fails unless the caller has the right for a purpose. A proxy asks this before it answers a call by itself. */
@@ -1569,6 +1596,25 @@ export interface ExtensionsClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListLeaseKeysResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Like Range, but it also reads a revision that was compacted a moment ago, if the node still holds it. It reads the pairs that
+   * a response has left out (session.proto, Reply.read_gone).
+   */
+  heldRange(
+    request: RangeRequest,
+    callback: (error: ServiceError | null, response: RangeResponse) => void,
+  ): ClientUnaryCall;
+  heldRange(
+    request: RangeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RangeResponse) => void,
+  ): ClientUnaryCall;
+  heldRange(
+    request: RangeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RangeResponse) => void,
   ): ClientUnaryCall;
   /** Returns all users and roles that the caller may see, at one moment. */
   describeAuth(

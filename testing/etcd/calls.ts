@@ -25,7 +25,8 @@ process.on('SIGINT', () => process.exit(130));
 
 if (existsSync(GO_CROWD)) {
   console.log('Relevo:');
-  await withRelevo({ members: 3 }, run);
+  // The default timers. Other tests have shorter ones.
+  await withRelevo({ members: 3, settings: { ELECTION_TIMEOUT: '1000-2000ms' } }, run);
   console.log('A proxy in front of etcd:');
   await withProxyOverEtcd(NEWEST_ETCD)({ members: 3 }, run);
 } else {

@@ -64,3 +64,22 @@ test('any reads all end, and hold at most the pool and one more response', () =>
     }),
   );
 });
+
+test('a read that ends does not look at each of a crowd that waits', () => {
+  const memory = new ResponseMemory();
+  let looks = 0;
+  const reader = {
+    get address(): string {
+      looks += 1;
+      return 'a';
+    },
+  };
+  const claims = Array.from({ length: 1_000 }, () => new Claim(reader));
+  for (const claim of claims) memory.wait(claim, 8 * MIB, () => undefined);
+  looks = 0;
+  memory.release(claims[1] as Claim);
+  expect(looks).toBeLessThan(200);
+  // A read that fits does not wait behind them.
+  memory.wait(claimOf('b'), 8 * MIB, () => undefined);
+  expect(memory.bytes).toBe(136 * MIB);
+});

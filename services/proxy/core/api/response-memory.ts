@@ -47,6 +47,9 @@ interface Waiter {
 /** The waiting claims of one connection, the oldest first. */
 type Lane = Map<Claim, Waiter>;
 
+/** Only so many lanes are offered free memory at a time. Else thousands of reads that end together would stop the proxy. */
+const LANES_AT_ONCE = 128;
+
 export class ResponseMemory {
   readonly #limits: ResponseLimits;
   readonly #byAddress = new Map<string, number>();
@@ -111,7 +114,7 @@ export class ResponseMemory {
     this.#count(claim, 0);
     if (claim === this.#turn) this.#turn = null;
     const starts = this.#turn === null ? this.#passTurn(claim.reader.address) : [];
-    for (const lane of [...this.#lanes.values()]) {
+    for (const lane of this.#nextLanes(claim)) {
       for (const [next, { bytes, start }] of lane) {
         if (!this.#fits(next, bytes)) break;
         this.#count(next, bytes);
@@ -122,10 +125,22 @@ export class ResponseMemory {
     for (const start of starts) start();
   }
 
+  /** The first lanes, and that of this claim. */
+  #nextLanes(claim: Claim): Lane[] {
+    const lanes: Lane[] = [];
+    for (const lane of this.#lanes.values()) if (lanes.push(lane) === LANES_AT_ONCE) break;
+    const own = this.#lanes.get(laneOf(claim));
+    return own === undefined || lanes.includes(own) ? lanes : [...lanes, own];
+  }
+
   /** Connections take turns, and another address than `last` goes first. Returns what to start. */
   #passTurn(last: string): (() => void)[] {
-    const firsts = [...this.#lanes.values()].flatMap(([first]) => (first ? [first] : []));
-    const next = firsts.find(([{ reader }]) => reader.address !== last) ?? firsts[0];
+    let next: [Claim, Waiter] | undefined;
+    for (const [first] of this.#lanes.values()) {
+      const isOther = first?.[0].reader.address !== last;
+      if (isOther || next === undefined) next = first;
+      if (isOther) break;
+    }
     if (next === undefined) return [];
     const [claim, { start }] = next;
     this.#giveTurn(claim);

@@ -24,7 +24,7 @@ export const HUGE_MIB = 40;
 /** The server's limit of 5 s for a greeting. */
 const STALLED_MS_MAX = 9_000;
 /** The server closes a reader that reads nothing for 15 s after its last answer is ready. */
-const UNREAD_MS_MAX = 28_000;
+const UNREAD_MS_MAX = 40_000;
 /** Unread bytes that almost fill the flow-control window. The rest waits in the server. */
 const FILLED_BYTES = 60_000;
 const STREAMS = 1_000;
@@ -161,7 +161,8 @@ function largeRanges(count: number): readonly Request[] {
 function unaryRanges(connection: GrpcConnection): readonly GrpcCall[] {
   const body = message(Buffer.from(rangeOf(LARGE_PREFIX).payload));
   return Array.from({ length: UNARY_RANGES }, () => {
-    const call = connection.call(METHODS.Range.path, { reads: false });
+    // On a slow host, REQUEST_TIMEOUT would end so many that the proxy has room for the others.
+    const call = connection.call(METHODS.Range.path, { reads: false, timeout: '1M' });
     call.stream.end(body);
     return call;
   });

@@ -50,13 +50,14 @@ export class GrpcConnection {
     });
   }
 
-  /** If `reads` is false, the answer is never read. */
-  call(path: string, { reads = true } = {}): GrpcCall {
+  /** If `reads` is false, the answer is never read. `timeout`: as in the header grpc-timeout; empty: none. */
+  call(path: string, { reads = true, timeout = '' } = {}): GrpcCall {
     const stream = this.session.request({
       [constants.HTTP2_HEADER_METHOD]: 'POST',
       [constants.HTTP2_HEADER_PATH]: path,
       [constants.HTTP2_HEADER_CONTENT_TYPE]: 'application/grpc',
       [constants.HTTP2_HEADER_TE]: 'trailers',
+      ...(timeout !== '' && { 'grpc-timeout': timeout }),
     });
     let end: CallEnd = { code: -1, details: '' };
     const take = (headers: Readonly<Record<string, unknown>>): void => {

@@ -24,7 +24,7 @@ export const HUGE_MIB = 40;
 /** The server's limit of 5 s for a greeting. */
 const STALLED_MS_MAX = 9_000;
 /** The server closes a reader that reads nothing for 15 s after its last answer is ready. */
-const UNREAD_MS_MAX = 40_000;
+const UNREAD_MS_MAX = 35_000;
 /** Unread bytes that almost fill the flow-control window. The rest waits in the server. */
 const FILLED_BYTES = 60_000;
 const STREAMS = 1_000;

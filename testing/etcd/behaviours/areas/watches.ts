@@ -160,6 +160,17 @@ const EVENTS: readonly Behaviour[] = [
     },
   },
   {
+    name: 'which responses for 1,001 past revisions have the newest one in their header',
+    needsNewest: true,
+    async run(subject) {
+      await Promise.all(Array.from({ length: 1_001 }, () => put(subject, 'a')));
+      const responses = await watching(subject, { key: 'a', start_revision: 2 }).take(3);
+      const revisions = responses.map(({ header }) => (header as Fields)['revision']);
+      return revisions.map((revision) => revision === revisions[0]);
+    },
+    differs: { row: 'A watch that is far behind', relevo: [true, false, true] },
+  },
+  {
     name: 'past events are one response, or fragments below 2 MiB',
     async run(subject) {
       for (const key of 'abcde') await subject.call('KV/Put', { key, value: 'x'.repeat(690_000) });

@@ -105,10 +105,10 @@ function* simpler(value: Json): Generator<Json> {
     }
   } else if (isFields(value)) {
     for (const [name, each] of Object.entries(value)) {
-      const { [name]: _, ...rest } = value;
-      yield rest;
       // A lease must not end within a program.
       if (name === 'TTL') continue;
+      const { [name]: _, ...rest } = value;
+      yield rest;
       for (const smaller of simpler(each)) yield { ...value, [name]: smaller };
     }
   }

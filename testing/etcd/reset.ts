@@ -4,6 +4,7 @@ import type { Connection } from './connection.js';
 import { PASSWORD } from './program.js';
 
 export const EVERYTHING = { key: Buffer.from([0]), range_end: Buffer.from([0]) };
+const NOT_FOUND = 5;
 const OUT_OF_RANGE = 11;
 
 export interface Changed {
@@ -24,13 +25,19 @@ export async function reset(connection: Connection): Promise<number> {
     connection.call('DeleteRange', EVERYTHING) as Promise<Changed>,
     connection.call('LeaseLeases', {}) as Promise<Leases>,
   ]);
-  await Promise.all((leases ?? []).map((lease) => connection.call('LeaseRevoke', lease)));
+  // A lease may end by itself meanwhile.
+  const revoke = (lease: object) => connection.call('LeaseRevoke', lease).catch(unless(NOT_FOUND));
+  await Promise.all((leases ?? []).map(revoke));
   const { revision } = header;
-  await connection.call('Compact', { revision }).catch((error: unknown) => {
-    const isCompacted = error instanceof StatusError && error.code === OUT_OF_RANGE;
-    if (!isCompacted) throw error;
-  });
+  await connection.call('Compact', { revision }).catch(unless(OUT_OF_RANGE));
   return Number(revision) - 1;
+}
+
+/** Throws each error again that has another gRPC status. */
+function unless(status: number): (error: unknown) => void {
+  return (error) => {
+    if (!(error instanceof StatusError && error.code === status)) throw error;
+  };
 }
 
 async function removeUsers(connection: Connection): Promise<void> {

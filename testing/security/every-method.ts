@@ -79,6 +79,8 @@ function valueOf({ kind, name }: Field, lease: Int64): unknown {
   if (kind === 'string') return TEXTS[name] ?? 'other';
   if (kind === 'id') return name === 'watchId' ? 0 : lease;
   if (kind === 'bool') return name === 'keys' || name === 'secrets';
+  // An alarm is activated, not only listed.
+  if (name === 'action') return 1;
   return kind === 'enum' || /^(min|max)/.test(name) ? 0 : 1;
 }
 

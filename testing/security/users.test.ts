@@ -27,12 +27,13 @@ async function refusedTo(name: string | undefined): Promise<string[]> {
 
 /** All other methods refuse a request for what is not the caller's. */
 const FOR_ANYBODY = {
-  node: ['AuthStatus', 'DescribeAuth'],
-  proxy: ['AuthStatus', 'DescribeAuth'],
+  // Health checks have no login, and show the alarms.
+  node: ['AuthStatus', 'DescribeAuth', 'ListAlarms'],
+  proxy: ['AuthStatus', 'DescribeAuth', 'ListAlarms'],
 };
 const FOR_EVERY_USER = {
-  node: ['LeaseGrant'],
-  proxy: ['Alarm', 'LeaseGrant', 'MemberList', 'OpenSession', 'Status'],
+  node: ['DescribeCluster', 'LeaseGrant'],
+  proxy: ['DescribeCluster', 'LeaseGrant', 'MemberList', 'OpenSession', 'Status'],
 };
 
 const forbidden = { ...MAY_NOT, ...DASHBOARD };

@@ -53,7 +53,8 @@ export const AVAILABILITY: readonly SourceBug[] = [
       {
         text: "this.#close(failureWith('watch-interrupted', message));",
         replacement:
-          'for (const id of [...this.#byId.keys()]) this.#cancel(id);\nthis.#close(null);',
+          'for (const id of [...this.#byId.keys()]) this.#cancel(id);\n' +
+          "this.#close(failureWith('watch-interrupted', message));",
       },
     ],
     test: {

@@ -6,7 +6,8 @@ import type { Fields } from '../program.js';
 const MIB = 1024 * 1024;
 const PUTS_AT_ONCE = 64;
 const CALLERS = 4;
-const PAGE_KEYS = 256;
+/** Each page counts all keys after it, so small pages take long. */
+const PAGE_KEYS = 8_192;
 /** From the first key on, to the last. */
 const ALL = { key: Buffer.from([0]), range_end: Buffer.from([0]) };
 /** 0: the store chooses the id. */

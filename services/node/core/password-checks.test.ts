@@ -16,7 +16,11 @@ import { RequestHandler } from './request-handler.js';
 import { WHOLE_HISTORY } from './testing/leader.js';
 
 const TIMEOUT_MS = 1_000;
-const LEADER = { sessionTimeoutMs: 1_000, loginTimeoutMs: TIMEOUT_MS, history: WHOLE_HISTORY } as LeaderConfig;
+const LEADER = {
+  sessionTimeoutMs: 1_000,
+  loginTimeoutMs: TIMEOUT_MS,
+  history: WHOLE_HISTORY,
+} as LeaderConfig;
 const LIMITS = { requestBytesMax: 999, txnOperationsMax: 9 };
 const ADDRESS = '10.0.0.7';
 const verifierOf = (salt: string, cost = '04'): string => `$2b$${cost}$${salt.padEnd(53, '.')}`;

@@ -226,13 +226,12 @@ describe('watches', () => {
       created: true,
       header: { revision: revision + 1 },
     });
-    for (let asked = 1; asked <= 2; asked += 1) {
-      expect(await future.next()).toMatchObject({
-        watchId: '-1',
-        header: { revision: revision + 1 },
-      });
-      future.ask({ $case: 'progressRequest', value: {} });
-    }
+    // As in etcd, a stream has no progress while one of its watches has not begun.
+    future.ask({ $case: 'cancelRequest', value: { watchId: '0' } });
+    expect(await future.next()).toMatchObject({
+      canceled: true,
+      header: { revision: revision + 1 },
+    });
     future.end();
   });
 

@@ -20,8 +20,8 @@ export function encodeJson(type: MessageType, text: string): Uint8Array {
   return encode(type, tokens.peek() === '' ? {} : readMessage(type, tokens));
 }
 
-/** A text is read without a pause, so this limits how long others wait. It is enough for the highest MAX_TXN_OPS. */
-const VALUES_MAX = 131_072;
+/** A text is read without a pause, so this limits how long others wait. A transaction of 128 operations has about 1,000. */
+const VALUES_MAX = 32_768;
 /** A string that needs no decoding: printable ASCII without escapes. */
 const PLAIN_STRING = /"[ !#-[\]-~]*"/y;
 const SPACE = /[ \t\r\n]*/y;

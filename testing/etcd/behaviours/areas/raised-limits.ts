@@ -5,7 +5,7 @@ import { digest, MIB, puts } from './sizes.js';
 
 const LIMIT = 10 * MIB;
 
-const JSON_PUTS = Array.from({ length: 10_000 }, (_, at) => ({
+const JSON_PUTS = Array.from({ length: 5_000 }, (_, at) => ({
   request_put: { key: btoa(`k${at}`), value: btoa('v'), prev_kv: true },
 }));
 
@@ -33,7 +33,7 @@ export const RAISED_LIMITS: Area = {
       },
     },
     {
-      name: 'a transaction has 10,000 operations, also in JSON',
+      name: 'a transaction has 10,000 operations, and 5,000 in JSON',
       run: async (subject) => [
         digest(await subject.call('KV/Txn', { success: puts(10_000) })),
         await subject.call('KV/Txn', { success: puts(10_001) }),

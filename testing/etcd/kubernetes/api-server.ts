@@ -34,13 +34,14 @@ export class ApiServer {
 
   /**
    * `number`: 1, or 2 for a server without a cache, which reads everything from its store. Its keys, certificate and log
-   * are in `directory`. `stores`: the proxies, as `host:port`.
+   * are in `directory`. `stores`: the proxies, as `host:port`. By default it compacts often, so that this happens during a test.
    */
   static async start(
     program: string,
     number: 1 | 2,
     directory: string,
     stores: readonly string[],
+    compactionInterval = '20s',
   ): Promise<ApiServer> {
     const port = await choosePort(0, 'random', new Set());
     mkdirSync(directory, { recursive: true });
@@ -50,8 +51,7 @@ export class ApiServer {
     writeFileSync(tokens, `${TOKEN},administrator,1,system:masters\n`);
     const settings = {
       'etcd-servers': stores.map((store) => `http://${store}`).join(),
-      // Often, so that it happens during this test.
-      'etcd-compaction-interval': '20s',
+      'etcd-compaction-interval': compactionInterval,
       'watch-cache-sizes': number === 1 ? '' : 'configmaps#0',
       'bind-address': '127.0.0.1',
       'secure-port': port,

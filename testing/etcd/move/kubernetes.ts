@@ -36,7 +36,9 @@ export class Kubernetes {
   /** The server has no cache for these objects, so each request and the watch go to the store. */
   static async start(program: string, directory: string, store: string): Promise<Kubernetes> {
     const relay = await Relay.open(store);
-    return new Kubernetes(await ApiServer.start(program, 2, directory, [relay.address]), relay);
+    // Its own compaction would be overdue after a move, and might come before its idle watch has continued. The proof compacts instead.
+    const server = await ApiServer.start(program, 2, directory, [relay.address], '0');
+    return new Kubernetes(server, relay);
   }
 
   disconnect(): void {

@@ -11,6 +11,8 @@ const client = new Etcd3({ hosts: endpoints.split(',') });
 await tryAll(client.namespace(`${prefix}try/`));
 await work(client.namespace(prefix));
 client.close();
+// If a keep-alive is answered after its lock was released, the package starts a timer of 30 s.
+process.exit();
 
 /** Throws if an answer is wrong. */
 async function tryAll(store) {

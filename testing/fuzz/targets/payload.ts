@@ -45,6 +45,8 @@ export const payload: Target = {
     }
     const type = methodWithNumber(method)?.response;
     holds(type !== undefined, () => `the unknown method ${method} was admitted`);
+    // Its method is only a read, so it never comes into the log.
+    if (operation.kind === 'range' && operation.isHeld) return 'accepted';
     if (isWrite(operation)) checkResponse(type, written(operation));
     else if (isQuery(operation)) {
       const context = {

@@ -87,10 +87,14 @@ export class Contents {
 
   /** Deletes all keys that `fill` and `change` have written. */
   async clear(): Promise<void> {
-    await this.#call('KV/DeleteRange', {
-      key: Buffer.from('move/'),
-      range_end: Buffer.from('move0'),
-    });
+    // In parts, because etcd gives one request only seven seconds.
+    const ends = [...Array.from({ length: 97 }, (_, n) => `move/${n}/`).sort(), 'move0'];
+    for (const end of ends) {
+      await this.#call('KV/DeleteRange', {
+        key: Buffer.from('move/'),
+        range_end: Buffer.from(end),
+      });
+    }
   }
 
   /** Resolves when the old versions have left the store's files. */

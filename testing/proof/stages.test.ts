@@ -31,6 +31,7 @@ test('each test program of the documents has a stage, and nearly all have a shor
   // The short form of the long tests names their files.
   expect(missingIn(shortForms)).toEqual([
     'etcd-applications',
+    'etcd-behaviours',
     'etcd-calls',
     'etcd-crowd',
     'etcd-large',

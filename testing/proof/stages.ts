@@ -176,7 +176,8 @@ const PAIRED: readonly Stage[] = [
       run('etcd-check', '--operations 30000 --over --seed $SEED'),
     ),
   },
-  script('etcd-behaviours', 'paired', 'etcd-behaviours', ''),
+  // The installed etcd is too old for most behaviours.
+  { ...script('etcd-behaviours', 'paired', 'etcd-behaviours', null), needs: [NEWEST_ETCD] },
   fault('etcd-resets', 'paired', '--seconds 6 --rate 700', '--seed $SEED'),
   script('etcd-move', 'paired', 'etcd-move', ''),
   script('backups', 'paired', 'backup-check', '--cluster 8 --file 32'),

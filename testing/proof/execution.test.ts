@@ -67,6 +67,20 @@ test('the summary counts tests and other stages, and repeats the end of what fai
   expect(summary).toMatch(/again: npm run proof -- --short tests bad\n11 passed, 4 failed$/);
 });
 
+test('the last 22 lines have the end of each failed stage', async () => {
+  const results = [
+    await run('first', 'seq 100; echo "a write is lost"; exit 1'),
+    await run('second', 'seq 100; echo "a read is stale"; exit 1'),
+  ];
+  expect(summaryOf(results, 2, 'again').split('\n').slice(-22)).toEqual(
+    expect.arrayContaining([
+      '=== first failed; its last lines:',
+      'a write is lost',
+      'a read is stale',
+    ]),
+  );
+});
+
 test('a stage that fails counts as a failure, even if all of its tests passed', async () => {
   const result = await run('crash', `${writesReport(10, 0, 0)}; exit 1`);
   expect(lastLineOf([result])).toBe('10 passed, 1 failed');

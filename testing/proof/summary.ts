@@ -1,8 +1,9 @@
-/** The text at the end of a proof: what failed, where the time went, and the count. */
+/** The text at the end of a proof: where the time went, what failed, and the count. */
 import type { Counts, Result } from './stage.js';
 
-/** The last lines of a failed stage are printed again at the end, where a reader looks first. */
-const LINES_AGAIN = 40;
+/** The last lines of the failed stages are printed again at the end. Together they have this many, because CI may show only 22. */
+const LINES_AGAIN = 19;
+const LINES_AGAIN_MIN = 3;
 const SLOWEST_FILES = 10;
 
 /** Counts each test of Jest, and each other stage as one. A stage that did not run counts as neither. */
@@ -25,18 +26,24 @@ export function summaryOf(results: readonly Result[], processors: number, again:
   const named = (verdict: Result['verdict']): string =>
     results.flatMap((one) => (one.verdict === verdict ? one.stage.name : [])).join(' ');
   return [
-    ...results.filter(({ verdict }) => verdict === 'FAILED').flatMap(failureLines),
     ...slowestFiles(results),
     ...timeLines(results, processors),
+    ...failureLines(results.filter(({ verdict }) => verdict === 'FAILED')),
     ...(named('NOT RUN') === '' ? [] : [`NOT RUN on this machine: ${named('NOT RUN')}`]),
     ...(named('FAILED') === '' ? [] : [`FAILED; again: ${again} ${named('FAILED')}`]),
     `${passed} passed, ${failed} failed`,
   ].join('\n');
 }
 
-function failureLines({ stage, output }: Result): string[] {
-  const lines = output.trimEnd().split('\n').slice(-LINES_AGAIN);
-  return [`\n=== ${stage.name} failed; its last lines:`, ...lines];
+function failureLines(failures: readonly Result[]): string[] {
+  const count = Math.max(LINES_AGAIN_MIN, Math.floor(LINES_AGAIN / failures.length) - 1);
+  return failures.flatMap(({ stage, output }) => [
+    `=== ${stage.name} failed; its last lines:`,
+    ...output
+      .split('\n')
+      .filter((line) => line.trim() !== '')
+      .slice(-count),
+  ]);
 }
 
 function slowestFiles(results: readonly Result[]): string[] {

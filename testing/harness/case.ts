@@ -2,14 +2,16 @@
 import type { Need } from './hosts/needs.js';
 import type { ClientKind, Mix } from './load/plan.js';
 
+/** `over-etcd`: Relevo's proxies in front of etcd. */
+export const SYSTEMS = ['relevo', 'over-etcd', 'etcd'] as const;
+
 export type Settings = Readonly<Record<string, string>>;
 
 /** `Fault` and `Check`: the names that exist. Faults and checks themselves use a case, so this file can't import their lists. */
 export interface Case<Fault extends string = string, Check extends string = string> {
   readonly about: string;
 
-  /** `over-etcd`: Relevo's proxies in front of etcd. */
-  readonly system: 'relevo' | 'over-etcd' | 'etcd';
+  readonly system: (typeof SYSTEMS)[number];
   readonly nodes: number;
   /** The additional settings of each proxy in front of etcd. For Relevo, only their number counts. */
   readonly proxies: readonly Settings[];
@@ -34,8 +36,12 @@ export interface Case<Fault extends string = string, Check extends string = stri
   readonly runs: number;
   readonly seconds: number;
   readonly seed: number;
-  /** For `delete-many`: how many keys. */
+  /** For `delete-many` and `busy`: how many keys are written first. */
   readonly keys: number;
+  /** For `busy`: how many processes. */
+  readonly busy: number;
+  /** For `vanish-*`: the load rests for this many seconds before each fault, and continues when the host is gone. */
+  readonly rest: number;
   /** For `fill-quota`: the size of each value, in bytes. */
   readonly value: number;
 

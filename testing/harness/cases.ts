@@ -2,7 +2,7 @@
 import process from 'node:process';
 import type { Case } from './case.js';
 import type { CheckName } from './checks/index.js';
-import { AIMED_FAULTS, RANDOM_FAULTS, type FaultName } from './faults/index.js';
+import { AIMED_FAULTS, RANDOM_FAULTS, VANISHING, type FaultName } from './faults/index.js';
 import type { Mix } from './load/plan.js';
 
 export type Row = Case<FaultName, CheckName>;
@@ -14,6 +14,9 @@ const WRITERS: Mix = {
   timeoutsMs: [30_000],
   staleShare: 0,
 };
+
+/** Four of five calls change a key. */
+const NEW_KEYS: Mix = { ...WRITERS, slots: { once: 22, counter: 2, register: 1, pair: 0 } };
 
 /** Callers that share few keys. */
 const SHARED_KEYS: Mix = { ...WRITERS, slots: { once: 1, counter: 3, register: 8, pair: 0 } };
@@ -46,6 +49,8 @@ const DEFAULTS: Omit<Row, 'about' | 'faults'> = {
   seconds: 60,
   seed: 1,
   keys: 1_000_000,
+  busy: 24,
+  rest: 0,
   value: 1_000,
   checks: UNNOTICED,
 };
@@ -92,6 +97,38 @@ export const CASES = {
     faults: Object.keys(AIMED_FAULTS) as FaultName[],
     runs: 3,
     checks: [...UNNOTICED, 'short-pauses', 'rate'],
+  },
+  vanish: {
+    ...DEFAULTS,
+    about: 'all packets of a host are dropped: no call fails, and the report has the longest waits',
+    proxies: TWO_PROXIES,
+    clients: ['relevo', 'etcd-go'],
+    mix: NEW_KEYS,
+    // 1,500 of these calls are writes.
+    rate: 1_900,
+    faults: Object.keys(VANISHING) as FaultName[],
+    runs: 50,
+    checks: [...CORRECT, 'revisions', 'no-failed-call'],
+  },
+  busy: {
+    ...DEFAULTS,
+    about: 'full load beside busy processes: no call fails, and the leader changes at most once',
+    clients: ['relevo', 'etcd-go'],
+    rate: Infinity,
+    faults: ['busy'],
+    seconds: 600,
+    keys: 0,
+    checks: [...CORRECT, 'no-failed-call', 'steady-leader'],
+  },
+  'proxy-cut-off': {
+    ...DEFAULTS,
+    about:
+      "a proxy reaches no node: etcd's Go clients keep their leases, and their watches continue",
+    proxies: TWO_PROXIES,
+    clients: [],
+    faults: ['cut-off-proxy'],
+    seconds: 40,
+    checks: [],
   },
   kills: {
     ...DEFAULTS,
@@ -191,3 +228,17 @@ export const CASES = {
     checks: ['not-linearizable'],
   },
 } as const satisfies Record<string, Row>;
+
+/**
+ * The same case on etcd alone, for comparison. It has no proxies, and etcd's client replaces ours. Its failed calls are
+ * only counted.
+ */
+export function withoutRelevo(row: Row): Row {
+  return {
+    ...row,
+    proxies: [],
+    clients: row.clients.map((kind) => (kind === 'relevo' ? 'etcd-go' : kind)),
+    faults: row.faults.filter((name) => !name.includes('prox')),
+    checks: row.checks.filter((name) => name !== 'no-failed-call'),
+  };
+}

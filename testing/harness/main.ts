@@ -1,8 +1,10 @@
 /** `npm run proof -- faults CASE`: runs one row of `cases.ts`. Exit status 0: passed; 1: failed; 77: this machine can't run it. */
 import process from 'node:process';
-import { Command, InvalidArgumentError } from 'commander';
-import type { Row } from './cases.js';
-import { CASES } from './cases.js';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { GO_FOR_HARNESS } from '../etcd/clients/clients.js';
+import { prepare } from '../etcd/clients/program.js';
+import { SYSTEMS } from './case.js';
+import { CASES, withoutRelevo, type Row } from './cases.js';
 import { FAULTS, needsOf } from './faults/index.js';
 import { isInside, prepareInside, runInside } from './hosts/namespaces.js';
 import { missingFor, needsNamespaces } from './hosts/needs.js';
@@ -16,6 +18,7 @@ for (const [name, row] of Object.entries<Row>(CASES)) {
   program
     .command(name)
     .description(row.about)
+    .addOption(new Option('--system <name>', 'what runs').choices(SYSTEMS).default(row.system))
     .option('--seed <n>', 'of the faults and the calls', whole, row.seed)
     .option('--nodes <n>', 'how many nodes', whole, row.nodes)
     .option('--clients <list>', 'one process for each', listOf(CLIENT_KINDS), row.clients)
@@ -23,13 +26,17 @@ for (const [name, row] of Object.entries<Row>(CASES)) {
     .option('--faults <list>', 'which faults', listOf(Object.keys(FAULTS)), row.faults)
     .option('--runs <n>', 'how often, for faults that occur in turn', whole, row.runs)
     .option('--seconds <n>', 'how long, for random or lasting faults', whole, row.seconds)
-    .option('--keys <n>', 'how many keys delete-many deletes', whole, row.keys)
+    .option('--keys <n>', 'how many keys delete-many and busy write first', whole, row.keys)
+    .option('--busy <n>', 'how many processes the fault busy starts', whole, row.busy)
+    .option('--rest <seconds>', 'without any call, before a host vanishes', whole, row.rest)
     .option('--value <bytes>', 'the size of the values of fill-quota', whole, row.value)
     .option('--heap <mib>', "the heap limit of Relevo's processes", whole, row.heap)
     .option('--etcd <path>', 'the program of etcd', row.etcd)
     .action(async (options: Partial<Row>) => {
+      const chosen = { ...row, ...options };
+      const title = chosen.system === row.system ? name : `${name}-${chosen.system}`;
       // After an error, processes may be left. They end with this one.
-      process.exit(await main(name, { ...row, ...options }));
+      process.exit(await main(title, chosen.system === 'etcd' ? withoutRelevo(chosen) : chosen));
     });
 }
 await program.parseAsync();
@@ -41,6 +48,12 @@ async function main(name: string, row: Row): Promise<number> {
     const missing = missingFor(needs, row.system === 'relevo' ? null : row.etcd);
     if (missing.length > 0) {
       console.error(`NOT RUN: ${missing.join('; ')}`);
+      return NOT_RUN;
+    }
+    const obstacle = needs.has('go') ? await prepare(GO_FOR_HARNESS) : null;
+    if (obstacle !== null) {
+      if (!obstacle.isMissing) throw new Error(obstacle.text);
+      console.error(`NOT RUN: it needs etcd's Go client: ${obstacle.text.replaceAll('\n', ' ')}`);
       return NOT_RUN;
     }
     if (needsNamespaces(needs)) return runInside();

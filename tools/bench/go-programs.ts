@@ -7,6 +7,7 @@ const built = (name: string): string =>
 
 export const GO_CALLERS = built('callers');
 export const GO_CROWD = built('crowd');
+export const GO_HARNESS = built('harness');
 export const GO_LARGE = built('large');
 /** The installed etcd, if no newer one was built. */
 export const NEWEST_ETCD = existsSync(built('etcd')) ? built('etcd') : 'etcd';

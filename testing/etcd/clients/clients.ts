@@ -25,13 +25,20 @@ export interface Client {
   readonly run: string;
 }
 
+/** Without data for debuggers, which only takes time. */
+const GO_BUILD = 'go build -gcflags=all=-dwarf=false -ldflags=-w -o bin/';
 const GO: Kit = {
   folder: 'go',
   versions: 'cat go.mod',
   needs: ['go'],
   download: 'go mod download',
-  // Without data for debuggers, which only takes time.
-  build: 'go build -gcflags=all=-dwarf=false -ldflags=-w -o bin/ ./...',
+  build: `${GO_BUILD} ./...`,
+};
+/** Only the program for testing/harness, which takes much less time to build than etcd. */
+export const GO_FOR_HARNESS: Kit = {
+  ...GO,
+  download: 'go list -deps ./harness',
+  build: `${GO_BUILD} ./harness`,
 };
 const INSTALLED_ETCDCTL: Kit = {
   folder: 'go',

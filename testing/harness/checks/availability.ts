@@ -1,6 +1,6 @@
 /** Checks of what the clients noticed. */
-import { CALLERS_MAX } from '../load/plan.js';
-import { isAcknowledgedWrite, longestPauseMs, type RecordedCall } from '../load/record.js';
+import { clientOf } from '../load/plan.js';
+import { isAcknowledgedWrite, longestPausesMs, type RecordedCall } from '../load/record.js';
 import { CONNECTION_LOST } from '../clients/store.js';
 import type { Evidence } from './evidence.js';
 
@@ -9,34 +9,52 @@ const PAUSE_MS_MAX = 3_000;
 
 /** A client without an acknowledged write would pass all other checks. */
 export function everyClientWrote({ row, calls }: Pick<Evidence, 'row' | 'calls'>): string[] {
-  const writers = new Set(
-    calls.filter(isAcknowledgedWrite).map(({ caller }) => Math.floor(caller / CALLERS_MAX)),
-  );
+  const writers = new Set(calls.filter(isAcknowledgedWrite).map(({ caller }) => clientOf(caller)));
   return row.clients.flatMap((kind, at) =>
-    writers.has(at + 1) ? [] : [`no write of client ${at + 1} (${kind}) was acknowledged`],
+    writers.has(at) ? [] : [`no write of client ${at + 1} (${kind}) was acknowledged`],
   );
 }
 
-/** A client of etcd's API can't repeat a call safely, so it may lose the calls that were in flight at a killed proxy. */
-export function failedCalls({ calls, events }: Pick<Evidence, 'calls' | 'events'>): string[] {
-  const kills = events.filter(({ kind }) => kind === 'kill-proxy');
-  const isExcused = ({ code, returnedAt }: RecordedCall): boolean =>
-    code === CONNECTION_LOST &&
-    kills.some(({ fromMs, toMs }) => returnedAt >= fromMs && returnedAt <= toMs);
-  return calls
-    .filter((call) => call.outcome !== 'ok' && !isExcused(call))
+type Run = Pick<Evidence, 'row' | 'system' | 'events'>;
+
+/**
+ * A client of etcd's API can't repeat a write safely, so it may lose the calls that went to a killed or vanished proxy. In
+ * front of etcd, that also holds for the writes of our client.
+ */
+export function isExcused(call: RecordedCall, { row, system, events }: Run): boolean {
+  const { caller, code, outcome, endpoint = '', returnedAt } = call;
+  return events.some(({ kind, text, fromMs, toMs }) => {
+    if (returnedAt < fromMs || returnedAt > toMs) return false;
+    if (kind !== 'kill-proxy' && kind !== 'vanish-proxy') return false;
+    if (code === CONNECTION_LOST) return true;
+    if (row.clients[clientOf(caller)] === 'relevo')
+      return row.system === 'over-etcd' && outcome === 'unknown';
+    return system.hosts.some(
+      ({ name, address }) => name === text && endpoint.startsWith(`${address}:`),
+    );
+  });
+}
+
+export function failedCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
+  return evidence.calls
+    .filter((call) => call.outcome !== 'ok' && !isExcused(call, evidence))
     .map(
       ({ action, code, message = '' }) => `${action.kind} ${action.subject}: ${code} ${message}`,
     );
 }
 
 export function longPauses({ calls, events }: Pick<Evidence, 'calls' | 'events'>): string[] {
-  return events.flatMap((event) => {
-    const ms = Math.round(longestPauseMs(calls, event));
-    return ms > PAUSE_MS_MAX
-      ? [`${event.kind}: no write for ${ms} ms (limit ${PAUSE_MS_MAX})`]
-      : [];
+  const pausesMs = longestPausesMs(calls, events);
+  return events.flatMap(({ kind }, at) => {
+    const ms = Math.round(pausesMs[at] ?? 0);
+    return ms > PAUSE_MS_MAX ? [`${kind}: no write for ${ms} ms (limit ${PAUSE_MS_MAX})`] : [];
   });
+}
+
+/** Counts terms, so an election without a winner counts too. */
+export function leaderChanges({ events }: Pick<Evidence, 'events'>): string[] {
+  const terms = events.reduce((sum, event) => sum + (event.terms ?? 0), 0);
+  return terms > 1 ? [`the term rose by ${terms} (limit 1)`] : [];
 }
 
 /** Otherwise the history says nothing about reads from followers. */

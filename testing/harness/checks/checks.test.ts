@@ -2,8 +2,10 @@
 import type { Action } from '../../../simulator/cluster/oracle/index.js';
 import { CASES } from '../cases.js';
 import { CONNECTION_LOST, NO_ANSWER, type StoreAnswer } from '../clients/store.js';
+import { planHosts } from '../hosts/hosts.js';
 import { CALLERS_MAX } from '../load/plan.js';
 import type { RecordedCall } from '../load/record.js';
+import type { System } from '../systems/system.js';
 import { everyClientWrote } from './availability.js';
 import { CHECKS, type CheckName, type Evidence } from './index.js';
 
@@ -40,9 +42,12 @@ const replica = (keys: Record<string, typeof A>) => ({
   keys: new Map(Object.entries(keys)),
 });
 const COMPLETE = replica({ 'once-a': A, 'once-b': B });
+const KILL = { kind: 'kill-proxy', text: 'proxy', fromMs: 500, toMs: 1_000, terms: 1 } as const;
 const GOOD: Partial<Evidence> = {
+  row: CASES.vanish,
+  system: { hosts: planHosts({ nodes: 3, proxies: 2, clients: 2 }) } as System,
   calls: CALLS,
-  events: [{ kind: 'kill-proxy', text: 'proxy', fromMs: 500, toMs: 1_000 }],
+  events: [KILL],
   replicas: [COMPLETE, COMPLETE],
 };
 
@@ -84,6 +89,7 @@ test.each<[CheckName, string, Partial<Evidence>]>([
     'a long pause',
     { calls: CALLS.with(3, call(put('b'), 3_200, { revision: 3 })) },
   ],
+  ['steady-leader', 'a second new term', { events: [KILL, KILL] }],
   ['followers-read', 'reads from only one node', { calls: CALLS.slice(0, 2) }],
 ])('%s finds %s', async (name, _mistake, changes) => {
   expect(await check(name, {})).toEqual([]);
@@ -93,6 +99,28 @@ test.each<[CheckName, string, Partial<Evidence>]>([
 test('a call may lose its connection to a killed proxy', async () => {
   expect(await check('no-failed-call', failed(CONNECTION_LOST, 600))).toEqual([]);
 });
+
+const [OURS, GO] = [CALLERS_MAX, 2 * CALLERS_MAX];
+const [VANISHED, OTHER] = ['10.77.0.31:2379', '10.77.0.32:2379'];
+
+test.each([
+  ["etcd's client to that proxy is excused", 'relevo', GO, VANISHED, 600, 0],
+  ["etcd's client to the other proxy is not excused", 'relevo', GO, OTHER, 600, 1],
+  ["etcd's client is not excused after the return", 'relevo', GO, VANISHED, 1_500, 1],
+  ['our client is not excused', 'relevo', OURS, '', 600, 1],
+  ['our client is excused in front of etcd', 'over-etcd', OURS, '', 600, 0],
+] as const)(
+  'when a proxy vanishes, a write of %s',
+  async (_, system, caller, endpoint, atMs, found) => {
+    const write = { ...call(put('c'), atMs, {}), caller, endpoint, code: 'UNAVAILABLE' };
+    const violations = await check('no-failed-call', {
+      row: { ...CASES.vanish, system },
+      events: [{ ...KILL, kind: 'vanish-proxy' }],
+      calls: [{ ...write, outcome: 'unknown', answer: null }],
+    });
+    expect(violations).toHaveLength(found);
+  },
+);
 
 test('a client without an acknowledged write is found', () => {
   expect(everyClientWrote({ row: CASES.kills, calls: CALLS })).toEqual([]);

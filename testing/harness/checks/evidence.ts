@@ -25,7 +25,14 @@ export interface Evidence {
 /** Returns the violations. */
 export type Check = (evidence: Evidence) => readonly string[] | Promise<readonly string[]>;
 
-export const historyOf = (calls: readonly RecordedCall[]): History => mergeCalls(calls).history;
+const histories = new WeakMap<readonly RecordedCall[], History>();
+
+/** The checks share it, because merging a million calls takes seconds. */
+export function historyOf(calls: readonly RecordedCall[]): History {
+  const history = histories.get(calls) ?? mergeCalls(calls).history;
+  histories.set(calls, history);
+  return history;
+}
 
 /** The keys of the first node. `equal-replicas` compares the other nodes with it. */
 export function finalKeys({ replicas }: Pick<Evidence, 'replicas'>): ReadonlyMap<string, Status> {

@@ -2,7 +2,13 @@
 import { exactlyOnceViolation } from '../../../simulator/cluster/oracle/exactly-once.js';
 import { judgeLinearizability } from '../../../simulator/cluster/oracle/index.js';
 import { sessionOrderViolation } from '../../../simulator/cluster/oracle/session-order.js';
-import { everyClientWrote, failedCalls, followersRead, longPauses } from './availability.js';
+import {
+  everyClientWrote,
+  failedCalls,
+  followersRead,
+  leaderChanges,
+  longPauses,
+} from './availability.js';
 import { compareWithEtcdHistory } from './etcd-history.js';
 import { finalKeys, historyOf, type Check, type Evidence } from './evidence.js';
 import { compareWithCommittedLog, differentReplicas, otherKeys } from './replicas.js';
@@ -32,6 +38,7 @@ export const CHECKS = {
   'etcd-history': compareWithEtcdHistory,
   'no-failed-call': failedCalls,
   'short-pauses': longPauses,
+  'steady-leader': leaderChanges,
   'followers-read': followersRead,
   /** The load reaches two thirds of its rate before each fault. The schedule measures that, and reports it as a problem. */
   rate: () => [],

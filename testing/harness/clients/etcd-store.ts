@@ -120,13 +120,17 @@ export class EtcdStore implements Store {
   }
 }
 
-/** Every key of the member's state, by a linearizable read. */
-export async function readAll(address: string, timeoutMs: number): Promise<Map<string, Status>> {
+/** Every key before `end` in the member's state, by a linearizable read. */
+export async function readBelow(
+  address: string,
+  end: string,
+  timeoutMs: number,
+): Promise<Map<string, Status>> {
   const rpc = new EtcdRpc(address);
   try {
     const everything = {
       key: Buffer.from('\0'),
-      range_end: Buffer.from('\0'),
+      range_end: Buffer.from(end),
       serializable: false,
     };
     const { kvs } = await rpc.call('Range', everything, timeoutMs);

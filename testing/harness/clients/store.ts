@@ -17,6 +17,8 @@ export class CallFailed extends Error {
     readonly outcome: 'none' | 'unknown',
     readonly requestId: string,
     message: string,
+    /** `host:port` to which the call went; empty if the client does not say it. */
+    readonly endpoint = '',
   ) {
     super(message);
   }

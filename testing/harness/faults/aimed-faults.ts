@@ -5,7 +5,7 @@ import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.
 import { NodeObserver } from '../../../runtime/rpc/observer.js';
 import type { Machine } from '../hosts/machine.js';
 import { inside, isolate } from '../hosts/switch.js';
-import { nodeThatIs, procedure, type Fault, type Role, type World } from './fault.js';
+import { nodeThatIs, procedure, victims, type Fault, type Role, type World } from './fault.js';
 import { flood } from './flood.js';
 
 type Breakage = InflictRequest['fault'];
@@ -63,15 +63,13 @@ export const resetEtcd: Fault = {
   needs: ['network'],
 };
 
-/** The process starts again only after writes have succeeded without it. Proxies take turns. */
+/** The process starts again only after writes have succeeded without it. */
 function ending(role: Role | 'proxy', end: (machine: Machine) => Promise<void>): Fault {
-  let turn = 0;
+  const nextVictim = victims(role);
   return {
     holdsMs: [DOWN_MS, DOWN_MS],
     strike: async ({ system, load }) => {
-      const { proxies } = system;
-      const victim =
-        role === 'proxy' ? proxies[turn++ % proxies.length] : await nodeThatIs(role, system);
+      const victim = await nextVictim(system);
       if (victim === undefined) return null;
       await end(victim);
       const heal = async (): Promise<void> => {

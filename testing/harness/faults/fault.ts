@@ -61,6 +61,13 @@ export async function nodeThatIs(role: Role, system: System): Promise<Machine> {
   return node;
 }
 
+/** Returns a function that chooses the next victim. Proxies take turns; undefined: there is none. */
+export function victims(role: Role | 'proxy'): (system: System) => Promise<Machine | undefined> {
+  let turn = 0;
+  return async (system) =>
+    role === 'proxy' ? system.proxies[turn++ % system.proxies.length] : nodeThatIs(role, system);
+}
+
 /** Prefers the leader every second time. Null: too many nodes have a fault already. */
 export async function takeNode({ system, random, budget }: World): Promise<Machine | null> {
   const leader = random.chance(0.5) ? await system.leader() : null;

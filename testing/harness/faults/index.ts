@@ -1,6 +1,8 @@
 /** The faults, by the names that cases and `--faults` use. */
 import type { Case } from '../case.js';
 import type { Need } from '../hosts/needs.js';
+import { busyProcessors } from '../procedures/busy.js';
+import { cutOffProxy } from '../procedures/cut-off-proxy.js';
 import { deleteMany } from '../procedures/deletion.js';
 import { fillDiskOf } from '../procedures/full-disk.js';
 import { liveLong } from '../procedures/long-life.js';
@@ -13,8 +15,9 @@ import { failingDisk, fullDisk, slowDisk, stalledDisk } from './disk-faults.js';
 import type { Fault } from './fault.js';
 import { clog, cutNetwork, delay, loss, narrow, reset } from './network-faults.js';
 import { blackout, freeze, kill, powerCut, restart } from './process-faults.js';
+import { VANISHING } from './vanishing.js';
 
-export { AIMED_FAULTS };
+export { AIMED_FAULTS, VANISHING };
 
 /** These choose their victims and their strength at random, and can overlap. */
 export const RANDOM_FAULTS = {
@@ -39,6 +42,9 @@ export const RANDOM_FAULTS = {
 const ALL = {
   ...RANDOM_FAULTS,
   ...AIMED_FAULTS,
+  ...VANISHING,
+  busy: busyProcessors,
+  'cut-off-proxy': cutOffProxy,
   'isolate-leader': isolateLeader,
   'reset-etcd': resetEtcd,
   'replace-wiped-node': replaceWipedNode,
@@ -56,6 +62,7 @@ const ALL = {
 export type FaultName = keyof typeof ALL;
 export const FAULTS: Readonly<Record<FaultName, Fault>> = ALL;
 
-export function needsOf({ needs, faults }: Case<FaultName>): ReadonlySet<Need> {
-  return new Set([...needs, ...faults.flatMap((name) => FAULTS[name].needs ?? [])]);
+export function needsOf({ needs, faults, clients }: Case<FaultName>): ReadonlySet<Need> {
+  const all = new Set([...needs, ...faults.flatMap((name) => FAULTS[name].needs ?? [])]);
+  return clients.includes('etcd-go') ? all.add('go') : all;
 }

@@ -14,6 +14,8 @@ export interface FaultEvent {
   /** On the clock of the calls. */
   readonly fromMs: number;
   readonly toMs: number;
+  /** By how much the term rose since the end of the previous fault. Only faults that occur in turn have it. */
+  readonly terms?: number;
 }
 
 const REST_MS_MAX = 1_800;
@@ -43,13 +45,16 @@ export async function injectFaults(
 async function inTurn(world: World, faults: readonly FaultName[]): Promise<FaultEvent[]> {
   const { row, system, load } = world;
   const events: FaultEvent[] = [];
+  let term = await system.term();
   for (const kind of Array.from({ length: row.runs }, () => faults).flat()) {
     await warmUp(world, kind);
     const event = await inject(world, kind, Infinity);
     if (event === null) throw new Error(`${kind} found no victim`);
     await system.waitUntilReady();
     await load.untilWritesSucceed();
-    events.push({ ...event, toMs: monotonicMs() });
+    const [toMs, before] = [monotonicMs(), term];
+    term = await system.term();
+    events.push({ ...event, toMs, terms: term - before });
   }
   return events;
 }

@@ -20,6 +20,8 @@ const PROGRAMS = {
   breakable: {},
   /** Linux's /proc. */
   proc: {},
+  /** The program with etcd's Go client. `main.ts` builds it, and says what is missing for that. */
+  go: {},
 } as const;
 const FOR_NAMESPACES = { unshare: 'util-linux', mount: 'mount', ip: 'iproute2' };
 

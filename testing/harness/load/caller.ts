@@ -36,11 +36,12 @@ export class Caller {
     private readonly record: (call: RecordedCall) => void,
   ) {}
 
-  async run(turnMs: number, isStopped: () => boolean): Promise<void> {
+  /** `mayCall` resolves when the next call may begin, or to false if the caller must end. */
+  async run(turnMs: number, mayCall: () => Promise<boolean>): Promise<void> {
     let dueMs = monotonicMs() + this.random.between(0, turnMs);
     for (;;) {
       await pause(Math.max(0, dueMs - monotonicMs()));
-      if (isStopped()) return;
+      if (!(await mayCall())) return;
       await this.#one();
       dueMs = Math.max(dueMs + this.random.between(0.5, 1.5) * turnMs, monotonicMs());
     }
@@ -58,7 +59,7 @@ export class Caller {
       this.#learn(action, answer);
     } catch (error) {
       if (!(error instanceof CallFailed)) throw error;
-      const { code, requestId, message } = error;
+      const { code, requestId, message, endpoint } = error;
       // A read that failed changed nothing.
       const outcome = action.kind === 'get' ? 'none' : error.outcome;
       this.record({
@@ -69,6 +70,7 @@ export class Caller {
         code,
         requestId,
         message,
+        endpoint,
       });
     }
   }

@@ -1,17 +1,19 @@
 /** The client processes of a case, and the calls that they have recorded. */
-import { mkdirSync, openSync, readFileSync } from 'node:fs';
+import { mkdirSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
+import { kill } from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { ClusterProcess, until } from '../../../tools/cluster/index.js';
 import type { Case } from '../case.js';
 import { REPOSITORY } from '../repository.js';
 import type { System } from '../systems/system.js';
-import { PLAN, type ClientPlan } from './plan.js';
+import { PLAN, REST_SIGNAL, type ClientPlan } from './plan.js';
 import { FLUSH_MS, isAcknowledgedWrite, monotonicMs, type RecordedCall } from './record.js';
 
 /** Longer than the longest call. */
 const END_MS_MAX = 40_000;
+const READ_BYTES = 1 << 20;
 const WRITES_AGAIN = 50;
 const WRITES_AGAIN_MS_MAX = 30_000;
 
@@ -25,13 +27,16 @@ interface Client {
 
 export class Load {
   readonly #clients: readonly Client[];
+  readonly #callers: number;
+  readonly #buffer = Buffer.alloc(READ_BYTES);
   #calls: RecordedCall[] = [];
 
   constructor({ clients, mix, rate }: Case, { hardware, endpoints }: System, random: Random) {
     const folder = join(hardware.directory, 'calls');
     mkdirSync(folder);
     const slots = Object.values(mix.slots).reduce((sum, count) => sum + count);
-    const turnMs = (1_000 * clients.length * mix.connections * slots) / rate;
+    this.#callers = clients.length * mix.connections * slots;
+    const turnMs = (1_000 * this.#callers) / rate;
     this.#clients = hardware.hostsOf('client').map((host, at) => {
       const { name, number } = host;
       const plan: ClientPlan = {
@@ -58,6 +63,10 @@ export class Load {
     });
   }
 
+  get processes(): readonly ClusterProcess[] {
+    return this.#clients.map(({ process }) => process);
+  }
+
   /** Resolves when writes are acknowledged. */
   async start(): Promise<void> {
     await Promise.all(this.#clients.map(({ process }) => process.start()));
@@ -75,14 +84,32 @@ export class Load {
     );
   }
 
+  /** No new call begins until the returned function is called. Then every caller begins one at once. */
+  rest(): () => void {
+    const signal = (): void => {
+      for (const { pid } of this.processes) if (pid !== null) kill(pid, REST_SIGNAL);
+    };
+    signal();
+    return signal;
+  }
+
   /** All calls that have ended so far, in no order. */
   calls(): readonly RecordedCall[] {
-    for (const client of this.#clients) {
-      const lines = (client.rest + readFileSync(client.file, 'latin1')).split('\n');
-      client.rest = lines.pop() ?? '';
-      for (const line of lines) this.#calls.push(JSON.parse(line) as RecordedCall);
-    }
+    for (const client of this.#clients) this.#readCalls(client);
     return this.#calls;
+  }
+
+  /** Resolves when every caller has ended a call that began after this one, so that no earlier call still waits. */
+  async untilEveryCallerContinues(): Promise<void> {
+    const [callers, fromMs] = [new Set<number>(), monotonicMs()];
+    let known = this.calls().length;
+    const allContinue = (): boolean => {
+      const recent = this.calls().slice(known);
+      known += recent.length;
+      for (const { caller, invokedAt } of recent) if (invokedAt > fromMs) callers.add(caller);
+      return callers.size === this.#callers;
+    };
+    await until('every caller continues', allContinue, 2 * END_MS_MAX);
   }
 
   /** Resolves when writes that began after this call were acknowledged, or at once if no client runs. */
@@ -112,5 +139,14 @@ export class Load {
       excused.has(call) ? { ...call, outcome: 'unknown', code: 'excused', answer: null } : call,
     );
     return excused.size;
+  }
+
+  /** Reads in parts, because the file of a long run is larger than the largest string. */
+  #readCalls(client: Client): void {
+    for (let bytes; (bytes = readSync(client.file, this.#buffer)) > 0;) {
+      const lines = (client.rest + this.#buffer.toString('latin1', 0, bytes)).split('\n');
+      client.rest = lines.pop() ?? '';
+      for (const line of lines) this.#calls.push(JSON.parse(line) as RecordedCall);
+    }
   }
 }

@@ -1,22 +1,28 @@
 /** A client process: many callers, whose calls are all recorded. After SIGTERM it finishes its calls, and ends. */
+import { once } from 'node:events';
 import { appendFileSync } from 'node:fs';
 import process from 'node:process';
 import { Random } from '../../../simulator/cluster/random.js';
 import { EtcdStore } from '../clients/etcd-store.js';
+import { GoStore } from '../clients/go-store.js';
 import { RelevoStore } from '../clients/relevo-store.js';
 import type { Store } from '../clients/store.js';
 import { Caller } from './caller.js';
-import { CALLERS_MAX, PLAN, type ClientPlan, type SlotKind } from './plan.js';
+import { CALLERS_MAX, PLAN, REST_SIGNAL, type ClientPlan, type SlotKind } from './plan.js';
 import { FLUSH_MS, type RecordedCall } from './record.js';
 
 const plan = JSON.parse(process.env[PLAN] ?? 'null') as ClientPlan;
 let isStopped = false;
+let rest: Promise<unknown> | null = null;
 let lines = '';
 process.on('SIGTERM', () => (isStopped = true));
+process.on(REST_SIGNAL, () => (rest = rest === null ? once(process, REST_SIGNAL) : null));
 // The pipe closes when the harness has ended.
 process.stdin.on('end', () => process.exit(1)).resume();
 
-const stores = await Promise.all(Array.from({ length: plan.mix.connections }, connect));
+const stores = await Promise.all(
+  Array.from({ length: plan.mix.connections }, (_, at) => connect(at)),
+);
 const slots = Object.entries(plan.mix.slots).flatMap(([kind, count]) =>
   Array.from({ length: count }, (_, number) => ({ kind: kind as SlotKind, number })),
 );
@@ -26,14 +32,22 @@ const callers = stores.flatMap((store) =>
   slots.map((slot) => new Caller(store, slot, callerNumber++, plan.mix, random.fork(), record)),
 );
 setInterval(flush, FLUSH_MS);
-await Promise.all(callers.map((caller) => caller.run(plan.turnMs, () => isStopped)));
+await Promise.all(callers.map((caller) => caller.run(plan.turnMs, mayCall)));
 flush();
 await Promise.all(stores.map((store) => store.close()));
 process.exit(0);
 
-async function connect(): Promise<Store> {
-  if (plan.kind === 'relevo') return RelevoStore.connect(plan.endpoints, plan.name);
-  return new EtcdStore(plan.endpoints, plan.kind === 'etcd-serializable');
+/** Our client prefers its first endpoint, so every second connection begins at the other end. */
+async function connect(at: number): Promise<Store> {
+  const endpoints = at % 2 === 0 ? plan.endpoints : plan.endpoints.toReversed();
+  if (plan.kind === 'relevo') return RelevoStore.connect(endpoints, plan.name);
+  if (plan.kind === 'etcd-go') return new GoStore(endpoints);
+  return new EtcdStore(endpoints, plan.kind === 'etcd-serializable');
+}
+
+async function mayCall(): Promise<boolean> {
+  await rest;
+  return !isStopped;
 }
 
 function record(call: RecordedCall): void {

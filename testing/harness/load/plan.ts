@@ -3,9 +3,9 @@ export const PLAN = 'HARNESS_CLIENT';
 
 /**
  * `relevo`: our client library. `etcd-api`: a plain gRPC client of etcd's API. `etcd-serializable`: the same, but its reads
- * may be stale, although they are recorded as linearizable.
+ * may be stale, although they are recorded as linearizable. `etcd-go`: etcd's own client for Go.
  */
-export const CLIENT_KINDS = ['relevo', 'etcd-api', 'etcd-serializable'] as const;
+export const CLIENT_KINDS = ['relevo', 'etcd-api', 'etcd-serializable', 'etcd-go'] as const;
 export type ClientKind = (typeof CLIENT_KINDS)[number];
 
 /**
@@ -30,6 +30,12 @@ export interface Mix {
 
 /** Caller numbers of the client process `n` begin at `n` times this. */
 export const CALLERS_MAX = 10_000;
+
+/** The position in `Case.clients` of the process that has this caller. */
+export const clientOf = (caller: number): number => Math.floor(caller / CALLERS_MAX) - 1;
+
+/** The first of these signals makes the callers of a client process rest, and the next makes them continue at once. */
+export const REST_SIGNAL = 'SIGUSR2';
 
 export interface ClientPlan {
   readonly name: string;

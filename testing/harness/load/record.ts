@@ -16,6 +16,8 @@ export interface RecordedCall {
   readonly code: string;
   /** The message of the error. */
   readonly message?: string;
+  /** `host:port` to which a failed call went, if the client says it. */
+  readonly endpoint?: string;
   /** `session:sequence` of a write with unknown outcome; empty if there is none. */
   readonly requestId: string;
   readonly answer: StoreAnswer | null;
@@ -29,15 +31,28 @@ export function isAcknowledgedWrite({ action, outcome, answer }: RecordedCall): 
   return outcome === 'ok' && action.kind !== 'get' && answer?.succeeded !== false;
 }
 
-/** The longest time without an acknowledged write that overlaps this period, in milliseconds. */
-export function longestPauseMs(
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+export function overlaps({ invokedAt, returnedAt }: RecordedCall, period: Period): boolean {
+  return returnedAt >= period.fromMs && invokedAt <= period.toMs;
+}
+
+/** For each period: the longest time without an acknowledged write that overlaps it, in milliseconds. */
+export function longestPausesMs(
   calls: readonly RecordedCall[],
-  { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
-): number {
+  periods: readonly Period[],
+): number[] {
   const times = Float64Array.from(
     calls.filter(isAcknowledgedWrite),
     (call) => call.returnedAt,
   ).sort();
+  return periods.map((period) => longestGapMs(times, period));
+}
+
+function longestGapMs(times: Float64Array, { fromMs, toMs }: Period): number {
   let longest = 0;
   let previous = Math.min(times[0] ?? fromMs, fromMs);
   for (const time of times) {

@@ -1,10 +1,8 @@
 /** One call deletes very many keys. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { procedure, type Fault } from '../faults/fault.js';
+import { fill } from './filling.js';
 
-const VALUE = 'v'.repeat(100);
-const PUTS_AT_ONCE = 100;
-const FILLING_CALLERS = 32;
 /** In this time, the nodes remove the deleted keys from memory, and write a snapshot. */
 const AFTER_MS = 10_000;
 
@@ -20,18 +18,5 @@ export const deleteMany: Fault = {
     return `${deleted} keys in ${Math.round(tookMs)} ms`;
   }),
 
-  async prepare({ cluster }, { keys }) {
-    const client = await cluster.connect();
-    let next = 0;
-    const fill = async (): Promise<void> => {
-      while (next < keys) {
-        const success = Array.from({ length: Math.min(PUTS_AT_ONCE, keys - next) }, () => {
-          return { kind: 'put', key: `many/${next++}`, value: VALUE } as const;
-        });
-        await client.txn({ success });
-      }
-    };
-    await Promise.all(Array.from({ length: FILLING_CALLERS }, fill));
-    await client.close();
-  },
+  prepare: (system, { keys }) => fill(system, 'many/', keys),
 };

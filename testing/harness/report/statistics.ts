@@ -3,9 +3,10 @@ import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import type { Evidence } from '../checks/index.js';
-import { isAcknowledgedWrite, longestPauseMs, type RecordedCall } from '../load/record.js';
+import { isAcknowledgedWrite, longestPausesMs, type RecordedCall } from '../load/record.js';
 import { quantile, slicesOf } from './series.js';
 import { timelineSvg } from './timeline.js';
+import { longestWaitsMs, waitTable } from './waits.js';
 
 const SLICE_MS = 250;
 
@@ -23,7 +24,8 @@ export function report(result: Result): void {
   const { row, calls, events, startMs, endMs } = evidence;
   const title = `${name}, seed ${row.seed}`;
   const slices = slicesOf(calls, startMs, endMs, SLICE_MS);
-  const [summary, faults] = [`${title}: ${summaryOf(result)}`, faultTable(evidence).join('\n')];
+  const summary = `${title}: ${summaryOf(result)}`;
+  const faults = [...faultTable(evidence), '', ...waitTable(evidence)].join('\n').trimEnd();
   const sections = [
     `# ${title}`,
     summary,
@@ -83,7 +85,7 @@ function failureTable(calls: readonly RecordedCall[]): string[] {
 }
 
 /** For each kind of fault: the longest pause of the writes, and the slowest read, in its median and its worst occurrence. */
-function faultTable({ events, calls }: Evidence): string[] {
+function faultTable({ row, events, calls }: Evidence): string[] {
   const reads = calls.filter(({ action, outcome }) => action.kind === 'get' && outcome === 'ok');
   const spread = (times: number[]): string => {
     times.sort((a, b) => a - b);
@@ -93,28 +95,29 @@ function faultTable({ events, calls }: Evidence): string[] {
   };
   const rows = [...new Set(events.map(({ kind }) => kind))].map((kind) => {
     const own = events.filter((event) => event.kind === kind);
-    const pauses = own.map((event) => longestPauseMs(calls, event));
-    const slowestReads = own.map(({ fromMs, toMs }) =>
-      reads
-        .filter(({ invokedAt, returnedAt }) => returnedAt >= fromMs && invokedAt <= toMs)
-        .reduce((slowest, call) => Math.max(slowest, call.returnedAt - call.invokedAt), 0),
-    );
-    return `| ${kind} | ${own.length} | ${spread(pauses)} | ${spread(slowestReads)} |`;
+    // The longest pause would be the rest of the load.
+    const pauses = row.rest > 0 ? '-' : spread(longestPausesMs(calls, own));
+    const terms = row.lanes > 0 ? '-' : own.reduce((sum, event) => sum + (event.terms ?? 0), 0);
+    return `| ${kind} | ${own.length} | ${pauses} | ${spread(longestWaitsMs(reads, own))} | ${terms} |`;
   });
   return [
-    '| fault | times | pause of writes: median, worst ms | slowest read: median, worst ms |',
-    '| --- | --: | --: | --: |',
+    '| fault | times | pause of writes: median, worst ms | slowest read: median, worst ms | new terms |',
+    '| --- | --: | --: | --: | --: |',
     ...rows,
   ];
 }
 
-function eventTable({ events, startMs }: Evidence): string[] {
+function eventTable({ events, calls, startMs }: Evidence): string[] {
   const seconds = (ms: number): string => ((ms - startMs) / 1_000).toFixed(2);
-  const rows = [...events]
-    .sort((a, b) => a.fromMs - b.fromMs)
-    .map(
-      ({ kind, text, fromMs, toMs }) =>
-        `| ${seconds(fromMs)} | ${seconds(toMs)} | ${kind} | ${text.replaceAll('|', '/')} |`,
-    );
-  return ['| from, s | to, s | what | whom |', '| --: | --: | --- | --- |', ...rows];
+  const ordered = events.toSorted((a, b) => a.fromMs - b.fromMs);
+  const waitsMs = longestWaitsMs(calls, ordered).map(Math.round);
+  const rows = ordered.map(
+    ({ kind, text, fromMs, toMs, terms = '-' }, at) =>
+      `| ${seconds(fromMs)} | ${seconds(toMs)} | ${kind} | ${text.replaceAll('|', '/')} | ${waitsMs[at]} | ${terms} |`,
+  );
+  return [
+    '| from, s | to, s | what | whom | longest wait, ms | new terms |',
+    '| --: | --: | --- | --- | --: | --: |',
+    ...rows,
+  ];
 }

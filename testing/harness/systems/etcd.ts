@@ -5,10 +5,10 @@ import { proxyFor, type ProxyPlace } from '../../../tools/bench/etcd-proxy.js';
 import { until } from '../../../tools/cluster/index.js';
 import type { Case } from '../case.js';
 import { EtcdRpc, type Responses } from '../clients/etcd-rpc.js';
-import { readAll } from '../clients/etcd-store.js';
+import { readBelow } from '../clients/etcd-store.js';
 import type { Hardware } from '../hosts/hardware.js';
 import type { Machine } from '../hosts/machine.js';
-import { READ_MS_MAX, READY_MS_MAX, System, type Replica } from './system.js';
+import { BALLAST, READ_MS_MAX, READY_MS_MAX, System, type Replica } from './system.js';
 
 const STATUS_MS_MAX = 700;
 
@@ -69,6 +69,10 @@ export class EtcdSystem extends System {
     return highest === 0 ? null : (this.nodes[terms.indexOf(highest)] ?? null);
   }
 
+  protected async terms(): Promise<readonly number[]> {
+    return (await this.#statuses()).map((status) => Number(status?.raftTerm ?? 0));
+  }
+
   async waitUntilReady(): Promise<void> {
     const followOneLeader = async (): Promise<boolean> => {
       const leaders = new Set((await this.#statuses()).map((status) => status?.leader ?? '0'));
@@ -78,10 +82,11 @@ export class EtcdSystem extends System {
     await Promise.all(this.endpoints.map(untilItAnswers));
   }
 
-  readReplicas(): Promise<readonly Replica[]> {
-    return Promise.all(
-      this.nodeAddresses.map(async (name) => ({ name, keys: await readAll(name, READ_MS_MAX) })),
-    );
+  async readReplicas(): Promise<readonly Replica[]> {
+    const replicas: Replica[] = [];
+    for (const name of this.nodeAddresses)
+      replicas.push({ name, keys: await readBelow(name, BALLAST, READ_MS_MAX) });
+    return replicas;
   }
 
   async stop(): Promise<void> {

@@ -6,7 +6,7 @@ import type { Case } from '../case.js';
 import { statusOfPair } from '../clients/relevo-store.js';
 import type { Hardware } from '../hosts/hardware.js';
 import type { Machine } from '../hosts/machine.js';
-import { READ_MS_MAX, READY_MS_MAX, System, type Replica } from './system.js';
+import { BALLAST, READ_MS_MAX, READY_MS_MAX, System, type Replica } from './system.js';
 
 /** The last write of a run. Files that contain it also contain all earlier writes. */
 export const LAST_KEY = 'the-last-write';
@@ -63,6 +63,11 @@ export class RelevoSystem extends System {
     return this.nodes.find(({ name }) => name === leader) ?? null;
   }
 
+  protected async terms(): Promise<readonly number[]> {
+    const status = await this.cluster.status().catch(() => null);
+    return status?.nodes.map(({ state }) => state?.term ?? 0) ?? [];
+  }
+
   waitUntilReady(): Promise<void> {
     return this.cluster.waitUntilReady(READY_MS_MAX);
   }
@@ -84,7 +89,7 @@ export class RelevoSystem extends System {
       const keys = new Map<string, Status>();
       let [key, revision] = ['\0', 0];
       for (;;) {
-        const page = await client.range({ key, end: '\u007f' }, { limit: PAGE, revision });
+        const page = await client.range({ key, end: BALLAST }, { limit: PAGE, revision });
         revision ||= page.revision;
         for (const pair of page.pairs) keys.set(pair.keyText ?? '', statusOfPair(pair));
         if (!page.more) return { name, keys };

@@ -1,6 +1,6 @@
 /** The system under test, as the faults and the checks see it. */
 import type { Status } from '../../../simulator/cluster/oracle/index.js';
-import type { Cluster, ClusterProcess } from '../../../tools/cluster/index.js';
+import { poll, type Cluster, type ClusterProcess } from '../../../tools/cluster/index.js';
 import type { Hardware } from '../hosts/hardware.js';
 import type { Host } from '../hosts/hosts.js';
 import { Machine } from '../hosts/machine.js';
@@ -9,7 +9,10 @@ import type { Network } from '../hosts/network.js';
 export const READY_MS_MAX = 45_000;
 export const READ_MS_MAX = 30_000;
 
-/** All keys of one node. */
+/** The keys from this one on only fill the store. No check reads them. */
+export const BALLAST = '~';
+
+/** All keys of one node, except for the ballast. */
 export interface Replica {
   readonly name: string;
   readonly keys: ReadonlyMap<string, Status>;
@@ -30,6 +33,8 @@ export abstract class System {
   abstract get cluster(): Cluster;
   /** Null if no process knows a leader. */
   abstract leader(): Promise<Machine | null>;
+  /** The terms of the nodes that answer now. */
+  protected abstract terms(): Promise<readonly number[]>;
   /** Resolves when all processes serve and follow one leader. Rejects after `READY_MS_MAX`. */
   abstract waitUntilReady(): Promise<void>;
   /** Reads each node directly, with a linearizable read. */
@@ -48,6 +53,13 @@ export abstract class System {
     const { network } = this.hardware;
     if (network === null) throw new Error("this fault must declare that it needs 'network'");
     return network;
+  }
+
+  /** The highest term of any node. Rejects if none answers within `READY_MS_MAX`. */
+  async term(): Promise<number> {
+    const term = await poll(READY_MS_MAX, async () => Math.max(0, ...(await this.terms())) || null);
+    if (term === null) throw new Error('no node says its term');
+    return term;
   }
 
   /** Starts every process that does not run, and waits until the system is ready. */

@@ -12,7 +12,8 @@ const API = ['core/api', 'core/protobuf', MESSAGES];
 
 /** What the files below each folder may import, besides the folder itself. The most specific folder counts. */
 const ALLOWED = [
-  ['core/raft', [], 'Consensus has no dependencies, so it can be read and tested alone.'],
+  ['core/failure-detector', [], 'The detector knows only times, and not whom it watches.'],
+  ['core/raft', ['core/failure-detector'], 'Consensus can be read and tested without the rest.'],
   ['core/protobuf', [], 'The codec does not depend on any message.'],
   ['core/api', ['core/protobuf', MESSAGES], 'The tables of the API are shared by every program.'],
   ['core/bbolt', [], 'The file format of bbolt does not depend on what etcd keeps in it.'],
@@ -36,7 +37,7 @@ const ALLOWED = [
   ],
   [
     'services/proxy/core',
-    ['core/call', 'core/kv', ...API],
+    ['core/call', 'core/failure-detector', 'core/kv', ...API],
     'The router sees nodes from outside, through requests and replies.',
   ],
   [

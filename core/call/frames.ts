@@ -6,6 +6,9 @@
 import type { ErrorCode } from '../api/errors.js';
 import { METHODS } from '../api/methods.js';
 
+/** A node sends its state to the proxies at least this often, in ms. */
+export const STATE_EVERY_MS = 100;
+
 export type { ErrorCode };
 
 export const RequestKind = {

@@ -2,14 +2,15 @@
 import type { Core } from './core.js';
 import { send } from './outbox.js';
 import type { Progress } from './leadership.js';
-import { logIndex } from './types.js';
+import { logIndex, type HeartbeatTiming } from './types.js';
 
-export function sendHeartbeat(core: Core, peer: Progress): void {
+export function sendHeartbeat(core: Core, peer: Progress, timing?: HeartbeatTiming): void {
   send(core, peer.node, {
     type: 'heartbeat-request',
     term: core.term,
     commitIndex: core.rules.heartbeatCommit(peer.matchIndex, core.commitIndex),
     round: core.leadership?.reads.newest ?? 0,
+    ...(timing && { timing }),
   });
 }
 

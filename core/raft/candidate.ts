@@ -1,11 +1,12 @@
 /** What a node does as pre-candidate and as candidate (paper, 5.2; dissertation, 9.6). */
-import { decide, armElection, hintDue, type Core } from './core.js';
+import { decide, armElection, firstHintDue, nextHintDue, type Core } from './core.js';
 import { becomeLeader } from './leader.js';
 import { isVoter } from './membership.js';
 import { setVote, send } from './outbox.js';
 import { failReads } from './read-index.js';
 import { isInstalling } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
+import { stopWatching, suspicionText } from './suspicion.js';
 import { term, type Message, type MessageOf, type NodeId } from './types.js';
 import { mark, marks } from './descriptions.js';
 
@@ -27,7 +28,7 @@ export function startPreVote(core: Core, hinted: boolean): void {
   decide(
     core,
     hinted
-      ? 'asks for pre-votes: the connection to the leader is lost'
+      ? `asks for pre-votes: ${suspicionText(core) ?? 'the connection to the leader is lost'}`
       : 'asks for pre-votes: its election timer has expired',
   );
   askVoters(core, {
@@ -100,6 +101,7 @@ function enterElection(
   election: NonNullable<Core['election']>,
 ): void {
   failReads(core, 'leader-changed');
+  stopWatching(core);
   core.role = role;
   core.leader = null;
   core.timers.leaderLost = false;
@@ -153,15 +155,15 @@ function winIfQuorum(core: Core): void {
 function retrySoon(core: Core): void {
   const { election, timers } = core;
   if (election?.hinted !== true || timers.hintDue !== null) return;
-  timers.hintDue = hintDue(core, 20, 60);
+  timers.hintDue = nextHintDue(core);
 }
 
-/** The connection to the leader is lost: the leader counts as unreachable, and a pre-vote starts soon. */
+/** The connection to the leader is lost, or the leader is suspected: it counts as unreachable, and a pre-vote starts soon. */
 export function takeHint(core: Core): void {
   const { timers } = core;
   timers.leaderLost = true;
   timers.hintAttempts = 0;
-  timers.hintDue = hintDue(core, 0, 30);
+  timers.hintDue = firstHintDue(core);
 }
 
 /** Starts the first or the next pre-vote of a hint when it is due. */
@@ -173,6 +175,6 @@ export function tickHint(core: Core): void {
     timers.hintDue = null;
     return;
   }
-  timers.hintDue = hintDue(core, 20, 60);
+  timers.hintDue = nextHintDue(core);
   startPreVote(core, true);
 }

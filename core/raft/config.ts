@@ -1,3 +1,4 @@
+import { DETECTOR_RULES, type DetectorRules } from '../failure-detector/index.js';
 import { RULES, type Rules } from './rules.js';
 import type {
   SnapshotMeta,
@@ -23,6 +24,11 @@ export interface RaftConfig {
   /** Whether a lost connection to the leader starts an election. Off if the timeout is fixed. */
   readonly hints: boolean;
   /**
+   * Whether a silent leader is suspected after a time that follows the measured delays (`suspicion.ts`). The election timeouts
+   * then apply only while no leader is known, and grow with the delays. Default: false.
+   */
+  readonly adaptive?: boolean;
+  /**
    * A factor for the random pauses before these elections, which keep two nodes from campaigning together. Default: 1, for
    * links that take less than a millisecond. The playground has slower ones.
    */
@@ -40,6 +46,7 @@ export interface RaftConfig {
   readonly commitDelayMs?: number;
   /** `RULES`, unless a test or a lesson replaces one of them. */
   readonly rules?: Rules;
+  readonly detectorRules?: DetectorRules;
 }
 
 export type Settings = Required<RaftConfig>;
@@ -75,7 +82,9 @@ export function settings(config: RaftConfig): Settings {
     maxUncommittedBytes: 64 * 1024 * 1024,
     commitDelayMs: 0,
     hintPauses: 1,
+    adaptive: false,
     rules: RULES,
+    detectorRules: DETECTOR_RULES,
     ...config,
   };
 }

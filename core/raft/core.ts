@@ -9,6 +9,9 @@ import type { Rules } from './rules.js';
 import { copyOfScalars, type Outbox, type Scalars, type RaftState } from './state.js';
 import type { Effect, Entry, LogIndex, NodeId, Term, Vote, VoteAnswer } from './types.js';
 
+const FIRST_PAUSE_MS_MAX = 30;
+const NEXT_PAUSE_MS_MIN = 20;
+
 export interface Core extends Scalars {
   readonly id: NodeId;
   readonly config: Settings;
@@ -68,14 +71,27 @@ export function decide(core: Core, text: string, vote?: VoteAnswer): void {
   );
 }
 
-export function armElection(core: Core): void {
-  const { electionTimeoutMsMin, electionTimeoutMsMax } = core.config;
-  core.timers.electionDue = core.now + draw(core, electionTimeoutMsMin, electionTimeoutMsMax);
+/** A factor for the election timeouts, at least 1. With adaptive timers, they are never shorter than the margin. */
+export function stretch({ detector, config }: Core): number {
+  return detector === null ? 1 : Math.max(1, detector.marginMs / config.electionTimeoutMsMin);
 }
 
-/** When an election that a lost connection starts is due: after a random pause. */
-export function hintDue(core: Core, msMin: number, msMax: number): number {
-  return core.now + draw(core, msMin, msMax) * core.config.hintPauses;
+export function armElection(core: Core): void {
+  const { electionTimeoutMsMin: min, electionTimeoutMsMax: max } = core.config;
+  core.timers.electionDue = core.now + draw(core, min, max) * stretch(core);
+}
+
+/** When the first pre-vote after a hint is due: after a random pause. */
+export function firstHintDue(core: Core): number {
+  return core.now + draw(core, 0, FIRST_PAUSE_MS_MAX) * core.config.hintPauses;
+}
+
+/** When the next one is due: after a random pause that is longer than a round trip. */
+export function nextHintDue(core: Core): number {
+  const { detector, config, now } = core;
+  const slowMs = detector === null ? 0 : detector.roundTripMs + detector.meanMs;
+  const pauseMs = NEXT_PAUSE_MS_MIN + slowMs;
+  return now + draw(core, pauseMs, 3 * pauseMs) * config.hintPauses;
 }
 
 /** Appends to the log in memory and on disk. A membership applies from here on (dissertation, 4.1). */

@@ -4,6 +4,7 @@ import { decide, armElection, append, type Core } from './core.js';
 import { setVote, setLost, send } from './outbox.js';
 import { isInstalling, onSnapshotChunk } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
+import { watchLeader } from './suspicion.js';
 import type { LogIndex, LogPosition, Message, MessageOf, NodeId, Term } from './types.js';
 import { logIndex } from './types.js';
 import { mark, place } from './descriptions.js';
@@ -20,6 +21,7 @@ export function onLeaderRequest(core: Core, from: NodeId, request: LeaderRequest
     return;
   }
   hearLeader(core, from, request.term);
+  watchLeader(core, request.type === 'heartbeat-request' ? request.timing : undefined);
   switch (request.type) {
     case 'append-request':
       onAppendRequest(core, from, request);
@@ -31,6 +33,7 @@ export function onLeaderRequest(core: Core, from: NodeId, request: LeaderRequest
         term: core.term,
         round: request.round,
         matchIndex: acknowledged(core),
+        ...(request.timing && { sentAtUs: request.timing.sentAtUs }),
       });
       break;
     case 'snapshot-chunk':

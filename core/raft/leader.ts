@@ -1,6 +1,6 @@
 /** What a node does as leader (paper, 5.2 to 5.4 and figure 2, "Leaders"). */
 import { sendCommit, sendHeartbeat } from './announcement.js';
-import { decide, type Core } from './core.js';
+import { decide, stretch, type Core } from './core.js';
 import type { Leadership, Progress } from './leadership.js';
 import { newLeadership, progressOf, becomeProbe } from './leadership.js';
 import { isVoter, isMember } from './membership.js';
@@ -16,6 +16,7 @@ import {
 } from './replication.js';
 import { onSnapshotOffset, sendSnapshot } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
+import { measureRoundTrip, observeOwnPause, planHeartbeat } from './suspicion.js';
 import {
   sendTimeoutNow,
   askTransferee,
@@ -41,7 +42,9 @@ export function becomeLeader(core: Core): void {
   timers.leaderLost = false;
   dropVoteRequests(core);
   const uncommitted = log.bytesBetween(core.commitIndex, log.lastIndex);
-  const leadership = newLeadership(core.now + core.config.heartbeatMs, uncommitted);
+  // Followers watch a leader from its first heartbeat on.
+  const firstMs = core.detector === null ? core.config.heartbeatMs : 0;
+  const leadership = newLeadership(core.now + firstMs, uncommitted);
   core.leadership = leadership;
   core.verifiedIndex = log.lastIndex;
   syncPeers(core, leadership);
@@ -67,15 +70,16 @@ export function tickLeader(core: Core, leadership: Leadership): void {
   }
   tellCommitIndex(core, leadership);
   if (core.now < leadership.heartbeatDue) return;
+  observeOwnPause(core, leadership);
   if (!hearsQuorum(core, leadership)) {
     if (core.config.hints) askToTakeOver(core, leadership);
     stepDown(core, 'it has not heard from a quorum for an election timeout');
     return;
   }
-  leadership.heartbeatDue = core.now + core.config.heartbeatMs;
+  const timing = planHeartbeat(core, leadership);
   settleRound(core);
   for (const peer of leadership.peers) {
-    sendHeartbeat(core, peer);
+    sendHeartbeat(core, peer, timing);
     if (leadership.transfer?.asked === true) askTransferee(core, peer);
   }
 }
@@ -83,8 +87,9 @@ export function tickLeader(core: Core, leadership: Leadership): void {
 /** Check-quorum (dissertation, 6.2): a leader that cannot reach a quorum steps down. */
 function hearsQuorum(core: Core, { peers }: Leadership): boolean {
   let heard = isVoter(core.log.membership, core.id) ? 1 : 0;
-  for (const { node, lastHeard } of peers) {
-    const silent = core.now - lastHeard >= core.config.electionTimeoutMsMax;
+  const timeoutMs = core.config.electionTimeoutMsMax * stretch(core);
+  for (const { node, lastHeard, excusedMs } of peers) {
+    const silent = core.now - lastHeard - excusedMs >= timeoutMs;
     if (!silent && isVoter(core.log.membership, node)) heard += 1;
   }
   return core.rules.isQuorum(heard, core.log.membership.voters.length);
@@ -150,6 +155,7 @@ export function onLeaderMessage(
   const peer = progressOf(leadership, from);
   if (peer === null) return;
   peer.lastHeard = core.now;
+  peer.excusedMs = 0;
   peer.gone = false;
   switch (message.type) {
     case 'append-reply':
@@ -158,6 +164,7 @@ export function onLeaderMessage(
       break;
     case 'heartbeat-reply':
       if (!isPossible(core, peer, message.matchIndex)) return;
+      if (message.sentAtUs !== undefined) measureRoundTrip(core, peer, message.sentAtUs);
       confirmRound(core, from, message.round);
       onHeartbeatMatch(core, peer, message.matchIndex);
       break;

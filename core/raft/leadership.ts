@@ -98,6 +98,10 @@ export interface Progress {
   movedAt: number;
   /** When the last message of this term arrived, in milliseconds. */
   lastHeard: number;
+  /** For how much of the time since then the leader itself did not run, in milliseconds. Only with adaptive timers. */
+  excusedMs: number;
+  /** 0: unknown. Only with adaptive timers. */
+  roundTripMs: number;
   /** Its process is known to have ended, and no message has arrived since then. */
   gone: boolean;
   /** The highest commit index that was sent in an append-request. */
@@ -116,6 +120,8 @@ export function newProgress(node: NodeId, lastIndex: LogIndex, now: number): Pro
     probedAt: null,
     movedAt: now,
     lastHeard: now,
+    excusedMs: 0,
+    roundTripMs: 0,
     gone: false,
     commitSent: logIndex(0),
     sending: null,

@@ -1,17 +1,28 @@
 /** Checks the numbers in a message, because the transport checks only its shape. */
-import type { Entry, LogPosition, Membership, Message, MessageOf } from './types.js';
+import type {
+  Entry,
+  HeartbeatTiming,
+  LogPosition,
+  Membership,
+  Message,
+  MessageOf,
+} from './types.js';
 
 /**
  * No cluster reaches this term, not even with an election every millisecond. A node that accepted a message with a much
  * higher term could not enter another one.
  */
 const TERM_MAX = 2 ** 52;
+/** A follower would wait this long for a leader that has died. */
+const INTERVAL_MS_MAX = 600_000;
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 const isTerm = (value: number): boolean => isCount(value) && value <= TERM_MAX;
 const isPosition = ({ index, term }: LogPosition): boolean => isCount(index) && isTerm(term);
 const isMembership = ({ voters, learners }: Membership): boolean =>
   voters.every(isCount) && learners.every(isCount);
+const isTiming = ({ intervalMs, sentAtUs, roundTripUs }: HeartbeatTiming): boolean =>
+  [intervalMs, sentAtUs, roundTripUs].every(isCount) && intervalMs <= INTERVAL_MS_MAX;
 
 export function messageFlaw(message: Message): string | null {
   if (!isTerm(message.term)) return `term ${message.term} is out of range`;
@@ -26,8 +37,10 @@ export function messageFlaw(message: Message): string | null {
       if (!isCount(message.refusedIndex)) return 'refused index out of range';
       return isPosition(message.hint) ? null : 'hint out of range';
     case 'heartbeat-request':
+      if (message.timing && !isTiming(message.timing)) return 'timing out of range';
       return isCount(message.commitIndex) && isCount(message.round) ? null : 'number out of range';
     case 'heartbeat-reply':
+      if (!isCount(message.sentAtUs ?? 0)) return 'timing out of range';
       return isCount(message.matchIndex) && isCount(message.round) ? null : 'number out of range';
     case 'read-index-request':
       return isCount(message.id) ? null : 'question id out of range';

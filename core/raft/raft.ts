@@ -1,6 +1,6 @@
 /** The public class of the core: it takes events and returns effects. README.md is the contract. */
 import type { RaftConfig, RaftStart } from './config.js';
-import { coreOf, stateOf, type Core } from './core.js';
+import { coreOf, stateOf, stretch, type Core } from './core.js';
 import { leaderDeadline } from './leader.js';
 import type { Progress } from './leadership.js';
 import { changed } from './membership.js';
@@ -9,8 +9,10 @@ import { repeatDue } from './read-index.js';
 import { snapshotsInUse } from './snapshot-transfer.js';
 import { initialState, type RaftState } from './state.js';
 import { hasHistory, step } from './step.js';
+import { detectionOf, electionDue } from './suspicion.js';
 import type {
   SnapshotMeta,
+  Detection,
   Effect,
   Entry,
   EntrySource,
@@ -62,7 +64,17 @@ export class Raft {
     if (!core.started) return 0;
     if (core.leadership !== null) return leaderDeadline(core.leadership);
     const { electionDue, hintDue } = core.timers;
-    return Math.min(electionDue, hintDue ?? Infinity, repeatDue(core));
+    return Math.min(core.detector?.checkAt ?? electionDue, hintDue ?? Infinity, repeatDue(core));
+  }
+
+  /** Null: the timers are fixed. */
+  get detection(): Detection | null {
+    return detectionOf(this.core);
+  }
+
+  /** The longest time that the election timer runs now, in milliseconds. */
+  get electionTimeoutMs(): number {
+    return this.core.config.electionTimeoutMsMax * stretch(this.core);
   }
 
   get role(): Role {
@@ -191,7 +203,7 @@ export class Raft {
       const heartbeat = { name: 'heartbeat', due: heartbeatDue };
       return transfer === null ? [heartbeat] : [heartbeat, { name: 'transfer', due: transfer.due }];
     }
-    const running: RunningTimer[] = [{ name: 'election', due: timers.electionDue }];
+    const running: RunningTimer[] = [{ name: 'election', due: electionDue(this.core) }];
     if (timers.hintDue !== null) running.push({ name: 'lost-leader', due: timers.hintDue });
     const question = repeatDue(this.core);
     if (question !== Infinity) running.push({ name: 'read-question', due: question });

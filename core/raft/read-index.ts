@@ -3,10 +3,11 @@
  * if a quorum confirms afterwards that it still led when the read arrived. A follower asks the leader for this index.
  */
 import { sendCommit, sendHeartbeat } from './announcement.js';
-import { decide, type Core } from './core.js';
+import { decide, stretch, type Core } from './core.js';
 import { progressOf, type PendingRead, type ReadRounds } from './leadership.js';
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
+import { noteRequest } from './suspicion.js';
 import type { LogIndex, NodeId, MessageOf } from './types.js';
 import { mark } from './descriptions.js';
 
@@ -14,6 +15,7 @@ import { mark } from './descriptions.js';
 export function takeRead(core: Core, ask: PendingRead): void {
   const { leadership } = core;
   if (leadership === null) return;
+  noteRequest(core);
   const { reads } = leadership;
   if (mayAnswer(core) && isConfirmed(core, ask, [])) {
     answer(core, ask, core.commitIndex);
@@ -161,7 +163,8 @@ export function repeatDue(core: Core): number {
  */
 export function retryReadIndex(core: Core): void {
   if (core.now < repeatDue(core)) return;
-  if (core.now - core.readIndexRequests.silentSince >= core.config.electionTimeoutMsMax) {
+  const timeoutMs = core.config.electionTimeoutMsMax * stretch(core);
+  if (core.now - core.readIndexRequests.silentSince >= timeoutMs) {
     const leader = core.leader === null ? 'the leader' : mark(core.leader);
     decide(core, `cancels its reads: ${leader} has not answered for an election timeout`);
     failReads(core, 'leader-changed');

@@ -7,6 +7,7 @@ import { send } from './outbox.js';
 import { quorumValue } from './quorum.js';
 import { releaseReads } from './read-index.js';
 import { resendChunk, sendSnapshot } from './snapshot-transfer.js';
+import { marginMs } from './suspicion.js';
 import { askTransferee } from './transfer.js';
 import { logIndex, type LogIndex, type MessageOf } from './types.js';
 import { mark, place } from './descriptions.js';
@@ -125,14 +126,15 @@ export function onAcknowledged(
  */
 export function onHeartbeatMatch(core: Core, peer: Progress, matchIndex: LogIndex): void {
   const { heartbeatMs } = core.config;
+  const before = core.now - marginMs(core);
   if (matchIndex > peer.matchIndex) onAcknowledged(core, peer, matchIndex, false);
   if (peer.state === 'snapshot') {
     resendChunk(core, peer);
   } else if (peer.state === 'probe') {
-    if (peer.probedAt !== null && core.now - peer.probedAt < heartbeatMs) return;
+    if (peer.probedAt !== null && before - peer.probedAt < heartbeatMs) return;
     peer.probedAt = null;
     replicate(core, peer);
-  } else if (core.now - peer.movedAt >= 2 * heartbeatMs) {
+  } else if (before - peer.movedAt >= 2 * heartbeatMs) {
     // A smaller `matchIndex` than before: the follower restarted. It accepts no commit index before a probe.
     if (peer.inflight.length === 0 && matchIndex >= peer.matchIndex) return;
     becomeProbe(peer, peer.matchIndex + 1);

@@ -6,6 +6,7 @@ import { InvariantBroken } from './invariants.js';
 import { decide, type Core } from './core.js';
 import { progressOf, becomeSnapshot, type Progress } from './leadership.js';
 import { regainEntries, send } from './outbox.js';
+import { marginMs } from './suspicion.js';
 import type { LogIndex, MessageOf, NodeId, SnapshotMeta } from './types.js';
 import { logIndex } from './types.js';
 import { mark } from './descriptions.js';
@@ -160,7 +161,7 @@ export function resendChunk(core: Core, peer: Progress): void {
   const { sending } = peer;
   if (sending === null) return;
   const patience = RESEND_HEARTBEATS * 2 ** Math.min(sending.resent, RESEND_DOUBLINGS_MAX);
-  if (core.now - sending.sentAt < patience * core.config.heartbeatMs) return;
+  if (core.now - sending.sentAt < patience * (core.config.heartbeatMs + marginMs(core))) return;
   sending.resent += 1;
   sendChunk(core, peer);
 }

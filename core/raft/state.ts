@@ -1,4 +1,5 @@
 /** The whole state that the core keeps between two steps, as plain data. */
+import { newDetector, type Detector } from '../failure-detector/index.js';
 import type { RaftConfig, RaftStart } from './config.js';
 import type { Leadership } from './leadership.js';
 import type { LogState, MembershipStep } from './log.js';
@@ -16,8 +17,16 @@ export interface Timers {
   hintAttempts: number;
   /** When the last message of a leader arrived. Null if none has arrived since this process started. */
   leaderHeardAt: number | null;
-  /** The connection to the current leader is lost. */
+  /** The connection to the current leader is lost, or the leader is suspected. */
   leaderLost: boolean;
+}
+
+/** The state of adaptive timers. What it has learnt about delays stays when the leader changes. */
+export interface LeaderDetector extends Detector {
+  /** The leader that was suspected last. */
+  suspect: NodeId | null;
+  /** Until then a leader sends heartbeats more often, because it has just got a request. */
+  busyUntil: number;
 }
 
 /** A pre-vote or an election in progress. */
@@ -90,6 +99,8 @@ export interface Scalars {
   /** This node is blank, and the cluster has history. It neither votes nor campaigns until it gets entries. */
   muted: boolean;
   readonly timers: Timers;
+  /** Null: the timers are fixed. */
+  readonly detector: LeaderDetector | null;
   election: Election | null;
   /** Null unless `role` is 'leader'. */
   leadership: Leadership | null;
@@ -119,6 +130,7 @@ export function copyOfScalars(source: Readonly<Scalars>): Scalars {
     snapshot: source.snapshot,
     muted: source.muted,
     timers: { ...source.timers },
+    detector: copy(source.detector),
     election: copy(source.election),
     leadership: copy(source.leadership),
     readIndexRequests: copy(source.readIndexRequests),
@@ -171,6 +183,10 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
       leaderHeardAt: null,
       leaderLost: false,
     },
+    detector:
+      config.adaptive === true
+        ? { ...newDetector(config.heartbeatMs), suspect: null, busyUntil: 0 }
+        : null,
     election: null,
     leadership: null,
     incomingSnapshot: null,

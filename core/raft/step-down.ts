@@ -2,6 +2,7 @@ import { InvariantBroken } from './invariants.js';
 import { armElection, type Core } from './core.js';
 import { setVote, dropVoteRequests } from './outbox.js';
 import { failPendingReads, failReads } from './read-index.js';
+import { stopWatching } from './suspicion.js';
 import { endTransfer } from './transfer.js';
 import type { NodeId, Term } from './types.js';
 
@@ -22,7 +23,10 @@ export function becomeFollower(core: Core, term: Term, leader: NodeId | null): v
     setVote(core, { term, votedFor: null, ...(core.muted && { muted: true }) });
   }
   if (core.leader !== leader) failReads(core, 'leader-changed');
-  if (core.leader !== leader || newTerm) core.timers.leaderLost = false;
+  if (core.leader !== leader || newTerm) {
+    core.timers.leaderLost = false;
+    stopWatching(core);
+  }
   core.role = 'follower';
   core.leader = leader;
   core.election = null;

@@ -24,6 +24,7 @@ import {
   onSnapshotGone,
 } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
+import { acquit, forgetPeer, isWatching, noteRequest, suspectsLeader } from './suspicion.js';
 import { beginTransfer } from './transfer.js';
 import type { Effect, LogPosition, Message, NodeId, RaftEvent, Term, Vote } from './types.js';
 import { onPreVoteRequest, onVoteRequest } from './voter.js';
@@ -85,6 +86,7 @@ function handle(core: Core, event: RaftEvent): void {
       onMessage(core, event.from, event.message);
       break;
     case 'propose':
+      noteRequest(core);
       propose(core, event.bodies);
       break;
     case 'read':
@@ -141,8 +143,12 @@ function tick(core: Core): void {
     tickLeader(core, core.leadership);
     return;
   }
+  if (suspectsLeader(core)) {
+    armElection(core);
+    takeHint(core);
+  }
   tickHint(core);
-  if (core.now >= core.timers.electionDue) startPreVote(core, false);
+  if (core.now >= core.timers.electionDue && !isWatching(core)) startPreVote(core, false);
   retryReadIndex(core);
 }
 
@@ -166,6 +172,7 @@ function onLogDurable(core: Core, { index, term }: LogPosition): void {
 }
 
 function onConnectionLost(core: Core, peer: NodeId): void {
+  forgetPeer(core, peer);
   if (core.leadership !== null) onFollowerLost(core, core.leadership, peer);
   else if (core.config.hints && core.role === 'follower' && core.leader === peer) takeHint(core);
 }
@@ -181,6 +188,7 @@ function onMessage(core: Core, from: NodeId, message: Message): void {
     decide(core, `ignores a ${message.type} of ${mark(from)}: ${flaw}`);
     return;
   }
+  acquit(core, from);
   switch (message.type) {
     case 'append-request':
     case 'heartbeat-request':

@@ -1,5 +1,5 @@
 /** Transfers leadership to a voter that has the whole log (dissertation, 3.10). */
-import { decide, type Core } from './core.js';
+import { decide, stretch, type Core } from './core.js';
 import { progressOf, type Leadership, type Progress, type Transfer } from './leadership.js';
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
@@ -27,7 +27,7 @@ export function beginTransfer(core: Core, to: NodeId | null, stepDown: boolean):
     core.effects.push({ type: 'transfer-ended', done: false });
     return;
   }
-  const due = core.now + core.config.electionTimeoutMsMin;
+  const due = core.now + core.config.electionTimeoutMsMin * stretch(core);
   leadership.transfer = { to: target.node, due, stepDown, asked: false };
   decide(core, `transfers the leadership to ${mark(target.node)}`);
   askTransferee(core, target);
@@ -37,7 +37,7 @@ export function beginTransfer(core: Core, to: NodeId | null, stepDown: boolean):
 export function bestTransferee(core: Core): Progress | null {
   let best: Progress | null = null;
   for (const peer of core.leadership?.peers ?? []) {
-    const silent = core.now - peer.lastHeard >= core.config.electionTimeoutMsMin;
+    const silent = core.now - peer.lastHeard >= core.config.electionTimeoutMsMin * stretch(core);
     if (silent || peer.gone || !isVoter(core.log.membership, peer.node)) continue;
     if (best === null || peer.matchIndex > best.matchIndex) best = peer;
   }

@@ -82,6 +82,30 @@ export interface SnapshotMeta extends LogPosition {
 
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
+/** What a leader with adaptive timers adds to its periodic heartbeats. All numbers are integers. */
+export interface HeartbeatTiming {
+  /** The next heartbeat is sent after this time. */
+  readonly intervalMs: number;
+  /** On the leader's clock, in microseconds. The reply returns it. */
+  readonly sentAtUs: number;
+  /** The longest round trip between the leader and another node, in microseconds; 0: unknown. */
+  readonly roundTripUs: number;
+}
+
+/** The timeout of a node with adaptive timers, and its reasons; for display. All times are in ms. */
+export interface Detection {
+  /** A leader that is silent for this time after a heartbeat is suspected. */
+  readonly timeoutMs: number;
+  /** Between two heartbeats. */
+  readonly intervalMs: number;
+  readonly roundTripMs: number;
+  /** How late heartbeats were recently. */
+  readonly longestDelayMs: number;
+  readonly meanDelayMs: number;
+  /** How often a suspected leader was only late, since the start. */
+  readonly wrongSuspicions: number;
+}
+
 /** Every message carries its sender's current term. */
 export type Message =
   /** Asks whether an election for `term + 1` could be won. It changes no state (dissertation, 9.6). */
@@ -89,7 +113,7 @@ export type Message =
       readonly type: 'pre-vote-request';
       readonly term: Term;
       readonly last: LogPosition;
-      /** True if the sender lost its connection to the leader; false if its election timer expired. */
+      /** True if the sender lost its connection to the leader, or suspects it; false if its election timer expired. */
       readonly hinted: boolean;
     }
   | {
@@ -142,6 +166,7 @@ export type Message =
       readonly commitIndex: LogIndex;
       /** The newest read round. A reply confirms this round and all earlier ones. */
       readonly round: number;
+      readonly timing?: HeartbeatTiming;
     }
   | {
       readonly type: 'heartbeat-reply';
@@ -149,6 +174,8 @@ export type Message =
       readonly round: number;
       /** Up to here the log is durable and verified against this leader; 0 if nothing is verified yet. */
       readonly matchIndex: LogIndex;
+      /** From the `timing` of the heartbeat. */
+      readonly sentAtUs?: number;
     }
   | { readonly type: 'read-index-request'; readonly term: Term; readonly id: number }
   | {

@@ -1,7 +1,8 @@
 /** How a node answers vote requests (paper, figure 2, "RequestVote"; dissertation, 9.6 and 4.2.3). */
-import { decide, armElection, hintDue, type Core } from './core.js';
+import { decide, armElection, firstHintDue, nextHintDue, type Core } from './core.js';
 import { setVote, send } from './outbox.js';
 import { becomeFollower } from './step-down.js';
+import { isWatching } from './suspicion.js';
 import { term, type LogPosition, type MessageOf, type NodeId } from './types.js';
 import { comparison, mark } from './descriptions.js';
 
@@ -18,6 +19,7 @@ export function onPreVoteRequest(
     : `refuses its pre-vote to ${mark(from)}: ${refusal}`;
   decide(core, text, { candidate: from, term: proposedTerm, preVote: true, granted });
   if (granted) yieldHint(core, from);
+  else if (request.hinted) campaignInstead(core, request.last);
   send(core, from, { type: 'pre-vote-reply', term: core.term, granted, proposedTerm });
 }
 
@@ -39,10 +41,21 @@ function preVoteRefusal(
 function yieldHint(core: Core, to: NodeId): void {
   const { timers } = core;
   if (timers.hintDue === null) return;
-  timers.hintDue = Math.max(timers.hintDue, hintDue(core, 20, 60));
+  timers.hintDue = Math.max(timers.hintDue, nextHintDue(core));
   if (core.role !== 'pre-candidate' || core.id < to) return;
   decide(core, `lets ${mark(to)} campaign first, because both ask for pre-votes at the same time`);
   becomeFollower(core, core.term, null);
+}
+
+/**
+ * This node has lost the leader too, and its log is newer than that of the other node. It may have asked in vain before, because
+ * the other node was more patient.
+ */
+function campaignInstead(core: Core, last: LogPosition): void {
+  const { detector, role, timers } = core;
+  if (detector === null || role !== 'pre-candidate' || shorterLog(core, last) === null) return;
+  timers.hintAttempts = 0;
+  timers.hintDue = Math.min(timers.hintDue ?? Infinity, firstHintDue(core));
 }
 
 export function onVoteRequest(core: Core, from: NodeId, request: MessageOf<'vote-request'>): void {
@@ -111,7 +124,7 @@ function stickiness(core: Core, candidate: NodeId): string | null {
   const contact = { leading: role === 'leader', leader, silenceMs, lost };
   // The limit is a few heartbeats, because with fixed timeouts another node may have a shorter timeout than this one.
   const stickyMs = Math.min(config.electionTimeoutMsMin, STICKY_HEARTBEATS * config.heartbeatMs);
-  if (!rules.isSticky(contact, candidate, stickyMs)) return null;
+  if (!rules.isSticky(contact, candidate, isWatching(core) ? Infinity : stickyMs)) return null;
   if (role === 'leader') return 'I lead';
   return leader === null ? 'I hear from a leader' : `I hear from the leader, ${mark(leader)}`;
 }

@@ -116,9 +116,15 @@ export class Storage {
     this.#log.uncork();
   }
 
-  /** The id of the oldest request without a completion, or null. */
+  /**
+   * The id of the oldest write of the log or the vote without a completion, or null. Snapshots do not count: a large one may take
+   * long on a good disk, and nobody waits for it.
+   */
   get oldestRequest(): number | null {
-    return this.#requests.waiting.keys().next().value ?? null;
+    for (const [id, purpose] of this.#requests.waiting) {
+      if (purpose.for === 'log-write' || purpose.for === 'vote') return id;
+    }
+    return null;
   }
 
   /** When `tick` is due at the latest, or Infinity. */

@@ -20,6 +20,7 @@ import {
   type NodeAddress,
 } from './nodes.js';
 import { withFolderCluster } from './folder-cluster.js';
+import type { MsRange } from './parsers.js';
 import { Reader } from './reader.js';
 import { NODE_SETTINGS } from './settings/index.js';
 import type { ValuesOf } from './setting.js';
@@ -29,6 +30,8 @@ import { checkNodeTls, tlsPaths } from './tls-check.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the folder. */
 const NAMING = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
+/** With ELECTION_TIMEOUT=auto: for a node that knows no leader. */
+const TIMEOUT_WITHOUT_LEADER: MsRange = { min: 1_000, max: 2_000 };
 const HEARTBEAT_MS = 100;
 /** The shortest election timeout must be at least this many heartbeats. */
 const HEARTBEATS_MIN = 3;
@@ -54,6 +57,8 @@ export interface NodeConfig extends Omit<NodeValues, keyof Derived>, Derived {
   readonly clusterIsNew: boolean;
   /** An absolute path. */
   readonly dataDirectory: string;
+  /** The timeout for a silent leader follows the measured delays. The range then applies only while no leader is known. */
+  readonly adaptive: boolean;
   readonly electionTimeoutMsMin: number;
   /** If equal to the minimum, the timeout is fixed, and a lost connection does not start an early election. */
   readonly electionTimeoutMsMax: number;
@@ -102,7 +107,8 @@ function nodeConfig(
   derived: Derived,
   directory: string,
 ): Omit<NodeConfig, 'remarks'> {
-  const { nodes, clusterName, electionTimeout } = values;
+  const { nodes, clusterName } = values;
+  const electionTimeout = timeoutOf(values);
   const { nodeId } = derived;
   const nodeList = nodeListText(nodes);
   const name = values.name ?? WELL_KNOWN_NAMES.get(nodeId) ?? `node-${nodeId}`;
@@ -114,6 +120,7 @@ function nodeConfig(
     clusterId: clusterIdOf(clusterName, nodes),
     clusterIsNew: values.clusterState === 'new',
     dataDirectory: resolve(directory, values.dataDirectory ?? `data/${name}`),
+    adaptive: values.electionTimeout === 'auto',
     electionTimeoutMsMin: electionTimeout.min,
     electionTimeoutMsMax: electionTimeout.max,
     ...tlsPaths(values, directory),
@@ -180,14 +187,18 @@ function checkPorts(
   );
 }
 
+function timeoutOf({ electionTimeout }: NodeValues): MsRange {
+  return electionTimeout === 'auto' ? TIMEOUT_WITHOUT_LEADER : electionTimeout;
+}
+
 function checkTimes(reader: Reader, values: NodeValues, heartbeatMs: number): void {
   const { heartbeatMs: heartbeat, electionTimeout } = NODE_SETTINGS;
-  const most = Math.floor(values.electionTimeout.min / HEARTBEATS_MIN);
+  const most = Math.floor(timeoutOf(values).min / HEARTBEATS_MIN);
   reader.check([heartbeat, electionTimeout], () =>
     heartbeatMs <= most
       ? null
       : `expected at most ${most}ms, a third of the shortest ELECTION_TIMEOUT ` +
-        `(${values.electionTimeout.min}ms); or raise ELECTION_TIMEOUT`,
+        `(${timeoutOf(values).min}ms); or raise ELECTION_TIMEOUT`,
   );
 }
 
@@ -209,7 +220,7 @@ function portOf(
 }
 
 function derivedOf(values: NodeValues, own: NodeAddress | undefined, port: number): Derived {
-  const third = Math.floor(values.electionTimeout.min / HEARTBEATS_MIN);
+  const third = Math.floor(timeoutOf(values).min / HEARTBEATS_MIN);
   return {
     nodeId: own?.id ?? 0,
     host: values.host ?? (own === undefined ? '' : listeningHost(own)),

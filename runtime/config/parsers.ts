@@ -61,6 +61,15 @@ export const timeoutRange: Parser<MsRange> = {
   },
 };
 
+/** The word `auto`, or what `parser` accepts. */
+export function autoOr<Value>(parser: Parser<Value>): Parser<Value | 'auto'> {
+  return {
+    ...(parser.unit !== undefined && { unit: `auto, or ${parser.unit}` }),
+    expected: parser.expected.replace('expected ', 'expected auto, or '),
+    parse: (text) => (text.toLowerCase() === 'auto' ? 'auto' : parser.parse(text)),
+  };
+}
+
 /** A number of bytes: `4096`, `64KiB`, `1.5MiB`. */
 export function byteCount(min: number, max: number): Parser<number> {
   return {

@@ -34,6 +34,8 @@ export interface Plan {
   /** Fixed timeouts by node number, ms. Null and missing ones: as above. */
   readonly electionTimeoutsMs?: readonly (number | null)[];
   readonly heartbeatMs: number;
+  /** Nodes and proxies adapt their timeouts to the delays, as by default in production. Absent: no. */
+  readonly adaptive?: boolean;
   /** See `RaftConfig`. */
   readonly hintPauses?: number;
   readonly conditions: NetworkConditions;

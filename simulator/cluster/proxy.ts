@@ -80,6 +80,7 @@ export class SimulatedProxy extends Process {
         ...ROUTER_DEFAULTS,
         queueRequestsAtOnce: QUEUE_REQUESTS_AT_ONCE,
         requestsPerConnection: requestsMaxOf(plan),
+        ...(plan.adaptive === true && { nodeSilenceMs: 'auto' }),
         nodes: this.nodeIds,
         queueTimeoutMs: plan.queueTimeoutMs,
         requestTimeoutMs: plan.callTimeoutMs,

@@ -1,5 +1,6 @@
 /** Combines the wrong rules of mutants into tables for a whole world. Lessons and the playground use them. */
 import { SESSION_RULES } from '../../services/client/core/session.js';
+import { DETECTOR_RULES } from '../../core/failure-detector/index.js';
 import { productionRules } from '../../core/kv/index.js';
 import { NODE_RULES } from '../../services/node/core/replica.js';
 import { ROUTER_RULES } from '../../services/proxy/core/router.js';
@@ -28,6 +29,7 @@ export function rulesOf(names: readonly string[]): WorldRules {
   return {
     ...(!isCoreSound && { raftOf: coreOf }),
     ...(stateOf && { stateOf }),
+    ...table('detector', DETECTOR_RULES, wrong),
     ...table('state', productionRules, wrong),
     ...table('node', NODE_RULES, wrong),
     ...table('storage', STORAGE_RULES, wrong),
@@ -55,9 +57,10 @@ function wrongOf(hunt: Hunt, node: number): Wrong {
       return { storage: hunt.rules };
     case 'one fault':
     case 'simulator': {
-      const { raft, state, node: nodes, storage, router, session } = hunt.rules;
+      const { raft, detector, state, node: nodes, storage, router, session } = hunt.rules;
       return {
         ...(raft && { core: replacedIn(raft, RULES) }),
+        ...(detector && { detector: replacedIn(detector, DETECTOR_RULES) }),
         ...(state && { state: replacedIn(state, productionRules) }),
         ...(nodes && { node: replacedIn(nodes, NODE_RULES) }),
         ...(storage && { storage: replacedIn(storage, STORAGE_RULES) }),

@@ -71,27 +71,28 @@ export const NODE_SETTINGS = {
     parser: parsers.path,
   }),
   electionTimeout: setting('ELECTION_TIMEOUT', {
-    unit: 'time in ms or s, or a range of times',
-    default: '1000-2000ms',
+    unit: 'auto, a time in ms or s, or a range of times',
+    default: 'auto',
     reason:
-      'How long a follower waits for a silent leader before it starts an election. The node ' +
-      'picks a new random time from the range each time, so that two nodes rarely start at ' +
-      'once. With a fixed time such as 10s, a lost connection to the leader does not start an ' +
-      'early election.',
-    parser: parsers.timeoutRange,
+      'How long a follower waits for a silent leader before it starts an election. With auto, ' +
+      'the time follows the measured delays: about 0.15 s on a quiet local network. With a range ' +
+      'such as 1000-2000ms, the node picks a new random time from it each time. With a fixed ' +
+      'time such as 10s, a lost connection to the leader does not start an early election.',
+    parser: parsers.autoOr(parsers.timeoutRange),
   }),
   heartbeatMs: derived('HEARTBEAT', {
     default: '100ms, or a third of the shortest election timeout if that is less',
     reason:
       'How often the leader sends a heartbeat. It can be at most a third of the shortest election ' +
-      'timeout, so that two lost heartbeats do not cause an election.',
+      'timeout, so that two lost heartbeats do not cause an election. With ELECTION_TIMEOUT=auto, ' +
+      'heartbeats are four times as frequent while there are requests.',
     parser: parsers.duration(5),
   }),
   diskStallMs: setting('DISK_STALL', {
     default: '2s',
     reason:
-      'If the disk does not complete a request within this time, the node reports a problem. ' +
-      'Proxies then send their reads to other nodes, and a leader transfers the leadership.',
+      'If a write to the log takes longer than this, the node reports a problem. Proxies then ' +
+      'send their reads to other nodes, and a leader hands over to a node with a faster disk.',
     parser: parsers.duration(50),
   }),
   snapshotEntries: setting('SNAPSHOT_ENTRIES', {

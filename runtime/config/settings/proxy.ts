@@ -117,11 +117,12 @@ export const PROXY_SETTINGS = {
     parser: parsers.duration(100, 86_400_000),
   }),
   nodeSilenceMs: setting('NODE_SILENCE', {
-    default: '300ms',
+    default: 'auto',
     reason:
       'The proxy sends no reads to a node that has been silent for this time. A healthy node ' +
-      'sends its status every 100 ms. Members of etcd (BACKEND) have 500 ms.',
-    parser: parsers.duration(100),
+      'sends its status every 100 ms. With auto, the time follows the measured delays: about ' +
+      '0.2 s on a quiet local network. Members of etcd (BACKEND) have 500 ms.',
+    parser: parsers.autoOr(parsers.duration(100)),
   }),
   maxLagEntries: setting('MAX_LAG_ENTRIES', {
     unit: 'number of entries',

@@ -118,7 +118,8 @@ export class LeaderContact {
 
   /** Updates `problem`. */
   check(raft: Raft, now: number): void {
-    this.#loss = this.#lossSince(raft, now - this.#patienceMs);
+    const { timeoutMs = 0, roundTripMs = 0 } = raft.detection ?? {};
+    this.#loss = this.#lossSince(raft, now - Math.max(this.#patienceMs, timeoutMs + roundTripMs));
   }
 
   #forgetRequest(askAt: number): void {

@@ -1,4 +1,5 @@
 /** The health of a node: which problem it has, if any. This is the only definition of it. */
+import { STATE_EVERY_MS } from '../../../core/call/frames.js';
 import { formatProblem, PROGRAM } from '../../../core/call/versions.js';
 import type { NodeId, Raft } from '../../../core/raft/index.js';
 import { LeaderContact } from './contact.js';
@@ -19,7 +20,7 @@ export type ProblemCode =
   | 'diverged'
   /** The node is stopping, and finishes its pending work. */
   | 'stopping'
-  /** The disk has not completed a request for `DISK_STALL`. The problem ends when it does. */
+  /** The disk has not completed a write of the log for `DISK_STALL`. The problem ends when it does. */
   | 'disk-stalled'
   /** The peers reject this node because they know it with another data directory: its disk was wiped or swapped. */
   | 'refused'
@@ -45,8 +46,6 @@ export interface Failure extends Problem {
   readonly code: 'disk-full' | 'failed' | 'unreadable-entry';
 }
 
-const CHECK_EVERY_MS = 100;
-
 const STOPPING: Problem = { code: 'stopping', message: 'it is stopping.' };
 
 const DISK_STALLED: Problem = {
@@ -69,6 +68,9 @@ export class NodeHealth {
   #oldestRequest: number | null = null;
   #oldestSince = 0;
   #isDiskStalled = false;
+  /** Since when another voter has had more of the log on disk, while that request was pending, ms; null: none has. */
+  #overtakenAt: number | null = null;
+  #hasSlowestDisk = false;
   #checkAt = 0;
 
   constructor(config: Pick<ReplicaConfig, 'nodeId' | 'heartbeatMs' | 'diskStallMs'>, raft: Raft) {
@@ -101,6 +103,14 @@ export class NodeHealth {
     return this.#isDiskStalled;
   }
 
+  /**
+   * The disk of this leader hangs, and another one is much faster. If all disks are slow, a new leader would be no better, and
+   * would hand over too.
+   */
+  get hasSlowestDisk(): boolean {
+    return this.#hasSlowestDisk;
+  }
+
   /** When the health is checked next, ms. The node then publishes its state. */
   get checkAt(): number {
     return this.#checkAt;
@@ -129,10 +139,14 @@ export class NodeHealth {
     if (oldestRequest !== this.#oldestRequest) {
       this.#oldestRequest = oldestRequest;
       this.#oldestSince = now;
+      this.#overtakenAt = null;
     }
     this.#isDiskStalled = oldestRequest !== null && now - this.#oldestSince > this.#diskStallMs;
+    if (oldestRequest !== null && isOvertaken(this.#raft)) this.#overtakenAt ??= now;
+    const leadMs = now - (this.#overtakenAt ?? now);
+    this.#hasSlowestDisk = this.#isDiskStalled && leadMs >= this.#diskStallMs / 2;
     this.contact.check(this.#raft, now);
-    this.#checkAt = now + CHECK_EVERY_MS;
+    this.#checkAt = now + STATE_EVERY_MS;
   }
 
   /** Makes the next check due at the end of this event, so that proxies learn of a change at once. */
@@ -164,6 +178,14 @@ export class NodeHealth {
   handOverEnded(): void {
     if (this.#isStopping) this.#hasHandedOver = true;
   }
+}
+
+/** Whether this node leads, and another voter has more of the log on disk. */
+function isOvertaken(raft: Raft): boolean {
+  const { durableIndex, membership } = raft;
+  return raft
+    .progress()
+    .some(({ node, matchIndex }) => matchIndex > durableIndex && membership.voters.includes(node));
 }
 
 /** The failure of a node whose release cannot read this format level; null if it can. */

@@ -73,10 +73,12 @@ function coreConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>[0
     // Scenarios use a fixed election timeout, and must run as written. Without hints, a lost connection starts no
     // election.
     hints: config.electionTimeoutMsMin !== config.electionTimeoutMsMax,
+    adaptive: config.adaptive ?? false,
     commitDelayMs: COMMIT_DELAY_MS,
     ...(config.hintPauses === undefined ? {} : { hintPauses: config.hintPauses }),
     ...(config.batchBytesMax === undefined ? {} : { maxBatchBytes: config.batchBytesMax }),
     ...(config.rules?.raft === undefined ? {} : { rules: config.rules.raft }),
+    ...(config.rules?.detector && { detectorRules: config.rules.detector }),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { DetectorRules } from '../../../core/failure-detector/index.js';
 import type { StateRules } from '../../../core/kv/index.js';
 import type { LeaderConfig } from '../../leader/core/index.js';
 import type { NodeId, Rules } from '../../../core/raft/index.js';
@@ -9,6 +10,7 @@ import type { NodeRules } from './rules.js';
 /** Replaceable rules. Production uses the defaults; tests and lessons replace one with a wrong rule. */
 export interface ReplicaRules {
   readonly raft?: Rules;
+  readonly detector?: DetectorRules;
   readonly storage?: StorageRules;
   readonly state?: StateRules;
   readonly node?: NodeRules;
@@ -57,6 +59,8 @@ export interface ReplicaConfig {
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
   readonly heartbeatMs: number;
+  /** See `RaftConfig`. */
+  readonly adaptive?: boolean;
   /** See `RaftConfig`. Only the playground sets it. */
   readonly hintPauses?: number;
   readonly seed: number;

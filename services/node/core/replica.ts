@@ -431,9 +431,16 @@ export class Replica {
       );
       if (node !== undefined)
         this.#step({ type: 'change-membership', change: { type: 'promote', node } });
-      if (this.#health.isDiskStalled) this.#step({ type: 'disk-stalled' });
+      if (this.#health.isDiskStalled) this.#leaveStalledDisk();
     }
     if (this.#askingToLead !== null) this.#prepareToLead(this.#askingToLead);
+  }
+
+  /** Hands over if another disk is faster. To find that out, all must have an entry to write. */
+  #leaveStalledDisk(): void {
+    if (this.#health.hasSlowestDisk) this.#step({ type: 'disk-stalled' });
+    else if (this.raft.durableIndex === this.raft.lastIndex)
+      this.#requests.propose({ kind: 'empty' });
   }
 
   /** The node saves that it has asked for the leadership before it asks, so that it asks only once in its life. */

@@ -13,6 +13,7 @@ type Kind = NonNullable<Generated['kind']>;
 type WithoutTerm<Each> = Each extends unknown ? Omit<Each, 'term'> : never;
 type Case = readonly [PeerMessage, Generated];
 
+const timing = { intervalMs: 25, sentAtUs: 2 ** 45, roundTripUs: 400 };
 const index = logIndex(2 ** 53 - 1);
 const position = { index, term: term(300) };
 const entries = [{ index: logIndex(5), term: term(2), body: { kind: 'empty' } }] as const;
@@ -80,10 +81,24 @@ const CASES: readonly Case[] = [
   raft({ type: 'heartbeat-request', commitIndex: index, round: 4 }, 'heartbeatRequest', {
     commitIndex: index,
     round: 4,
+    intervalMs: 0,
+    sentAtUs: 0,
+    roundTripUs: 0,
+  }),
+  raft({ type: 'heartbeat-request', commitIndex: index, round: 4, timing }, 'heartbeatRequest', {
+    commitIndex: index,
+    round: 4,
+    ...timing,
   }),
   raft({ type: 'heartbeat-reply', round: 4, matchIndex: index }, 'heartbeatReply', {
     round: 4,
     matchIndex: index,
+    sentAtUs: 0,
+  }),
+  raft({ type: 'heartbeat-reply', round: 4, matchIndex: index, sentAtUs: 9 }, 'heartbeatReply', {
+    round: 4,
+    matchIndex: index,
+    sentAtUs: 9,
   }),
   raft({ type: 'read-index-request', id: 4 }, 'readIndexRequest', { id: 4 }),
   raft({ type: 'read-index-reply', id: 4, index }, 'readIndexReply', {

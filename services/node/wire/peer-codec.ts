@@ -98,10 +98,12 @@ function fieldsOf(message: Message, lines: LineSource): Fields {
     case 'append-reply':
       if (message.success) return [true, message.matchIndex];
       return [false, 0, message.refusedIndex, message.hint.index, message.hint.term, message.lost];
-    case 'heartbeat-request':
-      return [message.commitIndex, message.round];
+    case 'heartbeat-request': {
+      const { commitIndex, round, timing } = message;
+      return [commitIndex, round, timing?.intervalMs, timing?.sentAtUs, timing?.roundTripUs];
+    }
     case 'heartbeat-reply':
-      return [message.round, message.matchIndex];
+      return [message.round, message.matchIndex, message.sentAtUs];
     case 'read-index-request':
       return [message.id];
     case 'read-index-reply':
@@ -181,9 +183,11 @@ function messageOf(type: Message['type'], term: Term, fields: Fields): Message {
       return { type, term, success: false, ...refused, ...(flagOf(fields[5]) && { lost: true }) };
     }
     case 'heartbeat-request':
-      return { type, term, commitIndex: indexOf(first), round: numberOf(second) };
-    case 'heartbeat-reply':
-      return { type, term, round: numberOf(first), matchIndex: indexOf(second) };
+      return heartbeatOf(term, fields);
+    case 'heartbeat-reply': {
+      const reply = { type, term, round: numberOf(first), matchIndex: indexOf(second) };
+      return numberOf(third) === 0 ? reply : { ...reply, sentAtUs: numberOf(third) };
+    }
     case 'read-index-request':
       return { type, term, id: numberOf(first) };
     case 'read-index-reply':
@@ -201,6 +205,15 @@ function messageOf(type: Message['type'], term: Term, fields: Fields): Message {
     case 'timeout-now':
       return { type, term };
   }
+}
+
+function heartbeatOf(term: Term, fields: Fields): Message {
+  const [commitIndex, round] = [indexOf(fields[0]), numberOf(fields[1])];
+  const heartbeat = { type: 'heartbeat-request', term, commitIndex, round } as const;
+  const intervalMs = numberOf(fields[2]);
+  if (intervalMs === 0) return heartbeat;
+  const timing = { intervalMs, sentAtUs: numberOf(fields[3]), roundTripUs: numberOf(fields[4]) };
+  return { ...heartbeat, timing };
 }
 
 function appendOf(term: Term, fields: Fields): Message {

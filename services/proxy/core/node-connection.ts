@@ -1,11 +1,13 @@
 /** One node as the router sees it: its state, and the requests that it has not answered. */
 import type { NodeState, Welcome } from '../../../core/call/frames.js';
 import { OutgoingCalls, type NextId } from '../../../core/call/outgoing-calls.js';
+import type { NodeSilence } from './node-silence.js';
 import { frameFor, type LostConnection, type PendingRequest } from './pending-request.js';
 import type { RouterNodeView } from './types.js';
 
 export class NodeConnection implements RouterNodeView {
   readonly id: number;
+  readonly silence: NodeSilence;
   connected = false;
   /** Updated by `findRoutes`. */
   fresh = false;
@@ -40,8 +42,13 @@ export class NodeConnection implements RouterNodeView {
   /** Until the node reports its state again. */
   #lost: LostConnection | null = null;
 
-  constructor(id: number) {
+  constructor(id: number, silence: NodeSilence) {
     this.id = id;
+    this.silence = silence;
+  }
+
+  get timeoutMs(): number {
+    return this.silence.timeoutMs;
   }
 
   connect(welcome: Welcome, now: number): void {
@@ -54,6 +61,7 @@ export class NodeConnection implements RouterNodeView {
     this.bypassedAt = -Infinity;
     this.state = null;
     this.heard = now;
+    this.silence.connected(now);
     this.calls.connected(welcome);
   }
 
@@ -71,6 +79,7 @@ export class NodeConnection implements RouterNodeView {
       this.#lost.hasNodeSurvived = this.#lost.incarnation === state.incarnation;
     this.#lost = null;
     this.heard = now;
+    this.silence.heard(true, now);
     this.state = state;
     this.doubted = false;
   }

@@ -1,5 +1,6 @@
 /** All nodes of the cluster: which one gets the next request, and which ones no longer answer. */
 import { NodeConnection } from './node-connection.js';
+import { AdaptiveSilence, FixedSilence } from './node-silence.js';
 import type { RequestType } from './request-type.js';
 import { findRoutes, NO_ROUTES, type Routes } from './routes.js';
 import type { RouterRules } from './rules.js';
@@ -47,7 +48,7 @@ export class NodePool {
     this.#config = config;
     this.#rules = rules;
     this.#report = report;
-    this.nodes = [...config.nodes].sort((a, b) => a - b).map((id) => new NodeConnection(id));
+    this.nodes = [...config.nodes].sort((a, b) => a - b).map((id) => this.#newNode(id));
   }
 
   /** Undefined: the proxy no longer dials it. */
@@ -57,7 +58,7 @@ export class NodePool {
 
   /** Requests in flight at nodes that are no longer in the list must have been taken back. */
   setNodes(ids: readonly number[]): void {
-    this.nodes = ids.map((id) => this.node(id) ?? new NodeConnection(id));
+    this.nodes = ids.map((id) => this.node(id) ?? this.#newNode(id));
   }
 
   /** Finds the routes again. Due after every change of a node, and at `deadline()`. */
@@ -105,13 +106,20 @@ export class NodePool {
 
   /**
    * Whether writes in flight at this node must be taken back, because writes now go to another node. True immediately
-   * if this node is silent or answers no writes. Otherwise it has `nodeSilenceMs` to answer them.
+   * if this node is silent or answers no writes. Otherwise it has its timeout to answer them.
    */
   isDeposed(node: NodeConnection, now: number): boolean {
     const { writer } = this.routes;
     if (writer === null || writer === node) return false;
     if (!node.fresh || node.leavesWrites) return true;
-    return now >= this.#writerSince + this.#config.nodeSilenceMs;
+    const isReplaced = (writer.state?.term ?? 0) > (node.state?.term ?? 0);
+    if (isReplaced && node.silence.isTooLongForDeposed(now - (node.heard ?? now))) return true;
+    return now >= this.#writerSince + node.timeoutMs;
+  }
+
+  /** For how long this node may leave its reads unanswered, ms. */
+  readPatienceMs(node: NodeConnection): number {
+    return this.#config.readPatienceMs + node.silence.slackMs;
   }
 
   /** If the writer has answered no write for too long, other nodes are preferred from now on. */
@@ -133,20 +141,31 @@ export class NodePool {
     let earliest = until;
     for (const node of this.nodes) {
       if (node.fresh)
-        earliest = Math.min(earliest, node.readsOwedSince + this.#config.readPatienceMs);
+        earliest = Math.min(earliest, node.readsOwedSince + this.readPatienceMs(node));
     }
     if (writer === null) return earliest;
-    const deposedAt = this.#writerSince + this.#config.nodeSilenceMs;
     const owes = (node: NodeConnection): boolean =>
       node !== writer && node.fresh && node.writesInFlight > 0 && !node.deposalSeen;
-    if (this.nodes.some(owes)) earliest = Math.min(earliest, deposedAt);
+    for (const node of this.nodes) {
+      if (owes(node)) earliest = Math.min(earliest, this.#writerSince + node.timeoutMs);
+    }
     if (writer.leavesWrites) return earliest;
     return Math.min(earliest, this.#answerDueAt(writer));
   }
 
+  #newNode(id: number): NodeConnection {
+    const { nodeSilenceMs, outOfReachFactor } = this.#config;
+    const silence =
+      nodeSilenceMs === 'auto'
+        ? new AdaptiveSilence()
+        : new FixedSilence(nodeSilenceMs, outOfReachFactor);
+    return new NodeConnection(id, silence);
+  }
+
   #answerDueAt(writer: NodeConnection): number {
-    const since = writer.writesOwedSince;
-    const isNewDetour = writer !== this.routes.leader && since === this.#writerSince;
+    const since = writer.writesOwedSince + writer.silence.slackMs;
+    const isNewDetour =
+      writer !== this.routes.leader && writer.writesOwedSince === this.#writerSince;
     if (!isNewDetour) return since + WRITE_PATIENCE_MS * writer.patience;
     const leader = this.node(writer.state?.leader ?? 0);
     return since + this.#config.detourPatienceMs * (leader?.patience ?? 1);

@@ -46,12 +46,13 @@ export class Redispatcher {
    * leader.
    */
   fromDoubtful(node: NodeConnection, now: number): void {
-    const { nodePool, rules, config } = this.#dependencies;
+    const { nodePool, rules } = this.#dependencies;
     if (nodePool.isDeposed(node, now)) this.#fromDeposed(node, now);
     if (node.calls.open.size === node.writesInFlight) return;
     const unansweredMs = now - node.readsOwedSince;
-    if (unansweredMs >= config.readPatienceMs) node.readsOwedSince = now;
-    const reason = rules.takesReadsBack(node, unansweredMs, config.readPatienceMs);
+    const patienceMs = nodePool.readPatienceMs(node);
+    if (unansweredMs >= patienceMs) node.readsOwedSince = now;
+    const reason = rules.takesReadsBack(node, unansweredMs, patienceMs);
     if (reason === 'unanswered') this.#fromUnanswering(node, now);
     else if (reason !== null) this.#takeReads(node, reason, now, () => true);
   }
@@ -61,9 +62,9 @@ export class Redispatcher {
    * sent only once and have no message yet.
    */
   #fromUnanswering(node: NodeConnection, now: number): void {
-    const { nodePool, config } = this.#dependencies;
+    const { nodePool } = this.#dependencies;
     const isLate = (pending: PendingRequest): boolean =>
-      isOverdue(pending, now, config.readPatienceMs);
+      isOverdue(pending, now, nodePool.readPatienceMs(node));
     if (!node.calls.open.values().some(isLate)) return;
     const before = node.leavesReads;
     node.leavesReads = true;
@@ -81,7 +82,7 @@ export class Redispatcher {
     now: number,
     which: (pending: PendingRequest) => boolean,
   ): number {
-    const { nodePool, config } = this.#dependencies;
+    const { nodePool } = this.#dependencies;
     const { readers, staleReaders } = nodePool.routes;
     const isOther = (other: NodeConnection): boolean => other !== node;
     const hasOther = {
@@ -93,7 +94,7 @@ export class Redispatcher {
     const goes = (pending: PendingRequest): boolean =>
       hasOther[pending.type] &&
       canContinue(pending) &&
-      mayMove(pending, now, config.readPatienceMs) &&
+      mayMove(pending, now, nodePool.readPatienceMs(node)) &&
       which(pending);
     return this.#takeBack(node, reason, now, goes);
   }

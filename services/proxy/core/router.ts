@@ -318,6 +318,7 @@ export class Router {
   #takeReplies(node: NodeConnection, replies: readonly Reply[], now: number): void {
     if (!node.connected) return;
     node.heard = now;
+    node.silence.heard(false, now);
     const { fresh, doubted, leavesReads, leavesWrites } = node;
     for (const reply of replies) this.#takeReply(node, reply, now);
     const answersAgain = leavesReads !== node.leavesReads || leavesWrites !== node.leavesWrites;
@@ -355,6 +356,8 @@ export class Router {
     node.end(pending, true);
     if (!pending.client.open || pending.isSettled) return;
     const done = reply.outcome === Outcome.ok;
+    if (done && pending.type === 'read' && !pending.isServed)
+      node.silence.readTook(now - pending.sentAt);
     if (!done && shouldRedispatch(reply, this.#nodePool.hasOthers(node))) {
       node.doubted = true;
       if (reply.outcome === Outcome.unknown) pending.mayHaveHappened = true;

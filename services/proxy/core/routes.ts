@@ -30,15 +30,12 @@ export function findRoutes(
   config: RouterConfig,
   rules: RouterRules,
 ): Routes {
-  const until = markFresh(nodes, now, config.nodeSilenceMs);
+  const until = markFresh(nodes, now);
   const newestLedTerm = Math.max(0, ...nodes.map(({ state }) => (state?.leader ? state.term : 0)));
   const leader = findLeader(nodes, newestLedTerm, rules);
-  const outOfReachMs = config.outOfReachFactor * config.nodeSilenceMs;
   const isOutOfReach = (id: number): boolean => {
     const node = nodes.find((other) => other.id === id);
-    return (
-      !node || node.leavesWrites || now >= (node.heard ?? -Infinity) + outOfReachMs * node.patience
-    );
+    return !node || node.leavesWrites || (!node.fresh && now >= outOfReachAt(node));
   };
   const passers = nodes.filter(
     (node) =>
@@ -54,17 +51,12 @@ export function findRoutes(
     writer: firstThatAnswers(leader === null ? passers : [leader, ...passers]),
     readers: preferred(followers, fallback),
     staleReaders: findStaleReaders(nodes),
-    until: Math.min(until, nextOutOfReach(nodes, now, outOfReachMs)),
+    until: Math.min(until, ...nodes.map(outOfReachAt).filter((time) => time > now)),
   };
 }
 
-function nextOutOfReach(
-  nodes: readonly NodeConnection[],
-  now: number,
-  outOfReachMs: number,
-): number {
-  const times = nodes.map(({ heard, patience }) => (heard ?? -Infinity) + outOfReachMs * patience);
-  return Math.min(...times.filter((time) => time > now));
+function outOfReachAt({ heard, silence, patience }: NodeConnection): number {
+  return (heard ?? -Infinity) + silence.outOfReachMs(patience);
 }
 
 /** Prefers nodes that answer writes and reads: a node that leaves reads unanswered may not receive writes either. */
@@ -84,13 +76,12 @@ function preferred(
   return followers.length > 0 ? followers : fallback;
 }
 
-/** Sets `fresh` on each node that sent something within `silenceMs`. Returns when the first of them loses it. */
-function markFresh(nodes: readonly NodeConnection[], now: number, silenceMs: number): number {
+/** Sets `fresh` on each node that is not silent for too long. Returns when the first of them may lose it. */
+function markFresh(nodes: readonly NodeConnection[], now: number): number {
   let until = Infinity;
   for (const node of nodes) {
-    const silentAt = node.connected && node.heard !== null ? node.heard + silenceMs : -Infinity;
-    node.fresh = now < silentAt;
-    if (node.fresh && silentAt < until) until = silentAt;
+    node.fresh = node.connected && node.silence.isFresh(now);
+    if (node.fresh) until = Math.min(until, node.silence.checkAt);
   }
   return until;
 }

@@ -8,7 +8,7 @@ import type { NextId } from '../../../core/call/outgoing-calls.js';
 export interface NodeAvailability {
   readonly connected: boolean;
   readonly state: NodeState | null;
-  /** It sent something within `nodeSilenceMs`. */
+  /** It has not been silent for longer than its timeout. */
   readonly fresh: boolean;
   /** Since its last state report, it refused a request, for example because it is not the leader. */
   readonly doubted: boolean;

@@ -7,10 +7,13 @@ import type { RequestMetrics } from './request-metrics.js';
 export interface RouterConfig {
   /** Ids of the nodes that the proxy dials at first, ascending. */
   readonly nodes: readonly number[];
-  /** A node that has sent nothing for this time gets no new requests. Nodes report their state every 100 ms. */
-  readonly nodeSilenceMs: number;
   /**
-   * The leader counts as out of reach after this many times `nodeSilenceMs`. If it is gone, its followers have noticed by then,
+   * A node that has sent nothing for this time gets no new requests. Nodes report their state every 100 ms. `auto`: the time
+   * follows the measured delays, and the other times for nodes grow with them (`node-silence.ts`).
+   */
+  readonly nodeSilenceMs: number | 'auto';
+  /**
+   * The leader counts as out of reach after this many times a fixed `nodeSilenceMs`. If it is gone, its followers have noticed by then,
    * and forward nothing to it.
    */
   readonly outOfReachFactor: number;
@@ -157,6 +160,8 @@ export interface RouterNodeView {
   readonly connected: boolean;
   /** When it last sent something, on the clock of `handle`'s `now`; null: never. */
   readonly heard: number | null;
+  /** After this silence it counts as failed, ms. */
+  readonly timeoutMs: number;
   /** Requests that it has answered. */
   readonly reads: number;
   readonly writes: number;

@@ -8,6 +8,7 @@ function factsOf(cluster: { id: string; terms: readonly (number | null)[] }): Cl
       id,
       connected: term !== null,
       heard: null,
+      timeoutMs: 300,
       reads: 0,
       writes: 0,
       inFlight: 0,

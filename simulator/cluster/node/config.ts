@@ -48,6 +48,7 @@ export function replicaConfigOf(
   clusterIsNew: boolean,
   rules: ReplicaRules,
 ): ReplicaConfig {
+  const timeouts = electionTimeouts(plan, node);
   return {
     nodeId: node.id,
     name: node.name,
@@ -57,8 +58,10 @@ export function replicaConfigOf(
     incarnation: node.incarnationName,
     nodes: new Map(),
     capacity: capacityOf(plan, node.id),
-    ...electionTimeouts(plan, node),
+    ...timeouts,
     heartbeatMs: plan.heartbeatMs,
+    adaptive:
+      plan.adaptive === true && timeouts.electionTimeoutMsMin < timeouts.electionTimeoutMsMax,
     ...(plan.hintPauses === undefined ? {} : { hintPauses: plan.hintPauses }),
     seed,
     clusterIsNew,

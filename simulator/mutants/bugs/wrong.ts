@@ -1,5 +1,6 @@
 /** The wrong rules of a mutant, by table. */
 import { SESSION_RULES, type SessionRules } from '../../../services/client/core/session.js';
+import { DETECTOR_RULES, type DetectorRules } from '../../../core/failure-detector/index.js';
 import { productionRules, type StateRules } from '../../../core/kv/index.js';
 import { NODE_RULES, type NodeRules } from '../../../services/node/core/replica.js';
 import { ROUTER_RULES, type RouterRules } from '../../../services/proxy/core/router.js';
@@ -9,6 +10,7 @@ import { RULES as STORAGE_RULES, type StorageRules } from '../../../core/storage
 
 export interface Wrong {
   readonly core?: Partial<Rules>;
+  readonly detector?: Partial<DetectorRules>;
   readonly state?: Partial<StateRules>;
   readonly node?: Partial<NodeRules>;
   readonly storage?: Partial<StorageRules>;
@@ -16,9 +18,11 @@ export interface Wrong {
   readonly session?: Partial<SessionRules>;
 }
 
-export function worldRules({ core, state, node, storage, router, session }: Wrong): WorldRules {
+export function worldRules(wrong: Wrong): WorldRules {
+  const { core, detector, state, node, storage, router, session } = wrong;
   return {
     ...(core && { raft: { ...RULES, ...core } }),
+    ...(detector && { detector: { ...DETECTOR_RULES, ...detector } }),
     ...(state && { state: { ...productionRules, ...state } }),
     ...(node && { node: { ...NODE_RULES, ...node } }),
     ...(storage && { storage: { ...STORAGE_RULES, ...storage } }),

@@ -152,12 +152,20 @@ export interface HeartbeatRequest {
   commitIndex: number;
   /** The number of the newest read round. A reply confirms this round and all earlier ones. */
   round: number;
+  /** The rest is only in the periodic heartbeats of a leader with adaptive timers. The time until its next one, in ms. */
+  intervalMs: number;
+  /** On the leader's clock, in microseconds. The reply returns it. */
+  sentAtUs: number;
+  /** The longest round trip between the leader and another node, in microseconds; 0: unknown. */
+  roundTripUs: number;
 }
 
 export interface HeartbeatReply {
   round: number;
   /** Up to this index, the log is durable and verified against this leader; 0: nothing is verified yet. */
   matchIndex: number;
+  /** From the heartbeat. */
+  sentAtUs: number;
 }
 
 export interface ReadIndexRequest {
@@ -1248,7 +1256,7 @@ export const AppendReply: MessageFns<AppendReply> = {
 };
 
 function createBaseHeartbeatRequest(): HeartbeatRequest {
-  return { commitIndex: 0, round: 0 };
+  return { commitIndex: 0, round: 0, intervalMs: 0, sentAtUs: 0, roundTripUs: 0 };
 }
 
 export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
@@ -1258,6 +1266,15 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     }
     if (message.round !== 0) {
       writer.uint32(16).uint64(message.round);
+    }
+    if (message.intervalMs !== 0) {
+      writer.uint32(24).uint64(message.intervalMs);
+    }
+    if (message.sentAtUs !== 0) {
+      writer.uint32(32).uint64(message.sentAtUs);
+    }
+    if (message.roundTripUs !== 0) {
+      writer.uint32(40).uint64(message.roundTripUs);
     }
     return writer;
   },
@@ -1291,6 +1308,30 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
             message.round = longToNumber(reader.uint64());
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.intervalMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.sentAtUs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.roundTripUs = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1305,7 +1346,7 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
 };
 
 function createBaseHeartbeatReply(): HeartbeatReply {
-  return { round: 0, matchIndex: 0 };
+  return { round: 0, matchIndex: 0, sentAtUs: 0 };
 }
 
 export const HeartbeatReply: MessageFns<HeartbeatReply> = {
@@ -1315,6 +1356,9 @@ export const HeartbeatReply: MessageFns<HeartbeatReply> = {
     }
     if (message.matchIndex !== 0) {
       writer.uint32(16).uint64(message.matchIndex);
+    }
+    if (message.sentAtUs !== 0) {
+      writer.uint32(24).uint64(message.sentAtUs);
     }
     return writer;
   },
@@ -1346,6 +1390,14 @@ export const HeartbeatReply: MessageFns<HeartbeatReply> = {
             }
 
             message.matchIndex = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.sentAtUs = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -1,0 +1,97 @@
+/**
+ * How late messages have been recently, and the margin that follows from it. Like TCP's retransmission timer (RFC 6298), it adds
+ * a multiple of a moving average to the round trip. Pauses of processes are rare and long, so it also remembers the longest delay.
+ */
+import type { DetectorRules } from './rules.js';
+
+/** All times are in ms. Points in time are on the monotonic clock of this process. */
+export interface Delays {
+  /** By how much a peer may be late. */
+  marginMs: number;
+  /** Of the network alone; 0: unknown. The owner sets it. */
+  roundTripMs: number;
+  /** A moving average. */
+  meanMs: number;
+  /** The longest recent delay. It fades from `fadesAt` on. */
+  peakMs: number;
+  fadesAt: number;
+  /** How long `peakMs` stays after a wrong suspicion, and after each delay that would have repeated it. */
+  memoryMs: number;
+  /** When the last delay ended that was long enough for a suspicion. */
+  longDelayAt: number;
+  /** Since the start. */
+  wrongSuspicions: number;
+}
+
+/** Longer than an ordinary garbage collection. */
+export const MARGIN_MS_MIN = 80;
+const MARGIN_MS_MAX = 5_000;
+const MEAN_WEIGHT = 1 / 32;
+/** One long delay must not look like many short ones. */
+const MEAN_SAMPLE_MS_MAX = 200;
+/** After this time without a long delay, the next wrong suspicion counts as the first. */
+const CALM_MS = 600_000;
+
+export function noDelays(): Delays {
+  return {
+    marginMs: MARGIN_MS_MIN,
+    roundTripMs: 0,
+    meanMs: 0,
+    peakMs: 0,
+    fadesAt: 0,
+    memoryMs: 0,
+    longDelayAt: 0,
+    wrongSuspicions: 0,
+  };
+}
+
+/** A message or a timer was late by `delayMs`. `excusedMs` of that were a pause of the observer. */
+export function observe(
+  delays: Delays,
+  delayMs: number,
+  excusedMs: number,
+  now: number,
+  rules: DetectorRules,
+): void {
+  if (now > delays.fadesAt) {
+    delays.peakMs = rules.faded(delays.peakMs, now - delays.fadesAt);
+    delays.fadesAt = now;
+  }
+  const lateMs = delayMs - excusedMs;
+  if (rules.isDelay(lateMs, delays.meanMs)) {
+    delays.meanMs += MEAN_WEIGHT * (Math.min(delayMs, MEAN_SAMPLE_MS_MAX) - delays.meanMs);
+    if (lateMs > Math.max(MARGIN_MS_MIN, delays.peakMs / 2)) remember(delays, now);
+    delays.peakMs = Math.max(delays.peakMs, lateMs);
+  }
+  const forPeak = Math.max(MARGIN_MS_MIN, rules.marginForPeak(delays.peakMs));
+  const margin = delays.roundTripMs + forPeak + rules.marginForMean(delays.meanMs);
+  delays.marginMs = Math.min(MARGIN_MS_MAX, margin);
+}
+
+/** A suspected peer was only late, by `lateMs`. */
+export function observeMistake(
+  delays: Delays,
+  lateMs: number,
+  now: number,
+  rules: DetectorRules,
+): void {
+  if (!rules.isDelay(lateMs, delays.meanMs)) return;
+  delays.wrongSuspicions += 1;
+  delays.memoryMs = rules.memoryMs(now > delays.longDelayAt + CALM_MS ? 0 : delays.memoryMs);
+  delays.longDelayAt = now;
+  observe(delays, lateMs, 0, now, rules);
+}
+
+function remember(delays: Delays, now: number): void {
+  if (now > delays.longDelayAt + CALM_MS) delays.memoryMs = 0;
+  delays.longDelayAt = now;
+  delays.fadesAt = now + delays.memoryMs;
+}
+
+/**
+ * The next estimate of a round trip; `lastMs` 0: there is none yet. It falls at once and rises slowly, so that it follows the
+ * network, and not the pauses of processes.
+ */
+export function nextRoundTrip(lastMs: number, measuredMs: number): number {
+  return lastMs === 0 ? measuredMs : Math.min(measuredMs, 1.25 * lastMs + 1);
+}

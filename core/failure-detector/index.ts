@@ -1,0 +1,12 @@
+/** Decides when a silent peer counts as failed. docs/decisions/failure-detection.md has the reasons. */
+export { MARGIN_MS_MIN, nextRoundTrip, observe, type Delays } from './delays.js';
+export {
+  acquit,
+  check,
+  forget,
+  hear,
+  newDetector,
+  stopWatching,
+  type Detector,
+} from './detector.js';
+export { DETECTOR_RULES, type DetectorRules } from './rules.js';

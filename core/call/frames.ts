@@ -140,6 +140,19 @@ export interface NodeState {
   stateDifference?: string | undefined;
   /** Present while the node cannot connect to some of its peers. The process adds it, not the replica. */
   connectionProblems?: ConnectionProblems | undefined;
+  /** Absent for members of etcd. */
+  timeout?: LeaderTimeout | undefined;
+}
+
+/** How long a node waits for a silent leader, and why (session.proto). */
+export interface LeaderTimeout {
+  ms: number;
+  /** 0: the timeout adapts. */
+  fixedMsMin: number;
+  heartbeatMs: number;
+  roundTripUs: number;
+  longestDelayMs: number;
+  wrongSuspicions: number;
 }
 
 /** Why a process cannot connect to nodes (session.proto). */

@@ -2,12 +2,13 @@
 import type { ProxyConfig } from '../../runtime/config/index.js';
 import { evaluateHealth, unheardState, type ClusterView } from '../../runtime/rpc/admin.js';
 import type { Backend } from './backend.js';
+import { failoverStatus } from './core/failover-meter.js';
 import type { RouterView } from './core/types.js';
 
 export function clusterView(
   { name: servedBy }: ProxyConfig,
   known: Backend,
-  { nodes, queued }: RouterView,
+  { nodes, queued, lastFailover }: RouterView,
 ): ClusterView {
   const now = performance.now();
   const heardNodes = nodes.map(({ id, state, connected, heard, reads, writes }) => ({
@@ -27,5 +28,6 @@ export function clusterView(
     servedBy,
     clockMs,
     connectionProblems,
+    ...(lastFailover && { lastFailover: failoverStatus(lastFailover, now) }),
   };
 }

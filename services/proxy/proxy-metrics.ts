@@ -17,6 +17,7 @@ export function addProxyMetrics(
   addNodeMetrics(metrics, view, nameOf);
   addHealthMetrics(metrics, cluster);
   addServedMetrics(metrics, view);
+  addFailoverMetrics(metrics, view);
   const gauge = (name: string, help: string, read: (view: RouterView) => number): void =>
     metrics.gauge(`relevo_proxy_${name}`, help, () => read(view()));
   const counter = (name: string, help: string, read: (view: RouterView) => number): void =>
@@ -89,6 +90,26 @@ function addHealthMetrics(metrics: Metrics, cluster: () => ClusterView): void {
   );
 }
 
+function addFailoverMetrics(metrics: Metrics, view: () => RouterView): void {
+  metrics.counter(
+    'relevo_proxy_failovers_total',
+    'Number of changes of the leader that this proxy has measured.',
+    () => view().failovers,
+  );
+  metrics.gauge(
+    'relevo_proxy_last_failover_seconds',
+    'Duration of the last failover, by phase: detection, election, and resumption if a write waited.',
+    () => {
+      const { detectionMs, electionMs, resumptionMs } = view().lastFailover ?? {};
+      const phases = { detection: detectionMs, election: electionMs, resumption: resumptionMs };
+      return Object.entries(phases).flatMap(([phase, ms]) =>
+        ms === undefined ? [] : [{ labels: { phase }, value: ms / 1_000 }],
+      );
+    },
+    ['phase'],
+  );
+}
+
 /** The types of requests as labels. */
 const KINDS = { write: 'write', read: 'read', stale: 'stale-read', watch: 'watch' } as const;
 const OUTCOMES = [Outcome.ok, Outcome.notDone, Outcome.refused, Outcome.unknown];
@@ -147,6 +168,12 @@ function addNodeMetrics(
     'relevo_proxy_node_connected',
     '1 if the proxy is connected to the node, otherwise 0.',
     readings(({ connected }) => (connected ? 1 : 0)),
+    labels,
+  );
+  metrics.gauge(
+    'relevo_proxy_node_timeout_seconds',
+    'After this silence the proxy sends no more requests to the node.',
+    readings(({ timeoutMs }) => timeoutMs / 1_000),
     labels,
   );
   metrics.gauge(

@@ -11,6 +11,7 @@ import { Outcome } from '../../core/call/frames.js';
 import type { Flight } from '../cluster/network.js';
 import type { SimulatedNode } from '../cluster/node/node.js';
 import type { WireMessage } from '../cluster/process.js';
+import { failoverStatus } from '../cluster/state-machines.js';
 import type { Faults } from './faults.js';
 import type { PlayWorld } from './play-world.js';
 
@@ -146,5 +147,6 @@ function proxyStatus({ proxy }: PlayWorld): ProxyStatus {
     queued: view?.queued ?? 0,
     reads: sum('reads'),
     writes: sum('writes'),
+    ...(view?.lastFailover && { lastFailover: failoverStatus(view.lastFailover, proxy.clock) }),
   };
 }

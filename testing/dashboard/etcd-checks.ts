@@ -76,6 +76,7 @@ async function seesFailures(
   const second = await watched.leader();
   await event(`${first} does not answer the proxy`);
   await event(`${second} is leader in term`);
+  await page.getByText(`${first} closed its connection, ${second} won term`).waitFor();
   await page.getByText('2 of 3 healthy: one more failure stops writes').waitFor();
 
   await etcd.member(placeOf(second)).kill();

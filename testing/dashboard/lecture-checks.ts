@@ -51,6 +51,8 @@ const showsElections: Check = {
     await watched.press('kill');
     await watched.sees(killed, 'down');
     await watched.leader();
+    await page.getByText(`${killed} closed its connection`).waitFor();
+    await page.getByText('adapts to the network').waitFor();
     const candidate = page.locator('.ring .node.candidate');
     for (let steps = 0; (await candidate.count()) === 0; steps += 1) {
       assert.ok(steps < 100, 'there was no candidate');

@@ -24,6 +24,7 @@ import { LiveSource } from '../sources/live-source.js';
 import { Actions } from './actions.js';
 import { Banner, Health, Lamp, Lost } from './banner.js';
 import { DataView } from './data.js';
+import { FailoverSummary, hasAdaptiveTimeouts } from './failover.js';
 import { Feed, NewestEvents } from './feed.js';
 import { Metrics } from './metrics.js';
 import { Help } from './help.js';
@@ -72,6 +73,7 @@ function main() {
           </section>
           <section class="tables" aria-label="state">
             <NewestEvents />
+            {lesson.value !== null && hasAdaptiveTimeouts() && <FailoverSummary />}
             {hasDetails && <Logs />}
             {hasDetails && lesson.value === null && <Actions />}
           </section>
@@ -84,6 +86,7 @@ function main() {
           </section>
           <section class="tables" aria-label="state">
             <StateTable />
+            <FailoverSummary />
             {hasDetails && (
               <div class="beside">
                 <Logs />

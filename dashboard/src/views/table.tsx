@@ -114,7 +114,8 @@ function votesText({ status }: MemberStatus): string {
 /** Rounds the remaining time, so that people can read it. */
 function Timers({ member, atMs }: { member: MemberStatus; atMs: number }) {
   const textOf = (timer: TimerStatus): string => {
-    if (isSteady(timer)) return `${timer.name} every ${msText(timer.spanMs)}`;
+    const when = timer.name === 'heartbeat' ? 'every' : 'after';
+    if (isSteady(timer)) return `${timer.name} ${when} ${msText(timer.spanMs)}`;
     const left = leftMs(timer, member, atMs);
     return `${timer.name} ${left === null ? 'unknown' : msText(Math.ceil(left / 20) * 20)}`;
   };

@@ -18,8 +18,8 @@ export function leftMs(
 
 /**
  * In a running cluster, heartbeats are about as frequent as frames. Their remaining time would look random, so the
- * dashboard shows only the interval.
+ * dashboard shows only the interval. The same holds for the short wait for the next heartbeat.
  */
 export function isSteady({ name }: TimerStatus): boolean {
-  return name === 'heartbeat' && kind.value !== 'playground';
+  return (name === 'heartbeat' || name === 'suspicion') && kind.value !== 'playground';
 }

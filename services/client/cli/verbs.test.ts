@@ -218,6 +218,34 @@ describe('cluster', () => {
     }
   });
 
+  test('ends with the timeout and the last failover, within 80 columns', async () => {
+    const reasons = { heartbeatMs: 100, roundTripUs: 200_000, longestDelayMs: 1_200 };
+    const timeout = { ms: 2_100, fixedMsMin: 0, wrongSuspicions: 12, ...reasons };
+    const nodes = threeNodes().nodes.map((node) => {
+      return { ...node, state: node.state && { ...node.state, timeout } };
+    });
+    const phases = { detectionMs: 2_100, electionMs: 1_200, resumptionMs: 1_200 };
+    const cause = 'connection-closed';
+    const lastFailover = { from: 6789, to: 6787, term: 3, cause, agoMs: 4_000, ...phases };
+    world.cluster = { ...threeNodes(), nodes, lastFailover };
+    world.isTerminal = true;
+    world.environment = { NO_COLOR: '1' };
+
+    const lines = (await world.run('cluster')).out.trimEnd().split('\n').slice(-4);
+    const { out } = await world.run('cluster', '-o', 'json');
+
+    expect(lines).toEqual([
+      'timeout: 2,100 ms at bob, adapts to the network; 24 wrong suspicions',
+      '  a heartbeat every 100 ms, round trip 200.0 ms, longest recent delay 1,200 ms',
+      'last failover: 4 s ago, node 6789 closed its connection, ada won term 3',
+      '  it took 4,500 ms: detection 2,100 ms, election 1,200 ms, resumption 1,200 ms',
+    ]);
+    expect(JSON.parse(out)).toMatchObject({
+      lastFailover,
+      nodes: [{ state: { timeout } }, {}, {}],
+    });
+  });
+
   test('-w draws until Ctrl+C', async () => {
     world.cluster = threeNodes();
     const interrupt = new AbortController();

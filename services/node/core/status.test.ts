@@ -5,9 +5,9 @@ import { drawPlan, Trace, World } from '../../../simulator/cluster/index.js';
 const LONG_LOG = { snapshotEntries: 100_000, snapshotQuietMs: 100_000 };
 
 /** All nodes that run, as they are shown after so many ms of a world without faults. */
-function sightsAfter(ms: number, cells: number): NodeStatus[] {
+function sightsAfter(ms: number, cells: number, adaptive = false): NodeStatus[] {
   const world = new World(
-    drawPlan(7, { kinds: [], nodes: 3, fixed: LONG_LOG }),
+    drawPlan(7, { kinds: [], nodes: 3, fixed: { ...LONG_LOG, adaptive } }),
     new Trace(null),
     null,
   );
@@ -37,6 +37,25 @@ describe('how a node is shown', () => {
       expect(leader).toBe(leaders[0]?.node);
       expect(timers.map(({ name }) => name)).toContain('election');
       expect(peers).toEqual([]);
+    }
+  });
+
+  test('a fixed timeout is shown as its range', () => {
+    for (const { timeout } of statuses) {
+      expect(timeout?.fixedMsMin).toBeGreaterThan(0);
+      expect(timeout?.ms).toBe(2 * (timeout?.fixedMsMin ?? 0));
+    }
+  });
+
+  test('a follower whose timeout adapts shows it as its timer, with the reasons', () => {
+    const followers = sightsAfter(6_000, 0, true).filter(({ role }) => role === 'follower');
+    expect(followers).toHaveLength(2);
+    for (const { timeout, timers } of followers) {
+      expect(timeout?.fixedMsMin).toBe(0);
+      expect(timeout?.roundTripUs).toBeGreaterThan(0);
+      expect(timeout?.ms).toBeGreaterThan(timeout?.heartbeatMs ?? Infinity);
+      expect(timers[0]?.name).toBe('suspicion');
+      expect(timers[0]?.spanMs).toBeCloseTo(timeout?.ms ?? 0, -1);
     }
   });
 

@@ -1,5 +1,5 @@
 /** What a node tells others about itself: its state for proxies, and its complete status for display. */
-import { NodeRole, type NodeState } from '../../../core/call/frames.js';
+import { NodeRole, type LeaderTimeout, type NodeState } from '../../../core/call/frames.js';
 import { withoutVerifiers } from '../../../core/call/hidden-verifiers.js';
 import { PROGRAM } from '../../../core/call/versions.js';
 import type { Store } from '../../../core/kv/index.js';
@@ -70,7 +70,30 @@ export function stateOf(view: StatusView): NodeState {
     dataBytes: store.memory,
     authEnabled: store.auth.enabled,
     dataLimitBytes: Number.isFinite(store.quota) ? store.quota : 0,
+    timeout: leaderTimeoutOf(view),
     ...(difference && { stateDifference: differenceText(difference) }),
+  };
+}
+
+/** Whole numbers, because a node sends them ten times a second. */
+function leaderTimeoutOf({ config, raft: { detection } }: StatusView): LeaderTimeout {
+  if (detection !== null) {
+    return {
+      ms: Math.round(detection.timeoutMs),
+      fixedMsMin: 0,
+      heartbeatMs: Math.round(detection.intervalMs),
+      roundTripUs: Math.round(detection.roundTripMs * 1_000),
+      longestDelayMs: Math.round(detection.longestDelayMs),
+      wrongSuspicions: detection.wrongSuspicions,
+    };
+  }
+  return {
+    ms: Math.ceil(config.electionTimeoutMsMax),
+    fixedMsMin: Math.ceil(config.electionTimeoutMsMin),
+    heartbeatMs: 0,
+    roundTripUs: 0,
+    longestDelayMs: 0,
+    wrongSuspicions: 0,
   };
 }
 
@@ -117,6 +140,7 @@ export function statusOf(view: StatusView, now: number, cells: number): NodeStat
     },
     failure: health.failure?.message ?? '',
     transferTo: raft.transferTarget ?? 0,
+    timeout: leaderTimeoutOf(view),
   };
 }
 
@@ -132,14 +156,19 @@ function snapshotStatus({ snapshot }: Raft): NodeStatus['snapshot'] {
 }
 
 function timerStatuses(config: ReplicaConfig, raft: Raft, now: number): TimerStatus[] {
-  const { heartbeatMs, electionTimeoutMsMax } = config;
+  const { detection, electionTimeoutMs, leader } = raft;
   const spans = new Map([
-    ['election', electionTimeoutMsMax],
-    ['heartbeat', heartbeatMs],
-    ['transfer', electionTimeoutMsMax],
+    ['election', electionTimeoutMs],
+    ['heartbeat', detection?.intervalMs ?? config.heartbeatMs],
+    ['transfer', electionTimeoutMs],
   ]);
   return raft.timers().map(({ name, due }) => {
-    return { name, leftMs: Math.max(0, due - now), spanMs: spans.get(name) ?? 0 };
+    const leftMs = Math.max(0, due - now);
+    // While a follower watches its leader, the detector's timeout replaces the election timeout.
+    const isWatching = name === 'election' && detection !== null && leader !== null;
+    return isWatching && leftMs < detection.timeoutMs + 1
+      ? { name: 'suspicion', leftMs, spanMs: detection.timeoutMs }
+      : { name, leftMs, spanMs: spans.get(name) ?? 0 };
   });
 }
 

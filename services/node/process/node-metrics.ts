@@ -1,6 +1,7 @@
 /** The Prometheus metrics of a node. */
 import { isHalted } from '../../../runtime/rpc/health.js';
 import { statfsSync } from 'node:fs';
+import type { LeaderTimeout } from '../../../core/call/frames.js';
 import type { NodeConfig } from '../../../runtime/config/index.js';
 import { addProcessMetrics, bucketReading } from '../../../runtime/lifecycle/index.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
@@ -26,6 +27,7 @@ export function addNodeMetrics(
   );
   addEtcdMetrics(metrics, node, config.nodeId);
   addRaftMetrics(metrics, node);
+  addTimeoutMetrics(metrics, node);
   addWorkMetrics(metrics, node);
   addSizeMetrics(metrics, node);
   metrics.gauge(
@@ -103,6 +105,30 @@ function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
         value: matchIndex,
       })),
     ['peer'],
+  );
+}
+
+function addTimeoutMetrics(metrics: Metrics, { replica }: RunningNode): void {
+  const read = (field: keyof LeaderTimeout): number => replica.state().timeout?.[field] ?? 0;
+  metrics.gauge(
+    'relevo_leader_timeout_seconds',
+    'How long this node waits for a silent leader. With a fixed ELECTION_TIMEOUT: its upper end.',
+    () => read('ms') / 1_000,
+  );
+  metrics.gauge(
+    'relevo_leader_round_trip_seconds',
+    'The measured round trip to the leader; 0 with a fixed ELECTION_TIMEOUT.',
+    () => read('roundTripUs') / 1_000_000,
+  );
+  metrics.gauge(
+    'relevo_leader_longest_delay_seconds',
+    'By how much a recent heartbeat was late at most; 0 with a fixed ELECTION_TIMEOUT.',
+    () => read('longestDelayMs') / 1_000,
+  );
+  metrics.counter(
+    'relevo_wrong_suspicions_total',
+    'How often this node suspected a leader that was alive.',
+    () => read('wrongSuspicions'),
   );
 }
 

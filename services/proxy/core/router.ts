@@ -25,6 +25,7 @@ import {
   tooManyLongWatches,
 } from './answers.js';
 import { ClientCalls } from './client-calls.js';
+import { FailoverMeter } from './failover-meter.js';
 import { hasLostTooOften, mustWait } from './lost-attempts.js';
 import type { NodeConnection } from './node-connection.js';
 import { NodePool } from './node-pool.js';
@@ -61,6 +62,9 @@ export class Router {
   readonly #queue: RequestQueue;
   readonly #redispatcher: Redispatcher;
   readonly #log: RequestLog<RequestReport>;
+  readonly #failovers = new FailoverMeter(
+    () => this.#queue.has('write') || this.#nodePool.nodes.some((node) => node.writesInFlight > 0),
+  );
   /** No request expires before this time. */
   #earliest = Infinity;
   #lastOrder = 0;
@@ -184,6 +188,8 @@ export class Router {
       resends: this.#resends,
       overloaded: this.#clients.overloaded,
       timedOut: this.#timedOut,
+      failovers: this.#failovers.count,
+      lastFailover: this.#failovers.last,
     };
   }
 
@@ -312,6 +318,7 @@ export class Router {
   #hear(node: NodeConnection, state: NodeState, now: number): void {
     if (!node.connected) return;
     node.hear(state, now);
+    this.#failovers.heard(node.id, state, node.writesOwedSince, now);
     this.#reroute(now);
   }
 
@@ -319,8 +326,9 @@ export class Router {
     if (!node.connected) return;
     node.heard = now;
     node.silence.heard(false, now);
-    const { fresh, doubted, leavesReads, leavesWrites } = node;
+    const { fresh, doubted, leavesReads, leavesWrites, writes } = node;
     for (const reply of replies) this.#takeReply(node, reply, now);
+    if (node.writes !== writes) this.#failovers.wrote(node.id, now);
     const answersAgain = leavesReads !== node.leavesReads || leavesWrites !== node.leavesWrites;
     if (!fresh || node.doubted !== doubted || answersAgain) this.#reroute(now);
   }
@@ -388,6 +396,7 @@ export class Router {
 
   #loseNode(node: NodeConnection, now: number): void {
     if (!node.connected) return;
+    this.#failovers.lost(node.id, now);
     this.#redispatcher.fromLost(node, node.disconnect(), now);
   }
 

@@ -1,6 +1,7 @@
 /** The router's types: configuration, events, ports, reports and view. */
 import type { NodeState, Outcome, Reply, Request, Welcome } from '../../../core/call/frames.js';
 import type { MoreRequests } from '../../../core/call/request-log.js';
+import type { MeasuredFailover } from './failover-meter.js';
 import type { RequestType } from './request-type.js';
 import type { RequestMetrics } from './request-metrics.js';
 
@@ -185,4 +186,7 @@ export interface RouterView {
   readonly overloaded: number;
   readonly timedOut: number;
   readonly served: RequestMetrics;
+  /** The failovers that this proxy has measured. */
+  readonly failovers: number;
+  readonly lastFailover: MeasuredFailover | null;
 }

@@ -107,7 +107,7 @@ export class ClusterWatch {
   status(): ClusterStatus {
     if (this.isWatching) this.#watchMembers();
     const { view, cluster, proxyName, isOverEtcd } = this.#options;
-    const { health, nodes: judged } = cluster();
+    const { health, nodes: judged, lastFailover } = cluster();
     const { leader, queued, nodes } = view();
     const sum = (of: (node: (typeof nodes)[number]) => number): number =>
       nodes.reduce((total, node) => total + of(node), 0);
@@ -128,6 +128,7 @@ export class ClusterWatch {
           queued,
           reads: sum(({ reads }) => reads),
           writes: sum(({ writes }) => writes),
+          ...(lastFailover && { lastFailover }),
         },
       ],
       broken: this.#checker.broken,

@@ -20,6 +20,8 @@ const VIEW: RouterView = {
   resends: 0,
   overloaded: 0,
   timedOut: 0,
+  failovers: 0,
+  lastFailover: null,
   served: noMetrics(),
 };
 

@@ -19,7 +19,7 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { ConnectionProblems, NodeState } from './session.js';
-import { ClusterHealth } from './status.js';
+import { ClusterHealth, Failover } from './status.js';
 
 export const protobufPackage = 'relevo.v1';
 
@@ -78,6 +78,8 @@ export interface ClusterResponse {
   clockMs: number;
   /** Present while the answering proxy cannot connect to some nodes. Nodes report theirs in their state. */
   connectionProblems?: ConnectionProblems | undefined;
+  /** Absent: a node answers, or the proxy has measured none. */
+  lastFailover?: Failover | undefined;
 }
 
 export interface TransferLeadershipRequest {
@@ -348,6 +350,7 @@ function createBaseClusterResponse(): ClusterResponse {
     health: undefined,
     clockMs: 0,
     connectionProblems: undefined,
+    lastFailover: undefined,
   };
 }
 
@@ -373,6 +376,9 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
     }
     if (message.connectionProblems !== undefined) {
       ConnectionProblems.encode(message.connectionProblems, writer.uint32(58).fork()).join();
+    }
+    if (message.lastFailover !== undefined) {
+      Failover.encode(message.lastFailover, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -444,6 +450,14 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
             }
 
             message.connectionProblems = ConnectionProblems.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.lastFailover = Failover.decode(reader, reader.uint32());
             continue;
           }
         }

@@ -6,6 +6,7 @@
 
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { LeaderTimeout } from './session.js';
 
 export const protobufPackage = 'relevo.v1';
 
@@ -46,6 +47,8 @@ export interface NodeStatus {
   failure: string;
   /** The node that gets the leadership in a transfer; 0: no transfer is in progress. */
   transferTo: number;
+  /** Absent for members of etcd. */
+  timeout?: LeaderTimeout | undefined;
 }
 
 export interface ElectionStatus {
@@ -263,6 +266,29 @@ export interface ProxyStatus {
   /** Answered since the start of the proxy. */
   reads: number;
   writes: number;
+  /** Absent: the proxy has measured none. */
+  lastFailover?: Failover | undefined;
+}
+
+/** A change of the leader, as a proxy has measured it. Its duration is the sum of the three phases. */
+export interface Failover {
+  /** The ids of the old and of the new leader, and the term of the new one. */
+  from: number;
+  to: number;
+  term: number;
+  /** silence, connection-closed, handover, or the problem that the old leader reported, such as no-quorum. */
+  cause: string;
+  /**
+   * From the last sign that the old leader worked, or from the end of its connection, until the first node
+   * reported that it has no leader. An idle leader reports every 100 ms, so it may have failed that much later.
+   */
+  detectionMs: number;
+  /** From then until a node reported the new leader. */
+  electionMs: number;
+  /** From then until the first write was answered. Absent: no write waited, or none was answered. */
+  resumptionMs?: number | undefined;
+  /** The time since the end of the election. */
+  agoMs: number;
 }
 
 function createBaseNodeStatus(): NodeStatus {
@@ -290,6 +316,7 @@ function createBaseNodeStatus(): NodeStatus {
     store: undefined,
     failure: '',
     transferTo: 0,
+    timeout: undefined,
   };
 }
 
@@ -371,6 +398,9 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     }
     if (message.transferTo !== 0) {
       writer.uint32(184).uint32(message.transferTo);
+    }
+    if (message.timeout !== undefined) {
+      LeaderTimeout.encode(message.timeout, writer.uint32(194).fork()).join();
     }
     return writer;
   },
@@ -590,6 +620,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             }
 
             message.transferTo = reader.uint32();
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.timeout = LeaderTimeout.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -2187,7 +2225,15 @@ export const FlightStatus: MessageFns<FlightStatus> = {
 };
 
 function createBaseProxyStatus(): ProxyStatus {
-  return { name: '', up: false, leader: 0, queued: 0, reads: 0, writes: 0 };
+  return {
+    name: '',
+    up: false,
+    leader: 0,
+    queued: 0,
+    reads: 0,
+    writes: 0,
+    lastFailover: undefined,
+  };
 }
 
 export const ProxyStatus: MessageFns<ProxyStatus> = {
@@ -2209,6 +2255,9 @@ export const ProxyStatus: MessageFns<ProxyStatus> = {
     }
     if (message.writes !== 0) {
       writer.uint32(48).uint64(message.writes);
+    }
+    if (message.lastFailover !== undefined) {
+      Failover.encode(message.lastFailover, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -2272,6 +2321,146 @@ export const ProxyStatus: MessageFns<ProxyStatus> = {
             }
 
             message.writes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.lastFailover = Failover.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFailover(): Failover {
+  return {
+    from: 0,
+    to: 0,
+    term: 0,
+    cause: '',
+    detectionMs: 0,
+    electionMs: 0,
+    resumptionMs: undefined,
+    agoMs: 0,
+  };
+}
+
+export const Failover: MessageFns<Failover> = {
+  encode(message: Failover, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.from !== 0) {
+      writer.uint32(8).uint32(message.from);
+    }
+    if (message.to !== 0) {
+      writer.uint32(16).uint32(message.to);
+    }
+    if (message.term !== 0) {
+      writer.uint32(24).uint64(message.term);
+    }
+    if (message.cause !== '') {
+      writer.uint32(34).string(message.cause);
+    }
+    if (message.detectionMs !== 0) {
+      writer.uint32(40).uint32(message.detectionMs);
+    }
+    if (message.electionMs !== 0) {
+      writer.uint32(48).uint32(message.electionMs);
+    }
+    if (message.resumptionMs !== undefined) {
+      writer.uint32(56).uint32(message.resumptionMs);
+    }
+    if (message.agoMs !== 0) {
+      writer.uint32(64).uint64(message.agoMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Failover {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFailover();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.from = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.to = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.term = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.cause = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.detectionMs = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.electionMs = reader.uint32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.resumptionMs = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.agoMs = longToNumber(reader.uint64());
             continue;
           }
         }

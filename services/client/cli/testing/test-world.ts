@@ -2,6 +2,7 @@
 import { Relevo } from '../../index.js';
 import { runCli, type Terminal } from '../run-cli.js';
 import { VERBS } from '../verbs/index.js';
+import type { Failover } from '../../../../proto/generated/relevo/v1/status.js';
 import { evaluateHealth, type ReportedNode } from '../../../../runtime/rpc/admin.js';
 import type {
   HashKeysRequest,
@@ -30,6 +31,7 @@ export interface HeardCluster {
   readonly servedBy: string;
   readonly queued: number;
   readonly nodes: readonly ReportedNode[];
+  readonly lastFailover?: Failover;
 }
 
 export class TestWorld implements CliEnvironment {

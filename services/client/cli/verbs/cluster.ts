@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { healthText, isHalted, type ClusterView } from '../../../../runtime/rpc/admin.js';
 import { connectionCauses } from '../../../../runtime/rpc/connection-causes.js';
+import { explainFailover, explainTimeouts } from '../../../../runtime/rpc/failover-text.js';
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { normalizeVersions } from '../../../../core/call/versions.js';
@@ -205,6 +206,21 @@ function dataLines(view: ClusterView): readonly string[] {
   return [`data: ${room.text}${room.remedy === '' ? '' : `; ${room.remedy}`}`];
 }
 
+/** How long the nodes wait for a silent leader and why, and how long the last failover took. */
+function failoverLines({ nodes, lastFailover }: ClusterView): readonly string[] {
+  const timeouts = nodes.flatMap(({ state, problem }) =>
+    state?.timeout === undefined || problem === 'silent'
+      ? []
+      : [{ name: state.name, isLeader: state.leader === state.nodeId, timeout: state.timeout }],
+  );
+  const nameOf = (id: number): string =>
+    nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
+  const failovers = lastFailover === undefined ? [] : [explainFailover(lastFailover, nameOf)];
+  return [...explainTimeouts(timeouts), ...failovers].flatMap(({ summary, details }) =>
+    details === '' ? [summary] : [summary, `  ${details}`],
+  );
+}
+
 function show({ print, cli }: Invocation, response: ClusterView): ExitCode {
   if (print.form === 'json') {
     print.json({ ...response, nodes: response.nodes.map(viewJson) });
@@ -212,7 +228,7 @@ function show({ print, cli }: Invocation, response: ClusterView): ExitCode {
     for (const view of response.nodes) print.json(viewJson(view));
   } else if (print.decorated) {
     showTable(print, clusterRows(response), cli.stdout.columns);
-    for (const line of healthLines(response)) print.line(line);
+    for (const line of [...healthLines(response), ...failoverLines(response)]) print.line(line);
     if (response.queued > 0) print.line(`requests that wait for a leader: ${response.queued}`);
   } else {
     print.table(HEAD, clusterRows(response));

@@ -187,7 +187,8 @@ const CLIENT_PORT = {
 };
 const PEER_PORT = {
   what: 'port for peers',
-  ifSlow: 'ELECTION_TIMEOUT must be many times longer than this; check the network',
+  ifSlow:
+    'this delays each write and each failover, and a fixed ELECTION_TIMEOUT must be many times longer; check the network',
 };
 
 function endpointTarget(endpoint: string): Target {

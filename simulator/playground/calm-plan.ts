@@ -46,7 +46,8 @@ export function calmPlan(start: Start): Plan {
     fixedElectionTimeouts: false,
     ...(start.electionMs === undefined ? {} : { electionTimeoutsMs: start.electionMs }),
     heartbeatMs,
-    hintPauses: linkMs / FAST_LINK_MS,
+    // Adaptive timers measure the links themselves.
+    ...(start.adaptive === true ? { adaptive: true } : { hintPauses: linkMs / FAST_LINK_MS }),
     conditions: { ...delaysOf(linkMs, JITTER), keepAliveMs: 8_000 },
     lossChance: 0,
     duplicateChance: 0,

@@ -85,6 +85,7 @@ export function checkedStart(from: unknown): Start {
     ...(electionMs && { electionMs }),
     ...(heartbeatMs !== undefined && { heartbeatMs }),
     ...(electionMsMin !== undefined && { electionMsMin }),
+    ...(start.adaptive === true && { adaptive: true }),
     ...(snapshotEntries !== undefined && { snapshotEntries }),
     ...(diskMs !== undefined && { diskMs }),
     ...(linkMs !== undefined && { linkMs }),

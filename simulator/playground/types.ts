@@ -21,6 +21,8 @@ export interface Start {
   readonly heartbeatMs?: number;
   /** The shortest random election timeout, ms; the longest is twice as long. */
   readonly electionMsMin?: number;
+  /** The timeouts adapt to the network. Election timeouts then only apply while a node knows no leader. */
+  readonly adaptive?: boolean;
   /** The number of entries between two snapshots. */
   readonly snapshotEntries?: number;
   /** The mean duration of a disk write, ms. */

@@ -26,6 +26,11 @@ const READERS: Readonly<Record<string, Reader>> = {
     const node = line.node(names);
     return { type: 'term', node, term: line.integer('a term', 0, 999_999) };
   },
+  timeout: (line, names) => {
+    const node = line.node(names);
+    const isBelow = line.oneOf(['below', 'above'], 'a comparison') === 'below';
+    return { type: 'timeout', node, isBelow, ms: line.durationMs() };
+  },
   same: (line, names) => {
     line.must('term');
     return { type: 'same-term', nodes: [line.node(names), line.node(names)] };

@@ -10,6 +10,7 @@ const DEFAULTS: Settings = {
   fast: 1,
   snapshotEntries: null,
   heartbeatMs: null,
+  adaptive: false,
   linkMs: null,
   diskMs: null,
 };
@@ -21,6 +22,7 @@ const KEYWORDS = [
   'fast',
   'snapshot',
   'heartbeat',
+  'timeout',
   'links',
   'disks',
 ] as const;
@@ -66,6 +68,10 @@ export class Header {
       }
       case 'heartbeat':
         this.settings = { ...this.settings, heartbeatMs: line.durationMs() };
+        return;
+      case 'timeout':
+        line.must('auto');
+        this.settings = { ...this.settings, adaptive: true };
         return;
       case 'links':
         this.settings = { ...this.settings, linkMs: line.durationMs() };

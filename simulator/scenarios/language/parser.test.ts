@@ -26,13 +26,14 @@ describe('valid scenarios', () => {
   test('every setting', () => {
     const text =
       'cluster ada\nseed 7\nfast 20\nsnapshot every 5 entries\nheartbeat 50ms\nlinks 3ms\n' +
-      'disks 2ms\nrule figure-8 off then on\nstep a\n wait 1s';
+      'disks 2ms\ntimeout auto\nrule figure-8 off then on\nstep a\n wait 1s';
     const { settings, rule } = parseScenario('t', text);
     expect(settings).toEqual({
       seed: 7,
       fast: 20,
       snapshotEntries: 5,
       heartbeatMs: 50,
+      adaptive: true,
       linkMs: 3,
       diskMs: 2,
     });

@@ -8,6 +8,8 @@ export interface WorldSpec {
   readonly names: readonly string[];
   /** The fixed election timeout of each node; null: random. */
   readonly electionMs: readonly (number | null)[];
+  /** The timeouts adapt to the network. */
+  readonly adaptive: boolean;
   readonly seed: number;
   readonly snapshotEntries: number | null;
   readonly heartbeatMs: number | null;
@@ -64,6 +66,8 @@ export interface NodeView {
   readonly appliedIndex: number;
   /** 0: none. */
   readonly snapshotIndex: number;
+  /** How long the node waits for a silent leader; 0: unknown. */
+  readonly timeoutMs: number;
 }
 
 export interface View {

@@ -24,6 +24,8 @@ export interface Settings {
   /** The number of entries between two snapshots; null: the default. */
   readonly snapshotEntries: number | null;
   readonly heartbeatMs: number | null;
+  /** `timeout auto`: the timeouts adapt to the network. */
+  readonly adaptive: boolean;
   /** The one-way delay of a link; only in the playground. */
   readonly linkMs: number | null;
   /** The duration of a disk write; only in the playground. */
@@ -90,6 +92,13 @@ export type Condition =
   | { readonly type: 'converged' }
   | { readonly type: 'role'; readonly node: NodeName; readonly role: Role; readonly not: boolean }
   | { readonly type: 'term'; readonly node: NodeName; readonly term: number }
+  /** How long the node waits for a silent leader. */
+  | {
+      readonly type: 'timeout';
+      readonly node: NodeName;
+      readonly isBelow: boolean;
+      readonly ms: number;
+    }
   | { readonly type: 'same-term'; readonly nodes: readonly [NodeName, NodeName] }
   /** The terms of all entries that are still in the node's log, in order. */
   | { readonly type: 'log'; readonly node: NodeName; readonly terms: readonly number[] }

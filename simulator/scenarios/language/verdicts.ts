@@ -52,7 +52,7 @@ export function verdictOn(condition: SeenCondition, view: View, resolver: NameRe
 
 type NodeCondition = Extract<
   SeenCondition,
-  { readonly type: 'role' | 'term' | 'state' | 'snapshot' | 'uncommitted' }
+  { readonly type: 'role' | 'term' | 'timeout' | 'state' | 'snapshot' | 'uncommitted' }
 >;
 
 function nodeVerdict(condition: NodeCondition, view: View, resolver: NameResolver): Verdict {
@@ -68,6 +68,11 @@ function nodeVerdict(condition: NodeCondition, view: View, resolver: NameResolve
       );
     case 'term':
       return verdict(term === condition.term, `${name} is in term ${term}`);
+    case 'timeout':
+      return verdict(
+        up && (condition.isBelow ? node.timeoutMs < condition.ms : node.timeoutMs > condition.ms),
+        `${name} waits ${node.timeoutMs} ms for a silent leader`,
+      );
     case 'state':
       return verdict(state === condition.state, `${name} is ${state}`);
     case 'snapshot':

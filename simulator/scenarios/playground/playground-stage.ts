@@ -15,10 +15,12 @@ import type {
   NodeStanding,
   NodeView,
   StageAct,
+  StageResult,
   StateFile,
   View,
   WorldSpec,
 } from '../language/index.js';
+import { leaderIn } from '../language/name-resolver.js';
 
 /** More entries than the log of any scenario has. */
 const CELLS = 1_000;
@@ -58,7 +60,7 @@ export class PlaygroundStage {
       case 'step':
         return { type: 'step' };
       case 'act':
-        return { type: 'act', result: this.playground.act(actOf(ask.act, ask.timeoutMs)) };
+        return { type: 'act', result: this.#act(ask.act, ask.timeoutMs) };
       case 'pass':
         this.playground.advance(ask.ms);
         return { type: 'pass' };
@@ -83,6 +85,12 @@ export class PlaygroundStage {
         };
       }
     }
+  }
+
+  /** As on real processes, a transfer to the leader succeeds. */
+  #act(act: StageAct, timeoutMs: number): StageResult {
+    if (act.type === 'transfer' && leaderIn(this.#look())?.id === act.to) return { ok: true };
+    return this.playground.act(actOf(act, timeoutMs));
   }
 
   /** Reuses the last view if there was no event, because then only the time has changed. */
@@ -114,6 +122,7 @@ export class PlaygroundStage {
 function startOf({
   names,
   electionMs,
+  adaptive,
   seed,
   snapshotEntries,
   heartbeatMs,
@@ -125,6 +134,7 @@ function startOf({
     seed,
     nodes: names.length,
     electionMs,
+    ...(adaptive && { adaptive }),
     ...(snapshotEntries !== null && { snapshotEntries }),
     ...(heartbeatMs !== null && { heartbeatMs }),
     ...(linkMs !== null && { linkMs }),
@@ -161,6 +171,7 @@ function nodeOf({ node, name, state, status, seenMsAgo }: MemberStatus): NodeVie
     commitIndex: status?.commitIndex ?? 0,
     appliedIndex: status?.appliedIndex ?? 0,
     snapshotIndex: status?.snapshot?.index ?? 0,
+    timeoutMs: status?.timeout?.ms ?? 0,
   };
 }
 

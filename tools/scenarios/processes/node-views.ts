@@ -60,6 +60,7 @@ async function lookAt(watched: Watched): Promise<NodeView> {
     commitIndex: seen?.commitIndex ?? 0,
     appliedIndex: seen?.appliedIndex ?? 0,
     snapshotIndex: seen?.snapshotIndex ?? 0,
+    timeoutMs: seen?.timeout?.ms ?? 0,
   };
 }
 

@@ -27,6 +27,8 @@ const TRANSFER_MS_MAX = 10_000;
 const TRANSFER_PAUSE_MS = 200;
 /** Time limit for the start of all nodes. If one has ended instead, the scenario shows the reason from its log. */
 const START_MS_MAX = 20_000;
+/** Scenarios have the same timers as in the simulator, unless they ask for `timeout auto`. */
+const ELECTION = '1000-2000ms';
 const FAST_ELECTION = '600-1200ms';
 
 export interface ProcessStageOptions {
@@ -104,7 +106,7 @@ export class ProcessStage {
       nodes: world.names.length,
       leaderBorn: false,
       breakable: true,
-      ...electionTimeouts(world, this.options.fast),
+      electionTimeout: electionTimeouts(world, this.options.fast),
       environment: {
         ...environmentOf(world),
         // All nodes wait for each other at the start. Otherwise the first process would have an advantage in the
@@ -242,16 +244,19 @@ async function transfer(address: string, to: number): Promise<StageResult> {
   }
 }
 
+/** The setting ELECTION_TIMEOUT, by node. */
 function electionTimeouts(
-  { names, electionMs }: WorldSpec,
+  { names, electionMs, adaptive }: WorldSpec,
   fast: boolean,
-): { readonly electionTimeout?: string | Record<string, string> } {
-  const fixed = names.flatMap((name, i): [string, string][] => {
-    const ms = electionMs[i] ?? null;
-    return ms === null ? [] : [[name, `${ms}ms`]];
-  });
-  if (fixed.length > 0) return { electionTimeout: Object.fromEntries(fixed) };
-  return fast ? { electionTimeout: FAST_ELECTION } : {};
+): Record<string, string> {
+  const range = fast && electionMs.every((ms) => ms === null) ? FAST_ELECTION : ELECTION;
+  return Object.fromEntries(
+    names.map((name, i) => {
+      const ms = electionMs[i] ?? null;
+      if (ms !== null) return [name, `${ms}ms`];
+      return [name, adaptive ? 'auto' : range];
+    }),
+  );
 }
 
 function environmentOf({ heartbeatMs, snapshotEntries }: WorldSpec): Record<string, string> {

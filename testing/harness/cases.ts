@@ -230,14 +230,17 @@ export const CASES = {
 } as const satisfies Record<string, Row>;
 
 /**
- * The same case on etcd alone, for comparison. It has no proxies, and etcd's client replaces ours. Its failed calls are
- * only counted.
+ * Adapts a case to its system. Our client works only with our nodes, so etcd's client replaces it. etcd alone is there for
+ * comparison: it has no proxies, and its failed calls are only counted.
  */
-export function withoutRelevo(row: Row): Row {
+export function adaptedToSystem(row: Row): Row {
+  if (row.system === 'relevo') return row;
+  const clients = row.clients.map((kind) => (kind === 'relevo' ? 'etcd-go' : kind));
+  if (row.system === 'over-etcd') return { ...row, clients };
   return {
     ...row,
+    clients,
     proxies: [],
-    clients: row.clients.map((kind) => (kind === 'relevo' ? 'etcd-go' : kind)),
     faults: row.faults.filter((name) => !name.includes('prox')),
     checks: row.checks.filter((name) => name !== 'no-failed-call'),
   };

@@ -4,7 +4,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { GO_FOR_HARNESS } from '../etcd/clients/clients.js';
 import { prepare } from '../etcd/clients/program.js';
 import { SYSTEMS } from './case.js';
-import { CASES, withoutRelevo, type Row } from './cases.js';
+import { adaptedToSystem, CASES, type Row } from './cases.js';
 import { FAULTS, needsOf } from './faults/index.js';
 import { isInside, prepareInside, runInside } from './hosts/namespaces.js';
 import { missingFor, needsNamespaces } from './hosts/needs.js';
@@ -36,7 +36,7 @@ for (const [name, row] of Object.entries<Row>(CASES)) {
       const chosen = { ...row, ...options };
       const title = chosen.system === row.system ? name : `${name}-${chosen.system}`;
       // After an error, processes may be left. They end with this one.
-      process.exit(await main(title, chosen.system === 'etcd' ? withoutRelevo(chosen) : chosen));
+      process.exit(await main(title, adaptedToSystem(chosen)));
     });
 }
 await program.parseAsync();

@@ -58,6 +58,8 @@ const FIRST: readonly Stage[] = [
   },
   // The long form compiles etcd and the clients for Go and Rust, which takes minutes. Later stages use that etcd.
   script('etcd-clients', 'first', 'etcd-clients', '--only etcdctl-installed,javascript --kills 2'),
+  fault('busy', 'first', null),
+  script('busy-large', 'first', 'faults', null, 'busy --keys 1000000'),
 ];
 
 const ALONE: readonly Stage[] = [
@@ -83,6 +85,11 @@ const ALONE: readonly Stage[] = [
     short: all(run('page-check', "'live: written'"), run('page-check', "'a message dropped'")),
     long: run('page-check'),
   },
+  fault('vanish', 'alone', null),
+  script('vanish-idle', 'alone', 'faults', null, 'vanish --runs 5 --rest 60'),
+  script('vanish-over-etcd', 'alone', 'faults', null, 'vanish --runs 10 --system over-etcd'),
+  fault('proxy-cut-off', 'alone', null),
+  script('cut-off-over-etcd', 'alone', 'faults', null, 'proxy-cut-off --system over-etcd'),
   fault('deletion', 'alone', '--keys 30000'),
   fault('members', 'alone', ''),
   fault('full-disk', 'alone', ''),

@@ -15,24 +15,18 @@ export function everyClientWrote({ row, calls }: Pick<Evidence, 'row' | 'calls'>
   );
 }
 
-type Run = Pick<Evidence, 'row' | 'system' | 'events'>;
+type Run = Pick<Evidence, 'system' | 'events'>;
 
-/**
- * A client of etcd's API can't repeat a write safely, so it may lose the calls that went to a killed or vanished proxy. In
- * front of etcd, that also holds for the writes of our client.
- */
-export function isExcused(call: RecordedCall, { row, system, events }: Run): boolean {
-  const { caller, code, outcome, endpoint = '', returnedAt } = call;
-  return events.some(({ kind, text, fromMs, toMs }) => {
-    if (returnedAt < fromMs || returnedAt > toMs) return false;
-    if (kind !== 'kill-proxy' && kind !== 'vanish-proxy') return false;
-    if (code === CONNECTION_LOST) return true;
-    if (row.clients[clientOf(caller)] === 'relevo')
-      return row.system === 'over-etcd' && outcome === 'unknown';
-    return system.hosts.some(
-      ({ name, address }) => name === text && endpoint.startsWith(`${address}:`),
+/** A client of etcd's API can't repeat a write safely, so it may lose the calls that went to a killed or vanished proxy. */
+export function isExcused(call: RecordedCall, { system, events }: Run): boolean {
+  const { code, endpoint = '', returnedAt } = call;
+  const wentTo = (proxy: string): boolean =>
+    system.hosts.some(({ name, address }) => name === proxy && endpoint.startsWith(`${address}:`));
+  return events
+    .filter(({ fromMs, toMs }) => returnedAt >= fromMs && returnedAt <= toMs)
+    .some(({ kind, text }) =>
+      kind === 'kill-proxy' ? code === CONNECTION_LOST : kind === 'vanish-proxy' && wentTo(text),
     );
-  });
 }
 
 export function failedCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
@@ -45,9 +39,11 @@ export function failedCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
 
 export function longPauses({ calls, events }: Pick<Evidence, 'calls' | 'events'>): string[] {
   const pausesMs = longestPausesMs(calls, events);
-  return events.flatMap(({ kind }, at) => {
+  return events.flatMap(({ kind, terms = 0 }, at) => {
     const ms = Math.round(pausesMs[at] ?? 0);
-    return ms > PAUSE_MS_MAX ? [`${kind}: no write for ${ms} ms (limit ${PAUSE_MS_MAX})`] : [];
+    return ms > PAUSE_MS_MAX
+      ? [`${kind}: no write for ${ms} ms (limit ${PAUSE_MS_MAX}), with ${terms} new terms`]
+      : [];
   });
 }
 

@@ -44,7 +44,6 @@ const replica = (keys: Record<string, typeof A>) => ({
 const COMPLETE = replica({ 'once-a': A, 'once-b': B });
 const KILL = { kind: 'kill-proxy', text: 'proxy', fromMs: 500, toMs: 1_000, terms: 1 } as const;
 const GOOD: Partial<Evidence> = {
-  row: CASES.vanish,
   system: { hosts: planHosts({ nodes: 3, proxies: 2, clients: 2 }) } as System,
   calls: CALLS,
   events: [KILL],
@@ -100,27 +99,18 @@ test('a call may lose its connection to a killed proxy', async () => {
   expect(await check('no-failed-call', failed(CONNECTION_LOST, 600))).toEqual([]);
 });
 
-const [OURS, GO] = [CALLERS_MAX, 2 * CALLERS_MAX];
-const [VANISHED, OTHER] = ['10.77.0.31:2379', '10.77.0.32:2379'];
-
 test.each([
-  ["etcd's client to that proxy is excused", 'relevo', GO, VANISHED, 600, 0],
-  ["etcd's client to the other proxy is not excused", 'relevo', GO, OTHER, 600, 1],
-  ["etcd's client is not excused after the return", 'relevo', GO, VANISHED, 1_500, 1],
-  ['our client is not excused', 'relevo', OURS, '', 600, 1],
-  ['our client is excused in front of etcd', 'over-etcd', OURS, '', 600, 0],
-] as const)(
-  'when a proxy vanishes, a write of %s',
-  async (_, system, caller, endpoint, atMs, found) => {
-    const write = { ...call(put('c'), atMs, {}), caller, endpoint, code: 'UNAVAILABLE' };
-    const violations = await check('no-failed-call', {
-      row: { ...CASES.vanish, system },
-      events: [{ ...KILL, kind: 'vanish-proxy' }],
-      calls: [{ ...write, outcome: 'unknown', answer: null }],
-    });
-    expect(violations).toHaveLength(found);
-  },
-);
+  ['to that proxy is excused', '10.77.0.31:2379', 600, 0],
+  ['to the other proxy is not excused', '10.77.0.32:2379', 600, 1],
+  ['after the return of the proxy is not excused', '10.77.0.31:2379', 1_500, 1],
+  ['of our client, which names no proxy, is not excused', '', 600, 1],
+])('when a proxy vanishes, a failed call %s', async (_, endpoint, atMs, found) => {
+  const violations = await check('no-failed-call', {
+    events: [{ ...KILL, kind: 'vanish-proxy' }],
+    calls: [{ ...call(put('c'), atMs, {}), endpoint, outcome: 'unknown', answer: null }],
+  });
+  expect(violations).toHaveLength(found);
+});
 
 test('a client without an acknowledged write is found', () => {
   expect(everyClientWrote({ row: CASES.kills, calls: CALLS })).toEqual([]);

@@ -31,13 +31,9 @@ export function isAcknowledgedWrite({ action, outcome, answer }: RecordedCall): 
   return outcome === 'ok' && action.kind !== 'get' && answer?.succeeded !== false;
 }
 
-export interface Period {
+interface Period {
   readonly fromMs: number;
   readonly toMs: number;
-}
-
-export function overlaps({ invokedAt, returnedAt }: RecordedCall, period: Period): boolean {
-  return returnedAt >= period.fromMs && invokedAt <= period.toMs;
 }
 
 /** For each period: the longest time without an acknowledged write that overlaps it, in milliseconds. */

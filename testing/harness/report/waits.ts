@@ -4,7 +4,7 @@ import type { Evidence } from '../checks/index.js';
 import { VANISHING } from '../faults/index.js';
 import type { FaultEvent } from '../faults/schedule.js';
 import { clientOf, type ClientKind } from '../load/plan.js';
-import { isAcknowledgedWrite, overlaps, type RecordedCall } from '../load/record.js';
+import { isAcknowledgedWrite, type RecordedCall } from '../load/record.js';
 import { quantile } from './series.js';
 
 interface Goal {
@@ -21,14 +21,18 @@ export function longestWaitsMs(
   calls: readonly RecordedCall[],
   events: readonly FaultEvent[],
 ): number[] {
-  const waitMs = (call: RecordedCall): number => call.returnedAt - call.invokedAt;
-  const longestMs = events.map(() => 0);
-  for (const call of calls) {
-    events.forEach((event, at) => {
-      if (overlaps(call, event)) longestMs[at] = Math.max(longestMs[at] ?? 0, waitMs(call));
-    });
-  }
-  return longestMs;
+  // Typed arrays, because a long run has a million calls and hundreds of events.
+  const starts = Float64Array.from(calls, (call) => call.invokedAt);
+  const ends = Float64Array.from(calls, (call) => call.returnedAt);
+  return events.map(({ fromMs, toMs }) => {
+    let longestMs = 0;
+    for (let at = 0; at < starts.length; at += 1) {
+      const startMs = starts[at] ?? 0;
+      const endMs = ends[at] ?? 0;
+      if (endMs >= fromMs && startMs <= toMs) longestMs = Math.max(longestMs, endMs - startMs);
+    }
+    return longestMs;
+  });
 }
 
 /** Empty if no host vanished. A missed goal fails no case, because the times depend on the machine. */
@@ -81,7 +85,9 @@ function cellsOf(
   const [medianMs, worstMs] = [quantile(waits, 0.5), quantile(waits, 1)];
   const isMet = goal !== null && medianMs <= goal.medianMs && worstMs <= goal.worstMs;
   const failed = calls.filter(
-    (call) => call.outcome !== 'ok' && events.some((event) => overlaps(call, event)),
+    ({ outcome, returnedAt }) =>
+      outcome !== 'ok' &&
+      events.some(({ fromMs, toMs }) => returnedAt >= fromMs && returnedAt <= toMs),
   );
   return [
     `${medianMs}, ${worstMs}`,

@@ -68,16 +68,10 @@ func hold(endpoints []string, clients, ttlSeconds int) {
 
 // start returns after the first event.
 func (h *holder) start(endpoints []string, ttlSeconds, number int) {
-	client := connect(endpoints, grpc.WithChainStreamInterceptor(h.noteStream))
-	// Calls and streams take the endpoints in turn, so these reads spread the streams of the clients.
-	read := func(times int) {
-		for range times {
-			must(client.Get(context.Background(), watchedKey))
-		}
-	}
-	read(4 + number%2)
+	// It learns of the other endpoints only when its streams are open, so each endpoint has the same number of streams.
+	client := connect([]string{endpoints[number%len(endpoints)]}, grpc.WithChainStreamInterceptor(h.noteStream))
+	defer client.SetEndpoints(endpoints...)
 	h.session = must(concurrency.NewSession(client, concurrency.WithTTL(ttlSeconds)))
-	read(number / 2 % 2)
 	heard := make(chan struct{})
 	go h.watch(client, sync.OnceFunc(func() { close(heard) }))
 	<-heard

@@ -29,6 +29,8 @@ export interface Case<Fault extends string = string, Check extends string = stri
   readonly mix: Mix;
   /** Calls per second, of all clients together. */
   readonly rate: number;
+  /** The load runs for this many seconds before the faults begin. */
+  readonly warmUp: number;
 
   readonly faults: readonly Fault[];
   /** 0: the faults occur one after the other, `runs` times. Otherwise this many occur at once, at random, for `seconds`. */

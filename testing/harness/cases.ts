@@ -44,6 +44,7 @@ const DEFAULTS: Omit<Row, 'about' | 'faults'> = {
   clients: ['relevo'],
   mix: WRITERS,
   rate: 1_200,
+  warmUp: 0,
   lanes: 0,
   runs: 1,
   seconds: 60,
@@ -106,6 +107,8 @@ export const CASES = {
     mix: NEW_KEYS,
     // 1,500 of these calls are writes.
     rate: 1_900,
+    // Processes are slow while they start, and the failure detectors remember that for a while.
+    warmUp: 15,
     faults: Object.keys(VANISHING) as FaultName[],
     runs: 50,
     checks: [...CORRECT, 'revisions', 'no-failed-call'],

@@ -23,6 +23,7 @@ for (const [name, row] of Object.entries<Row>(CASES)) {
     .option('--nodes <n>', 'how many nodes', whole, row.nodes)
     .option('--clients <list>', 'one process for each', listOf(CLIENT_KINDS), row.clients)
     .option('--rate <n>', 'calls per second', whole, row.rate)
+    .option('--warm-up <seconds>', 'of load before the faults', whole, row.warmUp)
     .option('--faults <list>', 'which faults', listOf(Object.keys(FAULTS)), row.faults)
     .option('--runs <n>', 'how often, for faults that occur in turn', whole, row.runs)
     .option('--seconds <n>', 'how long, for random or lasting faults', whole, row.seconds)

@@ -1,5 +1,5 @@
 /** Runs one case: starts the system and the load, injects the faults, checks the result, and reports. */
-import { mkdirSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Random } from '../../simulator/cluster/random.js';
@@ -37,6 +37,9 @@ export async function runCase(name: string, row: Row, replay: string): Promise<b
     await system?.stop();
     await hardware.remove(!isPassed);
     if (isPassed) {
+      // They explain a long wait.
+      if (system !== null && row.system === 'relevo')
+        cpSync(system.cluster.logDirectory, join(directory, 'logs'), { recursive: true });
       for (const folder of ['data', 'calls'])
         rmSync(join(directory, folder), { recursive: true, force: true });
     } else console.error(`logs, data and calls are kept in ${directory}\nagain: ${replay}`);
@@ -51,6 +54,7 @@ async function exercise(row: Row, system: System): Promise<Evidence> {
   for (const fault of new Set(row.faults)) await FAULTS[fault].prepare?.(system, row);
   const startMs = monotonicMs();
   await load.start();
+  await pause(row.warmUp * 1_000);
   const events = await injectFaults({ row, system, load, problems }, row.faults, random.fork());
   const healedMs = monotonicMs();
   await system.recover();

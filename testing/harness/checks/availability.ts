@@ -1,4 +1,5 @@
 /** Checks of what the clients noticed. */
+import { planHosts } from '../hosts/hosts.js';
 import { clientOf } from '../load/plan.js';
 import { isAcknowledgedWrite, longestPausesMs, type RecordedCall } from '../load/record.js';
 import { CONNECTION_LOST } from '../clients/store.js';
@@ -15,13 +16,14 @@ export function everyClientWrote({ row, calls }: Pick<Evidence, 'row' | 'calls'>
   );
 }
 
-type Run = Pick<Evidence, 'system' | 'events'>;
+type Run = Pick<Evidence, 'row' | 'events'>;
 
 /** A client of etcd's API can't repeat a write safely, so it may lose the calls that went to a killed or vanished proxy. */
-export function isExcused(call: RecordedCall, { system, events }: Run): boolean {
+export function isExcused(call: RecordedCall, { row, events }: Run): boolean {
   const { code, endpoint = '', returnedAt } = call;
+  const proxies = planHosts({ nodes: 0, proxies: row.proxies.length, clients: 0 });
   const wentTo = (proxy: string): boolean =>
-    system.hosts.some(({ name, address }) => name === proxy && endpoint.startsWith(`${address}:`));
+    proxies.some(({ name, address }) => name === proxy && endpoint.startsWith(`${address}:`));
   return events
     .filter(({ fromMs, toMs }) => returnedAt >= fromMs && returnedAt <= toMs)
     .some(({ kind, text }) =>

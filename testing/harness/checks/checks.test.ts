@@ -2,10 +2,8 @@
 import type { Action } from '../../../simulator/cluster/oracle/index.js';
 import { CASES } from '../cases.js';
 import { CONNECTION_LOST, NO_ANSWER, type StoreAnswer } from '../clients/store.js';
-import { planHosts } from '../hosts/hosts.js';
 import { CALLERS_MAX } from '../load/plan.js';
 import type { RecordedCall } from '../load/record.js';
-import type { System } from '../systems/system.js';
 import { everyClientWrote } from './availability.js';
 import { CHECKS, type CheckName, type Evidence } from './index.js';
 
@@ -44,7 +42,7 @@ const replica = (keys: Record<string, typeof A>) => ({
 const COMPLETE = replica({ 'once-a': A, 'once-b': B });
 const KILL = { kind: 'kill-proxy', text: 'proxy', fromMs: 500, toMs: 1_000, terms: 1 } as const;
 const GOOD: Partial<Evidence> = {
-  system: { hosts: planHosts({ nodes: 3, proxies: 2, clients: 2 }) } as System,
+  row: CASES.vanish,
   calls: CALLS,
   events: [KILL],
   replicas: [COMPLETE, COMPLETE],

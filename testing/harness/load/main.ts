@@ -16,7 +16,9 @@ let isStopped = false;
 let rest: Promise<unknown> | null = null;
 let lines = '';
 process.on('SIGTERM', () => (isStopped = true));
-process.on(REST_SIGNAL, () => (rest = rest === null ? once(process, REST_SIGNAL) : null));
+process.on(REST_SIGNAL, () => {
+  rest = rest === null ? once(process, REST_SIGNAL) : null;
+});
 // The pipe closes when the harness has ended.
 process.stdin.on('end', () => process.exit(1)).resume();
 

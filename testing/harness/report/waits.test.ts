@@ -1,10 +1,8 @@
 import { CASES } from '../cases.js';
 import type { Evidence } from '../checks/index.js';
 import { NO_ANSWER } from '../clients/store.js';
-import { planHosts } from '../hosts/hosts.js';
 import { CALLERS_MAX } from '../load/plan.js';
 import type { RecordedCall } from '../load/record.js';
-import type { System } from '../systems/system.js';
 import { waitTable } from './waits.js';
 
 function read(client: number, invokedAt: number, waitMs: number): RecordedCall {
@@ -23,7 +21,6 @@ function read(client: number, invokedAt: number, waitMs: number): RecordedCall {
 test('each kind of client gets the longest waits of the calls that overlap a fault', () => {
   const evidence: Partial<Evidence> = {
     row: CASES.vanish,
-    system: { hosts: planHosts({ nodes: 3, proxies: 2, clients: 2 }) } as System,
     events: [1, 3, 1].map((terms, at) => {
       const fromMs = (at + 1) * 10_000;
       return { kind: 'vanish-leader', text: 'ada', fromMs, toMs: fromMs + 3_000, terms };

@@ -58,10 +58,8 @@ function timeoutText({ ms, fixedMsMin }: LeaderTimeout): string {
 
 /** Why the timeout has its value. */
 function timeoutReasons({ heartbeatMs, roundTripUs, longestDelayMs }: LeaderTimeout): string {
-  return (
-    `a heartbeat every ${msText(heartbeatMs)}, round trip ${(roundTripUs / 1_000).toFixed(1)} ms, ` +
-    `longest recent delay ${msText(longestDelayMs)}`
-  );
+  const roundTrip = roundTripUs === 0 ? 'unknown' : `${(roundTripUs / 1_000).toFixed(1)} ms`;
+  return `a heartbeat every ${msText(heartbeatMs)}, round trip ${roundTrip}, longest recent delay ${msText(longestDelayMs)}`;
 }
 
 export function explainFailover(failover: Failover, nameOf: (node: number) => string): Explanation {

@@ -62,6 +62,9 @@ export function App() {
 const isOffered = (name: View): boolean => name !== 'data' || !isOverEtcd.value;
 const shownView = (): View => (isOffered(view.value) ? view.value : 'cluster');
 
+/** A presentation has room for the logs or for the timeouts. */
+const isAboutTimeouts = (): boolean => lesson.value !== null && hasAdaptiveTimeouts();
+
 function main() {
   const hasDetails = !isOverEtcd.value;
   switch (shownView()) {
@@ -73,8 +76,7 @@ function main() {
           </section>
           <section class="tables" aria-label="state">
             <NewestEvents />
-            {lesson.value !== null && hasAdaptiveTimeouts() && <FailoverSummary />}
-            {hasDetails && <Logs />}
+            {isAboutTimeouts() ? <FailoverSummary /> : hasDetails && <Logs />}
             {hasDetails && lesson.value === null && <Actions />}
           </section>
         </div>

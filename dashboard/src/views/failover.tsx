@@ -18,7 +18,7 @@ export function FailoverSummary() {
     <div class="failover" role="group" aria-label="timeout and last failover">
       {[...explainTimeouts(timeouts), ...failovers].map(({ summary, details }, at) => (
         <p key={at}>
-          {summary} {details !== '' && <span class="quiet">({details})</span>}
+          {summary} <span class="quiet">{details}</span>
         </p>
       ))}
     </div>

@@ -98,13 +98,14 @@ function addFailoverMetrics(metrics: Metrics, view: () => RouterView): void {
   );
   metrics.gauge(
     'relevo_proxy_last_failover_seconds',
-    'Duration of the last failover, by phase: detection, election, and resumption if a write waited.',
+    'Duration of the last failover, by phase: detection, election and resumption. 0: not measured.',
     () => {
       const { detectionMs, electionMs, resumptionMs } = view().lastFailover ?? {};
       const phases = { detection: detectionMs, election: electionMs, resumption: resumptionMs };
-      return Object.entries(phases).flatMap(([phase, ms]) =>
-        ms === undefined ? [] : [{ labels: { phase }, value: ms / 1_000 }],
-      );
+      return Object.entries(phases).map(([phase, ms = 0]) => ({
+        labels: { phase },
+        value: ms / 1_000,
+      }));
     },
     ['phase'],
   );

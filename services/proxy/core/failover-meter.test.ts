@@ -136,6 +136,17 @@ describe('the last failover', () => {
     expect(last(bench)).toMatchObject({ detectionMs: 140, electionMs: 10 });
   });
 
+  test('names a leader that a follower reported under an unknown id', () => {
+    const bench = running();
+    bench.passHeard(140, [1]);
+    bench.state(3, { term: 2, leader: 999 });
+    win(bench, 2);
+    expect(last(bench)).toMatchObject({ from: 1, to: 2 });
+    bench.passHeard(5_000, [1]);
+    win(bench, 3, 3);
+    expect(last(bench)).toMatchObject({ from: 2, to: 3 });
+  });
+
   test.each<[string, (bench: Bench) => void]>([
     ['was cut off from all nodes', (bench) => bench.pass(20_000)],
     ['was cut off from the leader', (bench) => bench.passHeard(20_000, [1])],

@@ -20,7 +20,7 @@ export type MeasuredFailover = Readonly<Omit<Failover, 'agoMs'>> & { readonly el
 
 /** The newest term with a known leader. Times are on the router's clock, ms. */
 interface Leadership {
-  readonly leader: number;
+  leader: number;
   readonly term: number;
   /** The last sign that the leader worked; null: the proxy can't tell. */
   workedAt: number | null;
@@ -77,6 +77,11 @@ export class FailoverMeter {
     if (state.leader !== 0 && state.term > (this.#leadership?.term ?? 0)) this.#elected(state, now);
     const leadership = this.#leadership;
     if (leadership === null || state.term < leadership.term) return;
+    // A member of etcd may name a leader whose id the proxy does not know yet.
+    if (state.leader === node && node !== leadership.leader) {
+      leadership.leader = node;
+      this.#last &&= { ...this.#last, to: node };
+    }
     if (node === leadership.leader) noteLeader(leadership, state, writesOwedSince, now);
     noteFollowing(leadership, node, state, now);
   }
@@ -159,7 +164,7 @@ function noteLeader(
 
 function noteFollowing(leadership: Leadership, node: number, state: NodeState, now: number): void {
   const { departures, workedAt } = leadership;
-  if (state.leader !== leadership.leader) {
+  if (state.leader === 0) {
     const isPreVote = state.term === leadership.term;
     if (!departures.has(node)) departures.set(node, { at: now, isPreVote });
     return;

@@ -46,6 +46,8 @@ export const ERRORS = {
   'no-leader': notDone('unavailable', 'request timed out'),
   /** For a call with the metadata `hasleader`, and for a keep-alive. */
   'leader-required': notDone('unavailable', 'no leader'),
+  /** For other streams and logins at a proxy that is cut off from the cluster. */
+  'cut-off': notDone('unavailable'),
   'not-leader': notDone('unavailable', 'request timed out'),
   'no-follower': notDone('unavailable', 'request timed out'),
   'leader-changed': notDone('unavailable', 'request timed out'),

@@ -23,6 +23,7 @@ export const RequestKind = {
   leaderRead: 9,
   watch: 10,
   login: 11,
+  ping: 12,
 } as const;
 export type RequestKind = number;
 
@@ -140,6 +141,8 @@ export interface NodeState {
   stateDifference?: string | undefined;
   /** Present while the node cannot connect to some of its peers. The process adds it, not the replica. */
   connectionProblems?: ConnectionProblems | undefined;
+  /** How long an election may take. */
+  electionTimeoutMs?: number | undefined;
   /** Absent for members of etcd. */
   timeout?: LeaderTimeout | undefined;
 }
@@ -175,9 +178,14 @@ export interface Welcome {
 
 export const NO_BYTES = new Uint8Array(0);
 
-/** Whether a request gets its own reply. Only these requests count as in flight. */
+/** Whether a request gets its own reply. */
 export function awaitsReply(kind: RequestKind): boolean {
   return kind !== RequestKind.grant && kind !== RequestKind.cancel;
+}
+
+/** Whether a request counts for `Welcome.requestsMax`. */
+export function isLimited(kind: RequestKind): boolean {
+  return awaitsReply(kind) && kind !== RequestKind.ping;
 }
 
 /** Limit for the timeout of a request, in milliseconds (session.proto, Request.timeout_ms). */

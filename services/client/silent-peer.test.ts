@@ -1,47 +1,123 @@
-/** A proxy that is frozen, or cut off from the nodes, answers nothing and breaks no connection. */
+/** A proxy that is frozen, gone or cut off from the nodes answers no call, and breaks no connection. */
+import { Outcome, RequestKind, type Reply, type Request } from '../../core/call/frames.js';
 import { Bench } from './testing/bench.js';
 
-test('the next one is tried, with the same numbers', () => {
+const CUT_OFF = { outcome: Outcome.notDone, code: 'no-leader' };
+const isPing = ({ kind }: Request): boolean => kind === RequestKind.ping;
+
+/** Time passes, while each endpoint accepts connections, and answers only pings. */
+function passWithPongs(bench: Bench, ms: number, pong: Partial<Reply> = {}): void {
+  for (let passed = 0; passed < ms; passed += 50) {
+    const dials = bench.dials.length;
+    bench.pass(50);
+    for (const ping of bench.take().filter(isPing)) bench.reply(ping, pong);
+    if (bench.dials.length > dials) bench.connected();
+  }
+}
+
+function watching(): Bench {
+  const bench = new Bench({ endpoints: 2 }).open();
+  bench.read(1, RequestKind.watch, true);
+  bench.reply(bench.take()[0], { more: true });
+  return bench;
+}
+
+test('a write goes to the next endpoint after 0.6 s, with the same numbers', () => {
   const bench = new Bench({ endpoints: 2 }).open();
   bench.write(1);
   const [sent] = bench.take();
-  bench.pass(2_400);
-  expect(bench.dials).toEqual([0]);
-  bench.pass(200);
+  bench.pass(599);
+  expect([bench.dials, bench.take().map(isPing)]).toEqual([[0], [true]]);
+  bench.pass(1);
   expect([bench.hangUps, bench.dials]).toEqual([1, [0, 1]]);
   bench.connected();
   const [again] = bench.take();
   expect([again?.session, again?.sequence]).toEqual([sent?.session, sent?.sequence]);
 });
 
-test('whoever answers something is stayed with', () => {
+test('a watch goes to the next endpoint within a second', () => {
+  const bench = watching();
+  passWithPongs(bench, 5_000);
+  expect(bench.dials).toEqual([0]);
+  bench.pass(900);
+  expect(bench.dials).toEqual([0, 1]);
+});
+
+test('a watch leaves a proxy that is cut off', () => {
+  const bench = watching();
+  passWithPongs(bench, 500, CUT_OFF);
+  expect(bench.dials).toEqual([0, 1]);
+});
+
+test('calls that time out do not hide that a proxy is cut off', () => {
   const bench = new Bench({ endpoints: 2 }).open();
   bench.write(1);
-  bench.take();
-  for (let id = 2; id < 10; id += 1) {
+  for (let id = 2; id < 6; id += 1) {
     bench.read(id);
-    bench.pass(2_000);
-    bench.reply(bench.take()[0]);
+    bench.reply(bench.sent.at(-1), { outcome: Outcome.notDone, code: 'timeout' });
+    passWithPongs(bench, 50, CUT_OFF);
   }
+  expect(bench.dials).toEqual([0, 1]);
+});
+
+test('a client sends no ping while it is idle, or gets answers', () => {
+  const bench = new Bench({ endpoints: 2 }).open();
+  bench.pass(5_000);
+  for (let id = 1; id < 10; id += 1) {
+    bench.read(id);
+    bench.pass(150);
+    bench.reply(bench.sent.at(-1));
+  }
+  expect(bench.take().filter(isPing)).toEqual([]);
+});
+
+test('a pause of the client does not count', () => {
+  const bench = new Bench({ endpoints: 2 }).open();
+  bench.write(1);
+  bench.pass(200);
+  bench.now += 2_000;
+  bench.handle({ type: 'tick' });
   expect(bench.dials).toEqual([0]);
 });
 
-test('what nobody answers is taken from one to the next less and less often', () => {
+test.each([{}, CUT_OFF])('if no endpoint answers a call, it moves less and less often', (pong) => {
   const bench = new Bench({ endpoints: 2, timeoutMs: 60_000 }).open();
   bench.write(1);
-  let connections = 1;
-  for (let passed = 0; passed < 50_000; passed += 100) {
-    bench.pass(100);
-    if (bench.dials.length === connections) continue;
-    bench.connected();
-    connections += 1;
-  }
+  passWithPongs(bench, 50_000, pong);
+  expect(bench.dials.length).toBeGreaterThan(2);
   expect(bench.dials.length).toBeLessThanOrEqual(6);
 });
 
-test('the only one is stayed with', () => {
+test('on a slow link, the client learns the delay and then stays', () => {
+  const bench = new Bench({ endpoints: 2 }).open();
+  bench.read(1, RequestKind.watch, true);
+  for (let round = 0; round < 40; round += 1) {
+    const [dials, sent] = [bench.dials.length, bench.take()];
+    for (let waited = 0; waited < 1_500 && bench.dials.length === dials; waited += 100)
+      bench.pass(100);
+    if (bench.dials.length > dials) {
+      bench.take();
+      bench.connected();
+    } else {
+      for (const request of [...sent, ...bench.take()])
+        bench.reply(request, { more: request.kind === RequestKind.watch });
+    }
+  }
+  expect(bench.dials).toEqual([0, 1, 0]);
+});
+
+test('a dial without an answer goes on to the next endpoint, and gets more time in each round', () => {
+  const bench = new Bench({ endpoints: 2 });
+  bench.handle({ type: 'connect' });
+  bench.pass(700);
+  expect(bench.dials).toEqual([0, 1]);
+  bench.pass(2_000);
+  expect(bench.dials).toEqual([0, 1, 0]);
+});
+
+test('a client with one endpoint stays there, and sends no ping', () => {
   const bench = new Bench().open();
   bench.write(1);
   bench.pass(20_000);
-  expect([bench.hangUps, bench.dials]).toEqual([0, [0]]);
+  expect([bench.hangUps, bench.dials, bench.take().filter(isPing)]).toEqual([0, [0], []]);
 });

@@ -51,7 +51,7 @@ import { answerEtcdPage, type PageDependencies } from './api/gateway/pages.js';
 import { jsonGateway } from './api/gateway/server.js';
 import { serveGrpc } from './api/grpc.js';
 import { sizeChecked } from './api/request-size.js';
-import { RequiredLeader } from './api/required-leader.js';
+import { CutOffCalls } from './api/cut-off-calls.js';
 import { explainRefusal } from './api/transport-errors.js';
 import { Upstream } from './api/upstream.js';
 import type { ApiDependencies, Backend } from './backend.js';
@@ -163,10 +163,10 @@ export class RunningProxy {
     const welcome = this.#welcome.bind(this);
     this.#streams = clientStreams(this.#server, config, welcome, this.#log, handle);
     this.#ownClient = new OwnClient(() => ({ ...this.#welcome(), ...OWN }), handle);
-    const leader = new RequiredLeader();
+    const cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
     const ports = routerPorts(this.#nodes, this.#streams, this.#ownClient, (report) => {
       this.#log.report(report);
-      leader.follow(report);
+      cutOff.follow(report);
     });
     const unsent: Unsent = {
       toNode: (node) => this.#nodes.pendingBytes(node),
@@ -186,9 +186,10 @@ export class RunningProxy {
     const askLeader = this.#leaderAsker();
     const api = this.#nodes.api(this.#apiDependencies(held, askLeader));
     const metrics = new Metrics({ proxy: config.name });
-    this.#pages = { metrics, alarms: api.alarms, hasLeader: () => this.#nodes.hasLeader };
+    const hasLeader = (): boolean => this.#nodes.hasLeader && !cutOff.isCutOff;
+    this.#pages = { metrics, alarms: api.alarms, hasLeader };
     const checked = endpointsOf(api, held, this.#watchStreams).map((each) =>
-      sizeChecked(leader.guard(each), config.requestBytesMax),
+      sizeChecked(cutOff.guard(each), config.requestBytesMax),
     );
     const endpoints = measured(checked, metrics);
     const services = [...serveGrpc(this.#server, endpoints), ...OTHER_SERVICES];

@@ -35,6 +35,10 @@ export class ReportLog {
       case 'no-leader':
         this.line('warn', 'no leader', { previous: this.#nameOf(report.previous) });
         return;
+      case 'cut-off':
+        if (report.reason === null) this.line('info', 'no longer cut off', {});
+        else this.line('warn', 'cut off', { reason: report.reason });
+        return;
       case 'readers':
         this.line('info', 'nodes for reads', {
           nodes: report.nodes.map((node) => this.#nameOf(node)),

@@ -2,10 +2,80 @@
 import { measureFaultImpact, quietPlan } from './availability.js';
 import type { SimulatedNode } from './node/node.js';
 import { complaintOf, GAP_MS_MAX, ONE_FAULTS, oneWay, without } from './one-fault.js';
-import type { World } from './world.js';
+import type { Plan } from './plan.js';
+import type { Process } from './process.js';
+import { Trace } from './trace.js';
+import { World } from './world.js';
 
 test.each(ONE_FAULTS)('%s', (fault) => {
   expect(complaintOf(fault, 1)).toBeNull();
+});
+
+describe('clients leave one of two proxies, and no call fails', () => {
+  const cutFrom = (world: World, proxy: Process, others: readonly Process[]): void => {
+    for (const other of others) {
+      oneWay(world, proxy, other);
+      oneWay(world, other, proxy);
+    }
+  };
+  type Strike = (world: World, proxy: Process, leader: SimulatedNode) => void;
+  const FAULTS: [fault: string, waitMsMax: number, strike: Strike][] = [
+    ['its host vanishes', 1_000, (w, proxy) => cutFrom(w, proxy, [...w.nodes, ...w.clients])],
+    ['it is frozen', 1_000, (_, proxy) => proxy.freeze()],
+    ['it reaches no node', 2_400, (w, proxy) => cutFrom(w, proxy, w.nodes)],
+  ];
+
+  test.each(FAULTS)('%s', (_, waitMsMax, strike) => {
+    const waits = [0, 1].map((at) => {
+      const noticed = measureFaultImpact(
+        quietPlan(1, { ...FEW, proxies: 2, adaptive: true }),
+        (world, leader) => {
+          for (const proxy of world.proxies.slice(at, at + 1)) strike(world, proxy, leader);
+        },
+      );
+      expect(noticed).toMatchObject({ failed: [], objection: null });
+      return Math.max(noticed.slowestReadMs, noticed.slowestWriteMs);
+    });
+    expect(Math.max(...waits)).toBeGreaterThan(500);
+    expect(Math.max(...waits)).toBeLessThan(waitMsMax);
+  });
+});
+
+describe('a proxy lets its clients go', () => {
+  /** How long after the fault the proxy is cut off; Infinity: not within a minute. */
+  function cutOffMs(plan: Plan, strike: (world: World, leader: SimulatedNode) => void): number {
+    const world = new World(plan, new Trace(null), null, {});
+    const findLeader = () => world.nodes.find(({ replica }) => replica?.raft.role === 'leader');
+    const isCutOff = (): boolean => world.proxies.some((proxy) => proxy.isCutOff);
+    world.begin();
+    world.run(60_000, () => findLeader() !== undefined);
+    world.run(world.now + 2_000);
+    const [leader, struckAt] = [findLeader(), world.now];
+    if (leader === undefined) throw new Error('there is no leader');
+    strike(world, leader);
+    world.run(struckAt + 60_000, isCutOff);
+    return isCutOff() ? world.now - struckAt : Infinity;
+  }
+
+  test.each(['leader', 'follower'])('within 5 s, if it is in a minority with a %s', (role) => {
+    const waitMs = cutOffMs(quietPlan(1, { ...FEW, adaptive: true }), (world, leader) => {
+      const inside = role === 'leader' ? [leader] : without(world, leader).slice(0, 1);
+      for (const outside of world.nodes.filter((node) => !inside.includes(node))) {
+        for (const process of [...inside, ...world.proxies]) {
+          oneWay(world, process, outside);
+          oneWay(world, outside, process);
+        }
+      }
+    });
+    expect(waitMs).toBeGreaterThan(3_000);
+    expect(waitMs).toBeLessThan(5_000);
+  });
+
+  test('not during an election with long timers', () => {
+    const timers = { electionTimeoutMsMin: 10_000, electionTimeoutMsMax: 14_000 };
+    const plan = quietPlan(1, { ...FEW, ...timers, adaptive: false });
+    expect(cutOffMs(plan, (_, leader) => leader.freeze())).toBe(Infinity);
+  });
 });
 
 /** A subset of the links between a proxy and three nodes. Bits 2i and 2i + 1 cut the directions to and from node i. */

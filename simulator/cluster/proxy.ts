@@ -23,6 +23,8 @@ const REDIAL_MS_MAX = 250;
 
 export class SimulatedProxy extends Process {
   router: Router | null = null;
+  /** As the router has reported last. */
+  isCutOff = false;
   /** Null: the process is down, or no client speaks etcd's API. */
   private api: ApiServer | null = null;
   private readonly sessions: NodeSession[] = [];
@@ -122,6 +124,7 @@ export class SimulatedProxy extends Process {
 
   protected die(): void {
     this.router = null;
+    this.isCutOff = false;
     this.api = null;
     this.clients.clear();
     for (const session of this.sessions) {
@@ -261,6 +264,10 @@ export class SimulatedProxy extends Process {
       }
       case 'no-leader':
         this.say(`has no leader after ${String(report.previous)}`);
+        return;
+      case 'cut-off':
+        this.isCutOff = report.reason !== null;
+        this.say(report.reason === null ? 'is no longer cut off' : `is cut off: ${report.reason}`);
         return;
       case 'readers':
         this.say(`reads from ${report.nodes.join(' ')}`);

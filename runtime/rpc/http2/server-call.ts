@@ -34,6 +34,8 @@ export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
   /** `host:port` of the client. */
   readonly peer: string;
   readonly services: Services;
+  /** See `StreamingCall.refuse`. */
+  refuse(stream: Stream): boolean;
 }
 
 /** A timer with a longer delay would fire at once. */
@@ -208,6 +210,11 @@ export class ServerCall implements StreamListener {
     );
   }
 
+  /** See `StreamingCall.refuse`. */
+  refuse(): boolean {
+    return !this.#isEnded && !this.#hasSentHeaders && this.#origin.refuse(this.#stream);
+  }
+
   #run({ requestStream, responseStream, handle }: Method): void {
     if (requestStream || responseStream) this.#streaming = new StreamingCall(this, this.#stream);
     if (!requestStream && this.#memory !== null) this.#memory.isUnfinished = false;
@@ -282,6 +289,14 @@ export class StreamingCall extends Duplex {
       closed: () => call.closed(),
     };
     return this.#stream;
+  }
+
+  /**
+   * Ends a call that had no effect with REFUSED_STREAM (RFC 9113, 8.7). gRPC clients repeat it once, at their next address (gRFC A6).
+   * Returns false, and does nothing, for every second call of a connection: a client with one address must get a status in the end.
+   */
+  refuse(): boolean {
+    return this.#call.refuse();
   }
 
   cancel(): void {

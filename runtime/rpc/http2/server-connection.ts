@@ -91,6 +91,8 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
   #lastAtTick = 0;
   #lastOld = 0;
   #refusals = 0;
+  /** The result of the last `refuse`. */
+  #hasRefused = false;
   /** After `drain`: the last stream that is answered. */
   #lastAccepted = INT31_MAX;
 
@@ -133,6 +135,12 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     this.#lastAccepted = Math.min(this.#lastAccepted, this.lastStream);
     if (this.streams.size === 0) super.goAway(ErrorCode.none, '', this.#lastAccepted);
     else this.output().addGoAway(this.#lastAccepted, ErrorCode.none, '');
+  }
+
+  refuse({ id }: Stream): boolean {
+    this.#hasRefused = !this.#hasRefused;
+    if (this.#hasRefused) this.reset(id, ErrorCode.refusedStream, null);
+    return this.#hasRefused;
   }
 
   mayOpenWindow(stream: Stream): boolean {

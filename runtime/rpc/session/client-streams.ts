@@ -82,6 +82,8 @@ export class ClientStreams {
         const { sender, caller } = stream;
         sealEnvelopes(requests, sender, caller);
         events.requests(connection.id, requests, sender !== 'client', hostOf(connection.address));
+        // Afterwards, because a client at its limit may still send a ping, which is answered at once.
+        if (stream.inFlight > stream.requestsMax) this.#pause(stream);
       },
       closed: ({ id }) => {
         this.#streams.delete(id);
@@ -127,7 +129,6 @@ export class ClientStreams {
       if (kind === RequestKind.watch) stream.watches.add(id);
       else if (awaitsReply(kind)) stream.inFlight += 1;
     }
-    if (stream.inFlight > stream.requestsMax) this.#pause(stream);
   }
 
   #pause(stream: ClientStream): void {

@@ -29,7 +29,7 @@ import {
   type RequestsMessage,
 } from './codec.js';
 import { isOfCluster } from '../../../core/call/cluster-id.js';
-import { awaitsReply, type Reply, type Request } from '../../../core/call/frames.js';
+import { isLimited, type Reply, type Request } from '../../../core/call/frames.js';
 
 export const SESSION_PATH = '/relevo.v1.Session/Connect';
 
@@ -227,8 +227,8 @@ function clusterProblem(
   );
 }
 
-/** Counts the requests that expect a reply. The exact number matters only if it is above `enough`. */
+/** Counts the requests that the limit applies to. The exact number matters only if it is above `enough`. */
 function countAwaited(requests: readonly Request[], enough: number): number {
   if (requests.length <= enough) return requests.length;
-  return requests.filter(({ kind }) => awaitsReply(kind)).length;
+  return requests.filter(({ kind }) => isLimited(kind)).length;
 }

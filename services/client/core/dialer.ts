@@ -3,14 +3,17 @@
  * After a lost connection it dials the next endpoint immediately. When all have failed, it waits longer each time.
  */
 import type { Welcome } from '../../../core/call/frames.js';
+import { Stopwatch } from '../../../core/call/stopwatch.js';
 import type { SessionConfig, SessionPorts } from './session-types.js';
 
-/** `idle`: no connection is needed yet. `pausing`: waits for `redialAt`. */
+/** `idle`: no connection is needed yet. `pausing`: waits for `dueAt`. */
 export type Phase = 'idle' | 'dialing' | 'up' | 'pausing' | 'closed';
 
 /** Longer than an election. */
 const PATIENCE_MS_MIN = 2_500;
 const PATIENCE_MS_MAX = 40_000;
+/** How long a dial may take if there is another endpoint. It doubles when all endpoints were too slow. */
+const DIAL_MS_MIN = 700;
 
 export class Dialer {
   readonly #config: SessionConfig;
@@ -21,6 +24,14 @@ export class Dialer {
   #lastFailure = '';
   #patienceMs = PATIENCE_MS_MIN;
   #endpoint = 0;
+  /** Runs during a dial, if there is another endpoint. */
+  #dialTime: Stopwatch | null = null;
+  /** How long the last successful dial took. */
+  #lastDialMs = 0;
+  /** Dials that were too slow since the last connection. */
+  #slowDials = 0;
+  /** Peers that were cut off from the cluster since a call last succeeded. */
+  #cutOffPeers = 0;
   /** Attempts that failed since the last connection. */
   #failures = 0;
   /** The state of a random number generator (xorshift32); never 0. */
@@ -45,8 +56,9 @@ export class Dialer {
     return this.#nodeId !== 0;
   }
 
-  /** When to dial again; Infinity: no dial is due. */
-  get redialAt(): number {
+  /** When to dial again, or to call `isTooSlow`; Infinity: neither is due. */
+  get dueAt(): number {
+    if (this.#phase === 'dialing') return this.#dialTime?.nextStepAt ?? Infinity;
     return this.#phase === 'pausing' ? this.#redialAt : Infinity;
   }
 
@@ -67,13 +79,36 @@ export class Dialer {
     this.#patienceMs = PATIENCE_MS_MIN;
   }
 
+  /** A call has succeeded, so the cluster works. */
+  served(): void {
+    this.#cutOffPeers = 0;
+  }
+
+  /** The peer is cut off. Returns false if all others were too: then the cluster is down, and the calls wait here. */
+  leavesCutOffPeer(): boolean {
+    this.#cutOffPeers += 1;
+    return this.#cutOffPeers < this.#config.endpoints;
+  }
+
+  /** Whether the dial should be given up for the next endpoint. */
+  isTooSlow(now: number): boolean {
+    if (this.#dialTime === null) return false;
+    this.#dialTime.step(now);
+    const rounds = Math.floor(this.#slowDials / this.#config.endpoints);
+    const limitMs = Math.max(DIAL_MS_MIN * 2 ** rounds, 2 * this.#lastDialMs);
+    if (!this.#dialTime.hasReached(limitMs)) return false;
+    this.#slowDials += 1;
+    return true;
+  }
+
   /** Cancels the redial. The next call dials again. */
   rest(): void {
     this.#phase = 'idle';
   }
 
-  dial(): void {
+  dial(now: number): void {
     this.#phase = 'dialing';
+    this.#dialTime = this.#config.endpoints > 1 ? new Stopwatch(now) : null;
     this.#ports.dial(this.#endpoint);
   }
 
@@ -81,9 +116,11 @@ export class Dialer {
     this.#phase = 'up';
     this.#nodeId = nodeId;
     this.#failures = 0;
+    this.#slowDials = 0;
+    this.#lastDialMs = this.#dialTime?.elapsedMs ?? 0;
   }
 
-  /** The next endpoint is dialled at `redialAt`, after at least `pauseMs`. */
+  /** The next endpoint is dialled at `dueAt`, after at least `pauseMs`. */
   lost(reason: string, now: number, pauseMs: number): void {
     const pause = this.#next(this.#phase === 'up');
     this.#lastFailure = reason;

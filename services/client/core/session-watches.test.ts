@@ -88,7 +88,10 @@ describe('watches', () => {
     quiet.handle({ type: 'connect' });
     quiet.connected();
     quiet.reply(watch(quiet, 1), message(0, 100));
-    quiet.pass(100_000);
+    for (let passed = 0; passed < 100_000; passed += 100) {
+      quiet.pass(100);
+      for (const request of quiet.take()) quiet.reply(request);
+    }
     expect(quiet.hangUps).toBe(0);
   });
 

@@ -5,6 +5,7 @@
  * other write at most once. Long answers continue after their last message.
  */
 import {
+  emptyRequest,
   hidesEarlierAttempt,
   needsLogin,
   Outcome,
@@ -23,6 +24,7 @@ import {
   takeMessage,
 } from './call.js';
 import { Dialer } from './dialer.js';
+import { Pings } from './pings.js';
 import {
   givenUp,
   isForAnotherPeer,
@@ -47,6 +49,8 @@ import { WriteSession } from './write-session.js';
 const SWEEP_MS = 5;
 /** How long the server may take to close the session when all calls are done. */
 const CLOSE_MS = 1_000;
+/** The ids of calls begin at 1. */
+const PING_ID = 0;
 const NO_MESSAGES: readonly Uint8Array[] = Object.freeze([]);
 
 export { SESSION_RULES, type SessionRules } from './session-rules.js';
@@ -57,6 +61,7 @@ export class ClientSession {
   readonly #ports: SessionPorts;
   readonly #rules: SessionRules;
   readonly #dialer: Dialer;
+  readonly #pings = new Pings();
   /** The calls in flight. A settled call stays there until its answer arrives, because it still uses the limits. */
   readonly #outgoing = new OutgoingCalls<PendingCall>();
   readonly #writes: WriteSession;
@@ -88,14 +93,16 @@ export class ClientSession {
   handle(event: SessionEvent, now: number): void {
     if (this.#life === 'closed' && event.type !== 'calls') return;
     this.#now = now;
+    if (this.#outgoing.open.size === 0) this.#pings.restart(now);
     switch (event.type) {
       case 'tick':
+        this.#checkPeer(now);
         break;
       case 'woke':
         this.#renew(now);
         break;
       case 'connect':
-        if (this.#dialer.phase === 'idle') this.#dialer.dial();
+        if (this.#dialer.phase === 'idle') this.#dialer.dial(now);
         break;
       case 'calls':
         for (const call of event.calls) this.#call(call, now);
@@ -116,17 +123,14 @@ export class ClientSession {
         break;
       }
       case 'connected':
-        this.#connected(event.welcome);
+        this.#connected(event.welcome, now);
         break;
       case 'lost':
         this.#lost(event.reason, now);
         if (event.rejected && this.#config.endpoints === 1) this.#rejected(event.reason);
         break;
       case 'replies':
-        this.#outgoing.quietSince = now;
-        this.#dialer.heard();
-        for (const reply of event.replies) this.#take(reply, now);
-        if (this.#leaving !== null) this.#leave(now);
+        this.#takeAll(event.replies, now);
         break;
       case 'close':
         if (this.#life === 'open') this.#life = 'closing';
@@ -152,7 +156,8 @@ export class ClientSession {
       this.#earliest,
       this.#dialer.phase === 'up'
         ? this.#queue.nextAt(this.#now, this.#life === 'open')
-        : this.#dialer.redialAt,
+        : this.#dialer.dueAt,
+      this.#pingAt(),
       this.#givenUpAt(),
       this.#life === 'ending' ? this.#closeBy : Infinity,
     );
@@ -195,7 +200,8 @@ export class ClientSession {
     if (credit > 0) this.#outgoing.grant(call.id, credit);
   }
 
-  #connected(welcome: Welcome): void {
+  #connected(welcome: Welcome, now: number): void {
+    this.#pings.connected(now);
     this.#dialer.connected(welcome);
     this.#outgoing.connected(welcome);
     this.#writes.grant(welcome.sessionTimeoutMs);
@@ -232,6 +238,36 @@ export class ClientSession {
     this.#life = 'closing';
     for (const call of this.#calls.values()) this.#giveUp(call, 'closed', 'the client was closed');
     this.#finish();
+  }
+
+  #takeAll(replies: readonly Reply[], now: number): void {
+    let hasResult = false;
+    let hasSuccess = false;
+    for (const reply of replies) {
+      if (reply.id === PING_ID) {
+        this.#takePong(reply, now);
+        continue;
+      }
+      hasResult = true;
+      hasSuccess ||= reply.outcome === Outcome.ok || reply.outcome === Outcome.refused;
+      this.#take(reply, now);
+    }
+    if (hasResult) {
+      this.#outgoing.quietSince = now;
+      this.#dialer.heard();
+    }
+    // A proxy that is cut off still answers that calls have timed out. That must not put off the ping.
+    if (hasSuccess) {
+      this.#pings.heard(now);
+      this.#dialer.served();
+    }
+    if (this.#leaving !== null) this.#leave(now);
+  }
+
+  #takePong({ outcome, message }: Reply, now: number): void {
+    this.#pings.heard(now);
+    if (outcome === Outcome.notDone && this.#dialer.leavesCutOffPeer())
+      this.#leaving = { reason: message, pauseMs: 0 };
   }
 
   #take(reply: Reply, now: number): void {
@@ -376,12 +412,38 @@ export class ClientSession {
     const leaving = this.#leaving;
     this.#leaving = null;
     if (leaving === null || this.#dialer.phase !== 'up') return;
+    this.#hangUp(leaving.reason, now, leaving.pauseMs);
+  }
+
+  /** When the next step of a ping is due; Infinity: no call is open, or there is no other peer. */
+  #pingAt(): number {
+    const { open, unanswered } = this.#outgoing;
+    return this.#config.endpoints > 1 && open.size > 0
+      ? this.#pings.dueAt(unanswered > 0)
+      : Infinity;
+  }
+
+  /** Leaves a peer that answers no dial or no ping. Only at a tick, so that the sockets were read since the last one. */
+  #checkPeer(now: number): void {
+    const isSilent =
+      this.#dialer.phase === 'dialing'
+        ? this.#dialer.isTooSlow(now)
+        : this.#pingAt() < Infinity && this.#pings.isOverdue(now);
+    if (isSilent) this.#hangUp(NO_ANSWER, now);
+  }
+
+  #ping(now: number): void {
+    this.#pings.sent(this.#outgoing.bytes, now);
+    this.#outgoing.batch.push(emptyRequest(PING_ID, RequestKind.ping));
+  }
+
+  #hangUp(reason: string, now: number, pauseMs = 0): void {
     this.#dialer.hangUp();
-    this.#lost(leaving.reason, now, leaving.pauseMs);
+    this.#lost(reason, now, pauseMs);
   }
 
   /**
-   * When to try another peer because this one does not answer; Infinity: nothing is in flight, or there is no other
+   * When to try another peer because this one answers only pings; Infinity: nothing is in flight, or there is no other
    * peer.
    */
   #givenUpAt(): number {
@@ -391,13 +453,10 @@ export class ClientSession {
     return waits ? quietSince + patienceMs : Infinity;
   }
 
-  /**
-   * The peer is frozen, or cut off from the cluster. Its calls may have happened, and are sent again to another peer.
-   */
+  /** Its calls may have happened, and are sent again to another peer. */
   #giveUpPeer(now: number): void {
     this.#dialer.giveUp();
-    this.#leaving = { reason: 'the server did not answer', pauseMs: 0 };
-    this.#leave(now);
+    this.#hangUp(NO_ANSWER, now);
   }
 
   #takeExpiry(call: PendingCall, reply: Reply): void {
@@ -430,21 +489,21 @@ export class ClientSession {
   #renew(now: number): void {
     this.#writes.forget(this.#writes.id);
     if (this.#dialer.phase !== 'up' || this.#outgoing.unanswered > 0) return;
-    this.#dialer.hangUp();
-    this.#lost('the connection was idle for too long', now);
+    this.#hangUp('the connection was idle for too long', now);
   }
 
   #sendWaiting(now: number): void {
     const dialer = this.#dialer;
     if (this.#writes.mayHaveExpired(now)) this.#renew(now);
     const wanted = this.#life === 'open' || this.#calls.size > 0;
-    if (dialer.phase === 'pausing' && wanted && now >= dialer.redialAt) dialer.dial();
-    if (dialer.phase === 'idle' && this.#calls.size > 0) dialer.dial();
+    if (dialer.phase === 'pausing' && wanted && now >= dialer.dueAt) dialer.dial(now);
+    if (dialer.phase === 'idle' && this.#calls.size > 0) dialer.dial(now);
     if (dialer.phase === 'up') this.#queue.send(now, this.#life === 'open');
     if (this.#life === 'closing' && this.#calls.size === 0) this.#end(now);
     else if (this.#life === 'ending' && (dialer.phase !== 'up' || now >= this.#closeBy)) {
       this.#finish();
     }
+    if (!this.#pings.isAwaited && now >= this.#pingAt()) this.#ping(now);
     if (this.#outgoing.batch.length > 0) this.#ports.send(this.#outgoing.takeBatch());
   }
 
@@ -483,6 +542,7 @@ export class ClientSession {
   }
 }
 
+const NO_ANSWER = 'the server did not answer';
 const MESSAGE_MISSING = 'a part of the answer is missing; ask again';
 const NOT_YOUR_SESSION: Settlement = {
   outcome: 'refused',

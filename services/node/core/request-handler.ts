@@ -173,6 +173,8 @@ export class RequestHandler {
     } else if (context.stopping) {
       const message = `${this.#config.name} is stopping; ask another node.`;
       this.replies.notDone({ connection, id }, 'stopping', message);
+    } else if (request.kind === RequestKind.ping) {
+      this.#ping(connection, id, context);
     } else if (request.kind === RequestKind.read) {
       this.reads.read(connection, request, true, context, now);
     } else if (request.kind === RequestKind.watch) {
@@ -182,6 +184,12 @@ export class RequestHandler {
     } else if (forward(this.#forwardDependencies, connection, request, context.leader, now)) {
       this.#counters.forwarded++;
     }
+  }
+
+  #ping(connection: ConnectionId, id: number, { leader }: RequestContext): void {
+    const from = { connection, id };
+    if (leader !== null) this.replies.done(from);
+    else this.replies.notDone(from, 'no-leader', `${this.#config.name} knows no leader.`);
   }
 
   /** A new leader has writes that wait until it has caught up. */

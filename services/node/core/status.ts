@@ -71,6 +71,7 @@ export function stateOf(view: StatusView): NodeState {
     authEnabled: store.auth.enabled,
     dataLimitBytes: Number.isFinite(store.quota) ? store.quota : 0,
     timeout: leaderTimeoutOf(view),
+    electionTimeoutMs: Math.ceil(electionMsOf(view)),
     ...(difference && { stateDifference: differenceText(difference) }),
   };
 }
@@ -95,6 +96,14 @@ function leaderTimeoutOf({ config, raft: { detection } }: StatusView): LeaderTim
     longestDelayMs: 0,
     wrongSuspicions: 0,
   };
+}
+
+/** A timeout that adapts begins an election long before the timers do, so their shortest time is enough. */
+function electionMsOf({ config, raft }: StatusView): number {
+  const { adaptive, electionTimeoutMsMin, electionTimeoutMsMax } = config;
+  return (
+    raft.electionTimeoutMs * (adaptive === true ? electionTimeoutMsMin / electionTimeoutMsMax : 1)
+  );
 }
 
 function memberList({ raft, members, store }: StatusView): string {

@@ -7,8 +7,10 @@ import type {
   UntypedHandleCall,
 } from '@grpc/grpc-js';
 import { grpcStatus, unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
+import { StreamingCall } from '../../../runtime/rpc/http2/server-call.js';
 import { callerOf } from '../../../runtime/rpc/login.js';
 import { bufferOf } from '../../../runtime/rpc/transport/generated-codecs.js';
+import { NotBegun } from './cut-off-calls.js';
 import type { Endpoint } from './dispatch.js';
 import { failureOf } from './errors.js';
 import type { UnaryHandler } from './handler.js';
@@ -82,6 +84,9 @@ async function answerStream(
     else await endpoint.handle(requestsFrom(stream, responses, call), call, responses);
     if (!call.aborted) stream.end();
   } catch (error) {
+    // With a user, etcd's Go client logs in at one proxy and then opens the stream at the next. With two proxies, each
+    // attempt would come here. gRPC itself repeats a refused stream, without a login, and so at the other proxy.
+    if (error instanceof NotBegun && stream instanceof StreamingCall && stream.refuse()) return;
     if (call?.aborted !== true) stream.emit('error', grpcErrorOf(error));
   } finally {
     call?.end();

@@ -17,7 +17,7 @@ export interface ApiCall {
   readonly signal: CancelSignal;
   /** From the metadata `relevo-request-id`; null: there is none. Only a write that goes to the back end as it is can have one. */
   readonly requestId: CallSettings['requestId'];
-  /** From the metadata `hasleader` (required-leader.ts). */
+  /** From the metadata `hasleader` (cut-off-calls.ts). */
   readonly requiresLeader?: boolean;
   /** From gRPC's metadata `client-api-version`, unchecked. */
   readonly apiVersion?: unknown;

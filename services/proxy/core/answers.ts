@@ -1,6 +1,7 @@
 /** Replies that the router gives itself, when no node can answer. */
 import { TOO_MANY_LONG_WATCHES } from '../../../core/api/sizes.js';
 import {
+  emptyReply,
   Outcome,
   type Reply,
   type ErrorCode,
@@ -36,6 +37,13 @@ export function shouldRedispatch(reply: Reply, hasOthers: boolean): boolean {
 export function outcomeUnanswered(pending: PendingRequest): number {
   const sent = pending.node !== null || pending.mayHaveHappened;
   return sent && !isSafeToRetry(pending.request.kind) ? Outcome.unknown : Outcome.notDone;
+}
+
+/** The reply to a ping. */
+export function pong(id: number, isCutOff: boolean): Reply {
+  return isCutOff
+    ? failure(id, Outcome.notDone, 'no-leader', 'the proxy is cut off from the cluster')
+    : emptyReply(id, Outcome.ok);
 }
 
 /** The reply to a request whose time is over. */

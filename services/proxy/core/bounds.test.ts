@@ -65,6 +65,7 @@ describe('bounds', () => {
     expect(codes(bench.takeAnswers(50))).toEqual([
       { id: 2, outcome: Outcome.notDone, code: 'no-leader' },
     ]);
+    bench.pass(2_000);
     expect(bench.router.deadline()).toBe(Infinity);
   });
 

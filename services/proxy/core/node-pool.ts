@@ -1,4 +1,5 @@
 /** All nodes of the cluster: which one gets the next request, and which ones no longer answer. */
+import { CutOff } from './cut-off.js';
 import { NodeConnection } from './node-connection.js';
 import { AdaptiveSilence, FixedSilence } from './node-silence.js';
 import type { RequestType } from './request-type.js';
@@ -20,9 +21,6 @@ const ONLY_BUSY_MS = 4_000;
 const PATIENCE_MAX = 16;
 const PATIENT_FOR_MS = 60_000;
 
-/** Longer than an election, and than the time after which a watch with `hasleader` fails. */
-const OUTAGE_MS = 3_000;
-
 /** A node with one of these problems can't take over the leadership. */
 const UNFIT_TO_LEAD: ReadonlySet<string> = new Set([
   'disk-full',
@@ -40,6 +38,7 @@ export class NodePool {
   /** Ascending by id. */
   nodes: readonly NodeConnection[];
   routes: Routes = NO_ROUTES;
+  readonly #cutOff = new CutOff();
   #writerSince = 0;
   /** The node that got the last read of each kind. The next one is the following node (round robin). */
   readonly #last = { read: 0, stale: 0, watch: 0 };
@@ -75,6 +74,10 @@ export class NodePool {
     if (!sameNodes(readers, before.readers)) {
       this.#report({ type: 'readers', nodes: readers.map((node) => node.id) });
     }
+    const { reason } = this.#cutOff;
+    this.#cutOff.update(this.nodes, this.routes, now);
+    if (reason !== this.#cutOff.reason)
+      this.#report({ type: 'cut-off', reason: this.#cutOff.reason });
   }
 
   /** Whether another node is reachable and could take over the leadership. */
@@ -85,10 +88,9 @@ export class NodePool {
     );
   }
 
-  /** Whether no node has been in touch with a leader for longer than an election takes. */
-  isInOutage(now: number): boolean {
-    const { writer, readers } = this.routes;
-    return writer === null && readers.length === 0 && now >= this.#writerSince + OUTAGE_MS;
+  /** Whether the proxy reaches no node, or has seen no leader for longer than an election takes. */
+  get isCutOff(): boolean {
+    return this.#cutOff.reason !== null;
   }
 
   /** The next node for requests of this type; null if none takes more. */
@@ -138,7 +140,7 @@ export class NodePool {
   /** When the router must check the nodes again at the latest: `reroute`, and taking back requests. */
   deadline(): number {
     const { writer, until } = this.routes;
-    let earliest = until;
+    let earliest = Math.min(until, this.#cutOff.deadline);
     for (const node of this.nodes) {
       if (node.fresh)
         earliest = Math.min(earliest, node.readsOwedSince + this.readPatienceMs(node));

@@ -18,6 +18,7 @@ import {
   cancelled,
   shouldRedispatch,
   overloadedQueue,
+  pong,
   stopping,
   suspected,
   timedOut,
@@ -213,6 +214,8 @@ export class Router {
       if (type !== null) this.#admit(client, request, type, now);
       else if (request.kind === RequestKind.grant) this.#grant(client, request, now);
       else if (request.kind === RequestKind.cancel) this.#cancel(client, request.id, now);
+      else if (request.kind === RequestKind.ping)
+        this.#clients.reply(connection, pong(request.id, this.#nodePool.isCutOff));
       else this.#clients.reply(connection, unknownKind(request.id, request.kind));
     }
   }
@@ -283,7 +286,7 @@ export class Router {
   /** Sends waiting requests until no node takes more, or until the limit for one event is reached. */
   #sendWaiting(now: number): void {
     const { queueRequestsAtOnce, queueBytesAtOnce } = this.#config;
-    const isInOutage = this.#nodePool.isInOutage(now);
+    const isInOutage = this.#nodePool.isCutOff && this.#nodePool.routes.readers.length === 0;
     const mayGo = ({ client, type, bytes, losses, request }: PendingRequest): boolean =>
       (type !== 'watch' || !isInOutage || request.minRevision > 0) &&
       (losses === null || !mustWait(losses, this.#nodePool.nodes)) &&

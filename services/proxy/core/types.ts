@@ -117,6 +117,9 @@ export interface RouterWork {
 /** Why the router takes requests back from a node. */
 export type RedispatchReason = 'lost' | 'silent' | 'unhealthy' | 'unanswered' | 'deposed';
 
+/** Why the clients of this proxy should try another one (cut-off.ts). */
+export type CutOffReason = 'no-node' | 'no-leader';
+
 /** For the log; never reported on the hot path. */
 export type RouterReport =
   | { readonly type: 'leader'; readonly node: number; readonly term: number }
@@ -128,6 +131,8 @@ export type RouterReport =
       readonly term: number;
     }
   | { readonly type: 'no-leader'; readonly previous: number }
+  /** Null: the proxy is no longer cut off. */
+  | { readonly type: 'cut-off'; readonly reason: CutOffReason | null }
   /** The nodes that get linearizable reads, in turn. */
   | { readonly type: 'readers'; readonly nodes: readonly number[] }
   /** Requests taken back from a node. Reads, and writes with a session, are sent again. */

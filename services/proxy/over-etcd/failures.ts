@@ -38,6 +38,10 @@ export function isLost(error: unknown): boolean {
   return code === status.UNAVAILABLE || ENDING.test(details);
 }
 
+export function isTimeout(error: unknown): boolean {
+  return (error as Partial<ServiceError>).code === status.DEADLINE_EXCEEDED;
+}
+
 const REASONS: readonly (readonly [Reason, RegExp])[] = [
   ['no-space', /database space exceeded/],
   ['lease-not-found', /requested lease not found/],

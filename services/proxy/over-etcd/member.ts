@@ -33,7 +33,8 @@ import type { Arrivals } from '../core/over-etcd/arrivals.js';
 import { hasOrderedProgress, type MemberWatch } from '../core/over-etcd/member-watch.js';
 import { ProgressRounds } from '../core/over-etcd/progress-rounds.js';
 import type { NodeEvents } from '../backend.js';
-import { notConnected, replyFor, textOf } from './failures.js';
+import { ElectionWatch } from './election-watch.js';
+import { isTimeout, notConnected, replyFor, textOf } from './failures.js';
 import { fieldsFor, metadataFor, remedyFor, tokenOf, type Ask, type OwnLogin } from './login.js';
 import { watchAtMember } from './member-watch.js';
 import { SESSION_TTL, SessionExpired, WriteTarget, type WriteSessions } from './write-sessions.js';
@@ -43,6 +44,11 @@ import type { Log } from '../../../runtime/telemetry/index.js';
 const LOOK_MS = 150;
 const LOOK_WITHOUT_LEADER_MS = 20;
 const LOOK_MS_MAX = 2_000;
+/**
+ * A member that has sent nothing for this many attempts gets a new connection. TCP repeats lost packets less and less often, so the
+ * old one would stay silent long after the network is back.
+ */
+const SILENT_LOOKS_MAX = 4;
 const DIAL_MS_MAX = 1_000;
 /** The pause before the next attempt doubles with each failure, up to 1.3 s. */
 const PAUSE_MS_MIN = 20;
@@ -97,6 +103,9 @@ export class EtcdMember {
   #replies: Reply[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isUp = false;
+  /** Requests for its state that timed out since it last sent something. */
+  #silentLooks = 0;
+  readonly #elections = new ElectionWatch();
   /** Since it was last connected. */
   #failures = 0;
   #isClosed = false;
@@ -145,6 +154,7 @@ export class EtcdMember {
 
   #hangUp(): void {
     clearTimeout(this.#timer);
+    this.#elections.close();
     this.#client?.close();
     this.#client = null;
     this.#fastConnection?.destroy('the connection to the member was closed');
@@ -316,6 +326,7 @@ export class EtcdMember {
 
   #reply(reply: Reply): void {
     if (!this.#isUp) return;
+    if (reply.outcome === Outcome.ok) this.#silentLooks = 0;
     reply.servedBy = this.id;
     if (this.#replies.push(reply) === 1) process.nextTick(() => this.#flushReplies());
   }
@@ -333,7 +344,9 @@ export class EtcdMember {
       if (this.#client !== client) return;
       const status = decode(StatusResponse, message);
       this.#silence = '';
+      this.#silentLooks = 0;
       this.status = status;
+      if (status.leader !== 0) this.#elections.open(client);
       this.#options.heard(status);
       if (!this.#isUp) this.#connected(client, status);
       this.#events.state(this.#stateFrom(status));
@@ -341,7 +354,8 @@ export class EtcdMember {
     } catch (error) {
       if (this.#client !== client) return;
       this.#explain(error);
-      if (!this.#isUp) {
+      if (isTimeout(error)) this.#silentLooks += 1;
+      if (!this.#isUp || this.#silentLooks >= SILENT_LOOKS_MAX) {
         this.#lost();
         return;
       }
@@ -437,6 +451,7 @@ export class EtcdMember {
       dataBytes: status.dbSizeInUse,
       dataLimitBytes: status.dbSizeQuota,
       authEnabled: false,
+      electionTimeoutMs: this.#elections.electionTimeoutMs,
       ...(corruption !== undefined && { stateDifference: corruption }),
     };
   }

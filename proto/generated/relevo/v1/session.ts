@@ -72,6 +72,11 @@ export enum RequestKind {
    * no session, and can be repeated without harm. A token in the request is ignored.
    */
   REQUEST_KIND_LOGIN = 11,
+  /**
+   * REQUEST_KIND_PING - Asks whether the other side is there. It answers at once: with OK, or with the code `no-leader` if the caller should try
+   * another endpoint. There is no payload, and it does not count for `Welcome.requests_max`.
+   */
+  REQUEST_KIND_PING = 12,
   UNRECOGNIZED = -1,
 }
 
@@ -146,7 +151,7 @@ export interface Request {
   /**
    * For reads: the answer must include this revision. For a watch, if not 0: the node does not ask the leader, and a watch
    * without a start revision begins after this revision, or after the node's if that is newer. A proxy passes it on only
-   * when it has had no leader for 3 s.
+   * while it is cut off from the leader.
    */
   minRevision: number;
   /** The encoded request of `method`, as a gRPC client of that method sends it. */
@@ -311,6 +316,8 @@ export interface NodeState {
   stateDifference?: string | undefined;
   /** Present while this node cannot connect to some of its peers, and has found out why. */
   connectionProblems?: ConnectionProblems | undefined;
+  /** How long an election may take, in milliseconds. A proxy waits three times as long for a leader before it lets its clients go. */
+  electionTimeoutMs?: number | undefined;
   /** Absent for members of etcd. */
   timeout?: LeaderTimeout | undefined;
 }
@@ -1240,6 +1247,7 @@ function createBaseNodeState(): NodeState {
     authEnabled: false,
     stateDifference: undefined,
     connectionProblems: undefined,
+    electionTimeoutMs: undefined,
     timeout: undefined,
   };
 }
@@ -1329,6 +1337,9 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.connectionProblems !== undefined) {
       ConnectionProblems.encode(message.connectionProblems, writer.uint32(226).fork()).join();
+    }
+    if (message.electionTimeoutMs !== undefined) {
+      writer.uint32(232).uint32(message.electionTimeoutMs);
     }
     if (message.timeout !== undefined) {
       LeaderTimeout.encode(message.timeout, writer.uint32(242).fork()).join();
@@ -1571,6 +1582,14 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.connectionProblems = ConnectionProblems.decode(reader, reader.uint32());
+            continue;
+          }
+          case 29: {
+            if (tag !== 232) {
+              break;
+            }
+
+            message.electionTimeoutMs = reader.uint32();
             continue;
           }
           case 30: {

@@ -66,7 +66,7 @@ export interface SnapshotStatus {
 }
 
 export interface TimerStatus {
-  /** election, lost-leader, heartbeat, transfer or read-question. */
+  /** election, suspicion (in its place, while the timeout adapts), lost-leader, heartbeat, transfer or read-question. */
   name: string;
   leftMs: number;
   /** The longest time to which the timer is set; 0: unknown. */

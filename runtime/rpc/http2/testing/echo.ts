@@ -10,6 +10,7 @@ import {
 } from '@grpc/grpc-js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../../transport/channel.js';
 import { GrpcServer, type GrpcServerOptions } from '../../transport/grpc-server.js';
+import { StreamingCall } from '../server-call.js';
 
 type Unary = (call: ServerUnaryCall<Buffer, Buffer>, respond: sendUnaryData<Buffer>) => void;
 type Streaming = (
@@ -45,6 +46,13 @@ const UNARY: Readonly<Record<string, Unary>> = {
 };
 
 const STREAMING: readonly (readonly [path: string, type: string, handle: Streaming])[] = [
+  [
+    '/refuse',
+    'bidi',
+    (call) =>
+      (call instanceof StreamingCall && call.refuse()) ||
+      call.emit('error', errorOf(Buffer.from('not here'))),
+  ],
   ['/chat', 'bidi', (call) => call.pipe<Writable>(call)],
   [
     '/count',

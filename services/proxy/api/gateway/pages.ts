@@ -17,7 +17,7 @@ import { OpenCall } from '../open-call.js';
 
 export interface PageDependencies {
   readonly metrics: Metrics;
-  /** Whether a node that is connected knows a leader. */
+  /** Whether a node knows a leader, and the proxy is not cut off from it. */
   readonly hasLeader: () => boolean;
   /** Reads the names of the active alarms. It needs no login. */
   readonly alarms: (isLinearizable: boolean, call: ApiCall) => Promise<readonly string[]>;

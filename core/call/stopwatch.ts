@@ -1,0 +1,38 @@
+/**
+ * Measures how long this process has waited for another one. Its own pauses do not count: after a pause, timers fire before the
+ * sockets are read, so the answer may be there already. Times are ms of one monotonic clock.
+ */
+
+const STEP_MS = 100;
+/** A longer time between two steps was a pause. */
+const COUNTED_MS_MAX = 1.5 * STEP_MS;
+/** The steps may add up to a little less than their sum, because of rounding. */
+const ROUNDING_MS = 1;
+
+export class Stopwatch {
+  #elapsedMs = 0;
+  #lastStepAt: number;
+
+  constructor(now: number) {
+    this.#lastStepAt = now;
+  }
+
+  /** When `step` is due at the latest. */
+  get nextStepAt(): number {
+    return this.#lastStepAt + STEP_MS;
+  }
+
+  /** Up to the last step. */
+  get elapsedMs(): number {
+    return this.#elapsedMs;
+  }
+
+  step(now: number): void {
+    this.#elapsedMs += Math.min(now - this.#lastStepAt, COUNTED_MS_MAX);
+    this.#lastStepAt = now;
+  }
+
+  hasReached(ms: number): boolean {
+    return this.#elapsedMs + ROUNDING_MS > ms;
+  }
+}

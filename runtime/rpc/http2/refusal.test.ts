@@ -1,0 +1,22 @@
+import { ClientConnection } from './client-connection.js';
+import { statusOf } from './connection.js';
+import { ErrorCode } from './frames.js';
+
+import { serveEcho } from './testing/echo.js';
+
+test('a refused call is reset, and its repeat on the same connection gets a status', async () => {
+  const { server, address } = await serveEcho({ fastHttp2: true });
+  const connection = new ClientConnection(address);
+  const call = (): Promise<string> =>
+    new Promise((resolve) => {
+      connection.open('/refuse', {
+        received: () => undefined,
+        ended: (end) => resolve(end.details),
+      });
+    });
+  const ends = [await call(), await call(), await call()];
+  connection.destroy('the test is over');
+  server.forceShutdown();
+  const refused = statusOf(ErrorCode.refusedStream).details;
+  expect(ends).toEqual([refused, 'not here', refused]);
+});

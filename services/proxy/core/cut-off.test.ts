@@ -1,0 +1,83 @@
+import { emptyRequest, NodeRole, RequestKind } from '../../../core/call/frames.js';
+import { trio, write, type Bench } from '../testing/bench.js';
+
+const ALL = [1, 2, 3];
+
+function reasons({ reports }: Bench): unknown[] {
+  return reports.flatMap((report) => (report.type === 'cut-off' ? [report.reason] : []));
+}
+
+function loseLeader(bench: Bench, electionTimeoutMs: number): void {
+  bench.handle({ type: 'node-lost', node: 1 });
+  for (const node of [2, 3]) bench.state(node, { problem: 'no-leader', electionTimeoutMs });
+}
+
+/** The code of the answer to a ping. */
+function ping(bench: Bench): string[] {
+  bench.request(50, emptyRequest(0, RequestKind.ping));
+  return bench.takeAnswers(50).map(({ code }) => code);
+}
+
+test('a proxy that hears no node is cut off within 2 s, and its requests still wait', () => {
+  const bench = trio();
+  bench.pass(1_400);
+  bench.request(50, write(1));
+  expect([reasons(bench), ping(bench)]).toEqual([[], ['']]);
+  bench.pass(600);
+  expect([reasons(bench), ping(bench)]).toEqual([['no-node'], ['no-leader']]);
+  bench.pass(5_000);
+  bench.heartbeat();
+  expect([reasons(bench), ping(bench)]).toEqual([['no-node', null], ['']]);
+  expect(bench.takeSent(1)).toHaveLength(1);
+});
+
+test('a pause of the proxy does not count', () => {
+  const bench = trio();
+  for (const pauseMs of [10_000, 10_000, 10_000]) {
+    bench.now += pauseMs;
+    bench.handle({ type: 'tick' });
+  }
+  bench.heartbeat();
+  expect(reasons(bench)).toEqual([]);
+});
+
+test.each([
+  [300, 3_000],
+  [1_000, 3_000],
+  [12_000, 36_000],
+])('with an election timeout of %i ms, it waits %i ms for a leader', (timeoutMs, waitMs) => {
+  const bench = trio();
+  loseLeader(bench, timeoutMs);
+  bench.passHeard(waitMs - 100);
+  expect(reasons(bench)).toEqual([]);
+  bench.passHeard(100);
+  expect(reasons(bench)).toEqual(['no-leader']);
+  bench.elect(2, 2);
+  expect(reasons(bench)).toEqual(['no-leader', null]);
+});
+
+test('a short silence of all nodes does not shorten a long election', () => {
+  const bench = trio();
+  loseLeader(bench, 10_000);
+  bench.passHeard(8_000);
+  bench.passHeard(1_000, ALL);
+  bench.passHeard(8_000);
+  expect(reasons(bench)).toEqual([]);
+});
+
+test('an old leader without a majority is no leader', () => {
+  const bench = trio();
+  bench.state(1, { role: NodeRole.leader, leader: 1, problem: 'no-quorum' });
+  bench.passHeard(4_000, [2, 3]);
+  expect(reasons(bench)).toEqual(['no-leader']);
+});
+
+test.each([
+  ['follower', []],
+  ['learner', ['no-leader']],
+] as const)('a proxy reaches only a %s that is in touch with the leader', (role, expected) => {
+  const bench = trio({ outOfReachFactor: 100 });
+  bench.state(2, { role: NodeRole[role], leader: 1 });
+  bench.passHeard(10_000, [1, 3]);
+  expect(reasons(bench)).toEqual(expected);
+});

@@ -1,5 +1,5 @@
 /** Decides when a silent peer counts as failed. docs/decisions/failure-detection.md has the reasons. */
-export { MARGIN_MS_MIN, nextRoundTrip, observe, type Delays } from './delays.js';
+export { MARGIN_MS_MIN, nextRoundTrip, observe, observeMistake, type Delays } from './delays.js';
 export {
   acquit,
   check,

@@ -2,7 +2,7 @@ import { InvariantBroken } from './invariants.js';
 import { armElection, type Core } from './core.js';
 import { setVote, dropVoteRequests } from './outbox.js';
 import { failPendingReads, failReads } from './read-index.js';
-import { stopWatching } from './suspicion.js';
+import { observeOwnPause, stopWatching } from './suspicion.js';
 import { endTransfer } from './transfer.js';
 import type { NodeId, Term } from './types.js';
 
@@ -33,6 +33,7 @@ export function becomeFollower(core: Core, term: Term, leader: NodeId | null): v
   dropVoteRequests(core);
   if (role !== 'follower') armElection(core);
   if (leadership !== null) {
+    if (newTerm) observeOwnPause(core, leadership);
     core.leadership = null;
     failPendingReads(core, leadership.reads);
     endTransfer(core, leadership, newTerm);

@@ -60,10 +60,13 @@ export function forgetPeer({ detector, leader }: Core, peer: NodeId): void {
 /** Measures how late the leader's own heartbeat is. That time does not count against its followers. */
 export function observeOwnPause(core: Core, { heartbeatDue, peers }: Leadership): void {
   const { detector, now, config } = core;
-  if (detector === null) return;
+  if (detector === null || now < heartbeatDue) return;
   const lateMs = now - heartbeatDue;
   detector.roundTripMs = Math.max(0, ...peers.map(({ roundTripMs }) => roundTripMs));
-  detection.observe(detector, lateMs, 0, now, config.detectorRules);
+  // The followers have learnt from such a pause. This node may be one of them next time.
+  if (lateMs > detector.marginMs)
+    detection.observeMistake(detector, lateMs, now, config.detectorRules);
+  else detection.observe(detector, lateMs, 0, now, config.detectorRules);
   for (const peer of peers) {
     peer.excusedMs += config.detectorRules.excusedMs(Math.min(lateMs, now - peer.lastHeard));
   }

@@ -1,5 +1,6 @@
 /** `npm run simulate`: runs seeds, and prints the failures with the commands that repeat them. */
 import { runWorkerPool } from './command/worker-pool.js';
+import { runDetectionTable } from './command/detection-table.js';
 import { runLife } from './command/life.js';
 import { readOptions, USAGE, type Options } from './command/options.js';
 import { runOverEtcdSeeds } from './command/over-etcd.js';
@@ -88,6 +89,7 @@ async function main(): Promise<number> {
     return 2;
   }
   if (options.overEtcd) return runOverEtcdSeeds(options);
+  if (options.detection !== null) return runDetectionTable(options.detection);
   if (options.life !== null) return runLife(options.life);
   return options.seed !== null || options.plan !== null ? runSingle(options) : runMany(options);
 }

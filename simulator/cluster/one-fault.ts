@@ -1,6 +1,7 @@
 /** All faults of a single node, disk or link in an otherwise healthy world, and what callers may notice of each. */
 import { measureFaultImpact, quietPlan, type FaultImpact } from './availability.js';
 import type { SimulatedNode } from './node/node.js';
+import { complaintOfPauses, PAUSE_TRIALS } from './pauses.js';
 import type { Process } from './process.js';
 import type { SimulationOptions } from './simulation.js';
 import type { World } from './world.js';
@@ -66,6 +67,7 @@ export function complaintOf(
   options: SimulationOptions = {},
   sink: ((line: string) => void) | null = null,
 ): string | null {
+  if (PAUSE_TRIALS.includes(fault)) return complaintOfPauses(fault, seed, options, sink);
   const strike = LEADER_STAYS[fault] ?? LEADER_GOES[fault];
   if (strike === undefined) throw new RangeError(`"${fault}" is none of ${ONE_FAULTS.join(', ')}`);
   const struck = (world: World, leader: SimulatedNode): void => {

@@ -180,6 +180,7 @@ export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
     capacity,
     // A caller that chooses the faults looks for something else, unless it asks for these clients.
     ...(overrides.kinds === undefined && drawEtcdClients(seed, fixed.capacity ?? capacity)),
+    ...(overrides.kinds === undefined && { adaptive: ownRandom(seed, 'timers').chance(0.6) }),
     ...fixed,
   };
 }

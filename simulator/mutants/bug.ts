@@ -37,7 +37,7 @@ export interface CrashStatesHunt {
 export interface OneFaultHunt {
   readonly by: 'one fault';
   readonly rules: WorldRules;
-  /** The name of the fault (simulator/cluster/one-fault.ts). */
+  /** The name of the fault (simulator/cluster/one-fault.ts or pauses.ts). */
   readonly fault: string;
 }
 

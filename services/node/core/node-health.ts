@@ -3,6 +3,7 @@ import { STATE_EVERY_MS } from '../../../core/call/frames.js';
 import { formatProblem, PROGRAM } from '../../../core/call/versions.js';
 import type { NodeId, Raft } from '../../../core/raft/index.js';
 import { LeaderContact } from './contact.js';
+import { DiskStall } from './disk-stall.js';
 import type { ReplicaConfig } from './replica-config.js';
 
 /**
@@ -56,27 +57,20 @@ const DISK_STALLED: Problem = {
 
 export class NodeHealth {
   readonly contact: LeaderContact;
+  readonly disk: DiskStall;
   readonly #raft: Raft;
-  readonly #diskStallMs: number;
   /** Why each peer rejected this node's last connection; null if the peer accepted it. */
   readonly #admissions = new Map<NodeId, string | null>();
   #failure: Failure | null = null;
   #divergence: Problem | null = null;
   #isStopping = false;
   #hasHandedOver = false;
-  /** The oldest pending disk request, and when it was first seen to be the oldest, ms; null if none is pending. */
-  #oldestRequest: number | null = null;
-  #oldestSince = 0;
-  #isDiskStalled = false;
-  /** Since when another voter has had more of the log on disk, while that request was pending, ms; null: none has. */
-  #overtakenAt: number | null = null;
-  #hasSlowestDisk = false;
   #checkAt = 0;
 
   constructor(config: Pick<ReplicaConfig, 'nodeId' | 'heartbeatMs' | 'diskStallMs'>, raft: Raft) {
     this.contact = new LeaderContact(config);
     this.#raft = raft;
-    this.#diskStallMs = config.diskStallMs;
+    this.disk = new DiskStall(config.diskStallMs);
   }
 
   /** Only a new start ends a failure, because recovery has to find out what is on the disk. */
@@ -98,19 +92,6 @@ export class NodeHealth {
     return this.#hasHandedOver;
   }
 
-  /** The disk hangs. Such a disk reports no error; its requests just never complete. */
-  get isDiskStalled(): boolean {
-    return this.#isDiskStalled;
-  }
-
-  /**
-   * The disk of this leader hangs, and another one is much faster. If all disks are slow, a new leader would be no better, and
-   * would hand over too.
-   */
-  get hasSlowestDisk(): boolean {
-    return this.#hasSlowestDisk;
-  }
-
   /** When the health is checked next, ms. The node then publishes its state. */
   get checkAt(): number {
     return this.#checkAt;
@@ -130,21 +111,13 @@ export class NodeHealth {
     const excluded = exclusionOf(this.#admissions, this.#raft.membership.voters.length);
     if (excluded !== null) return excluded;
     if (this.#isStopping) return STOPPING;
-    if (this.#isDiskStalled) return DISK_STALLED;
+    if (this.disk.isStalled) return DISK_STALLED;
     return this.contact.problem ?? lossOfEntries(this.#raft);
   }
 
   /** Checks the disk and the contact to the leader. `oldestRequest`: the number of the oldest pending disk request. */
   check(oldestRequest: number | null, now: number): void {
-    if (oldestRequest !== this.#oldestRequest) {
-      this.#oldestRequest = oldestRequest;
-      this.#oldestSince = now;
-      this.#overtakenAt = null;
-    }
-    this.#isDiskStalled = oldestRequest !== null && now - this.#oldestSince > this.#diskStallMs;
-    if (oldestRequest !== null && isOvertaken(this.#raft)) this.#overtakenAt ??= now;
-    const leadMs = now - (this.#overtakenAt ?? now);
-    this.#hasSlowestDisk = this.#isDiskStalled && leadMs >= this.#diskStallMs / 2;
+    this.disk.check(oldestRequest, this.#raft, now);
     this.contact.check(this.#raft, now);
     this.#checkAt = now + STATE_EVERY_MS;
   }
@@ -178,14 +151,6 @@ export class NodeHealth {
   handOverEnded(): void {
     if (this.#isStopping) this.#hasHandedOver = true;
   }
-}
-
-/** Whether this node leads, and another voter has more of the log on disk. */
-function isOvertaken(raft: Raft): boolean {
-  const { durableIndex, membership } = raft;
-  return raft
-    .progress()
-    .some(({ node, matchIndex }) => matchIndex > durableIndex && membership.voters.includes(node));
 }
 
 /** The failure of a node whose release cannot read this format level; null if it can. */

@@ -431,14 +431,14 @@ export class Replica {
       );
       if (node !== undefined)
         this.#step({ type: 'change-membership', change: { type: 'promote', node } });
-      if (this.#health.isDiskStalled) this.#leaveStalledDisk();
+      if (this.#health.disk.isStalled) this.#leaveStalledDisk();
     }
     if (this.#askingToLead !== null) this.#prepareToLead(this.#askingToLead);
   }
 
   /** Hands over if another disk is faster. To find that out, all must have an entry to write. */
   #leaveStalledDisk(): void {
-    if (this.#health.hasSlowestDisk) this.#step({ type: 'disk-stalled' });
+    if (this.#health.disk.isSlowest) this.#step({ type: 'disk-stalled' });
     else if (this.raft.durableIndex === this.raft.lastIndex)
       this.#requests.propose({ kind: 'empty' });
   }

@@ -114,9 +114,14 @@ export class NodePool {
     const { writer } = this.routes;
     if (writer === null || writer === node) return false;
     if (!node.fresh || node.leavesWrites) return true;
-    const isReplaced = (writer.state?.term ?? 0) > (node.state?.term ?? 0);
-    if (isReplaced && node.silence.isTooLongForDeposed(now - (node.heard ?? now))) return true;
+    if (this.isGone(node, now)) return true;
     return now >= this.#writerSince + node.timeoutMs;
+  }
+
+  /** Whether the others have elected a leader without this node, and it is silent. It will then hardly answer anything. */
+  isGone({ state, silence, heard }: NodeConnection, now: number): boolean {
+    const isLeftOut = (this.routes.writer?.state?.term ?? 0) > (state?.term ?? Infinity);
+    return isLeftOut && silence.isGoneAfterElection(now - (heard ?? now));
   }
 
   /** For how long this node may leave its reads unanswered, ms. */

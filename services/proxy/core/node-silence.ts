@@ -20,8 +20,8 @@ export interface NodeSilence {
   isFresh(now: number): boolean;
   /** After this silence of a leader, its followers have noticed if it is gone. So writes may go through one of them. */
   outOfReachMs(patience: number): number;
-  /** Whether it is useless to wait for the answers of a replaced leader that has been silent for this time. */
-  isTooLongForDeposed(silentMs: number): boolean;
+  /** Whether this silence is enough to give the node up, if the others have just elected a leader without it. */
+  isGoneAfterElection(silentMs: number): boolean;
 }
 
 export class FixedSilence implements NodeSilence {
@@ -55,7 +55,7 @@ export class FixedSilence implements NodeSilence {
     return this.#outOfReachFactor * this.timeoutMs * patience;
   }
 
-  isTooLongForDeposed(): boolean {
+  isGoneAfterElection(): boolean {
     return false;
   }
 }
@@ -101,7 +101,7 @@ export class AdaptiveSilence implements NodeSilence {
     return this.timeoutMs + this.#detector.marginMs / 2;
   }
 
-  isTooLongForDeposed(silentMs: number): boolean {
+  isGoneAfterElection(silentMs: number): boolean {
     return silentMs >= detection.MARGIN_MS_MIN;
   }
 }

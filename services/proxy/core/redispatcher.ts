@@ -53,7 +53,8 @@ export class Redispatcher {
     const patienceMs = nodePool.readPatienceMs(node);
     if (unansweredMs >= patienceMs) node.readsOwedSince = now;
     const reason = rules.takesReadsBack(node, unansweredMs, patienceMs);
-    if (reason === 'unanswered') this.#fromUnanswering(node, now);
+    if (nodePool.isGone(node, now)) this.#takeReads(node, 'deposed', now, () => true);
+    else if (reason === 'unanswered') this.#fromUnanswering(node, now);
     else if (reason !== null) this.#takeReads(node, reason, now, () => true);
   }
 
@@ -94,7 +95,7 @@ export class Redispatcher {
     const goes = (pending: PendingRequest): boolean =>
       hasOther[pending.type] &&
       canContinue(pending) &&
-      mayMove(pending, now, nodePool.readPatienceMs(node)) &&
+      (reason === 'deposed' || mayMove(pending, now, nodePool.readPatienceMs(node))) &&
       which(pending);
     return this.#takeBack(node, reason, now, goes);
   }

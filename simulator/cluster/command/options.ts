@@ -12,6 +12,7 @@ export const USAGE = `npm run simulate -- [options]
   --workers W   how many run in parallel (default: one for each core)
   --keep-going  after a failure
   --life H      instead: one quiet cluster for H simulated hours, in which nothing may grow
+  --detection M instead: a table of failovers on several networks, and of needless elections in M simulated minutes
   --over-etcd   instead: a proxy in front of a model of etcd; with --seeds, --start, --nightly, --seed, --trace
 one run:
   --seed N      this one
@@ -29,6 +30,8 @@ export interface Options {
   readonly minutes: number | null;
   /** The simulated hours of a long life; null: seeds are run. */
   readonly life: number | null;
+  /** The simulated minutes for each cell of the table of failure detection; null: no table. */
+  readonly detection: number | null;
   readonly overEtcd: boolean;
   readonly nodes: number | undefined;
   readonly workers: number;
@@ -51,6 +54,7 @@ export function readOptions(args: readonly string[]): Options {
       hours: { type: 'string' },
       minutes: { type: 'string' },
       life: { type: 'string' },
+      detection: { type: 'string' },
       nodes: { type: 'string' },
       workers: { type: 'string' },
       plan: { type: 'string' },
@@ -62,7 +66,8 @@ export function readOptions(args: readonly string[]): Options {
     },
   });
   const whole = (
-    name: 'seeds' | 'start' | 'seed' | 'nodes' | 'hours' | 'minutes' | 'workers' | 'life',
+    name:
+      'seeds' | 'start' | 'seed' | 'nodes' | 'hours' | 'minutes' | 'workers' | 'life' | 'detection',
   ): number | undefined => {
     const given = values[name];
     if (given === undefined) return undefined;
@@ -70,6 +75,8 @@ export function readOptions(args: readonly string[]): Options {
     throw new TypeError(`--${name} is ${JSON.stringify(given)}; a whole number is needed`);
   };
   if (whole('life') === 0) throw new TypeError('--life is 0; at least one hour is needed');
+  if (whole('detection') === 0)
+    throw new TypeError('--detection is 0; at least one minute is needed');
   return {
     seed: whole('seed') ?? null,
     plan: values.plan ?? null,
@@ -78,6 +85,7 @@ export function readOptions(args: readonly string[]): Options {
     hours: whole('hours') ?? null,
     minutes: whole('minutes') ?? null,
     life: whole('life') ?? null,
+    detection: whole('detection') ?? null,
     overEtcd: values['over-etcd'] ?? false,
     nodes: whole('nodes'),
     workers: Math.max(1, whole('workers') ?? availableParallelism()),

@@ -1,5 +1,6 @@
 /** All mutants, in the order of the table. */
 import type { Mutant } from '../bug.js';
+import { DETECTION_BUGS } from './detection.js';
 import { DISK_BUGS } from './disk.js';
 import { EDGE_BUGS } from './edges.js';
 import { ELECTION_BUGS } from './elections.js';
@@ -19,6 +20,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBERSHIP_BUGS,
   ...DISK_BUGS,
   ...EDGE_BUGS,
+  ...DETECTION_BUGS,
 ];
 
 /** Throws a RangeError that lists the known names. */

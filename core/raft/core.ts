@@ -9,6 +9,7 @@ import type { Rules } from './rules.js';
 import { copyOfScalars, type Outbox, type Scalars, type RaftState } from './state.js';
 import type { Effect, Entry, LogIndex, NodeId, Term, Vote, VoteAnswer } from './types.js';
 
+const DOUBLINGS_MAX = 4;
 const FIRST_PAUSE_MS_MAX = 30;
 const NEXT_PAUSE_MS_MIN = 20;
 
@@ -78,7 +79,16 @@ export function stretch({ detector, config }: Core): number {
 
 export function armElection(core: Core): void {
   const { electionTimeoutMsMin: min, electionTimeoutMsMax: max } = core.config;
-  core.timers.electionDue = core.now + draw(core, min, max) * stretch(core);
+  core.timers.electionDue = core.now + draw(core, min, max) * stretch(core) * backOff(core);
+}
+
+/**
+ * With adaptive timers, each further term without a leader doubles the timeout. Otherwise no election would end if votes take longer
+ * to reach the disks than the timeout.
+ */
+function backOff({ detector, leader, term, log }: Core): number {
+  if (detector === null || leader !== null) return 1;
+  return 1 << Math.min(DOUBLINGS_MAX, Math.max(0, term - log.lastTerm - 1));
 }
 
 /** When the first pre-vote after a hint is due: after a random pause. */

@@ -54,7 +54,8 @@ const TRIALS: Readonly<Record<string, Trial>> = {
     for (const { disk } of cluster.world.nodes) disk.slow(2_000);
     cluster.run(120_000);
     for (const { disk } of cluster.world.nodes) disk.mend();
-    return electionsBeyond(2, cluster);
+    // The first slow write may cause a handover. Its election needs several terms, until the timeouts are long enough.
+    return electionsBeyond(5, cluster);
   },
   'all disks hang again and again': (cluster) => {
     for (let round = 0; round < 4; round += 1) {

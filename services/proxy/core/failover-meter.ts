@@ -113,8 +113,9 @@ export class FailoverMeter {
     this.#leadership = { leader, term, workedAt: now, closedAt: null, problem: '', departures };
     this.#last = null;
     this.#isResuming = false;
-    if (old?.workedAt == null || !this.#wasInTouch(old.workedAt, now)) return;
-    const phases = phasesOf(old, old.workedAt, now);
+    const workedAt = old?.workedAt ?? null;
+    if (old === null || workedAt === null || !this.#wasInTouch(workedAt, now)) return;
+    const phases = phasesOf(old, workedAt, now);
     this.#last = { from: old.leader, to: leader, term, ...phases, electedAt: now };
     this.#count += 1;
     this.#isResuming = this.#writesWait();

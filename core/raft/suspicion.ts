@@ -62,7 +62,9 @@ export function observeOwnPause(core: Core, { heartbeatDue, peers }: Leadership)
   const { detector, now, config } = core;
   if (detector === null || now < heartbeatDue) return;
   const lateMs = now - heartbeatDue;
-  detector.roundTripMs = Math.max(0, ...peers.map(({ roundTripMs }) => roundTripMs));
+  // A new leader has measured nothing yet, and keeps what it knew as a follower.
+  detector.roundTripMs =
+    Math.max(0, ...peers.map(({ roundTripMs }) => roundTripMs)) || detector.roundTripMs;
   // The followers have learnt from such a pause. This node may be one of them next time.
   if (lateMs > detector.marginMs)
     detection.observeMistake(detector, lateMs, now, config.detectorRules);

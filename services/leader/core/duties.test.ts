@@ -50,3 +50,11 @@ test('an idle session is closed by one entry, however long that takes to be appl
   const { commands } = duties.look(viewOf(20, 20), 10_050);
   expect(commands.map(({ kind }) => kind)).toEqual(['expire-session']);
 });
+
+test('after a pause the leader first reads its keep-alives, but pauses cannot postpone its duties for ever', () => {
+  const duties = new LeaderDuties(CONFIG, 0);
+  expect(duties.postponeAfterPause(duties.lookAt + 10)).toBe(false);
+  expect(duties.postponeAfterPause(3_000)).toBe(true);
+  expect(duties.lookAt).toBe(3_250);
+  expect(duties.postponeAfterPause(6_000)).toBe(false);
+});

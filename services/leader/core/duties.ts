@@ -53,6 +53,8 @@ export interface LeaderDecision {
 
 /** How often the leader checks its duties. */
 const LOOK_EVERY_MS = 50;
+/** A check that is later than this shows a pause of the process. The next one is this much later. */
+const PAUSE_MS = 250;
 
 /**
  * The periodic duties of a leader: it ends idle sessions, leases and logins, compacts the history, and starts snapshots.
@@ -69,6 +71,7 @@ export class LeaderDuties {
   isEnding = false;
   /** The log index of the last such proposal, or a later one. */
   #endedAt = 0;
+  #wasPostponed = false;
 
   /**
    * `leaseTermMs`: how long a lease lives that this leader has just found, by its time to live and the entry that granted
@@ -85,6 +88,16 @@ export class LeaderDuties {
     this.logins = new Expiry(loginsFor(loginTimesOf(config).termMs));
     this.#snapshots = new SnapshotSchedule(config.snapshot, now);
     this.lookAt = now + LOOK_EVERY_MS;
+  }
+
+  /**
+   * After a pause of this process, keep-alives may wait in its sockets. So the check that is due is postponed, but not twice in a row.
+   * Returns whether it is. Call it before `look`.
+   */
+  postponeAfterPause(now: number): boolean {
+    this.#wasPostponed = !this.#wasPostponed && now > this.lookAt + PAUSE_MS;
+    if (this.#wasPostponed) this.lookAt = now + PAUSE_MS;
+    return this.#wasPostponed;
   }
 
   /** Returns what to propose now. Call it at `lookAt`. */

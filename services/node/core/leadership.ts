@@ -69,7 +69,7 @@ export class Leadership {
 
   /** Proposes records of members, expiries, compactions and snapshot markers. Call it at the deadline. */
   performDuties(now: number): void {
-    if (this.#duties === null) return;
+    if (this.#duties === null || this.#duties.postponeAfterPause(now)) return;
     const { raft, applier, members, requests, storage, counters } = this.#dependencies;
     const records = members.takeCommands(raft.membership, applier.store);
     const { commands, marker } = this.#duties.look(this.#view(), now);

@@ -1,0 +1,59 @@
+/** NODE_SILENCE=auto. */
+import { NodeRole } from '../../../core/call/frames.js';
+import { read, trio, write, type Bench } from '../testing/bench.js';
+
+const AUTO = { nodeSilenceMs: 'auto' } as const;
+const count = (bench: Bench, node: number): number => bench.takeSent(node).length;
+
+test('a silent follower gets no more reads after a fifth of a second', () => {
+  const bench = trio(AUTO);
+  bench.passHeard(170, [2]);
+  expect(bench.router.view().readers).toEqual([2, 3]);
+  bench.passHeard(30, [2]);
+  expect(bench.router.view().readers).toEqual([3]);
+});
+
+test('a follower that was only late gets more time', () => {
+  const bench = trio(AUTO);
+  bench.passHeard(400, [2]);
+  bench.heartbeat();
+  bench.request(50, read(1));
+  bench.passHeard(400, [2]);
+  expect(bench.router.view()).toMatchObject({ readers: [2, 3], resends: 0 });
+});
+
+test('after a pause of the proxy, all nodes keep their requests', () => {
+  const bench = trio(AUTO);
+  bench.request(50, write(1));
+  bench.now += 1_000;
+  bench.handle({ type: 'tick' });
+  expect(bench.router.view()).toMatchObject({ leader: 1, readers: [2, 3], resends: 0 });
+});
+
+test('writes leave a silent leader as soon as there is a new one', () => {
+  const bench = trio(AUTO);
+  bench.request(50, write(1));
+  bench.passHeard(120, [1]);
+  bench.state(2, { role: NodeRole.leader, term: 2, leader: 2 });
+  expect(count(bench, 2)).toBe(1);
+});
+
+test('writes go through a follower within a quarter of a second if only the proxy has lost the leader', () => {
+  const bench = trio(AUTO);
+  bench.request(50, write(1));
+  bench.passHeard(250, [1]);
+  expect(count(bench, 2)).toBe(1);
+});
+
+test('a node whose reads always take long gets more time for them', () => {
+  const bench = trio(AUTO);
+  const readSlowly = (id: number): void => {
+    bench.request(50, read(id), read(id + 1));
+    bench.passHeard(190);
+    for (const node of [2, 3]) bench.answerAll(node);
+  };
+  readSlowly(1);
+  bench.request(50, read(3), read(4));
+  bench.passHeard(400);
+  expect(bench.router.view().resends).toBe(0);
+});

@@ -20,3 +20,15 @@ test('a refused call is reset, and its repeat on the same connection gets a stat
   const refused = statusOf(ErrorCode.refusedStream).details;
   expect(ends).toEqual([refused, 'not here', refused]);
 });
+
+test('a client that was sent away gets a GOAWAY, and its next connection is held back', async () => {
+  const { server, address } = await serveEcho({ fastHttp2: true });
+  const first = new ClientConnection(address);
+  await new Promise((ended) => first.open('/send-away', { received: () => undefined, ended }));
+  expect(first.refusal).not.toBeNull();
+  const second = new ClientConnection(address);
+  const echoed = second.call('/echo', Buffer.of(1), [], 300);
+  await expect(echoed).rejects.toThrow('Deadline exceeded');
+  second.destroy('the test is over');
+  server.forceShutdown();
+});

@@ -34,8 +34,9 @@ export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
   /** `host:port` of the client. */
   readonly peer: string;
   readonly services: Services;
-  /** See `StreamingCall.refuse`. */
+  /** See `StreamingCall` for both. */
   refuse(stream: Stream): boolean;
+  sendAway(): void;
 }
 
 /** A timer with a longer delay would fire at once. */
@@ -215,6 +216,10 @@ export class ServerCall implements StreamListener {
     return !this.#isEnded && !this.#hasSentHeaders && this.#origin.refuse(this.#stream);
   }
 
+  sendAway(): void {
+    this.#origin.sendAway();
+  }
+
   #run({ requestStream, responseStream, handle }: Method): void {
     if (requestStream || responseStream) this.#streaming = new StreamingCall(this, this.#stream);
     if (!requestStream && this.#memory !== null) this.#memory.isUnfinished = false;
@@ -297,6 +302,11 @@ export class StreamingCall extends Duplex {
    */
   refuse(): boolean {
     return this.#call.refuse();
+  }
+
+  /** Makes the client use its other addresses for some seconds (sent-away.ts). The open calls of its connection go on. */
+  sendAway(): void {
+    this.#call.sendAway();
   }
 
   cancel(): void {

@@ -49,6 +49,8 @@ export interface ServerEvents extends SessionPort {
   checkCaller(metadata: Metadata): void;
   /** Takes a request that is not gRPC. Default: it gets the status 415. */
   readonly http?: ((exchange: HttpExchange) => void) | undefined;
+  /** The client was told to use another server. */
+  readonly sentAway?: () => void;
 }
 
 /** A client may open any number of streams before it has read our SETTINGS. Node allows as many invalid frames. */
@@ -135,6 +137,12 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     this.#lastAccepted = Math.min(this.#lastAccepted, this.lastStream);
     if (this.streams.size === 0) super.goAway(ErrorCode.none, '', this.#lastAccepted);
     else this.output().addGoAway(this.#lastAccepted, ErrorCode.none, '');
+  }
+
+  sendAway(): void {
+    if (this.#lastAccepted < INT31_MAX) return;
+    this.#events.sentAway?.();
+    this.drain();
   }
 
   refuse({ id }: Stream): boolean {

@@ -19,6 +19,7 @@ import type { Socket } from 'node:net';
 import { ConnectionGate, type ConnectionGateEvents } from './connection-gate.js';
 import type { ConnectionLimits } from './connection-limit.js';
 import { ConnectionMemory } from './connection-memory.js';
+import { SentAway } from './sent-away.js';
 import { SessionGuard } from './session-guard.js';
 import type { SessionLimits, SessionPort } from './session-limits.js';
 import { RejectionLog, type RejectionReport } from './rejection-log.js';
@@ -157,13 +158,16 @@ export class GrpcServer extends Server {
   }
 
   #fastPath(limits: ServerLimits, services: Services, acceptsForwarded: boolean): Serve {
+    const sentAway = new SentAway();
     return (socket, port) => {
+      sentAway.holdIfBack(socket);
       socket.read(PREFACE.length);
       const names = callerNames(socket);
       const connection = new ServerConnection(socket, limits, services, {
         ...port,
         checkCaller: (metadata) => checkCaller(metadata, names, acceptsForwarded),
         http: this.#httpOf(socket),
+        sentAway: () => sentAway.add(socket),
       });
       this.#fastConnections.add(connection);
       socket.once('close', () => {

@@ -1,5 +1,11 @@
 /** Asks a proxy or node about the cluster, or for a leadership transfer, over gRPC. Tries the endpoints in turn. */
-import { Metadata, status, type CallOptions, type ServiceError } from '@grpc/grpc-js';
+import {
+  connectivityState,
+  Metadata,
+  status,
+  type CallOptions,
+  type ServiceError,
+} from '@grpc/grpc-js';
 import type { Profile, TlsIdentity } from '../../../runtime/tls/index.js';
 import { identityOf } from '../security.js';
 import { adminClient, evaluateHealth, type ClusterView } from '../../../runtime/rpc/admin.js';
@@ -43,6 +49,9 @@ type Ask<Response> = (
   options: CallOptions,
   done: (error: Error | null, response: Response) => void,
 ) => unknown;
+
+/** An endpoint that accepts no connection within this time is asked after the others. */
+const CONNECT_MS_MAX = 700;
 
 export class StatusClient {
   readonly #endpoints: readonly string[];
@@ -137,8 +146,14 @@ export class StatusClient {
 
   async #inTurn<Response>(timeoutMs: number, ask: Ask<Response>): Promise<Response> {
     let last: unknown = 'there are no endpoints';
-    for (let tried = 0; tried < this.#clients.length; tried += 1) {
-      const position = (this.#preferred + tried) % this.#clients.length;
+    const count = this.#clients.length;
+    const order = this.#clients.map((_, at) => (this.#preferred + at) % count);
+    for (const [tried, position] of order.entries()) {
+      const mayWait = count === 1 || tried >= count;
+      if (!mayWait && (await isSilent(this.#clients[position], timeoutMs))) {
+        order.push(position);
+        continue;
+      }
       try {
         const response = await this.#ask(position, timeoutMs, ask);
         this.#preferred = position;
@@ -166,6 +181,21 @@ export class StatusClient {
       });
     });
   }
+}
+
+/** Whether the endpoint neither accepts nor refuses a connection in time. */
+async function isSilent(client: AdminClient | undefined, timeoutMs: number): Promise<boolean> {
+  const channel = client?.getChannel();
+  const deadline = Date.now() + Math.min(CONNECT_MS_MAX, timeoutMs);
+  while (channel !== undefined) {
+    const state = channel.getConnectivityState(true);
+    if (state !== connectivityState.IDLE && state !== connectivityState.CONNECTING) break;
+    const late = await new Promise((resolve) =>
+      channel.watchConnectivityState(state, deadline, resolve),
+    );
+    if (late !== undefined) return true;
+  }
+  return false;
 }
 
 /** The leader with the highest term, as the nodes report themselves; null: there is none. */

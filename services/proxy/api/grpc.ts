@@ -84,13 +84,23 @@ async function answerStream(
     else await endpoint.handle(requestsFrom(stream, responses, call), call, responses);
     if (!call.aborted) stream.end();
   } catch (error) {
-    // With a user, etcd's Go client logs in at one proxy and then opens the stream at the next. With two proxies, each
-    // attempt would come here. gRPC itself repeats a refused stream, without a login, and so at the other proxy.
-    if (error instanceof NotBegun && stream instanceof StreamingCall && stream.refuse()) return;
-    if (call?.aborted !== true) stream.emit('error', grpcErrorOf(error));
+    if (call?.aborted === true) return;
+    if (error instanceof NotBegun && call !== undefined && redirect(stream, call)) return;
+    stream.emit('error', grpcErrorOf(error));
   } finally {
     call?.end();
   }
+}
+
+/**
+ * Helps the client of a stream that was not begun to reach another proxy. Returns true if that has ended the stream.
+ * etcd's Go client uses its endpoints in turn. With two of them, and one other call before each attempt, all attempts would come here.
+ */
+function redirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {
+  if (!(stream instanceof StreamingCall)) return false;
+  // It logs in before each stream, so a token shows that it has another proxy. gRPC does not repeat its keep-alive streams.
+  if (apiVersion !== undefined && caller.token !== undefined) stream.sendAway();
+  return stream.refuse();
 }
 
 /** Not `passThrough`: the port does not measure or decompress the messages of methods with that codec. */

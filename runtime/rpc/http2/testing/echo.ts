@@ -53,6 +53,7 @@ const STREAMING: readonly (readonly [path: string, type: string, handle: Streami
       (call instanceof StreamingCall && call.refuse()) ||
       call.emit('error', errorOf(Buffer.from('not here'))),
   ],
+  ['/send-away', 'bidi', (call) => call instanceof StreamingCall && (call.sendAway(), call.end())],
   ['/chat', 'bidi', (call) => call.pipe<Writable>(call)],
   [
     '/count',

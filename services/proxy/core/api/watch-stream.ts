@@ -127,7 +127,7 @@ export class WatchStream implements CallMachine {
     this.#answerRequests(now);
     if (now >= this.#resumeAt && !this.#responses.isFull) this.#resume();
     this.#progress.step(now);
-    if (this.#progress.hasStopped) this.#interrupt('the proxy stops');
+    if (this.#progress.hasStopped) this.#interrupt('the proxy stops, or reaches no node');
   }
 
   #take(event: CallEvent, now: number): void {

@@ -1,6 +1,6 @@
 /**
  * How late messages have been recently, and the margin that follows from it. Like TCP's retransmission timer (RFC 6298), it adds
- * a multiple of a moving average to the round trip. Pauses of processes are rare and long, so it also remembers the longest delay.
+ * a term for a moving average to the round trip. Pauses of processes are rare and long, so it also remembers the longest delay.
  */
 import type { DetectorRules } from './rules.js';
 
@@ -19,6 +19,8 @@ export interface Delays {
   memoryMs: number;
   /** When the last delay ended that was long enough for a suspicion. */
   longDelayAt: number;
+  /** Until then delays are expected, and teach nothing (`settle`). */
+  settledAt: number;
   /** Since the start. */
   wrongSuspicions: number;
 }
@@ -31,6 +33,7 @@ const MEAN_WEIGHT = 1 / 32;
 const MEAN_SAMPLE_MS_MAX = 200;
 /** After this time without a long delay, the next wrong suspicion counts as the first. */
 const CALM_MS = 600_000;
+const SETTLE_MS = 2_000;
 
 export function noDelays(): Delays {
   return {
@@ -41,6 +44,7 @@ export function noDelays(): Delays {
     fadesAt: 0,
     memoryMs: 0,
     longDelayAt: 0,
+    settledAt: 0,
     wrongSuspicions: 0,
   };
 }
@@ -58,7 +62,7 @@ export function observe(
     delays.fadesAt = now;
   }
   const lateMs = delayMs - excusedMs;
-  if (rules.isDelay(lateMs, delays.meanMs)) {
+  if (now >= delays.settledAt && rules.isDelay(lateMs)) {
     delays.meanMs += MEAN_WEIGHT * (Math.min(delayMs, MEAN_SAMPLE_MS_MAX) - delays.meanMs);
     if (lateMs > Math.max(MARGIN_MS_MIN, delays.peakMs / 2)) remember(delays, now);
     delays.peakMs = Math.max(delays.peakMs, lateMs);
@@ -75,11 +79,17 @@ export function observeMistake(
   now: number,
   rules: DetectorRules,
 ): void {
-  if (!rules.isDelay(lateMs, delays.meanMs)) return;
+  if (!rules.isDelay(lateMs)) return;
+  delays.settledAt = now;
   delays.wrongSuspicions += 1;
   delays.memoryMs = rules.memoryMs(now > delays.longDelayAt + CALM_MS ? 0 : delays.memoryMs);
   delays.longDelayAt = now;
   observe(delays, lateMs, 0, now, rules);
+}
+
+/** After an election or an outage, all that has waited arrives at once. The delays that this causes do not last. */
+export function settle(delays: Delays, now: number): void {
+  delays.settledAt = now + SETTLE_MS;
 }
 
 function remember(delays: Delays, now: number): void {

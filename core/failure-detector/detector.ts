@@ -5,7 +5,7 @@
  * The margin is not one timer, but several checks in a row. After a pause of this process, only one of them is due. So the
  * messages that arrived during the pause are read before the last check.
  */
-import { noDelays, observe, observeMistake, type Delays } from './delays.js';
+import { MARGIN_MS_MIN, noDelays, observe, observeMistake, settle, type Delays } from './delays.js';
 import type { DetectorRules } from './rules.js';
 
 /** Plain data. All times are in ms. */
@@ -18,6 +18,8 @@ export interface Detector extends Delays {
   lateSince: number;
   /** For how much of that time this process did not run. */
   excusedMs: number;
+  /** Another observer misses the peer too. */
+  isConfirmed: boolean;
   /** When `check` is due; null: no peer is watched. */
   checkAt: number | null;
   /** Since when the suspected peer is late; null: there is no suspicion. */
@@ -33,6 +35,7 @@ export function newDetector(intervalMs: number): Detector {
     expectedAt: 0,
     lateSince: 0,
     excusedMs: 0,
+    isConfirmed: false,
     checkAt: null,
     suspectedSince: null,
   };
@@ -55,13 +58,15 @@ export function hear(
   }
   detector.lateSince = Math.max(now, detector.expectedAt);
   detector.excusedMs = 0;
+  detector.isConfirmed = false;
   detector.checkAt = detector.lateSince + detector.marginMs / CHECKS;
 }
 
 /** Returns true once, when the peer becomes suspected. It is then no longer watched. */
 export function check(detector: Detector, now: number, rules: DetectorRules): boolean {
-  const { checkAt, marginMs } = detector;
+  const { checkAt } = detector;
   if (checkAt === null || now < checkAt) return false;
+  const marginMs = marginOf(detector);
   excuse(detector, now - checkAt, rules);
   const since = detector.lateSince + detector.excusedMs;
   const leftMs = since + marginMs - now;
@@ -74,10 +79,22 @@ export function check(detector: Detector, now: number, rules: DetectorRules): bo
   return true;
 }
 
+/**
+ * Another observer suspects the peer. That halves the margin until the peer is heard (Lifeguard: Dadgar and others, 2018). Otherwise
+ * a failover would always wait for the most patient node.
+ */
+export function confirm(detector: Detector, now: number): void {
+  if (detector.checkAt === null || detector.isConfirmed) return;
+  detector.isConfirmed = true;
+  detector.checkAt = Math.min(detector.checkAt, Math.max(now, detector.lateSince));
+}
+
 /** The suspected peer, if there is one, has sent a message. If it was only late, the detector becomes more patient. */
 export function acquit(detector: Detector, now: number, rules: DetectorRules): void {
   if (detector.suspectedSince === null) return;
-  observeMistake(detector, now - detector.suspectedSince, now, rules);
+  const lateMs = now - detector.suspectedSince;
+  if (rules.isDelay(lateMs)) observeMistake(detector, lateMs, now, rules);
+  else settle(detector, now);
   detector.suspectedSince = null;
 }
 
@@ -89,6 +106,10 @@ export function stopWatching(detector: Detector): void {
 /** The process of the suspected peer has ended, so the suspicion was right, however soon another process answers there. */
 export function forget(detector: Detector): void {
   detector.suspectedSince = null;
+}
+
+function marginOf({ marginMs, isConfirmed }: Detector): number {
+  return isConfirmed ? Math.max(MARGIN_MS_MIN, marginMs / 2) : marginMs;
 }
 
 function excuse(detector: Detector, lateMs: number, rules: DetectorRules): void {

@@ -1,8 +1,16 @@
 /** Decides when a silent peer counts as failed. docs/decisions/failure-detection.md has the reasons. */
-export { MARGIN_MS_MIN, nextRoundTrip, observe, observeMistake, type Delays } from './delays.js';
+export {
+  MARGIN_MS_MIN,
+  nextRoundTrip,
+  observe,
+  observeMistake,
+  settle,
+  type Delays,
+} from './delays.js';
 export {
   acquit,
   check,
+  confirm,
   forget,
   hear,
   newDetector,

@@ -8,23 +8,28 @@ export interface DetectorRules {
   /** If every message is somewhat late, a host is overloaded, and far longer pauses will follow. */
   readonly marginForMean: (meanMs: number) => number;
   /** A very long silence was an outage. To learn from it would only delay the detection of the next one. */
-  readonly isDelay: (silenceMs: number, meanMs: number) => boolean;
+  readonly isDelay: (silenceMs: number) => boolean;
   /** For how long a wrong suspicion is remembered. `lastMs`: the same for the one before, or 0 if that was long ago. */
   readonly memoryMs: (lastMs: number) => number;
   /** What is left of the longest delay after this time. */
   readonly faded: (peakMs: number, afterMs: number) => number;
 }
 
+const DELAY_MS_MAX = 1_000;
+/** Timers are late by this on a host that is busy, and not overloaded. */
+const USUAL_MEAN_MS = 5;
 const HALF_LIFE_MS = 10_000;
 const MEMORY_MS_MIN = 30_000;
 const MEMORY_MS_MAX = 480_000;
 
+const square = (value: number): number => value * value;
+
 export const DETECTOR_RULES: DetectorRules = Object.freeze<DetectorRules>({
   excusedMs: (lateMs) => lateMs,
   marginForPeak: (peakMs) => 1.5 * peakMs,
-  marginForMean: (meanMs) => 12 * meanMs,
-  isDelay: (silenceMs, meanMs) => silenceMs <= 1_000 + 100 * meanMs,
+  marginForMean: (meanMs) => square(Math.max(0, meanMs - USUAL_MEAN_MS)),
+  isDelay: (silenceMs) => silenceMs <= DELAY_MS_MAX,
   memoryMs: (lastMs) => Math.min(MEMORY_MS_MAX, Math.max(MEMORY_MS_MIN, 4 * lastMs)),
-  // Not `**`, whose last digit differs between engines. The steps are short, so the result is nearly the same.
+  // The steps are short, so this is nearly exponential. `Math.exp` would not give the same digits in every engine.
   faded: (peakMs, afterMs) => peakMs / (1 + (Math.LN2 * afterMs) / HALF_LIFE_MS),
 });

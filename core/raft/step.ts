@@ -24,7 +24,14 @@ import {
   onSnapshotGone,
 } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
-import { acquit, forgetPeer, isWatching, noteRequest, suspectsLeader } from './suspicion.js';
+import {
+  acquit,
+  forgetPeer,
+  isWatching,
+  noteRequest,
+  settle,
+  suspectsLeader,
+} from './suspicion.js';
 import { beginTransfer } from './transfer.js';
 import type { Effect, LogPosition, Message, NodeId, RaftEvent, Term, Vote } from './types.js';
 import { onPreVoteRequest, onVoteRequest } from './voter.js';
@@ -70,6 +77,7 @@ function finish(core: Core): void {
     effects.push({ type: 'membership-changed', membership: core.log.membership });
   }
   if (role !== reported.role || term !== reported.term || leader !== reported.leader) {
+    if (term !== reported.term) settle(core);
     reported.role = role;
     reported.term = term;
     reported.leader = leader;

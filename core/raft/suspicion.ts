@@ -37,6 +37,16 @@ export function stopWatching({ detector }: Core): void {
   if (detector !== null) detection.stopWatching(detector);
 }
 
+/** A new term has begun. */
+export function settle({ detector, now }: Core): void {
+  if (detector !== null) detection.settle(detector, now);
+}
+
+/** Another node has lost the leader. */
+export function confirm({ detector, now }: Core): void {
+  if (detector !== null) detection.confirm(detector, now);
+}
+
 /** Returns true once, when the leader becomes suspected. */
 export function suspectsLeader(core: Core): boolean {
   const { detector, now, config } = core;

@@ -2,7 +2,7 @@
 import { decide, armElection, firstHintDue, nextHintDue, type Core } from './core.js';
 import { setVote, send } from './outbox.js';
 import { becomeFollower } from './step-down.js';
-import { isWatching } from './suspicion.js';
+import { confirm, isWatching } from './suspicion.js';
 import { term, type LogPosition, type MessageOf, type NodeId } from './types.js';
 import { comparison, mark } from './descriptions.js';
 
@@ -20,6 +20,7 @@ export function onPreVoteRequest(
   decide(core, text, { candidate: from, term: proposedTerm, preVote: true, granted });
   if (granted) yieldHint(core, from);
   else if (request.hinted) campaignInstead(core, request.last);
+  if (request.hinted && request.term === core.term) confirm(core);
   send(core, from, { type: 'pre-vote-reply', term: core.term, granted, proposedTerm });
 }
 

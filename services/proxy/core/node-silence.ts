@@ -70,7 +70,7 @@ export class AdaptiveSilence implements NodeSilence {
   }
 
   get slackMs(): number {
-    return this.#detector.marginMs - detection.MARGIN_MS_MIN + 2 * this.#readMs;
+    return 2 * (this.#readMs + this.#detector.meanMs);
   }
 
   get checkAt(): number {
@@ -80,10 +80,13 @@ export class AdaptiveSilence implements NodeSilence {
   connected(now: number): void {
     detection.stopWatching(this.#detector);
     detection.forget(this.#detector);
+    detection.settle(this.#detector, now);
     this.heard(true, now);
   }
 
   heard(isState: boolean, now: number): void {
+    // A node that has just come back is busy catching up.
+    if (now < this.#detector.settledAt) detection.forget(this.#detector);
     detection.acquit(this.#detector, now, detection.DETECTOR_RULES);
     detection.hear(this.#detector, isState ? STATE_EVERY_MS : null, now, detection.DETECTOR_RULES);
   }

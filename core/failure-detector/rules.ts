@@ -17,7 +17,7 @@ export interface DetectorRules {
 
 const DELAY_MS_MAX = 1_000;
 /** Timers are late by this on a host that is busy, and not overloaded. */
-const USUAL_MEAN_MS = 5;
+const USUAL_LATENESS_MS = 5;
 const HALF_LIFE_MS = 10_000;
 const MEMORY_MS_MIN = 30_000;
 const MEMORY_MS_MAX = 480_000;
@@ -25,9 +25,9 @@ const MEMORY_MS_MAX = 480_000;
 const square = (value: number): number => value * value;
 
 export const DETECTOR_RULES: DetectorRules = Object.freeze<DetectorRules>({
-  excusedMs: (lateMs) => lateMs,
+  excusedMs: (lateMs) => (lateMs > USUAL_LATENESS_MS ? lateMs : 0),
   marginForPeak: (peakMs) => 1.5 * peakMs,
-  marginForMean: (meanMs) => square(Math.max(0, meanMs - USUAL_MEAN_MS)),
+  marginForMean: (meanMs) => square(Math.max(0, meanMs - USUAL_LATENESS_MS)),
   isDelay: (silenceMs) => silenceMs <= DELAY_MS_MAX,
   memoryMs: (lastMs) => Math.min(MEMORY_MS_MAX, Math.max(MEMORY_MS_MIN, 4 * lastMs)),
   // The steps are short, so this is nearly exponential. `Math.exp` would not give the same digits in every engine.

@@ -1,5 +1,5 @@
 /** What a node does as pre-candidate and as candidate (paper, 5.2; dissertation, 9.6). */
-import { decide, armElection, firstHintDue, nextHintDue, type Core } from './core.js';
+import { decide, armElection, nextHintDue, type Core } from './core.js';
 import { becomeLeader } from './leader.js';
 import { isVoter } from './membership.js';
 import { setVote, send } from './outbox.js';
@@ -158,12 +158,12 @@ function retrySoon(core: Core): void {
   timers.hintDue = nextHintDue(core);
 }
 
-/** The connection to the leader is lost, or the leader is suspected: it counts as unreachable, and a pre-vote starts soon. */
-export function takeHint(core: Core): void {
+/** The connection to the leader is lost, or the leader is suspected. It counts as unreachable, and a pre-vote starts at `due`. */
+export function takeHint(core: Core, due: number): void {
   const { timers } = core;
   timers.leaderLost = true;
   timers.hintAttempts = 0;
-  timers.hintDue = firstHintDue(core);
+  timers.hintDue = due;
 }
 
 /** Starts the first or the next pre-vote of a hint when it is due. */

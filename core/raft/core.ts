@@ -93,10 +93,7 @@ function backOff({ detector, leader, term, log }: Core): number {
 
 /** When the first pre-vote after a hint is due: after a random pause. */
 export function firstHintDue(core: Core): number {
-  // Connections break on all nodes at the same moment. Suspicions already differ, because the margins do.
-  const isSuspicion = (core.detector?.suspectedSince ?? null) !== null;
-  const msMax = isSuspicion ? FIRST_PAUSE_MS_MAX / 3 : FIRST_PAUSE_MS_MAX;
-  return core.now + draw(core, 0, msMax) * core.config.hintPauses;
+  return core.now + draw(core, 0, FIRST_PAUSE_MS_MAX) * core.config.hintPauses;
 }
 
 /** When the next one is due: after a random pause that is longer than a round trip. */

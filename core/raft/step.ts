@@ -1,7 +1,7 @@
 /** The ways of an event into the core: which part of it handles the event, in which role. */
 import { startElection, startPreVote, takeHint, tickHint } from './candidate.js';
 import { onPreVoteReply, onVoteRecordDurable, onVoteReply } from './candidate.js';
-import { armElection, decide, type Core } from './core.js';
+import { armElection, decide, firstHintDue, type Core } from './core.js';
 import { acknowledgeDurable, onLeaderRequest } from './follower.js';
 import { before, checkStep } from './invariants.js';
 import {
@@ -153,7 +153,8 @@ function tick(core: Core): void {
   }
   if (suspectsLeader(core)) {
     armElection(core);
-    takeHint(core);
+    // No random pause: unlike broken connections, suspicions do not begin at the same moment on all nodes.
+    takeHint(core, core.now);
   }
   tickHint(core);
   if (core.now >= core.timers.electionDue && !isWatching(core)) startPreVote(core, false);
@@ -182,7 +183,8 @@ function onLogDurable(core: Core, { index, term }: LogPosition): void {
 function onConnectionLost(core: Core, peer: NodeId): void {
   forgetPeer(core, peer);
   if (core.leadership !== null) onFollowerLost(core, core.leadership, peer);
-  else if (core.config.hints && core.role === 'follower' && core.leader === peer) takeHint(core);
+  else if (core.config.hints && core.role === 'follower' && core.leader === peer)
+    takeHint(core, firstHintDue(core));
 }
 
 function mute(core: Core): void {

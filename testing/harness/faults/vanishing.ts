@@ -26,9 +26,9 @@ function vanishing(role: Role | 'proxy'): Fault {
       const { row, system, load } = world;
       const victim = await nextVictim(system);
       if (victim === undefined) return null;
-      const resume = row.rest > 0 ? load.rest() : null;
-      await pause(row.rest * 1_000);
       const links = linksOf(socketsOf(system.machines.map(({ process }) => process)));
+      const resume = row.rest > 0 ? load.rest() : null;
+      await pause(row.rest * 1_000 + POLL_MS);
       const reconnect = await isolate(victim.name);
       resume?.();
       const heal = async (): Promise<void> => {

@@ -21,8 +21,6 @@ export interface Delays {
   longDelayAt: number;
   /** Until then delays are expected, and teach nothing (`settle`). */
   settledAt: number;
-  /** Since the start. */
-  wrongSuspicions: number;
 }
 
 /** Longer than an ordinary garbage collection. */
@@ -45,7 +43,6 @@ export function noDelays(): Delays {
     memoryMs: 0,
     longDelayAt: 0,
     settledAt: 0,
-    wrongSuspicions: 0,
   };
 }
 
@@ -81,7 +78,6 @@ export function observeMistake(
 ): void {
   if (!rules.isDelay(lateMs)) return;
   delays.settledAt = now;
-  delays.wrongSuspicions += 1;
   delays.memoryMs = rules.memoryMs(now > delays.longDelayAt + CALM_MS ? 0 : delays.memoryMs);
   delays.longDelayAt = now;
   observe(delays, lateMs, 0, now, rules);

@@ -24,6 +24,8 @@ export interface Detector extends Delays {
   checkAt: number | null;
   /** Since when the suspected peer is late; null: there is no suspicion. */
   suspectedSince: number | null;
+  /** Since the start. */
+  wrongSuspicions: number;
 }
 
 const CHECKS = 4;
@@ -38,6 +40,7 @@ export function newDetector(intervalMs: number): Detector {
     isConfirmed: false,
     checkAt: null,
     suspectedSince: null,
+    wrongSuspicions: 0,
   };
 }
 
@@ -93,9 +96,13 @@ export function confirm(detector: Detector, now: number): void {
 export function acquit(detector: Detector, now: number, rules: DetectorRules): void {
   if (detector.suspectedSince === null) return;
   const lateMs = now - detector.suspectedSince;
-  if (rules.isDelay(lateMs)) observeMistake(detector, lateMs, now, rules);
-  else settle(detector, now);
   detector.suspectedSince = null;
+  if (rules.isDelay(lateMs)) {
+    detector.wrongSuspicions += 1;
+    observeMistake(detector, lateMs, now, rules);
+  } else {
+    settle(detector, now);
+  }
 }
 
 /** No more heartbeats are expected from the peer. */

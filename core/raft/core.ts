@@ -83,12 +83,12 @@ export function armElection(core: Core): void {
 }
 
 /**
- * With adaptive timers, each further term without a leader doubles the timeout. Otherwise no election would end if votes take longer
- * to reach the disks than the timeout.
+ * With adaptive timers, each further term that times out without a leader doubles the timeout. Otherwise no election would end if
+ * votes take longer to reach the disks than the timeout.
  */
-function backOff({ detector, leader, term, log }: Core): number {
+export function backOff({ detector, leader, term, log }: Core): number {
   if (detector === null || leader !== null) return 1;
-  return 1 << Math.min(DOUBLINGS_MAX, Math.max(0, term - log.lastTerm - 1));
+  return 1 << Math.min(DOUBLINGS_MAX, detector.timeouts, Math.max(0, term - log.lastTerm - 1));
 }
 
 /** When the first pre-vote after a hint is due: after a random pause. */

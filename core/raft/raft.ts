@@ -1,6 +1,6 @@
 /** The public class of the core: it takes events and returns effects. README.md is the contract. */
 import type { RaftConfig, RaftStart } from './config.js';
-import { coreOf, stateOf, stretch, type Core } from './core.js';
+import { backOff, coreOf, stateOf, stretch, type Core } from './core.js';
 import { leaderDeadline } from './leader.js';
 import type { Progress } from './leadership.js';
 import { changed } from './membership.js';
@@ -74,7 +74,7 @@ export class Raft {
 
   /** The longest time that the election timer runs now, in milliseconds. */
   get electionTimeoutMs(): number {
-    return this.core.config.electionTimeoutMsMax * stretch(this.core);
+    return this.core.config.electionTimeoutMsMax * stretch(this.core) * backOff(this.core);
   }
 
   get role(): Role {

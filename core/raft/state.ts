@@ -23,6 +23,8 @@ export interface Timers {
 
 /** The state of adaptive timers. What it has learnt about delays stays when the leader changes. */
 export interface LeaderDetector extends Detector {
+  /** How often the election timer has expired since a leader was last heard. */
+  timeouts: number;
   /** The leader that was suspected last. */
   suspect: NodeId | null;
   /** Until then a leader sends heartbeats more often, because it has just got a request. */
@@ -185,7 +187,7 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
     },
     detector:
       config.adaptive === true
-        ? { ...newDetector(config.heartbeatMs), suspect: null, busyUntil: 0 }
+        ? { ...newDetector(config.heartbeatMs), timeouts: 0, suspect: null, busyUntil: 0 }
         : null,
     election: null,
     leadership: null,

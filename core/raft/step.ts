@@ -157,7 +157,10 @@ function tick(core: Core): void {
     takeHint(core, core.now);
   }
   tickHint(core);
-  if (core.now >= core.timers.electionDue && !isWatching(core)) startPreVote(core, false);
+  if (core.now >= core.timers.electionDue && !isWatching(core)) {
+    if (core.detector !== null) core.detector.timeouts += 1;
+    startPreVote(core, false);
+  }
   retryReadIndex(core);
 }
 

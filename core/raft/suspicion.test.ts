@@ -120,3 +120,10 @@ test('an election ends although a vote takes longer to reach the disk than the f
   cluster.run(60_000);
   expect(cluster.leader).not.toBeNull();
 });
+
+test('split votes that follow each other quickly do not lengthen the timeout', () => {
+  const node = new Solo(ADAPTIVE);
+  const before = node.raft.electionTimeoutMs;
+  node.from(2, { type: 'vote-request', term: term(7), last: at(0, 0), transfer: false });
+  expect([node.raft.term, node.raft.electionTimeoutMs]).toEqual([7, before]);
+});

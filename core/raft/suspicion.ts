@@ -27,7 +27,9 @@ export function marginMs({ detector }: Core): number {
 /** A request of the current leader has arrived. `timing`: only in a periodic heartbeat. */
 export function watchLeader(core: Core, timing: HeartbeatTiming | undefined): void {
   const { detector, now, config } = core;
-  if (detector === null || (timing === undefined && detector.checkAt === null)) return;
+  if (detector === null) return;
+  detector.timeouts = 0;
+  if (timing === undefined && detector.checkAt === null) return;
   detection.hear(detector, timing?.intervalMs ?? null, now, config.detectorRules);
   if (timing !== undefined)
     detector.roundTripMs = Math.min(ROUND_TRIP_MS_MAX, timing.roundTripUs / MICROSECONDS);

@@ -49,12 +49,21 @@ test('a watch leaves a proxy that is cut off', () => {
   expect(bench.dials).toEqual([0, 1]);
 });
 
-test('calls that time out do not hide that a proxy is cut off', () => {
+test('a watch tries the proxies in turn while all are cut off', () => {
+  const bench = watching();
+  passWithPongs(bench, 7_000, CUT_OFF);
+  expect(bench.dials).toEqual([0, 1, 0, 1]);
+});
+
+test.each([
+  ['calls that time out', RequestKind.read, { outcome: Outcome.notDone, code: 'timeout' }],
+  ['stale reads', RequestKind.staleRead, {}],
+])('%s do not hide that a proxy is cut off', (_, kind, reply) => {
   const bench = new Bench({ endpoints: 2 }).open();
   bench.write(1);
   for (let id = 2; id < 6; id += 1) {
-    bench.read(id);
-    bench.reply(bench.sent.at(-1), { outcome: Outcome.notDone, code: 'timeout' });
+    bench.read(id, kind);
+    bench.reply(bench.sent.at(-1), reply);
     passWithPongs(bench, 50, CUT_OFF);
   }
   expect(bench.dials).toEqual([0, 1]);
@@ -80,10 +89,10 @@ test('a pause of the client does not count', () => {
   expect(bench.dials).toEqual([0]);
 });
 
-test.each([{}, CUT_OFF])('if no endpoint answers a call, it moves less and less often', (pong) => {
+test('if no endpoint answers a call, it moves less and less often', () => {
   const bench = new Bench({ endpoints: 2, timeoutMs: 60_000 }).open();
   bench.write(1);
-  passWithPongs(bench, 50_000, pong);
+  passWithPongs(bench, 50_000);
   expect(bench.dials.length).toBeGreaterThan(2);
   expect(bench.dials.length).toBeLessThanOrEqual(6);
 });

@@ -30,8 +30,8 @@ export class Dialer {
   #lastDialMs = 0;
   /** Dials that were too slow since the last connection. */
   #slowDials = 0;
-  /** Peers that were cut off from the cluster since a call last succeeded. */
-  #cutOffPeers = 0;
+  /** When the client last left a peer that was cut off from the cluster. */
+  #leftCutOffAt = -Infinity;
   /** Attempts that failed since the last connection. */
   #failures = 0;
   /** The state of a random number generator (xorshift32); never 0. */
@@ -79,15 +79,11 @@ export class Dialer {
     this.#patienceMs = PATIENCE_MS_MIN;
   }
 
-  /** A call has succeeded, so the cluster works. */
-  served(): void {
-    this.#cutOffPeers = 0;
-  }
-
-  /** The peer is cut off. Returns false if all others were too: then the cluster is down, and the calls wait here. */
-  leavesCutOffPeer(): boolean {
-    this.#cutOffPeers += 1;
-    return this.#cutOffPeers < this.#config.endpoints;
+  /** The peer is cut off. Returns false if the last one was too, a moment ago: the whole cluster may be down. */
+  leavesCutOffPeer(now: number): boolean {
+    if (now < this.#leftCutOffAt + PATIENCE_MS_MIN) return false;
+    this.#leftCutOffAt = now;
+    return true;
   }
 
   /** Whether the dial should be given up for the next endpoint. */

@@ -1,5 +1,5 @@
 /** What the answers of the other side mean for a call. */
-import { Outcome, type Reply } from '../../../core/call/frames.js';
+import { Outcome, RequestKind, type Reply } from '../../../core/call/frames.js';
 import { mayHappen, type PendingCall } from './call.js';
 import type { Settlement } from './session-types.js';
 
@@ -52,4 +52,11 @@ export function whyNoSession({ outcome, message }: Reply): string {
   return outcome === Outcome.unknown
     ? 'no session could be opened in time; nothing happened: try again'
     : message;
+}
+
+/** Whether the peer could give this answer only in touch with a majority of the nodes. */
+export function showsQuorum(call: PendingCall | undefined, { outcome }: Reply): boolean {
+  return (
+    outcome === Outcome.ok && (call?.kind === RequestKind.write || call?.kind === RequestKind.read)
+  );
 }

@@ -31,6 +31,7 @@ import {
   isForLater,
   isForLaterWatch,
   outcomeUnanswered,
+  showsQuorum,
   whyNoSession,
   type FailureOutcome,
 } from './session-answers.js';
@@ -242,31 +243,28 @@ export class ClientSession {
 
   #takeAll(replies: readonly Reply[], now: number): void {
     let hasResult = false;
-    let hasSuccess = false;
+    let hasQuorum = false;
     for (const reply of replies) {
       if (reply.id === PING_ID) {
         this.#takePong(reply, now);
         continue;
       }
       hasResult = true;
-      hasSuccess ||= reply.outcome === Outcome.ok || reply.outcome === Outcome.refused;
+      hasQuorum ||= showsQuorum(this.#outgoing.open.get(reply.id), reply);
       this.#take(reply, now);
     }
     if (hasResult) {
       this.#outgoing.quietSince = now;
       this.#dialer.heard();
     }
-    // A proxy that is cut off still answers that calls have timed out. That must not put off the ping.
-    if (hasSuccess) {
-      this.#pings.heard(now);
-      this.#dialer.served();
-    }
+    // A proxy that is cut off still sends other answers. They must not put off the next ping.
+    if (hasQuorum || (hasResult && this.#pings.isAwaited)) this.#pings.heard(now);
     if (this.#leaving !== null) this.#leave(now);
   }
 
   #takePong({ outcome, message }: Reply, now: number): void {
     this.#pings.heard(now);
-    if (outcome === Outcome.notDone && this.#dialer.leavesCutOffPeer())
+    if (outcome === Outcome.notDone && this.#dialer.leavesCutOffPeer(now))
       this.#leaving = { reason: message, pauseMs: 0 };
   }
 

@@ -26,7 +26,7 @@ test('there are at least 25 bugs, each with a unique name and its source', () =>
   expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
   for (const { what, rule, source } of MUTANTS) {
     expect(what).toMatch(/^[A-Z].*\.$/);
-    expect(rule).toMatch(/^(raft|kv|node|storage|router|client) /);
+    expect(rule).toMatch(/^(raft|kv|node|storage|router|client|detector) /);
     expect(source.length).toBeGreaterThan(5);
   }
   expect(() => mutantNamed('no-such-bug')).toThrow(/there are vote-before-disk/);

@@ -34,8 +34,8 @@ describe('R11 wrong settings of a cluster', () => {
       environment: { LOG_LEVEL: 'loud', QUORUM: '3', NODE_SILENCE: 'x' },
     });
     expect(complaint).toContain('8 settings are wrong; the program did not start');
-    expect(complaint).toMatch(/--election is "soon" for ada: expected a range/);
-    expect(complaint).toMatch(/--election is "10x" for bob: expected a range/);
+    expect(complaint).toMatch(/--election is "soon" for ada: expected auto, or a range/);
+    expect(complaint).toMatch(/--election is "10x" for bob: expected auto, or a range/);
     expect(complaint).toMatch(/--election is "oops": expected .* node=time/);
     expect(complaint).toMatch(/--election is "7000=10s": there is no such node; .*6788 \(bob\)/);
     expect(complaint).toMatch(/--election is "6787=9s": this node appears twice/);

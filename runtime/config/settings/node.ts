@@ -92,7 +92,8 @@ export const NODE_SETTINGS = {
     default: '2s',
     reason:
       'If a write to the log takes longer than this, the node reports a problem. Proxies then ' +
-      'send their reads to other nodes, and a leader hands over to a node with a faster disk.',
+      'send their reads to other nodes, and a leader hands over to a node with a faster disk. A ' +
+      'leader whose last writes were all slow waits up to 8 times as long.',
     parser: parsers.duration(50),
   }),
   snapshotEntries: setting('SNAPSHOT_ENTRIES', {

@@ -48,7 +48,7 @@ describe('how a node is shown', () => {
   });
 
   test('a follower whose timeout adapts shows it as its timer, with the reasons', () => {
-    const followers = sightsAfter(6_000, 0, true).filter(({ role }) => role === 'follower');
+    const followers = sightsAfter(20_000, 0, true).filter(({ role }) => role === 'follower');
     expect(followers).toHaveLength(2);
     for (const { timeout, timers } of followers) {
       expect(timeout?.fixedMsMin).toBe(0);

@@ -15,6 +15,8 @@ test('a silent follower gets no more reads after a fifth of a second', () => {
 
 test('a follower that was only late gets more time', () => {
   const bench = trio(AUTO);
+  // The first moments of a connection teach nothing.
+  bench.passHeard(2_000, []);
   bench.passHeard(400, [2]);
   bench.heartbeat();
   bench.request(50, read(1));

@@ -5,12 +5,11 @@ import type { Remark } from '../../../simulator/scenarios/language/index.js';
 export class NodeRemarks {
   readonly #logs: readonly { readonly id: number; readonly log: LogReader }[];
   readonly #remarks: Remark[] = [];
+  /** The wall-clock time when the scenario began. */
+  beganMs = 0;
 
-  /** `beganMs`: the wall-clock time when the scenario began. */
-  constructor(
-    nodes: readonly ClusterNode[],
-    private readonly beganMs: number,
-  ) {
+  /** Create it before the nodes start, because it skips what is in their logs already. */
+  constructor(nodes: readonly ClusterNode[]) {
     this.#logs = nodes.map(({ id, process }) => {
       return { id, log: new LogReader(process.settings.logFile) };
     });

@@ -114,14 +114,16 @@ export class ProcessStage {
         START_LINE: `${world.names.length}:${this.#startLine}`,
       },
     });
+    const remarks = new NodeRemarks(cluster.nodes);
     await cluster.startAll();
     await allStand(this.#startLine, world.names.length);
+    remarks.beganMs = Date.now();
     const calls = new ProcessCalls(cluster);
     return {
       cluster,
       beganMs: performance.now(),
       views: new NodeViews(cluster),
-      remarks: new NodeRemarks(cluster.nodes, Date.now()),
+      remarks,
       calls,
       archiver: new FileArchiver(this.options.saveDirectory, cluster.nodes, cluster.logDirectory),
       faults: new FaultControl(cluster),

@@ -7,7 +7,7 @@ import { ReadableBytes } from './readable-bytes.js';
 import type { Store } from './store.js';
 
 /** About 1 ms of work. A slice also ends after 256 KiB of keys and values. */
-const KEYS_AT_ONCE = 4_000;
+const KEYS_AT_ONCE = 1_000;
 
 const ALL_KEYS = {
   kind: 'range',

@@ -57,3 +57,12 @@ test('it leaves room for a snapshot and a log, however far it is written', () =>
   const store = { memory: 300, pairBytes: 100 };
   expect([0, 40, 400].map((written) => bytesNeeded(store, written))).toEqual([700, 660, 600]);
 });
+
+test('the writing rests for a moment after the leader is lost, however long there is none', () => {
+  const schedule = afterWrite(1);
+  schedule.follow(1, 0);
+  expect(schedule.restsUntil).toBe(-Infinity);
+  schedule.follow(null, 1_000);
+  schedule.follow(null, 9_000);
+  expect(schedule.restsUntil).toBe(1_500);
+});

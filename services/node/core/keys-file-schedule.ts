@@ -9,6 +9,8 @@ const SMALL_BYTES = 5 * MIB;
 /** Beyond that size. So a large store writes about 1 MiB for each second, however large it is. */
 const MS_PER_MIB = 1_000;
 const RETRY_MS = 10_000;
+/** Enough for an election, and for the requests that have waited. */
+const FAILOVER_MS = 500;
 
 type Progress = Pick<Store, 'revision' | 'appliedIndex' | 'pairBytes'>;
 
@@ -18,6 +20,8 @@ export class KeysFileSchedule {
   #revision = 0;
   #began = { at: -Infinity, bytes: 0 };
   #retryAt = -Infinity;
+  #leader: number | null = null;
+  #restsUntil = -Infinity;
 
   /** `recoveredIndex`: the commit index at the start. Before the node has applied it, the keys are those of the past. */
   constructor(recoveredIndex: number) {
@@ -32,6 +36,17 @@ export class KeysFileSchedule {
     const bytes = Math.min(this.#began.bytes, store.pairBytes);
     const intervalMs = INTERVAL_MS + (Math.max(0, bytes - SMALL_BYTES) / MIB) * MS_PER_MIB;
     return Math.max(this.#began.at + intervalMs, this.#retryAt);
+  }
+
+  /** Until then no slice may be written. A vote reaches the disk in ten steps, and each of them would wait for one. */
+  get restsUntil(): number {
+    return this.#restsUntil;
+  }
+
+  /** `leader`: the one that the node knows now. */
+  follow(leader: number | null, now: number): void {
+    if (this.#leader !== null && leader !== this.#leader) this.#restsUntil = now + FAILOVER_MS;
+    this.#leader = leader;
   }
 
   began(store: Progress, now: number): void {

@@ -25,7 +25,7 @@ afterEach(async () => {
 });
 
 function begin(store: Store, where = directory): { store: Store } {
-  const source = { store, raft: { commitIndex: 0 } };
+  const source = { store, raft: { commitIndex: 0, leader: null } };
   file = new KeysFile(where, source, UNDISPUTED, (_, event, data) => {
     logged.push(`${event}: ${JSON.stringify(data)}`);
   });

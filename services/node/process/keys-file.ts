@@ -5,6 +5,7 @@
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
+import { setTimeout as pause } from 'node:timers/promises';
 import { KeyListing, type Store } from '../../../core/kv/index.js';
 import { KEYS, UNFINISHED } from '../../../core/storage/index.js';
 import { FILE_MODE } from '../../../runtime/config/index.js';
@@ -19,7 +20,7 @@ const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
 export interface KeysSource {
   /** A snapshot from another node replaces it. */
   readonly store: Store;
-  readonly raft: { readonly commitIndex: number };
+  readonly raft: { readonly commitIndex: number; readonly leader: number | null };
 }
 
 export class KeysFile {
@@ -52,6 +53,7 @@ export class KeysFile {
 
   /** Plans a write if the keys have changed. It is cheap enough to call after each event. `now`: `performance.now()`. */
   update(now: number): void {
+    this.#schedule.follow(this.#source.raft.leader, now);
     if (this.#writing !== null || this.#isClosed) return;
     const dueAt = this.#schedule.dueAt(this.#source.store);
     if (dueAt >= this.#timerAt) return;
@@ -113,6 +115,8 @@ export class KeysFile {
     let synced = 0;
     for (let lines = listing.next(); lines !== null; lines = listing.next()) {
       await file.writeFile(lines);
+      const restMs = this.#schedule.restsUntil - performance.now();
+      if (restMs > 0) await pause(restMs);
       if (this.#isClosed || store !== this.#source.store) return false;
       written += lines.length;
       if (written - synced < UNSYNCED_BYTES_MAX) continue;

@@ -51,7 +51,7 @@ test('a watch leaves a proxy that is cut off', () => {
 
 test('a watch tries the proxies in turn while all are cut off', () => {
   const bench = watching();
-  passWithPongs(bench, 7_000, CUT_OFF);
+  passWithPongs(bench, 6_000, CUT_OFF);
   expect(bench.dials).toEqual([0, 1, 0, 1]);
 });
 

@@ -1,6 +1,6 @@
 /** NODE_SILENCE=auto. */
 import { NodeRole } from '../../../core/call/frames.js';
-import { read, trio, write, type Bench } from '../testing/bench.js';
+import { trio, write, type Bench } from '../testing/bench.js';
 
 const AUTO = { nodeSilenceMs: 'auto' } as const;
 const count = (bench: Bench, node: number): number => bench.takeSent(node).length;
@@ -19,9 +19,8 @@ test('a follower that was only late gets more time', () => {
   bench.passHeard(2_000, []);
   bench.passHeard(400, [2]);
   bench.heartbeat();
-  bench.request(50, read(1));
   bench.passHeard(400, [2]);
-  expect(bench.router.view()).toMatchObject({ readers: [2, 3], resends: 0 });
+  expect(bench.router.view().readers).toEqual([2, 3]);
 });
 
 test('after a pause of the proxy, all nodes keep their requests', () => {

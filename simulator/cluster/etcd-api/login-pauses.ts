@@ -1,5 +1,5 @@
 /**
- * Guessing is slow: after a wrong password, a proxy sends no login of this user and address for a while. And each guess counts: the
+ * Guessing is slow: after a new wrong password, a proxy sends no login of this user and address for a while. And each guess counts: the
  * proxy waits for its result, even if the client does not. Source: docs/decisions/passwords-and-logins.md.
  */
 import type { Caller } from '../../../core/call/frames.js';
@@ -13,6 +13,7 @@ const PAUSE_MS_MIN = 50;
 /** Times are those of the proxy's clock, ms. */
 export class LoginPauses {
   private readonly pausedUntil = new Map<string, number>();
+  private readonly lastWrong = new Map<string, string>();
 
   began(caller: Caller, request: Uint8Array, now: number): void {
     const who = whoIs(caller, request);
@@ -23,7 +24,11 @@ export class LoginPauses {
   ended(caller: Caller, request: Uint8Array, result: Result, now: number): void {
     if (result.outcome === 'ok') return;
     const who = whoIs(caller, request);
-    if (result.code === 'login-failed') this.pausedUntil.set(who, now + PAUSE_MS_MIN);
+    const { password } = decode(AuthenticateRequest, request);
+    if (result.code === 'login-failed' && password !== this.lastWrong.get(who)) {
+      this.lastWrong.set(who, password);
+      this.pausedUntil.set(who, now + PAUSE_MS_MIN);
+    }
     if (result.code !== 'cancelled') return;
     throw new PropertyBroken('login', `the proxy did not wait for the result of a login of ${who}`);
   }

@@ -5,12 +5,15 @@ import { Bench } from './testing/bench.js';
 const CUT_OFF = { outcome: Outcome.notDone, code: 'no-leader' };
 const isPing = ({ kind }: Request): boolean => kind === RequestKind.ping;
 
-/** Time passes, while each endpoint accepts connections, and answers only pings. */
+/** Time passes, while each endpoint accepts connections, and answers only pings and the start of a watch. */
 function passWithPongs(bench: Bench, ms: number, pong: Partial<Reply> = {}): void {
   for (let passed = 0; passed < ms; passed += 50) {
     const dials = bench.dials.length;
     bench.pass(50);
-    for (const ping of bench.take().filter(isPing)) bench.reply(ping, pong);
+    for (const request of bench.take()) {
+      if (isPing(request)) bench.reply(request, pong);
+      else if (request.kind === RequestKind.watch) bench.reply(request, { more: true });
+    }
     if (bench.dials.length > dials) bench.connected();
   }
 }
@@ -51,7 +54,7 @@ test('a watch leaves a proxy that is cut off', () => {
 
 test('a watch tries the proxies in turn while all are cut off', () => {
   const bench = watching();
-  passWithPongs(bench, 6_000, CUT_OFF);
+  passWithPongs(bench, 7_000, CUT_OFF);
   expect(bench.dials).toEqual([0, 1, 0, 1]);
 });
 

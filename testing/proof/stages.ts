@@ -85,7 +85,7 @@ const ALONE: readonly Stage[] = [
     short: all(run('page-check', "'live: written'"), run('page-check', "'a message dropped'")),
     long: run('page-check'),
   },
-  fault('vanish', 'alone', null),
+  fault('vanish', 'alone', '--runs 1 --clients relevo --rate 360 --warm-up 1'),
   script('vanish-idle', 'alone', 'faults', null, 'vanish --runs 5 --rest 60'),
   script('vanish-over-etcd', 'alone', 'faults', null, 'vanish --runs 10 --system over-etcd'),
   fault('proxy-cut-off', 'alone', null),

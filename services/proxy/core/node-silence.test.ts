@@ -1,6 +1,6 @@
 /** NODE_SILENCE=auto. */
 import { NodeRole } from '../../../core/call/frames.js';
-import { trio, write, type Bench } from '../testing/bench.js';
+import { read, trio, write, type Bench } from '../testing/bench.js';
 
 const AUTO = { nodeSilenceMs: 'auto' } as const;
 const count = (bench: Bench, node: number): number => bench.takeSent(node).length;

@@ -22,7 +22,9 @@ const FORBIDDEN: readonly Attempt[] = [
 ];
 /** Only for eve, and only as long as her login lasts. */
 const ALLOWED: Attempt = ['Range', encoded('Range', RIGHTS.eve)];
-const GUESS = encoded('Authenticate', { name: 'root', password: 'guess' });
+const GUESSES = ['guess', 'secret', '12345'].map((password) =>
+  encoded('Authenticate', { name: 'root', password }),
+);
 const PAUSE_MS = 150;
 
 export class Intruder extends ApiClient {
@@ -68,7 +70,8 @@ export class Intruder extends ApiClient {
   /** Many guesses are cancelled before their result is known. */
   private *guess(): Script {
     yield* this.pause(this.random.exponential(30));
-    const result = yield* this.callWith('', 'Authenticate', GUESS, this.random.exponential(60));
+    const guess = this.random.pick(GUESSES);
+    const result = yield* this.callWith('', 'Authenticate', guess, this.random.exponential(60));
     if (result.outcome === 'ok') throw new PropertyBroken('rights', 'a wrong password got a login');
   }
 

@@ -31,6 +31,7 @@ import {
   noteRequest,
   settle,
   suspectsLeader,
+  watchLeader,
 } from './suspicion.js';
 import { beginTransfer } from './transfer.js';
 import type { Effect, LogPosition, Message, NodeId, RaftEvent, Term, Vote } from './types.js';
@@ -115,6 +116,9 @@ function handle(core: Core, event: RaftEvent): void {
       break;
     case 'connection-lost':
       onConnectionLost(core, event.peer);
+      break;
+    case 'receiving':
+      if (event.peer === core.leader && isWatching(core)) watchLeader(core, undefined);
       break;
     case 'snapshot-saved':
       onSnapshotSaved(core, event.snapshot, event.keepAfter);

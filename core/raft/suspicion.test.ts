@@ -35,6 +35,32 @@ describe('a follower', () => {
     expect(node.raft.role).toBe('follower');
   });
 
+  test.each([
+    [2, 'follower'],
+    [3, 'pre-candidate'],
+  ])('waits while a long message arrives only from its leader: node %d', (peer, role) => {
+    const node = heartbeat(new Solo(ADAPTIVE));
+    for (let ms = 0; ms < 500; ms += 20) {
+      node.wait(20);
+      node.step({ type: 'receiving', peer: nodeId(peer) });
+    }
+    expect(node.raft.role).toBe(role);
+  });
+
+  test('votes for a voter that has won its pre-vote, although the leader is back', () => {
+    const node = heartbeat(new Solo(ADAPTIVE));
+    node.from(3, { type: 'vote-request', term: term(2), last: at(0, 0), transfer: false });
+    expect(node.raft.votedFor).toBe(3);
+  });
+
+  test('campaigns itself if the log of that candidate has become too old', () => {
+    const node = heartbeat(new Solo(ADAPTIVE));
+    node.append(2, 1, [0, 0], entriesOf([1]));
+    node.from(3, { type: 'vote-request', term: term(2), last: at(0, 0), transfer: false });
+    node.wait(30);
+    expect(node.raft.role).toBe('pre-candidate');
+  });
+
   test('keeps a fixed timeout, whatever the leader promises', () => {
     const node = heartbeat(new Solo());
     node.wait(999);
@@ -45,7 +71,7 @@ describe('a follower', () => {
     const node = new Solo(ADAPTIVE);
     node.heartbeat(2, 1);
     node.wait(999);
-    expect(node.raft.role).toBe('follower');
+    expect([node.raft.role, node.raft.detection]).toEqual(['follower', null]);
     node.wait(1_001);
     expect(node.raft.role).toBe('pre-candidate');
   });

@@ -115,8 +115,11 @@ export function measureRoundTrip({ now }: Core, peer: Progress, sentAtUs: number
   peer.roundTripMs = detection.nextRoundTrip(peer.roundTripMs, measuredMs);
 }
 
-export function detectionOf({ detector }: Core): Detection | null {
-  if (detector === null) return null;
+/** Null: the timers of this node are fixed, or those of its leader. */
+export function detectionOf(core: Core): Detection | null {
+  const { detector, role, leader, timers } = core;
+  const hasLeader = role === 'follower' && leader !== null && !timers.leaderLost;
+  if (detector === null || (hasLeader && !isWatching(core))) return null;
   const { intervalMs, marginMs, roundTripMs, peakMs, meanMs, wrongSuspicions } = detector;
   return {
     timeoutMs: intervalMs + marginMs,

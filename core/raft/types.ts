@@ -223,6 +223,8 @@ export type RaftEvent =
   | { readonly type: 'log-durable'; readonly last: LogPosition }
   /** The stream from this peer broke, and an immediate redial was refused or reached a new process. */
   | { readonly type: 'connection-lost'; readonly peer: NodeId }
+  /** A long message of the peer is arriving slowly. Its heartbeats wait behind that message. */
+  | { readonly type: 'receiving'; readonly peer: NodeId }
   /** This node's own snapshot is complete. Entries up to `keepAfter` may be removed from memory. */
   | {
       readonly type: 'snapshot-saved';

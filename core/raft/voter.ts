@@ -1,5 +1,6 @@
 /** How a node answers vote requests (paper, figure 2, "RequestVote"; dissertation, 9.6 and 4.2.3). */
 import { decide, armElection, firstHintDue, nextHintDue, type Core } from './core.js';
+import { isVoter } from './membership.js';
 import { setVote, send } from './outbox.js';
 import { becomeFollower } from './step-down.js';
 import { confirm, isWatching } from './suspicion.js';
@@ -49,19 +50,21 @@ function yieldHint(core: Core, to: NodeId): void {
 }
 
 /**
- * This node has lost the leader too, and its log is newer than that of the other node. It may have asked in vain before, because
+ * This node has no leader either, and its log is newer than that of the other node. It may have asked in vain before, because
  * the other node was more patient.
  */
 function campaignInstead(core: Core, last: LogPosition): void {
-  const { detector, role, timers } = core;
-  if (detector === null || role !== 'pre-candidate' || shorterLog(core, last) === null) return;
+  const { detector, role, leader, vote, timers } = core;
+  const isFree = role === 'pre-candidate' || (leader === null && vote.votedFor === null);
+  if (detector === null || !isFree || shorterLog(core, last) === null) return;
   timers.hintAttempts = 0;
   timers.hintDue = Math.min(timers.hintDue ?? Infinity, firstHintDue(core));
 }
 
 export function onVoteRequest(core: Core, from: NodeId, request: MessageOf<'vote-request'>): void {
   // This check comes before the term: a node with a working leader ignores requests of a higher term.
-  const deaf = core.muted ? MUTED : request.transfer ? null : stickiness(core, from);
+  const isObeyed = request.transfer || endsTermAnyway(core, from);
+  const deaf = core.muted ? MUTED : isObeyed ? null : stickiness(core, from);
   const no = { candidate: from, term: request.term, preVote: false, granted: false };
   if (request.term > core.term) {
     if (deaf !== null) {
@@ -77,6 +80,15 @@ export function onVoteRequest(core: Core, from: NodeId, request: MessageOf<'vote
   }
   decide(core, `refuses its vote to ${mark(from)}: ${refusal}`, no);
   send(core, from, { type: 'vote-reply', term: core.term, granted: false });
+  if (request.term === core.term) campaignInstead(core, request.last);
+}
+
+/**
+ * A voter that has won its pre-vote will refuse the next heartbeat, and so depose the leader. With adaptive timers, a leader often
+ * comes back at that moment. If the others then ignored the candidate, nobody would lead until an election timer expires.
+ */
+function endsTermAnyway({ detector, log }: Core, candidate: NodeId): boolean {
+  return detector !== null && isVoter(log.membership, candidate);
 }
 
 function voteRefusal(core: Core, from: NodeId, request: MessageOf<'vote-request'>): string | null {

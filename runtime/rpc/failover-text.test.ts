@@ -9,7 +9,7 @@ function node(name: string, timeout: Partial<LeaderTimeout>): NodeTimeout {
 const summaries = (...nodes: NodeTimeout[]): string[] =>
   explainTimeouts(nodes).map(({ summary }) => summary);
 
-test('explains the timeout of the most patient follower, and counts all wrong suspicions', () => {
+test('explains the timeout of the most patient follower, and the most wrong suspicions of any node', () => {
   const reasons = { heartbeatMs: 25, roundTripUs: 420, longestDelayMs: 38 };
   const nodes = [
     node('ada', { ms: 900, wrongSuspicions: 1 }),
@@ -18,7 +18,7 @@ test('explains the timeout of the most patient follower, and counts all wrong su
   ];
   expect(explainTimeouts(nodes)).toEqual([
     {
-      summary: 'timeout: 135 ms at cy, adapts to the network; 3 wrong suspicions',
+      summary: 'timeout: 135 ms at cy, adapts to the network; 2 wrong suspicions',
       details: 'a heartbeat every 25 ms, round trip 0.4 ms, longest recent delay 38 ms',
     },
   ]);

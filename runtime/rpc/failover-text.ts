@@ -42,7 +42,8 @@ function explainAdaptive(nodes: readonly NodeTimeout[]): Explanation[] {
     .sort((one, other) => other.timeout.ms - one.timeout.ms);
   if (slowest === undefined) return [];
   const { name, timeout } = slowest;
-  const wrong = nodes.reduce((sum, node) => sum + node.timeout.wrongSuspicions, 0);
+  // One pause of the leader counts at each follower.
+  const wrong = Math.max(...nodes.map((node) => node.timeout.wrongSuspicions));
   const suspicions = `${wrong} wrong ${wrong === 1 ? 'suspicion' : 'suspicions'}`;
   const summary = `timeout: ${timeoutText(timeout)} at ${name}, adapts to the network; ${suspicions}`;
   return [{ summary, details: timeoutReasons(timeout) }];

@@ -426,6 +426,9 @@ export class Calls {
       lost: (reason, rejected) => {
         if (this.#link === link) this.#lost(reason, rejected);
       },
+      receiving: () => {
+        if (this.#link === link) this.#handle({ type: 'receiving' });
+      },
       replies: (replies: readonly Reply[]) => {
         if (this.#link === link) this.#handle({ type: 'replies', replies });
       },

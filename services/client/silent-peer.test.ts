@@ -83,6 +83,16 @@ test('a client sends no ping while it is idle, or gets answers', () => {
   expect(bench.take().filter(isPing)).toEqual([]);
 });
 
+test('a client stays while a long answer is arriving', () => {
+  const bench = new Bench({ endpoints: 2 }).open();
+  bench.read(1);
+  for (let ms = 0; ms < 5_000; ms += 100) {
+    bench.pass(100);
+    bench.handle({ type: 'receiving' });
+  }
+  expect(bench.dials).toEqual([0]);
+});
+
 test('a pause of the client does not count', () => {
   const bench = new Bench({ endpoints: 2 }).open();
   bench.write(1);

@@ -10,6 +10,8 @@ export interface LinkEvents {
   /** `rejected`: the other side rejected us, and would do so again. Not called after `close()`. */
   lost(reason: string, rejected: boolean): void;
   replies(replies: readonly Reply[]): void;
+  /** A long message is arriving slowly. */
+  receiving?(): void;
 }
 
 export interface Link {
@@ -39,6 +41,7 @@ export function networkTransport(
         connected: (welcome) => events.connected(welcome),
         lost: (end) => events.lost(end.message, end.rejected),
         replies: (replies) => events.replies(replies),
+        receiving: () => events.receiving?.(),
         // Nodes send their state only to proxies.
         state: () => undefined,
       };

@@ -43,6 +43,8 @@ export interface Viewers {
 
 /** What the connection to a node or to a member of etcd reports. */
 export interface NodeEvents {
+  /** A long message is arriving slowly. */
+  readonly receiving?: () => void;
   readonly connected: (welcome: Welcome) => void;
   readonly lost: () => void;
   readonly state: (state: NodeState) => void;

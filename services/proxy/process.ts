@@ -269,7 +269,12 @@ export class RunningProxy {
   notReady(): string | null {
     if (this.#isStopping) return 'the proxy is stopping';
     const { health } = this.#cluster();
-    return health.serves ? null : healthText(health);
+    if (health.serves) return null;
+    const now = performance.now();
+    const reachesNode = this.view().nodes.some(
+      ({ heard, timeoutMs }) => heard !== null && now - heard < timeoutMs,
+    );
+    return reachesNode ? healthText(health) : 'this proxy reaches no node';
   }
 
   /** Accepts no more requests, finishes those in flight, and closes everything. Takes less than 5 s. */

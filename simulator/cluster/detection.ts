@@ -70,11 +70,15 @@ export class DetectionWorld {
     return this.#term - before;
   }
 
-  /** The leader falls silent for a while. Returns the longest time for which a call has waited because of that, ms. */
-  loseLeader(): number {
-    const { history, now: lostAt } = this.world;
-    this.pause(this.leader, OUTAGE_MS);
-    const end = this.world.now;
+  /** The leader falls silent for a while, or until `comesBack`. Returns the longest time for which a call has waited, ms. */
+  loseLeader(comesBack: () => boolean = () => false): number {
+    const { world, leader } = this;
+    const { history, now: lostAt } = world;
+    const end = lostAt + OUTAGE_MS;
+    leader.freeze();
+    world.run(end, comesBack);
+    leader.resume();
+    world.run(end);
     const waits = history.calls
       .filter(({ returnedAt }) => returnedAt > lostAt)
       .map(({ invokedAt, returnedAt }) => Math.min(end, returnedAt) - Math.max(lostAt, invokedAt));

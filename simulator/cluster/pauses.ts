@@ -50,6 +50,12 @@ const TRIALS: Readonly<Record<string, Trial>> = {
     setCalling(cluster, true);
     return slowFailover(cluster);
   },
+  'the leader comes back during the election': (cluster) => {
+    const { nodes } = cluster.world;
+    const campaigns = (): boolean =>
+      nodes.some(({ replica }) => replica?.raft.role === 'candidate');
+    return slowFailover(cluster, campaigns);
+  },
   'all disks are slow': (cluster) => {
     for (const { disk } of cluster.world.nodes) disk.slow(2_000);
     cluster.run(120_000);
@@ -101,7 +107,7 @@ function electionsBeyond(most: number, cluster: DetectionWorld): string | null {
   return elections > most ? `${String(elections)} elections, not at most ${String(most)}` : null;
 }
 
-function slowFailover(cluster: DetectionWorld): string | null {
-  const ms = cluster.loseLeader();
+function slowFailover(cluster: DetectionWorld, comesBack?: () => boolean): string | null {
+  const ms = cluster.loseLeader(comesBack);
   return ms > WAIT_MS_MAX ? `a call waited ${String(ms)} ms for a new leader` : null;
 }

@@ -27,6 +27,8 @@ export interface CallEvents {
   /** The memory of a message that has not arrived completely. */
   readonly buffered?: (bytes: number) => void;
   readonly received: (message: Buffer) => void;
+  /** More bytes of a message have arrived, but not all. */
+  readonly receiving?: () => void;
   /** The last event. Never called before `open` has returned. */
   ended(end: CallStatus): void;
 }
@@ -254,6 +256,10 @@ class ClientCall implements StreamListener {
     readonly events: CallEvents,
   ) {
     this.received = events.received;
+  }
+
+  receiving(): void {
+    this.events.receiving?.();
   }
 
   buffered(bytes: number): void {

@@ -24,6 +24,8 @@ export interface CallStatus {
 export interface StreamListener {
   /** The message may be a view of more bytes. */
   received(message: Buffer): void;
+  /** More bytes of a message have arrived, but not all. */
+  receiving?(): void;
   /** The other side has sent all its messages. */
   halfClosed(): void;
   /** A message is too large, or can't be decompressed. No message follows. */
@@ -192,6 +194,7 @@ export class Stream {
     const from = this.#start === this.#end ? this.#deliver(bytes, start, end) : start;
     if (from < end && this.#isWanted) this.#keep(bytes, from, end);
     this.#deliverUnread();
+    if (this.#start < this.#end && !this.#isPaused && !this.#isBusy) this.listener?.receiving?.();
   }
 
   /** Drops what is not sent or delivered, and gives the listener its last event. */

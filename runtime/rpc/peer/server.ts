@@ -29,6 +29,8 @@ export interface PeerServerHandler {
   opened(greeting: PeerGreeting): void;
   /** Messages in the order in which the peer sent them. Their bytes are views of one received message. */
   messages(from: number, messages: Envelope[]): void;
+  /** A long message of this peer is arriving slowly. */
+  receiving?(from: number): void;
   /** A peer's stream has ended, and the peer has not opened a newer one. */
   closed(from: number): void;
   /** A peer was rejected, here or by `refusal`. For the log. */
@@ -70,6 +72,9 @@ export function servePeers(
           from ??= greet(port, stream, decoded.greeting);
           if (from === null || decoded.messages.length === 0) return;
           handler.messages(from, decoded.messages);
+        },
+        receiving: () => {
+          if (from !== null) handler.receiving?.(from);
         },
         ended: () => {
           if (from === null || streams.get(from) !== stream) return;

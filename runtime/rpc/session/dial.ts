@@ -41,6 +41,8 @@ export interface SessionEvents {
   lost(reason: StreamEnd): void;
   /** Payloads are views of one received message. Copy what you keep. */
   replies(replies: Reply[]): void;
+  /** A long message is arriving slowly. */
+  receiving?(): void;
   /** The node's state. Nodes send it only to proxies. */
   state(state: NodeState): void;
 }
@@ -94,6 +96,7 @@ export function dialSession(
     {
       encode: (requests, push) => encodeRequests(withoutTooLarge(requests), push),
       received: (message) => receive(stream, message, greeting, events, connected),
+      receiving: () => events.receiving?.(),
       ended: (reason) => events.lost(streamEnd(address, reason)),
     },
   );

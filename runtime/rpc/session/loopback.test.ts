@@ -7,7 +7,7 @@ import {
 } from 'node:net';
 import { status } from '@grpc/grpc-js';
 import { encodeState } from './codec.js';
-import { PeerKind } from './index.js';
+import { dialSession, PeerKind } from './index.js';
 import { Outcome } from '../../../core/call/frames.js';
 import {
   closeAll,
@@ -242,6 +242,30 @@ test('pause() holds requests back in the sender, resume() lets them come', async
     (all) => all.flatMap((each) => (each.type === 'requests' ? each.requests : [])).length === 40,
   );
   expect(seen.every((each) => each.type !== 'closed')).toBe(true);
+});
+
+test('a long message that arrives slowly is reported while it arrives', async () => {
+  const { address, opened } = await serve();
+  const [host, port] = address.split(':');
+  const slowLink = await tcp((near) => {
+    const far = connect(Number(port), host).on('error', () => undefined);
+    near.on('close', () => far.destroy()).pipe(far);
+    far.on('data', (bytes) => {
+      near.write(bytes);
+      far.pause();
+      setTimeout(() => far.resume(), 25);
+    });
+  });
+  const seen: string[] = [];
+  await new Promise((replies) => {
+    const ignore = (): void => undefined;
+    const receiving = (): void => void seen.push('receiving');
+    const events = { connected: ignore, lost: ignore, state: ignore, receiving, replies };
+    const session = dialSession(slowLink, GREETING, events);
+    closeLater(() => session.close());
+    void opened().then((connection) => connection.send([okOf(1, new Uint8Array(1_000_000))]));
+  });
+  expect(seen).toContain('receiving');
 });
 
 async function tcp(accept: (socket: Socket) => void): Promise<string> {

@@ -2,6 +2,7 @@
  * A stream of messages to another process. Sessions and the streams between nodes use it, on both sides. All items that
  * are sent in one turn of the event loop are encoded together, because that is much faster than one message for each.
  */
+import { performance } from 'node:perf_hooks';
 import {
   Client,
   Metadata,
@@ -44,12 +45,16 @@ export interface StreamOwner<Item> {
   /** Encodes the items of one turn, in order. Calls `push` with each message. */
   encode(items: readonly Item[], push: (message: Buffer) => void): void;
   received(message: Buffer): void;
+  /** A long message is arriving slowly, so the other side is alive. Not called if the stream goes through grpc-js. */
+  receiving?(): void;
   /** Called once, as the last event. Not called after `close()`. Null: the other side ended the stream. */
   ended(reason: EndReason | null): void;
 }
 
 /** How many bytes the transport may hold. Further messages wait here, where they can still be dropped. */
 const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
+
+const RECEIVING_EVERY_MS = 20;
 
 let lastId = 0;
 
@@ -75,6 +80,8 @@ export class MessageStream<Item> {
   #waitingBytes = 0;
   #inFlightBytes = 0;
   #onDrained: (() => void) | null = null;
+  /** When to tell the owner that the present message is still arriving; null: none has begun. */
+  #receivingAt: number | null = null;
 
   /** Use `dialStream` or `answerStream`. */
   constructor(
@@ -97,7 +104,17 @@ export class MessageStream<Item> {
 
   /** A message has arrived on the call. */
   receive(message: Buffer): void {
+    this.#receivingAt = null;
     if (!this.isOver) this.#owner.received(message);
+  }
+
+  /** A part of a message has arrived. */
+  receivePart(): void {
+    const now = performance.now();
+    this.#receivingAt ??= now + RECEIVING_EVERY_MS;
+    if (now < this.#receivingAt) return;
+    this.#receivingAt = now + RECEIVING_EVERY_MS;
+    if (!this.isOver && this.isGreeted) this.#owner.receiving?.();
   }
 
   /** Encoded bytes that the other side has not received. If they grow, it does not keep up. */
@@ -272,6 +289,7 @@ export function dialStream<Item>(
       if (!stream.isGreeted) rememberPeer(address, connection.remoteAddress, names);
       stream.receive(message);
     },
+    receiving: () => stream.receivePart(),
     ended: (end) => stream.lose(end),
   });
   const hangUp = (): void => connection.destroy('this side has closed the connection');
@@ -322,7 +340,7 @@ export function answerStream<Item>(
   const halfClosed = (): void => stream.end();
   const carrier =
     call instanceof StreamingCall
-      ? call.takeStream({ received, halfClosed })
+      ? call.takeStream({ received, receiving: () => stream.receivePart(), halfClosed })
       : call.on('data', received).on('end', halfClosed);
   const stream: MessageStream<Item> = new MessageStream(
     carrier,
@@ -331,6 +349,7 @@ export function answerStream<Item>(
     {
       encode: guard((items, push) => owner.encode(items, push)),
       received: (message) => owner.received(message),
+      receiving: guard(() => owner.receiving?.()),
       ended: guard((reason) => owner.ended(reason)),
     },
     {

@@ -235,7 +235,7 @@ describe('cluster', () => {
     const { out } = await world.run('cluster', '-o', 'json');
 
     expect(lines).toEqual([
-      'timeout: 2,100 ms at bob, adapts to the network; 24 wrong suspicions',
+      'timeout: 2,100 ms at bob, adapts to the network; 12 wrong suspicions',
       '  a heartbeat every 100 ms, round trip 200.0 ms, longest recent delay 1,200 ms',
       'last failover: 4 s ago, node 6789 closed its connection, ada won term 3',
       '  it took 4,500 ms: detection 2,100 ms, election 1,200 ms, resumption 1,200 ms',

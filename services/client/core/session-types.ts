@@ -94,6 +94,8 @@ export type SessionEvent =
    * protocol), and would do so again.
    */
   | { readonly type: 'lost'; readonly reason: string; readonly rejected: boolean }
+  /** A long message is arriving slowly. */
+  | { readonly type: 'receiving' }
   | { readonly type: 'replies'; readonly replies: readonly Reply[] }
   /**
    * Accepts no more calls, waits for the pending ones, ends the session, closes the connection, and calls `closed()`.

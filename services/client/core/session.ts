@@ -133,6 +133,10 @@ export class ClientSession {
       case 'replies':
         this.#takeAll(event.replies, now);
         break;
+      case 'receiving':
+        this.#pings.restart(now);
+        this.#outgoing.quietSince = now;
+        break;
       case 'close':
         if (this.#life === 'open') this.#life = 'closing';
         // All others end by themselves.

@@ -182,6 +182,8 @@ export type ReplicaEvent =
    * The connection to this peer broke, and the new attempt was refused or reached a new process: the old one has ended.
    */
   | { readonly type: 'peer-lost'; readonly peer: NodeId }
+  /** A long message of the peer is arriving slowly. */
+  | { readonly type: 'peer-receiving'; readonly peer: NodeId }
   /** Hand over the leadership and finish the pending work. `stopped()` tells when that is done. */
   | { readonly type: 'stop' }
   | { readonly type: 'transfer'; readonly to: NodeId | null }

@@ -303,6 +303,9 @@ export class Replica {
       case 'peer-lost':
         this.#step({ type: 'connection-lost', peer: event.peer });
         return;
+      case 'peer-receiving':
+        this.#step({ type: 'receiving', peer: event.peer });
+        return;
       case 'record-member': {
         const { node, member } = event;
         this.#requests.proposeCommand({

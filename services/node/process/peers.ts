@@ -104,6 +104,7 @@ export class Peers {
       messages: (from, messages) => {
         this.#receive(nodeId(from), messages);
       },
+      receiving: (from) => events.event({ type: 'peer-receiving', peer: nodeId(from) }),
       closed: (from) => {
         this.#incoming.delete(from);
         this.trafficOf(from).broken();

@@ -148,6 +148,12 @@ export class NodeConnection implements RouterNodeView {
     }
   }
 
+  /** A long message is arriving, and all other answers wait behind it. */
+  receiving(now: number): void {
+    if (this.writesOwedSince !== Infinity) this.writesOwedSince = now;
+    if (this.readsOwedSince !== Infinity) this.readsOwedSince = now;
+  }
+
   /** Requests without an answer. The first message answers a watch. */
   get inFlight(): number {
     return this.calls.unanswered;

@@ -58,3 +58,13 @@ test('a node whose reads always take long gets more time for them', () => {
   bench.passHeard(400);
   expect(bench.router.view().resends).toBe(0);
 });
+
+test('a node keeps its read while the answer is arriving', () => {
+  const bench = trio(AUTO);
+  bench.request(50, read(1));
+  for (let ms = 0; ms < 3_000; ms += 50) {
+    bench.passHeard(50, [2]);
+    bench.handle({ type: 'node-receiving', node: 2 });
+  }
+  expect(bench.router.view()).toMatchObject({ readers: [2, 3], resends: 0 });
+});

@@ -128,6 +128,7 @@ export class Router {
       case 'node-connected':
       case 'node-lost':
       case 'node-state':
+      case 'node-receiving':
       case 'node-replies':
         this.#nodeEvent(event, now);
         break;
@@ -158,6 +159,10 @@ export class Router {
         return;
       case 'node-state':
         this.#hear(node, event.state, now);
+        return;
+      case 'node-receiving':
+        node.receiving(now);
+        this.#takeReplies(node, [], now);
         return;
       case 'node-replies':
         this.#takeReplies(node, event.replies, now);

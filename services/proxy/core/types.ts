@@ -93,6 +93,8 @@ export type RouterEvent =
   | { readonly type: 'node-lost'; readonly node: number }
   | { readonly type: 'node-state'; readonly node: number; readonly state: NodeState }
   | { readonly type: 'node-replies'; readonly node: number; readonly replies: readonly Reply[] }
+  /** A long message of the node is arriving slowly. Its other answers wait behind that message. */
+  | { readonly type: 'node-receiving'; readonly node: number }
   /** The proxy stops: new requests, and those that were never sent, get `stopping`. Requests in flight are finished. */
   | { readonly type: 'stop' };
 

@@ -78,6 +78,7 @@ export class NodeDialer {
       lost: (end) => this.#lost(end.message, end.rejected),
       state: (state) => this.#state(state),
       replies: this.#events.replies,
+      receiving: () => this.#events.receiving?.(),
     };
     const { name, addresses, ...options } = this.#options;
     const known = addresses();

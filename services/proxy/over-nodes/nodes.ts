@@ -291,6 +291,7 @@ export class Nodes implements Backend {
           this.#note(id, state);
           this.#follow(state);
         },
+        receiving: () => handle({ type: 'node-receiving', node: id }),
         replies: (replies) => handle({ type: 'node-replies', node: id, replies }),
       },
       this.#log,

@@ -31,7 +31,7 @@ const TRIALS: Readonly<Record<string, Trial>> = {
     return electionsBeyond(2, cluster);
   },
   'the host of the leader is overloaded': (cluster) => {
-    pauseLeader(cluster, { times: 100, ms: 60, everyMs: 3 });
+    pauseLeader(cluster, { times: 100, ms: 70, everyMs: 3 });
     cluster.pause(cluster.leader, 300);
     cluster.run(1_000);
     return electionsBeyond(0, cluster);

@@ -87,10 +87,9 @@ export class RelevoSystem extends System {
     try {
       if (isFirst) await client.put(LAST_KEY, LAST_KEY);
       const keys = new Map<string, Status>();
-      let [key, revision] = ['\0', 0];
-      for (;;) {
-        const page = await client.range({ key, end: BALLAST }, { limit: PAGE, revision });
-        revision ||= page.revision;
+      // Nobody writes any more, so the pages need no common revision.
+      for (let key = '\0'; ;) {
+        const page = await client.range({ key, end: BALLAST }, { limit: PAGE });
         for (const pair of page.pairs) keys.set(pair.keyText ?? '', statusOfPair(pair));
         if (!page.more) return { name, keys };
         key = `${page.pairs.at(-1)?.keyText ?? ''}\0`;

@@ -147,7 +147,7 @@ export interface NodeState {
   timeout?: LeaderTimeout | undefined;
 }
 
-/** How long a node waits for a silent leader, and why (session.proto). */
+/** How long a node waits for a silent leader, and why (status.proto). */
 export interface LeaderTimeout {
   ms: number;
   /** 0: the timeout adapts. */

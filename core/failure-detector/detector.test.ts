@@ -37,8 +37,10 @@ class Watch {
   /** Heartbeats for this time, each late by `lateMs`. Returns how many of them came after a suspicion. */
   heartbeats(ms: number, lateMs = 0.1): number {
     let suspicions = 0;
-    for (const end = this.now + ms; this.now < end; this.heartbeat()) {
+    const end = this.now + ms;
+    while (this.now < end) {
       if (this.silence(100 + lateMs) !== null) suspicions += 1;
+      this.heartbeat();
     }
     return suspicions;
   }

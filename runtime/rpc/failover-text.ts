@@ -1,6 +1,5 @@
 /** Describes the timeouts of the nodes and the last failover, for `relevo cluster` and the dashboard. */
-import type { LeaderTimeout } from '../../proto/generated/relevo/v1/session.js';
-import type { Failover } from '../../proto/generated/relevo/v1/status.js';
+import type { Failover, LeaderTimeout } from '../../proto/generated/relevo/v1/status.js';
 
 /** Each part fits into a line of 80 columns. `details` may be empty. */
 export interface Explanation {

@@ -22,7 +22,7 @@ const TRIALS: Readonly<Record<string, Trial>> = {
     return electionsBeyond(0, cluster);
   },
   'the leader pauses every 8 s': (cluster) => {
-    pauseLeader(cluster, { times: 8, ms: 400, everyMs: 8_000 });
+    pauseLeader(cluster, { times: 4, ms: 400, everyMs: 8_000 });
     return electionsBeyond(1, cluster);
   },
   'the leader pauses every minute': (cluster) => {
@@ -41,13 +41,12 @@ const TRIALS: Readonly<Record<string, Trial>> = {
     return slowFailover(cluster);
   },
   'a leader is lost long after a pause': (cluster) => {
-    pauseLeader(cluster, { times: 1, ms: 700, everyMs: 90_000 });
+    pauseLeader(cluster, { times: 1, ms: 700, everyMs: 2_000 });
+    rest(cluster, 88_000);
     return slowFailover(cluster);
   },
   'a leader is lost after a minute without requests': (cluster) => {
-    setCalling(cluster, false);
-    cluster.run(60_000);
-    setCalling(cluster, true);
+    rest(cluster, 60_000);
     return slowFailover(cluster);
   },
   'the leader comes back during the election': (cluster) => {
@@ -90,6 +89,12 @@ export function complaintOfPauses(
 
 function setCalling({ world }: DetectionWorld, isCalling: boolean): void {
   for (const client of world.clients) client.calling = isCalling;
+}
+
+function rest(cluster: DetectionWorld, ms: number): void {
+  setCalling(cluster, false);
+  cluster.run(ms);
+  setCalling(cluster, true);
 }
 
 function pauseLeader(

@@ -6,7 +6,6 @@
 
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { LeaderTimeout } from './session.js';
 
 export const protobufPackage = 'relevo.v1';
 
@@ -49,6 +48,22 @@ export interface NodeStatus {
   transferTo: number;
   /** Absent for members of etcd. */
   timeout?: LeaderTimeout | undefined;
+}
+
+/** How long a node waits for a silent leader, and why. */
+export interface LeaderTimeout {
+  /** From the leader's last message until the node suspects it. With fixed timers: the longest election timeout. */
+  ms: number;
+  /** With fixed timers: the shortest election timeout; the other fields are then 0. 0: the timeout adapts. */
+  fixedMsMin: number;
+  /** The time until the next heartbeat, as the leader has announced it. */
+  heartbeatMs: number;
+  /** The round trip to the leader, in microseconds. */
+  roundTripUs: number;
+  /** By how much a heartbeat was late at most. Older delays count less. */
+  longestDelayMs: number;
+  /** How often the node has suspected a leader that was alive, since its start. */
+  wrongSuspicions: number;
 }
 
 export interface ElectionStatus {
@@ -628,6 +643,114 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             }
 
             message.timeout = LeaderTimeout.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLeaderTimeout(): LeaderTimeout {
+  return {
+    ms: 0,
+    fixedMsMin: 0,
+    heartbeatMs: 0,
+    roundTripUs: 0,
+    longestDelayMs: 0,
+    wrongSuspicions: 0,
+  };
+}
+
+export const LeaderTimeout: MessageFns<LeaderTimeout> = {
+  encode(message: LeaderTimeout, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.ms !== 0) {
+      writer.uint32(8).uint32(message.ms);
+    }
+    if (message.fixedMsMin !== 0) {
+      writer.uint32(16).uint32(message.fixedMsMin);
+    }
+    if (message.heartbeatMs !== 0) {
+      writer.uint32(24).uint32(message.heartbeatMs);
+    }
+    if (message.roundTripUs !== 0) {
+      writer.uint32(32).uint32(message.roundTripUs);
+    }
+    if (message.longestDelayMs !== 0) {
+      writer.uint32(40).uint32(message.longestDelayMs);
+    }
+    if (message.wrongSuspicions !== 0) {
+      writer.uint32(48).uint32(message.wrongSuspicions);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LeaderTimeout {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLeaderTimeout();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.ms = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.fixedMsMin = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.heartbeatMs = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.roundTripUs = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.longestDelayMs = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.wrongSuspicions = reader.uint32();
             continue;
           }
         }

@@ -22,7 +22,11 @@ const TRIALS: Readonly<Record<string, Trial>> = {
     return electionsBeyond(0, cluster);
   },
   'the leader pauses every 8 s': (cluster) => {
-    pauseLeader(cluster, { times: 4, ms: 400, everyMs: 8_000 });
+    for (let time = 0; time < 8; time += 1) {
+      cluster.run(300);
+      pauseLeader(cluster, { times: 1, ms: 400, everyMs: 300 });
+      rest(cluster, 7_400);
+    }
     return electionsBeyond(1, cluster);
   },
   'the leader pauses every minute': (cluster) => {

@@ -24,9 +24,10 @@ export interface KnownCaller extends Caller {
   readonly connection?: string;
 }
 
-/** Replaces a token that is too long to be valid with a short invalid one. So it can't make a forwarded request too large. */
+/** An empty token is none. One that is too long to be valid becomes a short invalid one, so that a forwarded request stays small. */
 export function boundedToken(token: string | undefined): string | undefined {
-  return token !== undefined && token.length > TOKEN_LENGTH_MAX ? 'too-long' : token;
+  if (token === undefined || token === '') return undefined;
+  return token.length > TOKEN_LENGTH_MAX ? 'too-long' : token;
 }
 
 /** The token in a header or in metadata. As in etcd, it may follow `Bearer `. */
@@ -51,7 +52,7 @@ export function callerOf(call: LoginCall): KnownCaller {
   if (last?.metadata === metadata && last.peer === peer) return last.caller;
   const token = metadata.get(TOKEN)[0] ?? metadata.get(FROM_HTTP)[0];
   const caller: KnownCaller = {
-    token: typeof token === 'string' && token !== '' ? tokenIn(token) : undefined,
+    token: typeof token === 'string' ? tokenIn(token) : undefined,
     address: String(metadata.get(ORIGIN)[0] ?? hostOf(peer)),
     certificate: certificateIn(metadata),
     connection: peer,

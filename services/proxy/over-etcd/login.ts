@@ -9,7 +9,7 @@ import { OwnUser, wantsLogin } from '../core/over-etcd/own-user.js';
 export const NOBODY = 'nobody';
 
 /** The login with which the proxy calls etcd for this client. */
-export const tokenOf = (caller: Caller | undefined): string => caller?.token ?? NOBODY;
+export const tokenOf = (caller: Caller | undefined): string => caller?.token || NOBODY;
 
 /** Makes a call of etcd's API. Rejects with the error of etcd. */
 export type Ask = (method: MethodName, message: Uint8Array) => Promise<Uint8Array>;
@@ -23,7 +23,9 @@ export type AskAs = (...call: [...Parameters<Ask>, token: string]) => ReturnType
  */
 export function fieldsFor(token: string): [name: string, value: string][] {
   if (token === '') return [];
-  return [token === NOBODY ? ['grpcgateway-accept', 'relevo'] : ['token', token]];
+  // Also with a token, because HTTP/2 libraries drop a header whose value they do not like.
+  const noCertificate: [string, string] = ['grpcgateway-accept', 'relevo'];
+  return token === NOBODY ? [noCertificate] : [noCertificate, ['token', token]];
 }
 
 /** The same for grpc-js. */

@@ -16,6 +16,8 @@ export default class FastEnvironment extends TestEnvironment {
     }
     // As in the environment of jest: modules of Node return objects of these classes.
     Object.assign(global, { global, Buffer, ArrayBuffer, Uint8Array });
+    // Node 20 adds these only to its own context.
+    for (const name of ['dispose', 'asyncDispose']) global.Symbol[name] ??= Symbol[name];
     global.Error.stackTraceLimit = this.global.Error.stackTraceLimit;
     const { projectConfig } = config;
     this.fakeTimersModern = new this.fakeTimersModern.constructor({

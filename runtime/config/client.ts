@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { clientProfile, identityFiles, plaintextProblem, type Profile } from '../tls/index.js';
 import { DATA_FOLDER, folderCluster, type FolderCluster } from './folder-cluster.js';
 import { freeze } from './freeze.js';
-import { endpointOf } from './parsers.js';
+import { endpointOf, URL_PARTS } from './parsers.js';
 import { Reader } from './reader.js';
 import { CLIENT_SETTINGS } from './settings/index.js';
 import type { Environment } from './environment.js';
@@ -24,6 +24,9 @@ export interface ClientConfig extends Omit<ClientValues, 'authority' | 'certific
   readonly isTimeoutGiven: boolean;
 }
 
+/** The authorities of the system are then trusted. */
+const NO_FILES = { authority: null, certificate: null, key: null };
+
 /**
  * Loads the settings. The order of precedence: flags (`argv` without the program's name), `environment`, `.env` in
  * `directory`, the cluster that runs in `folder`, defaults. The result is frozen. Throws a ConfigError that names every
@@ -40,12 +43,14 @@ export function loadClientConfig(
   const isNamed = sources.given(CLIENT_SETTINGS.endpoints.name) !== undefined;
   const own: FolderCluster = isNamed ? { type: 'none' } : folderCluster(join(folder, DATA_FOLDER));
   const given = reader.read(CLIENT_SETTINGS);
-  const values = own.type === 'running' ? { ...given, endpoints: own.endpoints } : given;
+  const addresses = given.endpoints.map((each) => each.replace(URL_PARTS, ''));
+  const isHttps = given.endpoints.some((each) => each.startsWith('https:'));
+  const values = { ...given, endpoints: own.type === 'running' ? own.endpoints : addresses };
   const { authority, certificate, key, ...others } = values;
   const { endpoints, tlsDirectory: folderSetting, plaintext } = CLIENT_SETTINGS;
   const hosts = values.endpoints.map((endpoint) => endpointOf(endpoint)?.host ?? endpoint);
   reader.check([endpoints, folderSetting, plaintext], () =>
-    (values.tlsDirectory ?? authority ?? certificate) === null
+    !isHttps && (values.tlsDirectory ?? authority ?? certificate) === null
       ? plaintextProblem(hosts, values.plaintext, 'RELEVO_CACERT')
       : null,
   );
@@ -61,7 +66,7 @@ export function loadClientConfig(
     isTimeoutGiven: sources.given(CLIENT_SETTINGS.timeoutMs.name) !== undefined,
     silence: own.type === 'silent' ? own.problem : null,
     tlsDirectory,
-    tls: tlsOf(values, tlsDirectory, directory),
+    tls: tlsOf(values, tlsDirectory, directory) ?? (isHttps ? clientProfile(NO_FILES) : null),
   });
 }
 

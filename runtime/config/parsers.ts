@@ -148,6 +148,14 @@ export const endpoints: Parser<readonly string[]> = {
   parse: (text) => listOf(text, (each) => endpointOf(each) !== null),
 };
 
+export const URL_PARTS = /^https?:\/\/|\/$/g;
+
+/** The same, or URLs as etcdctl takes them. */
+export const endpointsOrUrls: Parser<readonly string[]> = {
+  expected: endpoints.expected,
+  parse: (text) => listOf(text, (each) => endpointOf(each.replace(URL_PARTS, '')) !== null),
+};
+
 const ETCD = /^etcd(s?):\/\/(.+)$/;
 
 /** The members of an etcd cluster; `relevo`: none. */

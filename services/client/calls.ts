@@ -201,6 +201,7 @@ export class Calls {
     read: (done: Done) => Result,
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, caller, position } = settings;
+    checkTimeout(timeoutMs);
     if (signal?.aborted) return Promise.reject(neverSent(requestId));
     const callId = (this.#lastCall += 1);
     const streams = onMessage !== undefined;
@@ -304,6 +305,7 @@ export class Calls {
   /** Resolves with the first connection. If it rejects (with a RelevoError), this object can't be used any more. */
   async connect(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     try {
+      checkTimeout(timeoutMs);
       await this.#firstConnection(timeoutMs, signal);
     } catch (error) {
       this.abort();
@@ -479,4 +481,10 @@ function neverSent(requestId: RequestId | null): RelevoError {
   }
   const text = `${why}; whether the write happened earlier is not known: repeat it under its request id`;
   return new RelevoError('cancelled', 'unknown', text, requestIdText(requestId));
+}
+
+/** Throws a TypeError for a time that no timer can measure. */
+export function checkTimeout(ms: number): void {
+  if (Number.isFinite(ms) && ms >= 0 && ms < 2 ** 31) return;
+  throw new TypeError(`timeoutMs is ${String(ms)}; expected milliseconds, and at most 24 days`);
 }

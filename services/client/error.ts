@@ -8,7 +8,7 @@ import type { ErrorCode } from '../../core/call/frames.js';
 export type FailureOutcome = 'not-done' | 'refused' | 'unknown';
 
 /** The codes of the server, and those of the library itself. */
-export type RelevoErrorCode = ErrorCode | 'closed' | 'plaintext';
+export type RelevoErrorCode = ErrorCode | 'closed' | 'not-owner' | 'plaintext';
 
 export class RelevoError extends Error {
   override readonly name = 'RelevoError';

@@ -1,6 +1,7 @@
 /** The history of one key, read with a watch that begins in the past. */
 import type { Calls } from './calls.js';
 import { RelevoError } from './error.js';
+import { deletedKey } from './results.js';
 import type { Change, Data, GetResult, HistoryOptions, KeyHistory } from './types.js';
 import { Watch } from './watch.js';
 
@@ -54,7 +55,10 @@ async function readUntil(
   let count = 0;
   const keep = (change: Change): void => {
     count += 1;
-    kept.push({ ...change, previous: null });
+    const isPut = change.kind === 'put';
+    kept.push(
+      isPut ? { ...change, previous: null } : deletedKey(change.key, change.revision, null),
+    );
     if (kept.length > limit) kept.shift();
   };
   for await (const { revision, changes, isPartial } of watch) {

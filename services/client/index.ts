@@ -1,7 +1,10 @@
 /** Relevo's client library: `const relevo = await Relevo.connect('127.0.0.1:2379')`. */
 export * from './relevo.js';
 export type { Auth } from './auth.js';
+export type { Election, Leadership } from './election.js';
 export type { Leases } from './leases.js';
+export type { Namespace } from './namespace.js';
+export type { LockOptions, Ownership } from './ownership.js';
 export { callMethod } from './call-method.js';
 export { encodeRequest } from './core/encoded-request.js';
 export {

@@ -19,6 +19,24 @@ test('a lease is kept alive until its client stops', async () => {
   await relevo.close();
 });
 
+test('after a slow answer, the next keep-alive does not wait for a whole pause', async () => {
+  const { relevo } = await connected();
+  let sent = 0;
+  // Slower than a third of the time to live, which the answer gives as 3 s.
+  relevo.lease.keepAliveOnce = async () => {
+    sent += 1;
+    if (sent === 1) await pause(1_100);
+    return 3;
+  };
+  const kept = relevo.lease.keepAlive(1);
+  // Timers fire in the order of their ends, however slow the machine is.
+  await pause(1_100);
+  await pause(500);
+  kept.stop();
+  expect(sent).toBeGreaterThan(1);
+  await relevo.close();
+});
+
 test('its loss is reported', async () => {
   const { relevo } = await connected();
   const { lease } = await relevo.lease.grant(1);

@@ -60,17 +60,18 @@ export class LeaseCalls {
     throw new RelevoError('lease-not-found', 'refused', text);
   }
 
-  /** Keeps the lease alive until `stop` is called or it is lost. */
-  keepAlive(lease: LeaseId): KeptAlive {
+  /** Keeps the lease alive until `stop` is called or it is lost. `leftMs`: it counts as lost if the first keep-alive takes longer. */
+  keepAlive(lease: LeaseId, leftMs = FIRST_MS): KeptAlive {
     const stopping = new AbortController();
-    const ended = this.#keep(leaseIdOf(lease), stopping.signal);
-    return { ended, stop: () => stopping.abort() };
+    const ended = this.#keep(leaseIdOf(lease), leftMs, stopping.signal);
+    const stop = (): void => stopping.abort();
+    return { ended, stop, [Symbol.dispose]: stop };
   }
 
   /** Returns why the lease was lost; null if the caller stopped. */
-  async #keep(lease: LeaseId, signal: AbortSignal): Promise<RelevoError | null> {
+  async #keep(lease: LeaseId, leftMs: number, signal: AbortSignal): Promise<RelevoError | null> {
     const isStopped = (): boolean => signal.aborted;
-    let aliveUntil = performance.now() + FIRST_MS;
+    let aliveUntil = performance.now() + leftMs;
     while (!isStopped()) {
       const sentAt = performance.now();
       let pauseMs = RETRY_MS;
@@ -79,7 +80,8 @@ export class LeaseCalls {
         const ttlMs = (await this.keepAliveOnce(lease, { timeoutMs, signal })) * 1_000;
         // The lease lives at least so long from the time of the request.
         aliveUntil = sentAt + ttlMs;
-        pauseMs = ttlMs / ATTEMPTS_PER_TERM;
+        // After a slow answer, a whole pause could outlast the lease, and its loss would be reported late.
+        pauseMs = Math.max(0, sentAt + ttlMs / ATTEMPTS_PER_TERM - performance.now());
       } catch (error) {
         if (isStopped()) break;
         if (!(error instanceof RelevoError)) throw error;

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { ALL_METHODS, methodWithNumber, type NodeMethodName } from '../../core/api/methods.js';
 import { RequestKind } from '../../core/call/frames.js';
 import { Relevo } from './index.js';
+import { Keyspace } from './keyspace.js';
 import {
   AgreeingServer,
   argumentsFor,
@@ -45,7 +46,8 @@ test('the library sends every method that our nodes answer', async () => {
 
 test('docs/clients.md shows every method of the client', () => {
   const page = readFileSync(new URL('../../docs/clients.md', import.meta.url), 'utf8');
-  const methods = Object.entries(Object.getOwnPropertyDescriptors(Relevo.prototype))
+  const methods = [Relevo.prototype, Keyspace.prototype]
+    .flatMap((prototype) => Object.entries(Object.getOwnPropertyDescriptors(prototype)))
     .filter(([name, { value }]) => typeof value === 'function' && name !== 'constructor')
     .map(([name]) => name);
   expect(methods).toContain('put');

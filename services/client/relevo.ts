@@ -7,8 +7,10 @@ import { SESSION_DEFAULTS } from './core/session-types.js';
 import { parseEndpoints } from './endpoints.js';
 import { RelevoError } from './error.js';
 import { readHistory } from './history.js';
+import { Keyspace } from './keyspace.js';
 import { LeaseCalls, type Leases } from './leases.js';
 import { Login } from './login.js';
+import { Namespace } from './namespace.js';
 import {
   bytesOf,
   deleteRequest,
@@ -30,49 +32,29 @@ import {
 import { identityFor } from './security.js';
 import { networkTransport, type Transport } from './transport.js';
 import type {
-  Changes,
   ConnectOptions,
   Data,
   DeleteOptions,
+  DeleteResult,
   GetResult,
   HistoryOptions,
   KeyHistory,
+  Keys,
   KeySelector,
   Pair,
   Peer,
   PutOptions,
   PutResult,
   RangeOptions,
-  Served,
+  RangeResult,
   ReadOptions,
   Txn,
   TxnOptions,
-  TxnOperationResult,
-  Written,
+  TxnResult,
+  Watcher,
   WatchOptions,
 } from './types.js';
 import { Watch } from './watch.js';
-
-export interface RangeResult extends Served {
-  readonly pairs: readonly Pair[];
-  /** Whether there are more pairs than `limit`. */
-  readonly more: boolean;
-  /** The number of keys in the range, whatever the limit. */
-  readonly count: number;
-}
-
-export interface DeleteResult extends Written {
-  readonly deleted: number;
-  /** Empty without `returnPrevious`. */
-  readonly previous: readonly Pair[];
-}
-
-export interface TxnResult extends Written {
-  /** Whether all compares held. */
-  readonly succeeded: boolean;
-  /** The results of the list that was carried out, in its order. */
-  readonly results: readonly TxnOperationResult[];
-}
 
 const CLOSE_MS = 5_000;
 
@@ -84,19 +66,20 @@ export type RelevoClient = Pick<Relevo, keyof Relevo>;
  * the next one. All methods reject only with a `RelevoError`. The exception is a programming mistake, such as a key of a wrong
  * type, which is a `TypeError`.
  */
-export class Relevo {
+export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   readonly lease: Leases;
   readonly auth: Auth;
   readonly #calls: Calls;
 
   private constructor(calls: Calls) {
+    super();
     this.#calls = calls;
     this.lease = new LeaseCalls(calls);
     this.auth = new AuthCalls(calls);
   }
 
   /**
-   * Connects to one of the endpoints, which are proxies or nodes: `host:port`, or only a port for this machine. Several
+   * Connects to one of the endpoints, which are proxies or nodes: `host:port`, a URL, or only a port for this machine. Several
    * are given as a list, or separated by commas. The first one is tried first. When a connection breaks, the next one
    * is tried. Rejects with a `RelevoError`, with a `TypeError` for a wrong endpoint, or with a `TlsProblem` for a wrong
    * file.
@@ -105,10 +88,16 @@ export class Relevo {
     endpoints: string | readonly string[],
     options: ConnectOptions = {},
   ): Promise<Relevo> {
-    const parsed = parseEndpoints(endpoints);
-    const identity = identityFor(parsed, options);
+    const { addresses, scheme } = parseEndpoints(endpoints);
+    if (scheme === 'http' && options.tls !== undefined) {
+      throw new TypeError('the option tls does not fit an endpoint with http://; write https://');
+    }
+    const identity = identityFor(
+      addresses,
+      scheme === 'https' ? { tls: options.tls ?? {} } : options,
+    );
     const { name = 'relevo client', clusterId = '' } = options;
-    return Relevo.over(networkTransport(name, clusterId, identity), parsed, options);
+    return Relevo.over(networkTransport(name, clusterId, identity), addresses, options);
   }
 
   /**
@@ -179,7 +168,7 @@ export class Relevo {
     return { revision, servedBy, linearizable, pair: firstPair(response) };
   }
 
-  /** Reads keys in the order of their bytes, all at one revision. */
+  /** Reads keys, all at one revision. Without `sortBy`, they come in the order of their bytes. */
   async range(selector: KeySelector, options: RangeOptions = {}): Promise<RangeResult> {
     const { onPart } = options;
     const onMessage: MessageReader = (message, isFirst) =>
@@ -216,7 +205,7 @@ export class Relevo {
    * the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more slowly than old revisions
    * are removed (docs/decisions/history.md).
    */
-  watch(selector: Data | KeySelector, options: WatchOptions = {}): AsyncIterableIterator<Changes> {
+  watch(selector: Data | KeySelector, options: WatchOptions = {}): Watcher {
     return new Watch(this.#calls, selectorOf(selector), options);
   }
 
@@ -230,9 +219,18 @@ export class Relevo {
     return readHistory(this.#calls, key, () => this.getWithMeta(key, settings), options);
   }
 
+  /** The keys with this prefix, as if they were all keys. It uses the connection of this client, and is no security boundary. */
+  namespace(prefix: Data): Namespace {
+    return new Namespace(this, prefix);
+  }
+
   /** Waits for calls in flight (at most `timeoutMs`, default 5,000), ends the session, and closes the connection. */
   close(timeoutMs: number = CLOSE_MS): Promise<void> {
     return this.#calls.close(timeoutMs);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   async #putFor(ttl: number, key: Data, value: Data, options: PutOptions): Promise<PutResult> {

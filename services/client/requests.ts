@@ -4,6 +4,8 @@ import { int64Of, type Encodable } from '../../core/protobuf/index.js';
 import {
   CompareResult,
   CompareTarget,
+  SortOrder,
+  SortTarget,
   type Compare as WireCompare,
   type RequestOp,
 } from '../../proto/generated/messages.js';
@@ -31,7 +33,8 @@ export function bytesOf(data: Data, what: string): Uint8Array | string {
   const given: unknown = data;
   if (given instanceof Uint8Array) return given;
   const type = given === null ? 'null' : typeof given;
-  throw new TypeError(`${what} has to be text or bytes, not ${type}`);
+  const hint = what === 'a value' && given !== undefined ? '; putJson writes other values' : '';
+  throw new TypeError(`${what} has to be text or bytes, not ${type}${hint}`);
 }
 
 /** Throws a TypeError unless the argument is an integer of 64 bits. `what` names it, such as `a lease`. */
@@ -49,8 +52,22 @@ export function selectorOf(keys: Data | KeySelector): KeySelector {
   return typeof keys === 'string' || keys instanceof Uint8Array ? { key: keys } : keys;
 }
 
+/** Throws a TypeError unless the argument selects keys in exactly one way. */
+export function checkedSelector(selector: KeySelector): void {
+  const given: unknown = selector;
+  if (typeof given === 'object' && given !== null) {
+    const ways = Number('key' in given) + Number('prefix' in given) + Number('all' in given);
+    if (ways === 1 && (!('all' in given) || given.all === true)) return;
+  }
+  const example = typeof given === 'string' ? JSON.stringify(given) : "'a/'";
+  throw new TypeError(
+    `select keys with one of { prefix: ${example} }, { key }, { key, end } and { all: true }`,
+  );
+}
+
 /** The fields with which etcd's requests select keys. An empty `rangeEnd` means only `key` itself. */
 export function keysOf(selector: KeySelector): Record<'key' | 'rangeEnd', Uint8Array | string> {
+  checkedSelector(selector);
   if ('all' in selector) return { key: ZERO_BYTE, rangeEnd: ZERO_BYTE };
   if ('prefix' in selector) {
     const key = bytesOf(selector.prefix, 'a prefix');
@@ -91,8 +108,35 @@ export function putRequest(key: Data, value: Data, options: PutOptions): NewRequ
 }
 
 export function rangeRequest(selector: KeySelector, options: RangeOptions): NewRequest<'Range'> {
-  const { limit, revision, keysOnly, countOnly } = options;
-  return { ...keysOf(selector), limit, revision, keysOnly, countOnly };
+  const { keysOnly, countOnly, sortBy, descending } = options;
+  const sortTarget = SORT_TARGETS.get(sortBy ?? 'key');
+  if (sortTarget === undefined) {
+    throw new TypeError('sortBy has to be key, version, create, mod or value');
+  }
+  const ascending = sortBy === undefined ? SortOrder.NONE : SortOrder.ASCEND;
+  return {
+    ...keysOf(selector),
+    limit: countOf(options.limit, 'limit'),
+    revision: countOf(options.revision, 'revision'),
+    maxCreateRevision: countOf(options.maxCreateRevision, 'maxCreateRevision'),
+    keysOnly,
+    countOnly,
+    sortTarget,
+    sortOrder: descending === true ? SortOrder.DESCEND : ascending,
+  };
+}
+
+const SORT_TARGETS = new Map<RangeOptions['sortBy'], number>([
+  ['key', SortTarget.KEY],
+  ['version', SortTarget.VERSION],
+  ['create', SortTarget.CREATE],
+  ['mod', SortTarget.MOD],
+  ['value', SortTarget.VALUE],
+]);
+
+function countOf(value: number | undefined, name: string): number | undefined {
+  if (value === undefined || (Number.isSafeInteger(value) && value >= 0)) return value;
+  throw new TypeError(`${name} has to be a whole number from 0 on, not ${value}`);
 }
 
 export function deleteRequest(

@@ -11,7 +11,15 @@ import {
 } from '../../proto/generated/messages.js';
 import type { RequestId, Settlement } from './core/session-types.js';
 import { RelevoError } from './error.js';
-import type { LeaseId, Pair, PutResult, RangePart, TxnOperationResult, Written } from './types.js';
+import type {
+  Change,
+  LeaseId,
+  Pair,
+  PutResult,
+  RangePart,
+  TxnOperationResult,
+  Written,
+} from './types.js';
 
 export type Done = Extract<Settlement, { outcome: 'ok' }>;
 
@@ -39,6 +47,15 @@ export function textOf(bytes: Uint8Array): string | null {
   }
 }
 
+/** A member with this name and the text. If the bytes are not UTF-8, its name ends with `64`, and it has them in base64. */
+export function bytesJson(name: string, bytes: Uint8Array): Record<string, string> {
+  const text = textOf(bytes);
+  if (text !== null) return { [name]: text };
+  return { [`${name}64`]: Buffer.from(bytes).toString('base64') };
+}
+
+const INSPECT = Symbol.for('nodejs.util.inspect.custom');
+
 /** Has its own copies of the bytes, so that the message that contained them can be freed. */
 class PairOfBytes implements Pair {
   constructor(
@@ -57,6 +74,58 @@ class PairOfBytes implements Pair {
   get text(): string | null {
     return textOf(this.value);
   }
+
+  json(): unknown {
+    try {
+      return JSON.parse(UTF8.decode(this.value));
+    } catch (error) {
+      const key = JSON.stringify(this.keyText ?? Buffer.from(this.key).toString('hex'));
+      throw new SyntaxError(`the value of the key ${key} is no JSON`, { cause: error });
+    }
+  }
+
+  toJSON(): object {
+    const { key, value, createRevision, modRevision, version, lease } = this;
+    const id = typeof lease === 'bigint' ? String(lease) : lease;
+    const texts = { ...bytesJson('key', key), ...bytesJson('value', value) };
+    return { ...texts, createRevision, modRevision, version, lease: id };
+  }
+
+  [INSPECT](): object {
+    return this.toJSON();
+  }
+}
+
+class DeletedKey {
+  readonly kind = 'delete';
+
+  constructor(
+    readonly key: Uint8Array,
+    readonly revision: number,
+    readonly previous: Pair | null,
+  ) {}
+
+  get keyText(): string | null {
+    return textOf(this.key);
+  }
+
+  toJSON(): object {
+    const { kind, key, revision, previous } = this;
+    return { kind, ...bytesJson('key', key), revision, previous };
+  }
+
+  [INSPECT](): object {
+    return this.toJSON();
+  }
+}
+
+export function deletedKey(key: Uint8Array, revision: number, previous: Pair | null): Change {
+  return new DeletedKey(key, revision, previous);
+}
+
+export function withKey(pair: Pair, key: Uint8Array): Pair {
+  const { value, createRevision, modRevision, version, lease } = pair;
+  return new PairOfBytes(key, value, createRevision, modRevision, version, lease);
 }
 
 export function pairOf(pair: KeyValue<Uint8Array>): Pair {

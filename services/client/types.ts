@@ -112,6 +112,11 @@ export interface RangeView {
   readonly limit?: number;
   readonly keysOnly?: boolean;
   readonly countOnly?: boolean;
+  /** Default: `key`. `create` and `mod` are the revisions. */
+  readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value';
+  readonly descending?: boolean;
+  /** Leaves out the keys that were created after this revision. `count` still includes them. */
+  readonly maxCreateRevision?: number;
 }
 
 export interface RangeOptions extends ReadOptions, RangeView {
@@ -152,6 +157,8 @@ export type Change =
   | {
       readonly kind: 'delete';
       readonly key: Uint8Array;
+      /** The key as text; null if its bytes are not UTF-8. */
+      readonly keyText: string | null;
       readonly revision: number;
       readonly previous: Pair | null;
     };
@@ -188,7 +195,10 @@ export interface RangePart {
   readonly isFirst: boolean;
 }
 
-/** A key and its value, at one revision. */
+/**
+ * A key and its value, at one revision. `console.log` and `JSON.stringify` show `key` and `value` as text. Bytes that are not UTF-8 are
+ * shown in base64, as `key64` and `value64`.
+ */
 export interface Pair {
   readonly key: Uint8Array;
   /** Empty with `keysOnly`. */
@@ -203,6 +213,8 @@ export interface Pair {
   readonly version: number;
   /** 0: none. */
   readonly lease: LeaseId;
+  /** Parses the value. Throws a `SyntaxError` that names the key. */
+  json(): unknown;
 }
 
 /** How a call was answered. */
@@ -257,7 +269,7 @@ export interface LeaseStatus {
 }
 
 /** A lease that this client keeps alive. */
-export interface KeptAlive {
+export interface KeptAlive extends Disposable {
   /** Stops. The lease then lives for the rest of its time. */
   stop(): void;
   /**
@@ -265,6 +277,44 @@ export interface KeptAlive {
    * an answer. It never rejects.
    */
   readonly ended: Promise<RelevoError | null>;
+}
+
+export interface RangeResult extends Served {
+  readonly pairs: readonly Pair[];
+  /** Whether there are more pairs than `limit`. */
+  readonly more: boolean;
+  /** The number of keys in the range, whatever the limit. */
+  readonly count: number;
+}
+
+export interface DeleteResult extends Written {
+  readonly deleted: number;
+  /** Empty without `returnPrevious`. */
+  readonly previous: readonly Pair[];
+}
+
+export interface TxnResult extends Written {
+  /** Whether all compares held. */
+  readonly succeeded: boolean;
+  /** The results of the list that was carried out, in its order. */
+  readonly results: readonly TxnOperationResult[];
+}
+
+/** The changes of a watch. `return`, `break` and `await using` end it. */
+export interface Watcher extends AsyncIterableIterator<Changes, undefined>, AsyncDisposable {
+  return(): Promise<IteratorResult<Changes, undefined>>;
+}
+
+/** The basic methods of a client and of a namespace. `Relevo` describes them. */
+export interface Keys {
+  put(key: Data, value: Data, options?: PutOptions): Promise<PutResult>;
+  get(key: Data, options?: ReadOptions): Promise<Pair | null>;
+  getWithMeta(key: Data, options?: ReadOptions): Promise<GetResult>;
+  range(selector: KeySelector, options?: RangeOptions): Promise<RangeResult>;
+  delete(selector: Data | KeySelector, options?: DeleteOptions): Promise<DeleteResult>;
+  txn(txn: Txn, options?: TxnOptions): Promise<TxnResult>;
+  watch(selector: Data | KeySelector, options?: WatchOptions): Watcher;
+  history(key: Data, options?: HistoryOptions): Promise<KeyHistory>;
 }
 
 export interface GetResult extends Served {

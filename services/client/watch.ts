@@ -10,8 +10,8 @@ import {
 import type { Calls, OpenWatch } from './calls.js';
 import { RelevoError } from './error.js';
 import { keysOf } from './requests.js';
-import { decodeResponse, pairOf, revisionOf, unreadable } from './results.js';
-import type { Change, Changes, KeySelector, WatchOptions } from './types.js';
+import { decodeResponse, deletedKey, pairOf, revisionOf, unreadable } from './results.js';
+import type { Change, Changes, KeySelector, Watcher, WatchOptions } from './types.js';
 
 interface Arrived {
   readonly payload: Uint8Array;
@@ -19,7 +19,7 @@ interface Arrived {
   readonly taken: () => void;
 }
 
-export class Watch implements AsyncIterableIterator<Changes> {
+export class Watch implements Watcher {
   /** Set if the watch ended because its next change is compacted: the first revision that a watch can begin with. */
   oldest: number | null = null;
   readonly #open: OpenWatch;
@@ -78,6 +78,10 @@ export class Watch implements AsyncIterableIterator<Changes> {
     return this;
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
   #ended(error: Error | null): void {
     this.#end = { error };
     this.#wake();
@@ -106,7 +110,7 @@ function changeOf({ type, kv, prevKv }: Event<Uint8Array>): Change {
   if (kv === undefined) throw unreadable('a change has no key');
   const previous = prevKv === undefined ? null : pairOf(prevKv);
   if (type === EventType.PUT) return { kind: 'put', pair: pairOf(kv), previous };
-  return { kind: 'delete', key: new Uint8Array(kv.key), revision: kv.modRevision, previous };
+  return deletedKey(new Uint8Array(kv.key), kv.modRevision, previous);
 }
 
 function compacted(oldest: number): RelevoError {

@@ -5,13 +5,13 @@ import { SECURITY_SETTINGS } from './shared.js';
 
 export const CLIENT_SETTINGS = {
   endpoints: setting('RELEVO_ENDPOINTS', {
-    unit: 'host:port, separated by commas',
+    unit: 'host:port or URLs, separated by commas',
     default: '127.0.0.1:2379',
     reason:
       'Addresses of proxies. The client uses the first one that answers, so one address is ' +
       'enough. If a cluster runs in the current folder (started with npm start, or with npm run ' +
       'proxy), the client uses the proxies of that cluster by default.',
-    parser: parsers.endpoints,
+    parser: parsers.endpointsOrUrls,
   }),
   timeoutMs: setting('RELEVO_TIMEOUT', {
     default: '30s',

@@ -6,7 +6,7 @@ import { shown } from './bytes.js';
 import { printable } from './escapes.js';
 import type { Form } from './settings.js';
 import type { Output, CliEnvironment } from './environment.js';
-import { textOf } from '../results.js';
+import { bytesJson } from '../results.js';
 
 type Colors = ReturnType<typeof pc.createColors>;
 
@@ -101,12 +101,6 @@ export function pairJson(pair: Pair): Record<string, unknown> {
     version: pair.version,
     ...(pair.lease === 0 ? {} : { lease: pair.lease }),
   };
-}
-
-export function bytesJson(name: string, bytes: Uint8Array): Record<string, string> {
-  const text = textOf(bytes);
-  if (text !== null) return { [name]: text };
-  return { [`${name}64`]: Buffer.from(bytes).toString('base64') };
 }
 
 export function pairRow(pair: Pair): readonly string[] {

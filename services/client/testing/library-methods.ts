@@ -14,6 +14,7 @@ import {
 import { encode } from '../../../core/protobuf/index.js';
 import { AuthCalls } from '../auth.js';
 import { Relevo, type Transport } from '../index.js';
+import { Keyspace } from '../keyspace.js';
 import { LeaseCalls } from '../leases.js';
 
 /** One for each type of argument. */
@@ -24,7 +25,7 @@ const SAMPLES: readonly unknown[] = [
 ];
 
 /** They take no options. */
-const WITHOUT_OPTIONS = new Set(['constructor', 'close', 'keepAlive']);
+const WITHOUT_OPTIONS = new Set(['constructor', 'close', 'keepAlive', 'namespace', 'election']);
 
 export interface LibraryMethod {
   /** Such as `put` or `lease.grant`. */
@@ -36,6 +37,7 @@ export interface LibraryMethod {
 
 export const LIBRARY_METHODS: readonly LibraryMethod[] = [
   ...methodsOf('', Relevo.prototype, (client) => client),
+  ...methodsOf('', Keyspace.prototype, (client) => client),
   ...methodsOf('lease.', LeaseCalls.prototype, (client) => client.lease),
   ...methodsOf('auth.', AuthCalls.prototype, (client) => client.auth),
 ];

@@ -57,6 +57,7 @@ export function clusterVerb(withProcess: (node: NodeView) => NodeView = (node) =
   };
   return {
     name: 'cluster',
+    aliases: ['status'],
     usage: '',
     summary:
       'show the role, health, log and address of each node; exit code 0 if all are healthy, otherwise 5 to 7',

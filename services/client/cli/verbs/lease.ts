@@ -2,7 +2,7 @@ import { RelevoError, type LeaseId } from '../../index.js';
 import { shown } from '../bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { bytesJson } from '../printer.js';
+import { bytesJson } from '../../results.js';
 import { leaseId, seconds } from '../settings.js';
 import { leaseOption, type Options } from '../verb.js';
 import { verbOf, type Actions } from './actions.js';

@@ -4,7 +4,8 @@ import { shown } from '../bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { pages } from '../pages.js';
-import { bytesJson, PAIR_HEAD, pairJson, pairRow } from '../printer.js';
+import { bytesJson } from '../../results.js';
+import { PAIR_HEAD, pairJson, pairRow } from '../printer.js';
 import { wholeNumber } from '../settings.js';
 import { numberOption, optional, type Options, type Verb } from '../verb.js';
 

@@ -7,7 +7,9 @@ import { completionOf } from './completion.js';
 import { del } from './del.js';
 import { get } from './get.js';
 import { history } from './history.js';
+import { leader } from './leader.js';
 import { lease } from './lease.js';
+import { elect, lock } from './lock.js';
 import { ls } from './ls.js';
 import { member } from './member.js';
 import { probe } from './probe.js';
@@ -27,7 +29,10 @@ export function withRemoteVerbs(others: readonly Verb[]): readonly Verb[] {
     history,
     lease,
     watch,
+    lock,
+    elect,
     cluster,
+    leader,
     probe,
     transfer,
     member,

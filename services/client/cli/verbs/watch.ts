@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
 import type { Change } from '../../index.js';
+import { bytesJson } from '../../results.js';
 import { shown } from '../bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { bytesJson, pairJson } from '../printer.js';
+import { pairJson } from '../printer.js';
 import { wholeNumber } from '../settings.js';
 import { numberOption, optional, type Verb } from '../verb.js';
 

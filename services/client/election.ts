@@ -1,0 +1,68 @@
+/** Elections: a lock whose owner publishes a value, such as its address. */
+import { RelevoError } from './error.js';
+import type { Leases } from './leases.js';
+import { candidatesOf, untilChanged, win, type LockOptions, type Ownership } from './ownership.js';
+import { bytesOf } from './requests.js';
+import type { CallOptions, Data, Keys, Pair } from './types.js';
+
+export interface Leadership extends Ownership {
+  /** Publishes another value. Rejects with the code `not-owner` if the leadership has ended. */
+  proclaim(value: Data, options?: CallOptions): Promise<void>;
+}
+
+const OLDEST = { sortBy: 'create', limit: 1 } as const;
+
+/** One election. Candidates win in the order in which they came, also those of etcd's clients. */
+export class Election {
+  readonly name: string;
+  readonly #keys: Keys;
+  readonly #leases: Leases;
+
+  /** @internal */
+  constructor(keys: Keys, leases: Leases, name: string) {
+    candidatesOf(name);
+    this.name = name;
+    this.#keys = keys;
+    this.#leases = leases;
+  }
+
+  /** Resolves when this candidate leads. `release` resigns. */
+  async campaign(value: Data, options: LockOptions = {}): Promise<Leadership> {
+    bytesOf(value, 'a value');
+    const { name } = this;
+    const won = await win({ keys: this.#keys, leases: this.#leases, name, value }, options);
+    const proclaim: Leadership['proclaim'] = async (next, callOptions) => {
+      const put = { kind: 'put', key: won.key, value: next, lease: won.lease } as const;
+      const txn = { compares: [won.isOwner], success: [put] };
+      if ((await this.#keys.txn(txn, callOptions)).succeeded) return;
+      throw new RelevoError('not-owner', 'refused', `this client no longer leads ${name}`);
+    };
+    return Object.assign(won, { proclaim });
+  }
+
+  /** The key and the value of the leader; its `createRevision` is the fencing revision. Null: there is no candidate. */
+  async leader(options: CallOptions = {}): Promise<Pair | null> {
+    const { pairs } = await this.#keys.range(candidatesOf(this.name), { ...options, ...OLDEST });
+    return pairs[0] ?? null;
+  }
+
+  /**
+   * The leader now, and after each change; null while there is none. A leader or a value that is soon replaced may be left out. It ends
+   * with `break`, or with the signal.
+   */
+  async *observe(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<Pair | null, void> {
+    const { signal = new AbortController().signal } = options;
+    const candidates = candidatesOf(this.name);
+    try {
+      for (let shown = -1; ;) {
+        const { pairs, revision } = await this.#keys.range(candidates, { ...OLDEST, signal });
+        const [leader = null] = pairs;
+        if (shown !== (leader?.modRevision ?? 0)) yield leader;
+        shown = leader?.modRevision ?? 0;
+        await untilChanged(this.#keys, leader ? { key: leader.key } : candidates, revision, signal);
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+}

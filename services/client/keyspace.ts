@@ -1,0 +1,48 @@
+/** What a client and its namespaces share. These methods follow from the basic ones, so they are written once. */
+import { Election } from './election.js';
+import type { Leases } from './leases.js';
+import { tryToWin, win, type LockOptions, type Ownership } from './ownership.js';
+import type { Data, Keys, PutOptions, PutResult, ReadOptions } from './types.js';
+
+export abstract class Keyspace {
+  abstract readonly lease: Leases;
+
+  /** Writes a value as JSON. Rejects with a `TypeError` if JSON can't express it. */
+  async putJson(
+    this: Keys,
+    key: Data,
+    value: unknown,
+    options: PutOptions = {},
+  ): Promise<PutResult> {
+    const text = JSON.stringify(value) as string | undefined;
+    if (text === undefined) throw new TypeError(`a value of the type ${typeof value} is no JSON`);
+    return this.put(key, text, options);
+  }
+
+  /** Reads a value as JSON. Undefined: the key does not exist. Rejects with a `SyntaxError` if the value is no JSON. */
+  async getJson(this: Keys, key: Data, options: ReadOptions = {}): Promise<unknown> {
+    return (await this.get(key, options))?.json();
+  }
+
+  /**
+   * Resolves when this program holds the lock. Callers get it in the order in which they came, also those of etcd's clients. It is not
+   * reentrant: a second call waits for the first one to release.
+   */
+  lock(this: Keys & Keyspace, name: string, options: LockOptions = {}): Promise<Ownership> {
+    return win({ keys: this, leases: this.lease, name, value: '' }, options);
+  }
+
+  /** The same, but it does not wait for another owner. Null: somebody else holds the lock. */
+  tryLock(
+    this: Keys & Keyspace,
+    name: string,
+    options: LockOptions = {},
+  ): Promise<Ownership | null> {
+    return tryToWin({ keys: this, leases: this.lease, name, value: '' }, options);
+  }
+
+  /** Sends nothing yet. */
+  election(this: Keys & Keyspace, name: string): Election {
+    return new Election(this, this.lease, name);
+  }
+}

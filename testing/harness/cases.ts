@@ -133,6 +133,15 @@ export const CASES = {
     seconds: 40,
     checks: [],
   },
+  locks: {
+    ...DEFAULTS,
+    about: "our lock and that of etcd's Go client exclude each other while leaders are killed",
+    proxies: TWO_PROXIES,
+    clients: [],
+    faults: ['compete-for-lock'],
+    seconds: 120,
+    checks: [],
+  },
   kills: {
     ...DEFAULTS,
     about: 'random kills, restarts and freezes',

@@ -5,6 +5,7 @@ import { busyProcessors } from '../procedures/busy.js';
 import { cutOffProxy } from '../procedures/cut-off-proxy.js';
 import { deleteMany } from '../procedures/deletion.js';
 import { fillDiskOf } from '../procedures/full-disk.js';
+import { competeForLock } from '../procedures/locks.js';
 import { liveLong } from '../procedures/long-life.js';
 import { loseMajority } from '../procedures/majority-lost.js';
 import { grow, moveNodes, replaceWipedNode, shrink } from '../procedures/members.js';
@@ -45,6 +46,7 @@ const ALL = {
   ...VANISHING,
   busy: busyProcessors,
   'cut-off-proxy': cutOffProxy,
+  'compete-for-lock': competeForLock,
   'isolate-leader': isolateLeader,
   'reset-etcd': resetEtcd,
   'replace-wiped-node': replaceWipedNode,

@@ -2,6 +2,7 @@
 //
 //	harness calls ENDPOINTS
 //	harness holders ENDPOINTS CLIENTS TTL
+//	harness lockers ENDPOINTS CLIENTS
 package main
 
 import (
@@ -18,9 +19,12 @@ import (
 
 func main() {
 	endpoints := strings.Split(os.Args[2], ",")
-	if os.Args[1] == "calls" {
+	switch os.Args[1] {
+	case "calls":
 		serveCalls(endpoints)
-	} else {
+	case "lockers":
+		compete(endpoints, must(strconv.Atoi(os.Args[3])))
+	default:
 		hold(endpoints, must(strconv.Atoi(os.Args[3])), must(strconv.Atoi(os.Args[4])))
 	}
 }

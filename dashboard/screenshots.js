@@ -1,5 +1,5 @@
 // `node scripts/run.js --dev dashboard/screenshots.js` makes the pictures of the README, docs/pictures/*.png. They show the dashboard with a paused
-// playground that ran from a fixed seed, in light and dark. Needs Debian's Chromium, or CHROMIUM_PATH.
+// playground that ran from a fixed seed, and the data browser, in light and dark. Needs Debian's Chromium, or CHROMIUM_PATH.
 import { createServer } from 'node:http';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
@@ -9,6 +9,9 @@ import { fileURLToPath } from 'node:url';
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const { Playground, encodeScript } = await import('../dist/simulator/playground/index.js');
 const { chromiumPath, launch } = await import('../dist/testing/dashboard/browser.js');
+const { live, withPlace } = await import('../dist/testing/dashboard/check.js');
+const { fill, SERVICES } = await import('../dist/testing/dashboard/data-sets.js');
+const { Relevo } = await import('../dist/services/client/index.js');
 
 const OUT = 'docs/pictures';
 const TYPES = {
@@ -38,6 +41,21 @@ for (const colorScheme of ['light', 'dark']) {
   await page.screenshot({ path: picture });
   console.log(picture);
 }
+await withPlace(browser, async (place) => {
+  const relevo = await Relevo.connect(place.endpoints);
+  await fill(relevo, SERVICES);
+  const [key, value] = SERVICES.pairAt(6);
+  await relevo.put(key, value.replace('true', 'false'));
+  await relevo.put(key, value, { ttl: 90 });
+  await relevo.close();
+  const watched = await live(place);
+  for (const name of ['Data', ...SERVICES.path]) await watched.press(name);
+  await watched.page.locator('.history li').nth(2).waitFor();
+  for (const colorScheme of ['light', 'dark']) {
+    await watched.page.emulateMedia({ colorScheme });
+    await watched.page.screenshot({ path: join(OUT, `data-${colorScheme}.png`) });
+  }
+});
 await browser.close();
 server.close();
 

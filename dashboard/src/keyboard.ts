@@ -10,11 +10,13 @@ import {
   isPresenting,
   kind,
   say,
+  seesCluster,
   selected,
   shiftCursor,
   shiftEvent,
   shiftSpeed,
   togglePlay,
+  view,
 } from './state/store.js';
 import { confirmed } from './views/actions.js';
 import { mayBeLost } from './views/labels.js';
@@ -29,6 +31,8 @@ export function listenToKeys(): void {
     }
     // The help dialog hides the rest of the page.
     if (isHelpOpen.value && key !== '?' && key !== 'Escape') return;
+    // Among the data, a stray key must not stop a node.
+    if ((view.value === 'data' || !seesCluster.value) && key !== '?') return;
     if (shiftKey && key.startsWith('Arrow')) shiftEvent(key === 'ArrowLeft' ? -1 : 1);
     else if (!press(key)) return;
     event.preventDefault();
@@ -39,7 +43,7 @@ export function listenToKeys(): void {
   });
 }
 
-/** Whether the focused element uses the key itself: to type, to press a button, to move a slider, or to scroll. */
+/** Whether the focused element uses the key itself: to type, to press a button, or to move a slider. */
 function isItsOwn(target: HTMLElement, key: string): boolean {
   const isArrow = key.startsWith('Arrow');
   if (target instanceof HTMLInputElement && target.type === 'range') {
@@ -47,8 +51,7 @@ function isItsOwn(target: HTMLElement, key: string): boolean {
     return isArrow && target.closest('.track') === null;
   }
   if (/^(INPUT|SELECT|TEXTAREA)$/.test(target.tagName)) return true;
-  if (target instanceof HTMLButtonElement) return key === ' ';
-  return isArrow && target.matches('.scroll-x') && target.scrollWidth > target.clientWidth;
+  return target instanceof HTMLButtonElement && key === ' ';
 }
 
 /** Drops the next message to arrive. If a node is selected, only its messages count. */

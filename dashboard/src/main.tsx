@@ -6,6 +6,7 @@ import { watchDemo } from './state/demo.js';
 import { open } from './state/opening.js';
 import { watchPresentation } from './views/presentation.js';
 import { acceptFiles } from './views/files.js';
+import { guardDraft } from './views/data/editor.js';
 import { App } from './views/app.js';
 
 const root = document.getElementById('page');
@@ -15,4 +16,5 @@ listenToKeys();
 watchDemo();
 watchPresentation();
 acceptFiles();
+guardDraft();
 void open();

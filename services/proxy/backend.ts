@@ -30,15 +30,10 @@ export interface ApiDependencies {
 export const ONLY_ETCD =
   "this proxy stands in front of an etcd cluster; use etcdctl or another client of etcd's API";
 
-export interface User {
-  readonly name: string;
-  readonly password: string;
-}
-
 /** Decides who may see the dashboard. */
 export interface Viewers {
-  /** `user` null: a viewer without a login. `address`: of the viewer. Rejects if the cluster does not answer. */
-  admits(user: User | null, address: string): Promise<boolean>;
+  /** `token` null: a viewer without a login. Rejects if the cluster does not answer. */
+  admits(token: string | null): Promise<boolean>;
 }
 
 /** What the connection to a node or to a member of etcd reports. */

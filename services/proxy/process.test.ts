@@ -242,14 +242,14 @@ describe('a proxy before one real node', () => {
     );
   });
 
-  test('a large range is answered whole, and the dashboard shows a part of it', async () => {
+  test('a large range is answered whole, and the dashboard lists it without its values', async () => {
     const value = 'x'.repeat(1_000_000);
     for (let at = 0; at < 36; at += 1) await relevo.put(`mb/${String(at).padStart(2, '0')}`, value);
     const ask = (limit: number) => unary('Range', { key: 'mb/', rangeEnd: 'mb0', limit });
     expect((await ask(0)).kvs).toHaveLength(36);
     const keys = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/keys?prefix=mb/`);
-    const shown = (await keys.json()) as { count: number; more: boolean; pairs: unknown[] };
-    expect([shown.count, shown.more, shown.pairs.length > 0]).toEqual([36, true, true]);
+    const shown = await keys.text();
+    expect([JSON.parse(shown), shown.length < 10_000]).toMatchObject([{ count: 36 }, true]);
     await relevo.delete({ prefix: 'mb/' });
   });
 

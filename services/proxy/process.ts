@@ -193,12 +193,14 @@ export class RunningProxy {
     );
     const endpoints = measured(checked, metrics);
     const services = [...serveGrpc(this.#server, endpoints), ...OTHER_SERVICES];
+    const stalled = { stalledReaderMs: SESSION_LIMITS.stalledReaderMs, isShortOfMemory };
+    const { memory, messageBytesMax: bodyBytesMax } = this.#server;
     this.#openGateway = () =>
       jsonGateway(
         endpoints,
         this.#server,
         (request, response) => answerEtcdPage(request, response, this.#pages),
-        { stalledReaderMs: SESSION_LIMITS.stalledReaderMs, isShortOfMemory },
+        stalled,
         config.corsOrigins ?? [],
       );
     const cluster = this.#cluster.bind(this);
@@ -214,6 +216,8 @@ export class RunningProxy {
       identity: this.#identities.client,
       view: () => this.view(),
       cluster,
+      hasTls: this.#identities.server !== null,
+      clientPort: { endpoints, limits: { memory, shapeOf: requestShape }, bodyBytesMax, stalled },
     });
     this.#setServing = addHealth(this.#server, services);
     if (config.reflection) addReflection(this.#server, services);

@@ -17,6 +17,5 @@ export type {
   Script,
   ScriptedAct,
   Start,
-  VersionStatus,
   Via,
 } from './types.js';

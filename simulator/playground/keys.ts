@@ -1,9 +1,7 @@
 /** Reads the keys in the state of one node. */
-import type { Pair, RangeResult, Store } from '../../core/kv/index.js';
-import { fromText } from '../../core/kv/index.js';
-import { rangeOf } from '../cluster/actions.js';
+import type { Range, RangeResult, Store } from '../../core/kv/index.js';
 import { shown } from './calls.js';
-import type { HistoryStatus, KeyStatus, VersionStatus } from './types.js';
+import type { KeyStatus } from './types.js';
 
 const ALL = {
   kind: 'range',
@@ -22,23 +20,19 @@ export function keysOf(store: Store, limit: number): readonly KeyStatus[] {
   });
 }
 
-export function historyOf(store: Store, key: string): HistoryStatus {
-  const subject = fromText(key);
-  const { revision, compactedRevision } = store;
-  const from = compactedRevision + 1;
-  const history = store.changesFrom({ revision: from, sub: 0, key: '' }, Infinity);
-  const changes = 'kind' in history ? [] : history.changes;
-  const versions = changes
-    .filter(({ pair }) => pair.key === subject)
-    .map(({ pair }) => versionOf(pair))
-    .reverse();
-  // Nothing was compacted. Revision 0 would mean the newest revision in the read below.
-  if (compactedRevision === 0) return { revision, from, versions };
-  // Add the version that existed at the last compaction.
-  const { pairs } = store.read(rangeOf(subject, false, compactedRevision)) as RangeResult;
-  return { revision, from, versions: [...versions, ...pairs.map(versionOf)] };
+export type KeyQuery = Omit<Range, 'kind'>;
+
+/** Null: the revision is compacted. */
+export function rangeIn(store: Store, query: KeyQuery): RangeResult | null {
+  const result = store.read({ kind: 'range', ...query });
+  return result.kind === 'range' ? result : null;
 }
 
-function versionOf({ modRevision: revision, version, value }: Pair): VersionStatus {
-  return { revision, version, value: version === 0 ? null : shown(value) };
+/** `key`: one character for each byte. */
+export function deletionsIn(store: Store, key: string): readonly number[] {
+  const from = { revision: store.compactedRevision + 1, sub: 0, key: '' };
+  const history = store.changesFrom(from, Infinity);
+  return ('kind' in history ? [] : history.changes)
+    .filter(({ pair }) => pair.key === key && pair.version === 0)
+    .map(({ pair }) => pair.modRevision);
 }

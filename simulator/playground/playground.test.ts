@@ -144,13 +144,16 @@ describe('what is shown', () => {
     playground.advance(600);
     const leader = leaderOf(playground);
     expect(playground.keys(leader)).toMatchObject([{ key: 'schlüssel', value: 'neu', version: 1 }]);
-    const { from, versions = [] } = playground.history(leader, 'schlüssel') ?? {};
-    const values = versions.map(({ value }) => value);
-    expect(from).toBe(1);
-    expect(versions.map(({ version }) => version)).toEqual([1, 0, 3, 2, 1]);
-    expect(values.slice(0, 2)).toEqual(['neu', null]);
-    expect(values.slice(2).sort()).toEqual(['1', '3', 'zwei']);
-    expect(playground.history(leader, 'nothing')?.versions).toEqual([]);
+    const key = 'schl\xc3\xbcssel';
+    const [deletedAt = 0, ...others] = playground.deletions(leader, key);
+    const query = { key, end: `${key}\0`, limit: 1, keysOnly: false, countOnly: false };
+    const pairsAt = (revision: number) => playground.range(leader, { ...query, revision })?.pairs;
+    expect([pairsAt(deletedAt - 1), pairsAt(deletedAt), others]).toMatchObject([
+      [{ version: 3 }],
+      [],
+      [],
+    ]);
+    expect(playground.deletions(leader, 'nothing')).toEqual([]);
     const paths = playground.files(leader).map(({ path }) => path);
     expect(paths).toEqual(expect.arrayContaining(['identity.json', 'vote.json']));
     const log = playground.readFile(leader, 'log/00000000000000000001.jsonl');

@@ -2,13 +2,14 @@
  * A cluster for experiments: production state machines in simulated time. The same actions always lead to the same
  * steps. To go back in time, it runs again from the start.
  */
+import type { RangeResult } from '../../core/kv/index.js';
 import type { ClusterStatus, FeedLine } from '../../proto/generated/relevo/v1/status.js';
 import type { WorldRules } from '../cluster/state-machines.js';
 import { ActExecutor } from './act-executor.js';
 import { Faults } from './faults.js';
 import { Calls } from './calls.js';
 import { digestOf } from './digest.js';
-import { historyOf, keysOf } from './keys.js';
+import { deletionsIn, keysOf, rangeIn, type KeyQuery } from './keys.js';
 import { PlayWorld } from './play-world.js';
 import { checkedAct, checkedStart } from './checks.js';
 import { clusterStatus } from './statuses.js';
@@ -16,7 +17,6 @@ import type {
   Act,
   ActResult,
   CallStatus,
-  HistoryStatus,
   KeyStatus,
   Moment,
   Script,
@@ -161,10 +161,17 @@ export class Playground {
     return store === undefined ? [] : keysOf(store, limit);
   }
 
-  /** What happened to a key, as far as this node's history goes back; null if the node does not run. */
-  history(node: number, key: string): HistoryStatus | null {
+  /** Reads the state of one node. Null: the revision is compacted. Throws a RangeError if the node does not run. */
+  range(node: number, query: KeyQuery): RangeResult | null {
     const store = this.world.node(node)?.replica?.store;
-    return store === undefined ? null : historyOf(store, key);
+    if (store === undefined) throw new RangeError(`node ${String(node)} does not run`);
+    return rangeIn(store, query);
+  }
+
+  /** The revisions at which a key was deleted, as far as this node's history goes back. */
+  deletions(node: number, key: string): readonly number[] {
+    const store = this.world.node(node)?.replica?.store;
+    return store === undefined ? [] : deletionsIn(store, key);
   }
 
   /** The files on the node's simulated disk, sorted by path. */

@@ -157,17 +157,3 @@ export interface KeyStatus {
   readonly modRevision: number;
   readonly version: number;
 }
-
-/** A version of a key. `value` null: the key was deleted, and `version` is 0. */
-export interface VersionStatus {
-  readonly revision: number;
-  readonly version: number;
-  readonly value: string | null;
-}
-
-/** The changes of a key, the newest first. They are complete from `from` on; older ones are compacted. */
-export interface HistoryStatus {
-  readonly revision: number;
-  readonly from: number;
-  readonly versions: readonly VersionStatus[];
-}

@@ -9,3 +9,4 @@ export { markdownReport } from './report/markdown.js';
 export { PHRASES, type Phrases } from './report/phrases.js';
 export { timelineSvg } from './report/timeline.js';
 export { runTitle, verdictText } from './report/labels.js';
+export { COURSE } from './course.js';

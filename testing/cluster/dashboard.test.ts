@@ -117,14 +117,20 @@ describe('a dashboard that may act', () => {
           return timed.some(({ status }) => status?.role === 'leader');
         });
         const keys = JSON.parse((await ask(cluster, '/api/keys?prefix=x')).text) as unknown;
-        expect(keys).toMatchObject({ pairs: [{ key: 'x', value: '1', version: 1 }] });
+        expect(keys).toMatchObject({ count: 1, pairs: [{ key: btoa('x') }] });
 
         // Repeat the request, as a browser does if its connection ended before the answer.
         const again = { 'idempotency-key': 'one' };
         const once = await act({ type: 'set', key: 'y', value: '1' }, again);
         expect(await act({ type: 'set', key: 'y', value: '1' }, again)).toEqual(once);
-        const written = JSON.parse((await ask(cluster, '/api/keys?prefix=y')).text) as unknown;
-        expect(written).toMatchObject({ pairs: [{ key: 'y', version: 1 }] });
+        const written = await fetch(
+          `http://127.0.0.1:${cluster.proxies[0]?.httpPort}/api/v3/kv/range`,
+          {
+            method: 'POST',
+            body: JSON.stringify({ key: btoa('y') }),
+          },
+        );
+        expect(await written.json()).toMatchObject({ kvs: [{ version: '1' }] });
 
         expect(await act({ type: 'cut', from: first.id, to: second.id })).toEqual({ ok: true });
         await until('the cut is seen, in that direction alone', async () => {

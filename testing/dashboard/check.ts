@@ -1,6 +1,10 @@
 /** The environment of a dashboard check, and the steps that all checks share. */
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
+import { Cluster, ControlSocket } from '../../tools/cluster/index.js';
 import { WatchedPage } from './watched-page.js';
 
 export interface Place {
@@ -22,6 +26,38 @@ export interface Check {
   readonly name: string;
   /** Resolves with measurements to print, or with nothing. */
   run(place: Place): Promise<string | undefined>;
+}
+
+/** Runs `body` with a new cluster, as `npm start` makes it. */
+export async function withPlace<Result>(
+  browser: Browser,
+  body: (place: Place) => Promise<Result>,
+): Promise<Result> {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'relevo-page-'));
+  const control = new ControlSocket();
+  const cluster = await Cluster.start({ dataDirectory, ports: 'random', control });
+  try {
+    await control.serve(cluster);
+    const { name = '', httpPort = 0 } = cluster.proxies[0] ?? {};
+    const origin = `http://127.0.0.1:${String(httpPort)}`;
+    const proxy = {
+      kill: () => cluster.kill(name),
+      start: () => cluster.start(name),
+      pause: () => cluster.pause(name),
+      resume: () => cluster.resume(name),
+    };
+    return await body({
+      browser,
+      origin,
+      token: control.token,
+      endpoints: cluster.endpoints,
+      proxy,
+    });
+  } finally {
+    await cluster.stopAll();
+    control.close();
+    rmSync(dataDirectory, { recursive: true, force: true });
+  }
 }
 
 export const live = ({ browser, origin, token }: Place): Promise<WatchedPage> =>

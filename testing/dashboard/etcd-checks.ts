@@ -6,6 +6,7 @@ import { answers, EtcdCluster } from '../../tools/bench/etcd-cluster.js';
 import { EtcdConnection } from '../../tools/bench/etcd-connection.js';
 import { proxyFor } from '../../tools/bench/etcd-proxy.js';
 import { ended, type Check } from './check.js';
+import { browses, keepsToRights } from './data-checks.js';
 import { WatchedPage } from './watched-page.js';
 
 const showsEtcd: Check = {
@@ -45,7 +46,7 @@ async function seesOnlyWhatIsKnown(watched: WatchedPage): Promise<void> {
   await watched.row('m0').click();
   assert.doesNotMatch(
     await page.locator('body').innerText(),
-    /properties|copy into|kill|Data|Logs|Links/i,
+    /properties|copy into|kill|Logs|Links/i,
   );
   assert.deepEqual(await watched.violations(), []);
   await watched.press('Metrics');
@@ -77,7 +78,7 @@ async function seesFailures(
   await event(`${first} does not answer the proxy`);
   await event(`${second} is leader in term`);
   await page.getByText(`${first} closed its connection, ${second} won term`).waitFor();
-  await page.getByText('2 of 3 healthy: one more failure stops writes').waitFor();
+  await page.getByText('one more failure stops writes').waitFor();
 
   await etcd.member(placeOf(second)).kill();
   await event('knows no leader');
@@ -92,4 +93,27 @@ async function seesFailures(
   await page.getByText('3 of 3 healthy').waitFor();
 }
 
-export const ETCD_CHECKS: readonly Check[] = [showsEtcd];
+const browsesEtcd: Check = {
+  name: 'in front of etcd: the data browser, with the rights of a user',
+  async run({ browser }) {
+    const version = EtcdCluster.installed();
+    if (version === null) return 'NOT RUN: etcd is not installed: apt-get install etcd-server';
+    const etcd = await EtcdCluster.start(tmpdir(), version);
+    const token = 'a-token-of-the-page-that-is-long-enough';
+    const settings = { CONTROL: 'true', DASHBOARD_TOKEN: token, BACKEND_USER: 'root:secret' };
+    const { address, httpPort, process } = await proxyFor(etcd, 'proxy', settings);
+    try {
+      await process.start();
+      while (!process.died && !(await answers(address))) await pause(50);
+      const site = { browser, token, origin: `http://127.0.0.1:${httpPort}`, endpoints: [address] };
+      await browses(site);
+      await keepsToRights(site);
+      return `etcd ${version}`;
+    } finally {
+      await process.stop();
+      await etcd.stop();
+    }
+  },
+};
+
+export const ETCD_CHECKS: readonly Check[] = [showsEtcd, browsesEtcd];

@@ -124,7 +124,7 @@ const takesLessons: Check = {
       dataTransfer.items.add(new File([${JSON.stringify(LESSON)}], 'mine.md'));
       dispatchEvent(new DragEvent('drop', { dataTransfer, cancelable: true }));
     `);
-    const ticks = watched.page.locator('.statements');
+    const ticks = watched.page.locator('.progress');
     await ticks.locator('.awaited').nth(2).waitFor();
     assert.equal(await ticks.locator('.held').count(), 0, 'ticked before it was shown');
     await watched.hurry();

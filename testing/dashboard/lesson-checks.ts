@@ -7,12 +7,18 @@ const teaches: Check = {
   async run(place) {
     const watched = await live(place);
     await watched.press('Lessons');
+    await watched.page.locator('.lesson-list b').first().waitFor();
+    const titles = await watched.page.locator('.lesson-list b').allInnerTexts();
+    assert.deepEqual(titles.slice(0, 2), ['One node', 'Replication']);
     await watched.press(/^An acknowledged write is lost/);
     await watched.page.locator('.lesson').waitFor();
     await watched.hurry();
     const next = watched.page.getByRole('button', { name: 'next step' });
     while (!(await next.isDisabled())) await next.click();
-    await watched.page.getByText(/^broken:/).waitFor({ timeout: 60_000 });
+    await watched.page
+      .getByText(/^violated property:/)
+      .first()
+      .waitFor({ timeout: 60_000 });
     await watched.press('rule on');
     await watched.page.getByText('all properties hold').waitFor();
     await watched.press('Lessons');
@@ -21,6 +27,9 @@ const teaches: Check = {
     await watched.press(/^No falla nada/);
     await watched.press('paso siguiente');
     await watched.page.getByText('2/').waitFor();
+    await watched.page.locator('.feed li', { hasText: 'es líder en el mandato' }).waitFor();
+    const english = /\b(the|is|of|leader|follower|term|until|expect|set)\b/;
+    assert.doesNotMatch(await watched.page.locator('body').innerText(), english);
     await ended(watched);
     return undefined;
   },

@@ -1,6 +1,5 @@
 /** The dashboard on a running cluster, and its recordings. */
 import assert from 'node:assert/strict';
-import { Relevo } from '../../services/client/index.js';
 import { ended, live, type Check } from './check.js';
 import { WatchedPage } from './watched-page.js';
 
@@ -35,7 +34,7 @@ const breaksAndHeals: Check = {
     await watched.leader();
     await watched.page.keyboard.press('2');
     await watched.page
-      .getByRole('button', { name: /: open.*\(click: cut it\)$/ })
+      .getByRole('button', { name: /: (connected|in use) \(click: cut it\)$/ })
       .first()
       .click();
     await watched.page.getByText('faults are active').waitFor();
@@ -58,7 +57,7 @@ const changesMembers: Check = {
     const watched = await live(place);
     const { page } = watched;
     await watched.leader();
-    const names = (): Promise<string[]> => page.locator('.states tbody th').allInnerTexts();
+    const names = (): Promise<string[]> => page.locator('.states tbody th b').allInnerTexts();
     const before = await names();
     await watched.press('add node');
     await page.getByText('4 of 4 healthy').waitFor();
@@ -69,41 +68,6 @@ const changesMembers: Check = {
     await page.getByText('3 of 3 healthy').waitFor();
     await ended(watched);
     return added;
-  },
-};
-
-const followsAKey: Check = {
-  name: 'live: an open key shows its history, each new change, and the time that its lease has left',
-  async run(place) {
-    const client = await Relevo.connect(place.endpoints);
-    const watched = await live(place);
-    const { page } = watched;
-    await page.getByText('3 of 3 healthy').waitFor();
-    const changes = page.getByLabel('history of followed').getByRole('listitem');
-    const shows = async (words: readonly string[]): Promise<void> => {
-      await changes.nth(words.length - 1).waitFor();
-      const texts = await changes.allInnerTexts();
-      assert.deepEqual(
-        texts.map((text) => text.replace(/^r\d+\s*/, '')),
-        words,
-      );
-    };
-    await client.put('followed', 'one');
-    await client.delete('followed');
-    await client.put('followed', 'two', { ttl: 60 });
-    await watched.press('Data');
-    await watched.press('followed');
-    await shows(['two', 'deleted', 'one']);
-    await page.getByText(/deleted in [45]\d s, unless lease \d+ is kept alive/).waitFor();
-    assert.deepEqual(await watched.violations(), []);
-    await client.put('followed', 'three');
-    await shows(['three', 'two', 'deleted', 'one']);
-    await page.getByText(/unless lease/).waitFor({ state: 'detached' });
-    await client.delete('followed');
-    await shows(['deleted', 'three', 'two', 'deleted', 'one']);
-    await client.close();
-    await ended(watched);
-    return undefined;
   },
 };
 
@@ -243,7 +207,7 @@ const forksTheLiveCluster: Check = {
     await watched.sees(killed, 'follower', 60_000);
     await watched.press('Data');
     await watched.press('x');
-    await watched.page.getByLabel('history of x').getByRole('listitem').first().waitFor();
+    await watched.page.locator('.history li').first().waitFor();
     await ended(watched);
 
     const after = await live(place);
@@ -259,7 +223,6 @@ export const LIVE_CHECKS: readonly Check[] = [
   writesAndFailsOver,
   breaksAndHeals,
   changesMembers,
-  followsAKey,
   refusesWithoutToken,
   goesOnAfterABreak,
   tellsThatItIsLost,

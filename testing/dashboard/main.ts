@@ -1,13 +1,11 @@
 /** `npm run proof -- page-check [NAME...]`: the dashboard in a real browser, on a real cluster on this machine. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { Cluster, ControlSocket } from '../../tools/cluster/index.js';
 import { chromiumPath, launch } from './browser.js';
-import type { Place } from './check.js';
+import { withPlace, type Place } from './check.js';
 import { CHECKS } from './checks.js';
 
 /** The exit status of a stage that cannot run on this machine. */
@@ -22,33 +20,12 @@ async function main(words: readonly string[]): Promise<number> {
     console.log("NOT RUN: no Chromium: install Debian's package chromium, or set CHROMIUM_PATH");
     return NOT_HERE;
   }
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'relevo-page-'));
-  const control = new ControlSocket();
-  const cluster = await Cluster.start({ dataDirectory, ports: 'random', control });
   const browser = await launch(path);
   try {
-    await control.serve(cluster);
-    const port = cluster.proxies[0]?.httpPort ?? 0;
-    const origin = `http://127.0.0.1:${String(port)}`;
     tellSizes();
-    const name = cluster.proxies[0]?.name ?? '';
-    const { endpoints } = cluster;
-    const proxy = {
-      kill: () => cluster.kill(name),
-      start: () => cluster.start(name),
-      pause: () => {
-        cluster.pause(name);
-      },
-      resume: () => {
-        cluster.resume(name);
-      },
-    };
-    return await runAll({ browser, origin, token: control.token, endpoints, proxy }, words);
+    return await withPlace(browser, (place) => runAll(place, words));
   } finally {
     await browser.close();
-    await cluster.stopAll();
-    control.close();
-    rmSync(dataDirectory, { recursive: true, force: true });
   }
 }
 
@@ -65,6 +42,7 @@ async function runAll(place: Place, words: readonly string[]): Promise<number> {
       );
     } catch (error) {
       failed += 1;
+      await Promise.all(place.browser.contexts().map((context) => context.close()));
       console.log(
         `FAIL ${seconds()} s  ${check.name}\n${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
       );

@@ -8,6 +8,19 @@ const WAIT_MS_MAX = 90_000;
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
+/** Runs in the browser. Only scrolling down is allowed. */
+const OVERFLOWS = `[...document.querySelectorAll('html, body, body *')].filter((element) => {
+  if (!element.checkVisibility() || element.closest('.unseen, .uplot, .flights, .node > circle, .link, defs')) return false;
+  const box = element.getBoundingClientRect();
+  if (box.width === 0) return false;
+  const frame = element.parentElement?.closest('.card, .ring, .newest, dialog, html')?.getBoundingClientRect() ?? box;
+  const isOutside = !element.matches('.node') && (box.right > frame.right + 1 || box.left < frame.left - 1);
+  if (element instanceof SVGElement || element.matches('input, select')) return isOutside;
+  const { overflowX, overflowY } = getComputedStyle(element);
+  const isCut = /hidden|clip/.test(overflowY) && element.scrollHeight > element.clientHeight + 1;
+  return isOutside || isCut || (overflowX !== 'visible' && element.scrollWidth > element.clientWidth + 1);
+}).map((element) => element.tagName + '.' + element.getAttribute('class') + ': ' + element.textContent.slice(0, 40)).slice(0, 5)`;
+
 interface AxeResults {
   readonly violations: readonly {
     readonly id: string;
@@ -59,7 +72,7 @@ export class WatchedPage {
 
   /** A row of the table, by the node's name. */
   row(node: string): Locator {
-    const name = this.page.getByRole('rowheader', { name: node, exact: true });
+    const name = this.page.locator('th').getByText(node, { exact: true });
     return this.page.locator('.states tbody tr').filter({ has: name });
   }
 
@@ -78,7 +91,7 @@ export class WatchedPage {
   async leader(timeout = WAIT_MS_MAX): Promise<string> {
     const row = this.page.locator('.states tr.leader');
     await row.first().waitFor({ timeout });
-    return (await row.first().locator('th').innerText()).trim();
+    return (await row.first().locator('th b').innerText()).trim();
   }
 
   /** The accessibility violations that axe finds, as texts. */
@@ -91,6 +104,11 @@ export class WatchedPage {
     return violations.map(
       ({ id, nodes }) => `${id}: ${nodes.map(({ target }) => target.join(' ')).join(', ')}`,
     );
+  }
+
+  /** The elements whose contents are cut off, or that reach beyond their card or the window. */
+  overflows(): Promise<readonly string[]> {
+    return this.page.evaluate(OVERFLOWS);
   }
 
   async close(): Promise<void> {

@@ -290,10 +290,10 @@ async function withSlowElections(settings: Record<string, string>) {
         CONTROL: 'true',
         DASHBOARD_TOKEN: token,
       });
-      const statusOf = async (path: string, user = ''): Promise<number> => {
+      const statusOf = async (path: string, login = ''): Promise<number> => {
         const response = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/${path}`, {
           method: path === 'act' ? 'POST' : 'GET',
-          headers: { 'x-dashboard-token': token, authorization: `Basic ${btoa(user)}` },
+          headers: { 'x-dashboard-token': token, authorization: login },
         });
         await response.body?.cancel();
         return response.status;
@@ -312,12 +312,22 @@ async function withSlowElections(settings: Record<string, string>) {
       for (const address of etcd.addresses) {
         await until('the member has users', async () => !(await answers(address)));
       }
-      for (const path of ['about', 'state', 'past', 'events']) {
+      const login = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/v3/auth/authenticate`, {
+        method: 'POST',
+        body: JSON.stringify({ name: 'root', password: 'secret' }),
+      });
+      const { token: root } = (await login.json()) as { token: string };
+      const read = await fetch(`http://127.0.0.1:${proxy.httpPort}/api/v3/kv/range`, {
+        method: 'POST',
+        body: JSON.stringify({ key: btoa('a') }),
+      });
+      expect(await read.text()).toContain('user name is empty');
+      for (const path of ['state', 'past', 'events']) {
         expect(await statusOf(path)).toBe(expected);
-        expect(await statusOf(path, 'root:wrong')).toBe(expected);
-        expect(await statusOf(path, 'root:secret')).toBe(200);
+        expect(await statusOf(path, 'wrong.1')).toBe(expected);
+        expect(await statusOf(path, root)).toBe(200);
       }
-      expect(await statusOf('keys', 'root:secret')).toBe(403);
+      expect(await statusOf('keys', root)).toBe(403);
 
       await etcd.stop();
       expect(await statusOf('state')).toBe(expected);

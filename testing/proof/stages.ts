@@ -82,7 +82,11 @@ const ALONE: readonly Stage[] = [
   {
     name: 'page',
     lane: 'alone',
-    short: all(run('page-check', "'live: written'"), run('page-check', "'a message dropped'")),
+    short: all(
+      run('page-check', "'live: written'"),
+      run('page-check', "'a message dropped'"),
+      run('page-check', "'data: pages'"),
+    ),
     long: run('page-check'),
   },
   fault('vanish', 'alone', '--runs 1 --clients relevo --rate 360 --warm-up 1'),
@@ -90,6 +94,7 @@ const ALONE: readonly Stage[] = [
   script('vanish-over-etcd', 'alone', 'faults', null, 'vanish --runs 10 --system over-etcd'),
   fault('proxy-cut-off', 'alone', null),
   script('cut-off-over-etcd', 'alone', 'faults', null, 'proxy-cut-off --system over-etcd'),
+  fault('locks', 'paired', '--seconds 5'),
   fault('deletion', 'alone', '--keys 30000'),
   fault('members', 'alone', ''),
   fault('full-disk', 'alone', ''),

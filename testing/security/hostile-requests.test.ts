@@ -108,7 +108,8 @@ test.each([
   ['http://[', 400],
   ['//a:99999/api/keys', 400],
   ['/%', 404],
-  ['/api/keys?key=%ff&from=1e999', 502],
+  ['/api/keys?prefix=%ff&node=1e999', 502],
+  ['/api/v3/kv/range', 405],
   ['/api/files/__proto__/%00', 502],
 ])('the dashboard answers GET %s with %d', async (target, code) => {
   expect(await exchange(proxy().httpPort, get(target))).toContain(`HTTP/1.1 ${code}`);

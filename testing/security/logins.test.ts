@@ -100,11 +100,12 @@ test('a hashed password is the password of a new or changed user', async () => {
 test('a login ignores an old token, and a wrong password is audited with its address', async () => {
   expect(await told('auth/authenticate', ADA, 'ended.1')).toBe('done');
   expect(await told('auth/authenticate', { name: 'eve', password: 'guess' })).toBe(FAILED);
-  const dashboard = `http://127.0.0.1:${shared().cluster.proxies[0]?.httpPort ?? 0}/api/state`;
+  const dashboard = `http://127.0.0.1:${shared().cluster.proxies[0]?.httpPort ?? 0}/api/v3/auth/authenticate`;
   const { status } = await fetch(dashboard, {
-    headers: { authorization: `Basic ${btoa('eve:guess')}` },
+    method: 'POST',
+    body: JSON.stringify({ name: 'eve', password: 'guess' }),
   });
-  expect(status).toBe(401);
+  expect(status).toBe(400);
   const guesses = async () =>
     (await audited('login')).filter(({ subject }) => subject === 'user eve');
   await until('both are audited', async () => (await guesses()).length === 2);
@@ -325,5 +326,5 @@ test('an idle login expires and its client logs in again; one with a watch at a 
   await idle.put('app/a', '1');
   expect(idle.token).not.toBe(token);
   expect(await told('kv/range', { key: btoa('app/a') }, watching)).toBe('done');
-  await watch.return?.();
+  await watch.return();
 }, 60_000);

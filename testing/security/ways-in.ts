@@ -119,11 +119,10 @@ async function post({ token, identity, addresses }: Caller, key: string): Promis
   if (code !== 200) throw Object.assign(new Error(), { code: `HTTP ${code}` });
 }
 
-async function dashboard({ name, password, addresses }: Caller, query: string): Promise<void> {
-  const basic = Buffer.from(`${name}:${password}`).toString('base64');
-  const headers = name === '' ? {} : { authorization: `Basic ${basic}` };
-  const { ok } = await fetch(`http://127.0.0.1:${addresses.dashboard}/api/keys?${query}`, {
-    headers,
+async function dashboard({ token, addresses }: Caller, path: string, body?: object): Promise<void> {
+  const { ok } = await fetch(`http://127.0.0.1:${addresses.dashboard}/api/${path}`, {
+    headers: token === undefined ? {} : { authorization: token },
+    ...(body && { method: 'POST', body: JSON.stringify(body) }),
   });
   if (!ok) throw Object.assign(new Error(), { code: 'permission-denied' });
 }
@@ -185,8 +184,10 @@ export const MAY_NOT: Asks = {
 
 /** Only with a password, because browsers show no certificate. */
 export const DASHBOARD: Asks = {
-  'see the keys on the dashboard': (caller) => dashboard(caller, 'prefix='),
-  'see the history of a key on the dashboard': (caller) => dashboard(caller, `key=${OWN}`),
+  'see the keys of a node on the dashboard': (caller) => dashboard(caller, 'keys?prefix='),
+  'see the logs on the dashboard': (caller) => dashboard(caller, 'state'),
+  'read another key in the data browser': (caller) =>
+    dashboard(caller, 'v3/kv/range', { key: btoa(OTHER) }),
 };
 
 /** For each access path, `done` or `refused`. Rejects with every other error. */

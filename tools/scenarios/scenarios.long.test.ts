@@ -2,9 +2,13 @@
 import { createHash } from 'node:crypto';
 import { RULES_OFF, rulesOf } from '../../simulator/mutants/rules.js';
 import { lessonOf, scenarioNames, scenarioSource } from './files.js';
+import { translatedEvent } from '../../simulator/playground/translation.js';
 import {
+  COURSE,
   LANGUAGES,
   parseScenario,
+  perform,
+  PlaygroundStage,
   runInPlayground,
   runsOf,
   type ScenarioRunRecord,
@@ -89,6 +93,24 @@ describe('R64 each wrong rule', () => {
 });
 
 describe('texts', () => {
+  test('the course has each scenario once', () => {
+    expect(COURSE.flatMap(({ names }) => [...names]).sort()).toEqual(scenarioNames());
+  });
+
+  test.each(lessons.map(({ scenario }) => [scenario.name, scenario] as const))(
+    'each event of %s is translated',
+    (_, scenario) => {
+      for (const { ruleOff } of runsOf(scenario)) {
+        const playing = new PlaygroundStage(stage);
+        const steps = perform(scenario, { ruleOff, fast: true });
+        for (let turn = steps.next(); turn.done !== true;)
+          turn = steps.next(playing.answer(turn.value));
+        const texts = new Set(playing.playground.feed().map(({ text }) => text));
+        expect([...texts].filter((text) => translatedEvent(text, 'es') === null)).toEqual([]);
+      }
+    },
+  );
+
   test.each(lessons.map((lesson) => [lesson.scenario.name, lesson] as const))(
     '%s: every step has a title, what happens, and what it proves, in each language',
     (_, { scenario, texts }) => {

@@ -2,103 +2,100 @@
 import { batch } from '@preact/signals';
 import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
 import type { Act } from '../../../simulator/playground/index.js';
+import { Etcd } from '../data/etcd.js';
 import { LiveStream } from './live-stream.js';
+import { Refusal, type ProxyApi } from './proxy-api.js';
 import {
-  CHANGES_SHOWN,
   type ActAnswer,
   type ForkedNode,
   type ShownFile,
-  type ShownHistory,
-  type ShownPair,
+  type ReplicaKeys,
   type Source,
   type SourceEvents,
 } from './source.js';
 
 interface About {
-  readonly cluster: string;
-  readonly proxy: string;
   readonly control: boolean;
-  readonly processes: boolean;
+  /** False: the cluster has users, and this viewer may at most use the data browser. The names are then missing. */
+  readonly seesCluster: boolean;
+  readonly cluster?: string;
+  readonly proxy?: string;
   readonly overEtcd?: true;
 }
 
 const FORK_FILES_MAX = 40;
 const FORK_TRIES = 5;
+const NODE_MS_MAX = 2_000;
 
 export class LiveSource implements Source {
   readonly kind = 'live';
   readonly about: About;
-  readonly #token: string | null;
+  readonly api: ProxyApi;
+  readonly store: Etcd;
   #stream: LiveStream | null = null;
   #isClosed = false;
 
   /** Rejects if the dashboard's server has no cluster. */
-  static async open(token: string | null): Promise<LiveSource> {
-    const response = await fetch('/api/about', { cache: 'no-store' });
-    if (!response.ok) throw new Error(await response.text());
-    return new LiveSource((await response.json()) as About, token);
+  static async open(api: ProxyApi): Promise<LiveSource> {
+    return new LiveSource(await api.json<About>('about'), api);
   }
 
-  private constructor(about: About, token: string | null) {
+  private constructor(about: About, api: ProxyApi) {
     this.about = about;
-    this.#token = token;
+    this.api = api;
+    this.store = new Etcd(api);
   }
 
   /** Loads the recent past from the proxy, then follows the cluster. */
   async begin(events: SourceEvents): Promise<void> {
-    const past = await this.#get<readonly ClusterStatus[]>('past').catch(() => []);
+    if (!this.about.seesCluster) return;
+    const past = await this.api.json<readonly ClusterStatus[]>('past').catch(() => []);
     if (this.#isClosed) return;
     batch(() => {
       for (const status of past) events.frame({ status });
     });
-    this.#stream = new LiveStream(this.#token, events);
+    this.#stream = new LiveStream(this.api, events);
   }
 
   get readOnly(): string | null {
-    if (this.about.overEtcd) return 'read-only: use etcdctl to change an etcd cluster';
+    return this.about.overEtcd
+      ? 'read-only: use etcdctl to change an etcd cluster'
+      : this.cannotChange;
+  }
+
+  /** Why the data browser can't change keys; null: it can. */
+  get cannotChange(): string | null {
     if (!this.about.control) return 'read-only: the setting CONTROL of the proxy is off';
-    return this.#token === null
+    return this.api.dashboardToken === null
       ? 'read-only: the token is missing. Open the complete address that npm start printed, including the part after #'
       : null;
   }
 
   async act(act: Act): Promise<ActAnswer> {
-    const response = await asked('act', UNKNOWN, {
-      method: 'POST',
-      headers: {
-        'content-type': 'application/json',
-        // Browsers may resend a request by themselves.
-        'idempotency-key': crypto.getRandomValues(new Uint32Array(4)).join('-'),
-        ...this.#authorization,
-      },
-      body: JSON.stringify(act),
-    });
-    if (!response.ok) return { ok: false, reason: (await response.text()).trim() };
-    return (await response.json()) as ActAnswer;
+    // Browsers may resend a request by themselves.
+    const headers = { 'idempotency-key': crypto.getRandomValues(new Uint32Array(4)).join('-') };
+    try {
+      return await this.api.json<ActAnswer>('act', { body: act, headers, changes: true });
+    } catch (error) {
+      if (error instanceof Refusal) return { ok: false, reason: error.message };
+      throw error;
+    }
   }
 
-  async keys(node: number, prefix: string): Promise<readonly ShownPair[]> {
-    const query = new URLSearchParams({ prefix, ...(node > 0 && { node: String(node) }) });
-    const { pairs } = await this.#get<{ pairs: readonly ShownPair[] }>(`keys?${query.toString()}`);
-    return pairs;
-  }
-
-  /** Asks only for what is new, like a watch that goes on from its last revision. */
-  async history(key: string, known: ShownHistory | null): Promise<ShownHistory> {
-    const from = (known?.revision ?? 0) + 1;
-    const query = new URLSearchParams({ key, from: String(from) }).toString();
-    const found = await this.#get<ShownHistory>(`keys?${query}`);
-    if (known === null || found.from !== from) return found;
-    const versions = [...found.versions, ...known.versions].slice(0, CHANGES_SHOWN);
-    return { ...found, from: known.from, versions };
+  async keys(node: number, prefix: string): Promise<ReplicaKeys> {
+    const query = new URLSearchParams({ prefix, node: String(node) }).toString();
+    // A frozen node must not hold up the list of the others.
+    const signal = AbortSignal.timeout(NODE_MS_MAX);
+    const { count, pairs } = await this.api.json<ReplicaKeys>(`keys?${query}`, { signal });
+    return { count, pairs: pairs.map((pair) => ({ ...pair, key: atob(pair.key) })) };
   }
 
   async files(node: number): Promise<readonly ShownFile[]> {
-    return (await this.#get<{ files: readonly ShownFile[] }>(`files/${String(node)}`)).files;
+    return (await this.api.json<{ files: readonly ShownFile[] }>(`files/${String(node)}`)).files;
   }
 
   async readFile(node: number, path: string): Promise<string> {
-    return (await this.#get<{ text: string }>(`files/${String(node)}/${path}`)).text;
+    return (await this.api.json<{ text: string }>(`files/${String(node)}/${path}`)).text;
   }
 
   /** Reads the data files of all nodes, so that the playground can continue from them. */
@@ -134,29 +131,6 @@ export class LiveSource implements Source {
   close(): void {
     this.#isClosed = true;
     this.#stream?.close();
-  }
-
-  get #authorization(): Readonly<Record<string, string>> {
-    return this.#token === null ? {} : { 'x-dashboard-token': this.#token };
-  }
-
-  async #get<Answer>(what: string): Promise<Answer> {
-    const response = await asked(what, UNANSWERED, { headers: this.#authorization });
-    if (!response.ok) throw new Error((await response.text()).trim());
-    return (await response.json()) as Answer;
-  }
-}
-
-const UNANSWERED = 'the proxy does not answer; try again when it is back';
-const UNKNOWN =
-  'the connection to the proxy was lost, so it is unknown whether this was done; check when the proxy is back';
-
-/** Rejects with the text `unanswered` instead of the browser's "failed to fetch". */
-async function asked(what: string, unanswered: string, init: RequestInit): Promise<Response> {
-  try {
-    return await fetch(`/api/${what}`, init);
-  } catch (error) {
-    throw new Error(unanswered, { cause: error });
   }
 }
 

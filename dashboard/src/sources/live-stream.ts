@@ -1,5 +1,6 @@
 /** The proxy's event stream about the running cluster. It reconnects, and reports when the proxy is silent. */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import { partsOf, Refusal, type ProxyApi } from './proxy-api.js';
 import type { SourceEvents } from './source.js';
 
 interface LiveEvent {
@@ -9,20 +10,17 @@ interface LiveEvent {
 
 /** Even under load, the proxy sends about three statuses a second. */
 const SILENT_MS = 3_000;
-/** Wait before a reconnect. Browsers reconnect by themselves after a lost connection, but not after an error status. */
-const AGAIN_MS = 2_000;
+const AGAIN_MS = 500;
 const LOOK_EVERY_MS = 500;
 
+/** It reads server-sent events with `fetch`, because an `EventSource` can't send the login in a header. */
 export class LiveStream {
-  readonly #query: URLSearchParams;
+  readonly #api: ProxyApi;
   readonly #events: SourceEvents;
-  readonly #watchdog: ReturnType<typeof setInterval>;
-  #stream: EventSource;
+  readonly #end = new AbortController();
+  readonly #watchdog = setInterval(() => this.#look(), LOOK_EVERY_MS);
   #heardAt = performance.now();
-  #openedAt = performance.now();
   #lastId = '';
-  /** The stream is opened again on request, and not after an error. */
-  #isRenewing = false;
   /** The time of the newest status, ms. */
   #atMs = 0;
   /** The dashboard's time minus the proxy's time, ms. It changes when the proxy restarts. */
@@ -30,40 +28,43 @@ export class LiveStream {
   /** Events up to this time are already shown. They came from the proxy before its restart. */
   #knownMs = -Infinity;
 
-  constructor(token: string | null, events: SourceEvents) {
-    this.#query = new URLSearchParams(token === null ? {} : { token });
+  constructor(api: ProxyApi, events: SourceEvents) {
+    this.#api = api;
     this.#events = events;
-    this.#stream = this.#open();
-    this.#watchdog = setInterval(() => {
-      this.#look();
-    }, LOOK_EVERY_MS);
+    void this.#follow();
   }
 
   close(): void {
     clearInterval(this.#watchdog);
-    this.#stream.close();
+    this.#end.abort();
   }
 
-  #open(): EventSource {
-    this.#openedAt = performance.now();
-    this.#query.set('last', this.#lastId);
-    const stream = new EventSource(`/api/events?${this.#query.toString()}`);
-    stream.onmessage = (message: MessageEvent<string>) => {
-      this.#heard(message);
-    };
-    // The proxy ends the stream to check the rights of the user again.
-    stream.addEventListener('renew', () => {
-      stream.close();
-      this.#isRenewing = true;
-      this.#stream = this.#open();
-    });
-    stream.onerror = () => {
+  async #follow(): Promise<void> {
+    const { signal } = this.#end;
+    for (;;) {
+      const ending = await this.#read(signal).catch((error: unknown) => error);
+      if (signal.aborted) return;
+      if (ending === 'renew') continue;
+      if (ending instanceof Refusal && ending.needsLogin) this.#events.loginEnded();
+      else if (ending instanceof Refusal) this.#events.trouble(ending.message);
       this.#events.silence(performance.now() - this.#heardAt);
-    };
-    return stream;
+      await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
+    }
   }
 
-  #heard({ data, lastEventId }: MessageEvent<string>): void {
+  /** `renew`: the proxy has ended the stream to check the rights of the user again. */
+  async #read(signal: AbortSignal): Promise<'renew' | 'ended'> {
+    const response = await this.#api.open(`events?last=${this.#lastId}`, { signal });
+    this.#events.trouble(null);
+    for await (const event of partsOf(response, '\n\n')) {
+      if (event.startsWith('event: renew')) return 'renew';
+      const [, id, data] = /^id: (\S+)\ndata: (.*)$/s.exec(event) ?? [];
+      if (id !== undefined && data !== undefined && !signal.aborted) this.#heard(data, id);
+    }
+    return 'ended';
+  }
+
+  #heard(data: string, lastEventId: string): void {
     const { status, feed } = JSON.parse(data) as LiveEvent;
     const now = performance.now();
     const epochOf = (id: string): string => id.split('.', 1)[0] ?? '';
@@ -74,7 +75,6 @@ export class LiveStream {
     }
     this.#lastId = lastEventId;
     this.#heardAt = now;
-    this.#isRenewing = false;
     this.#atMs = status.atMs + this.#aheadMs;
     this.#events.silence(null);
     // Nodes send old events again to a restarted proxy.
@@ -84,13 +84,7 @@ export class LiveStream {
   }
 
   #look(): void {
-    const now = performance.now();
-    const silentMs = now - this.#heardAt;
-    const { readyState } = this.#stream;
-    const isBroken = readyState !== EventSource.OPEN && !this.#isRenewing;
-    if (isBroken || silentMs > SILENT_MS) this.#events.silence(silentMs);
-    if (readyState === EventSource.CLOSED && now - this.#openedAt > AGAIN_MS) {
-      this.#stream = this.#open();
-    }
+    const silentMs = performance.now() - this.#heardAt;
+    if (silentMs > SILENT_MS) this.#events.silence(silentMs);
   }
 }

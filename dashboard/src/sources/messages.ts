@@ -1,11 +1,13 @@
 /** The messages between the dashboard and the worker that runs the playground. */
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { Act, CallStatus, Moment, Start } from '../../../simulator/playground/index.js';
+import type { Query } from '../data/key-store.js';
 
 export type Question =
   | { readonly type: 'act'; readonly act: Act }
-  | { readonly type: 'keys'; readonly node: number; readonly prefix: string }
-  | { readonly type: 'history'; readonly key: string }
+  /** `node` 0: the node that has applied most. */
+  | { readonly type: 'range'; readonly node: number; readonly query: Query }
+  | { readonly type: 'deletions'; readonly key: string }
   | { readonly type: 'files'; readonly node: number }
   | { readonly type: 'read-file'; readonly node: number; readonly path: string }
   | { readonly type: 'fork'; readonly moment: Moment }

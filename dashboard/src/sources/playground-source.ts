@@ -1,6 +1,8 @@
 /** The playground: a simulated cluster in a worker. */
 import { batch } from '@preact/signals';
 import type { Act, Moment, Start } from '../../../simulator/playground/index.js';
+import { endOfPrefix, fromText } from '../data/bytes.js';
+import type { KeyStore } from '../data/key-store.js';
 import { isAlone, urlOf } from '../state/files.js';
 import type { FromWorker, Place, Question, ToWorker } from './messages.js';
 import type {
@@ -8,13 +10,14 @@ import type {
   Playable,
   Script,
   ShownFile,
-  ShownHistory,
-  ShownPair,
+  ReplicaKeys,
   SourceEvents,
 } from './source.js';
 
 /** The path of the worker's file; the build sets it. */
 declare const WORKER_FILE: string;
+
+const REPLICA_KEYS_MAX = 100;
 
 type Waiting = {
   readonly resolve: (answer: never) => void;
@@ -31,6 +34,11 @@ export type Beginning =
 export class PlaygroundSource implements Playable {
   readonly kind = 'playground';
   readonly readOnly = null;
+  readonly store: KeyStore = {
+    range: (query) => this.#ask({ type: 'range', node: 0, query }),
+    followDeletions: async (key, _revision, deleted) =>
+      deleted(await this.#ask({ type: 'deletions', key })),
+  };
   readonly #worker = new Worker(urlOf(WORKER_FILE), {
     // A page that was opened from a file may not start a worker as a module.
     type: isAlone ? 'classic' : 'module',
@@ -77,12 +85,10 @@ export class PlaygroundSource implements Playable {
     return this.#ask({ type: 'script' });
   }
 
-  keys(node: number, prefix: string): Promise<readonly ShownPair[]> {
-    return this.#ask({ type: 'keys', node, prefix });
-  }
-
-  history(key: string): Promise<ShownHistory> {
-    return this.#ask({ type: 'history', key });
+  keys(node: number, prefix: string): Promise<ReplicaKeys> {
+    const from = fromText(prefix);
+    const query = { from, to: endOfPrefix(from), limit: REPLICA_KEYS_MAX };
+    return this.#ask({ type: 'range', node, query });
   }
 
   files(node: number): Promise<readonly ShownFile[]> {

@@ -7,6 +7,7 @@ import type {
   Moment,
   Script,
 } from '../../../simulator/playground/index.js';
+import type { KeyStore, Pair } from '../data/key-store.js';
 import type { LessonStep, Place } from './messages.js';
 
 /** The state of the cluster at one moment. */
@@ -27,31 +28,11 @@ export interface ActAnswer {
   readonly succeeded?: boolean;
 }
 
-export interface ShownPair {
-  readonly key: string | null;
-  readonly value: string | null;
-  readonly modRevision: number;
-  /** 0: the key was deleted. */
-  readonly version: number;
-}
-
-/** How many changes of a key are shown. */
-export const CHANGES_SHOWN = 20;
-
-/** What happened to a key. */
-export interface ShownHistory {
-  /** It is complete from `from` up to `revision`. Older changes are compacted. */
-  readonly revision: number;
-  readonly from: number;
-  /** The newest first. */
-  readonly versions: readonly ShownPair[];
-  /** Null: the key has no lease, or the source does not know the time. Times are in seconds. */
-  readonly lease: {
-    /** In decimal. */
-    readonly lease: string;
-    readonly ttl: number;
-    readonly grantedTtl: number;
-  } | null;
+/** The first keys with a prefix, as one node has them. */
+export interface ReplicaKeys {
+  /** All keys with the prefix. */
+  readonly count: number;
+  readonly pairs: readonly Pick<Pair, 'key' | 'modRevision'>[];
 }
 
 export interface ShownFile {
@@ -72,6 +53,8 @@ export interface SourceEvents {
   /** An error message for people; null: no error. */
   trouble(text: string | null): void;
   calls(calls: readonly CallStatus[]): void;
+  /** The proxy no longer accepts the login, or now needs one. */
+  loginEnded(): void;
   /** For lessons: `lesson` has the steps after the first run; `held` reports that the played step has ended. */
   lesson?(steps: readonly LessonStep[]): void;
   held?(): void;
@@ -82,10 +65,9 @@ export interface Source {
   /** Why the user can't change anything here; null: actions are allowed. */
   readonly readOnly: string | null;
   act(act: Act): Promise<ActAnswer>;
-  /** `node` 0: read through the proxy. */
-  keys(node: number, prefix: string): Promise<readonly ShownPair[]>;
-  /** `known`: the last answer for this key. */
-  history(key: string, known: ShownHistory | null): Promise<ShownHistory>;
+  /** Null: the source has no data. */
+  readonly store: KeyStore | null;
+  keys(node: number, prefix: string): Promise<ReplicaKeys>;
   files(node: number): Promise<readonly ShownFile[]>;
   readFile(node: number, path: string): Promise<string>;
   close(): void;

@@ -8,11 +8,11 @@ import {
   type Moment,
   type Script,
 } from '../../../simulator/playground/index.js';
+import type { Found, Query } from '../data/key-store.js';
 import { paceAt } from '../state/pace.js';
 import { performLesson } from './lesson.js';
 import type { FromWorker, Picture, Place, Question, ToWorker } from './messages.js';
 import { resolveRules } from './rules.js';
-import { CHANGES_SHOWN, type ShownHistory } from './source.js';
 
 /** The worker's own scope. TypeScript has only the types of a window here. */
 const thread = self as unknown as Pick<Worker, 'onmessage' | 'postMessage'>;
@@ -21,7 +21,6 @@ const FRAME_MS = 40;
 /** The playground skips longer pauses, for example while the tab was inactive. */
 const BEHIND_MS_MAX = 250;
 const STEP_MS_MIN = 0.01;
-const KEYS_MAX = 200;
 
 let playground: Playground | null = null;
 let player: ScriptPlayer | null = null;
@@ -185,10 +184,10 @@ function answerTo(world: Playground, question: Question): unknown {
       show();
       return result;
     }
-    case 'keys':
-      return keysOf(world, question.node, question.prefix);
-    case 'history':
-      return historyOf(world, question.key);
+    case 'range':
+      return rangeOf(world, question.node || bestNode(world), question.query);
+    case 'deletions':
+      return world.deletions(bestNode(world), question.key);
     case 'files':
       return world.files(question.node);
     case 'read-file':
@@ -201,21 +200,13 @@ function answerTo(world: Playground, question: Question): unknown {
   }
 }
 
-function keysOf(world: Playground, node: number, prefix: string) {
-  const from = node === 0 ? bestNode(world) : node;
-  return world
-    .keys(from, 0)
-    .filter(({ key }) => key.startsWith(prefix))
-    .slice(0, KEYS_MAX);
-}
-
-function historyOf(world: Playground, key: string): ShownHistory {
-  const found = world.history(bestNode(world), key);
-  if (found === null) throw new Error('no node is running');
-  const versions = found.versions.slice(0, CHANGES_SHOWN).map(({ revision, ...change }) => {
-    return { key, modRevision: revision, ...change };
-  });
-  return { ...found, versions, lease: null };
+function rangeOf(world: Playground, node: number, query: Query): Found | null {
+  const { from, to, limit, revision = 0, withValues = false } = query;
+  const range = { key: from || '\0', end: to ?? '\0', limit, revision };
+  const found = world.range(node, { ...range, keysOnly: !withValues, countOnly: limit === 0 });
+  if (found === null) return null;
+  const pairs = found.pairs.map((pair) => ({ ...pair, lease: '0' }));
+  return { revision: found.revision, count: found.count, pairs };
 }
 
 /** The node with the highest applied index. */

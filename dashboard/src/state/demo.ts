@@ -1,5 +1,6 @@
 /** The demo, in which lessons play automatically, and lessons that the user opens from a file. */
 import { effect } from '@preact/signals';
+import { COURSE } from '../../../simulator/scenarios/index.js';
 import { addLesson, lessons, loadLessons, type LessonSource } from './lessons.js';
 import { packedText, unpackedText } from './link.js';
 import { hasStepEnded, isDemo, lesson, openLesson, pageUrl, say, showStep } from './store.js';
@@ -34,7 +35,11 @@ function goOn(): void {
     showStep(open.at + 1);
     return;
   }
-  const withAllRules = lessons.value.filter(({ rule }) => rule === null);
+  const withAllRules = COURSE.flatMap(({ names }) =>
+    names.flatMap((name) =>
+      lessons.value.filter((each) => each.name === name && each.rule === null),
+    ),
+  );
   const at = withAllRules.findIndex(({ name }) => name === open.name);
   const next = withAllRules[(at + 1) % withAllRules.length];
   if (next !== undefined) begin(next);

@@ -39,6 +39,13 @@ export function columnsOf(
   return columns.reverse();
 }
 
+/** The entries that the nodes have in these columns. */
+export const cellsIn = (
+  members: readonly MemberStatus[],
+  columns: readonly Column[],
+): readonly LogCell[] =>
+  members.flatMap((member) => columns.flatMap(({ index }) => placeOf(member, index).cell ?? []));
+
 /** The cell of a node at an index, and what is known about it there. */
 export interface Place {
   readonly cell: LogCell | undefined;

@@ -4,6 +4,7 @@ import type { FeedLine, SimulatedConditions } from '../../../proto/generated/rel
 import type { Act, CallStatus, Start } from '../../../simulator/playground/index.js';
 import { LiveSource } from '../sources/live-source.js';
 import { PlaygroundSource, type Beginning } from '../sources/playground-source.js';
+import { ProxyApi } from '../sources/proxy-api.js';
 import { openRecording, recordingText } from '../sources/recording-source.js';
 import type { LessonStep } from '../sources/messages.js';
 import type { ActAnswer, Frame, Playable, Source, SourceEvents } from '../sources/source.js';
@@ -98,6 +99,11 @@ export const isOverEtcd = computed(() => {
   return (now instanceof LiveSource ? now.about : frame.value?.status)?.overEtcd === true;
 });
 
+/** False: the cluster has users, and the viewer is not root. */
+export const seesCluster = computed(
+  () => !(source.value instanceof LiveSource) || source.value.about.seesCluster,
+);
+
 /** The lines up to the selected time. */
 export const shownLines = computed<readonly FeedLine[]>(() => {
   const at = cursor.value;
@@ -143,6 +149,9 @@ const events: SourceEvents = {
   calls(all) {
     calls.value = all;
   },
+  loginEnded() {
+    void openLive();
+  },
   lesson(steps) {
     if (lesson.value !== null) lesson.value = { ...lesson.value, steps };
     showStep(0);
@@ -169,6 +178,7 @@ export function showStep(at: number): void {
 export function openLesson(name: string, text: string, ruleOff: boolean): void {
   lesson.value = { name, text, ruleOff, steps: [], at: -1 };
   hasStepEnded.value = false;
+  selected.value = 0;
   openPlayground({ lesson: { name, text, ruleOff } });
   view.value = 'cluster';
 }
@@ -194,9 +204,12 @@ export function findLive(): void {
   );
 }
 
+let api: ProxyApi | undefined;
+
 /** Returns false if there is no running cluster, or it does not answer. */
-export async function openLive(token = sessionStorage.getItem(TOKEN_KEY)): Promise<boolean> {
-  const live = await LiveSource.open(token).catch(() => null);
+export async function openLive(): Promise<boolean> {
+  api ??= new ProxyApi(sessionStorage.getItem(TOKEN_KEY));
+  const live = await LiveSource.open(api).catch(() => null);
   if (live === null) return false;
   source.value?.close();
   events.restarted();

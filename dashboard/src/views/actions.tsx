@@ -16,19 +16,19 @@ import {
 } from '../state/store.js';
 import { Conditions } from './conditions.js';
 import { standingOf } from './labels.js';
-import { translated } from './translations.js';
+import { sentence, t, type Text } from './translations.js';
 
 export function Actions() {
   const readOnly = source.value?.readOnly ?? null;
   const member = frame.value?.status.members.find(({ node }) => node === selected.value);
   return (
-    <section class="actions" aria-label="actions">
-      <h2 class="quiet">
+    <section class="actions" aria-label={t('actions')}>
+      <h2>
         {member === undefined
-          ? translated('Requests through the proxy')
-          : `${translated('Requests to')} ${member.name}`}
+          ? t('Requests through the proxy')
+          : t('Requests to {name}', { name: member.name })}
       </h2>
-      {readOnly !== null && <p class="note">{readOnly}</p>}
+      {readOnly !== null && <p class="note">{sentence(readOnly)}</p>}
       <fieldset disabled={readOnly !== null}>
         <KeyForm via={member?.node ?? 'proxy'} />
         {member === undefined ? readOnly === null && <Hint /> : <NodeActions member={member} />}
@@ -42,7 +42,9 @@ export function Actions() {
 
 function Hint() {
   return (
-    <p class="note">To stop, pause or isolate a node, select it: click it, or press 1 to 7.</p>
+    <p class="note">
+      {t('To stop, pause or isolate a node, select it: click it, or press 1 to 7.')}
+    </p>
   );
 }
 
@@ -56,7 +58,7 @@ function KeyForm({ via }: { via: 'proxy' | number }) {
   const run = async (what: Act): Promise<void> => {
     newest.current += 1;
     const asked = newest.current;
-    setAnswer('waiting …');
+    setAnswer(t('waiting …'));
     const text = answerText(what, await act(what));
     if (asked === newest.current) setAnswer(text);
   };
@@ -69,25 +71,25 @@ function KeyForm({ via }: { via: 'proxy' | number }) {
       }}
     >
       <label>
-        <span class="unseen">key</span>
+        <span class="unseen">{t('key')}</span>
         <input
           value={key}
           onInput={(event) => setKey(event.currentTarget.value)}
-          placeholder="key"
+          placeholder={t('key')}
           id="key"
         />
       </label>
       <label>
-        <span class="unseen">value</span>
+        <span class="unseen">{t('value')}</span>
         <input
           value={value}
           onInput={(event) => setValue(event.currentTarget.value)}
-          placeholder="value"
+          placeholder={t('value')}
           id="value"
         />
       </label>
       <button type="submit" class="accent" disabled={key === ''}>
-        {translated('set')}
+        {t('set')}
       </button>
       {(['get', 'delete'] as const).map((type) => (
         <button
@@ -96,7 +98,7 @@ function KeyForm({ via }: { via: 'proxy' | number }) {
           disabled={key === ''}
           onClick={() => void run({ type, key, via, ...(type === 'delete' && { once }) })}
         >
-          {translated(type)}
+          {t(type)}
         </button>
       ))}
       <output>{answer}</output>
@@ -111,18 +113,21 @@ function answerText(
   { type }: Act,
   { ok, reason = 'not done', revision, servedBy = '', ...rest }: ActAnswer,
 ): string {
-  if (!ok) return reason;
+  if (!ok) return sentence(reason);
   if (revision === undefined) return '';
-  return `${resultText(type, { value: null, succeeded: null, ...rest, revision })} by ${servedBy}`;
+  return t('{result} by {node}', {
+    result: resultText(type, { value: null, succeeded: null, ...rest, revision }),
+    node: servedBy,
+  });
 }
 
 function resultText(type: Act['type'], { value, revision, succeeded }: Result): string {
-  if (type === 'get') return value ?? 'no such key';
-  if (succeeded !== false) return `revision ${String(revision)}`;
-  return type === 'delete' ? 'no such key' : 'not written: the key has another value';
+  if (type === 'get') return value ?? t('no such key');
+  if (succeeded !== false) return t('revision {revision}', { revision: String(revision) });
+  return type === 'delete' ? t('no such key') : t('not written: the key has another value');
 }
 
-type Button = readonly [label: string, act: Act, title?: string];
+type Button = readonly [label: Text, act: Act, title?: Text];
 
 function NodeActions({ member }: { member: MemberStatus }) {
   const { node } = member;
@@ -163,7 +168,7 @@ function NodeActions({ member }: { member: MemberStatus }) {
 function DiskActions({ node }: { node: number }) {
   return (
     <p class="row">
-      <span>disk:</span>
+      <span>{t('disk:')}</span>
       <Buttons
         buttons={[
           ['stalls', { type: 'disk', node, how: 'stalls' }],
@@ -188,7 +193,7 @@ function ClusterActions({ member }: { member: MemberStatus | undefined }) {
         ['add node', { type: 'add-node' }],
         ...(member === undefined
           ? []
-          : ([[`remove ${member.name}`, { type: 'remove-node', node: member.node }]] as const)),
+          : ([['remove {name}', { type: 'remove-node', node: member.node }]] as const)),
         ...(kind.value === 'playground' ? [align] : []),
       ]}
     />
@@ -199,8 +204,13 @@ function Buttons({ buttons }: { buttons: readonly Button[] }) {
   return (
     <span class="buttons">
       {buttons.map(([label, what, title]) => (
-        <button key={label} type="button" title={title} onClick={() => void confirmed(what)}>
-          {translated(label)}
+        <button
+          key={label}
+          type="button"
+          title={title && t(title)}
+          onClick={() => void confirmed(what)}
+        >
+          {t(label, { name: nameOf(selected.value) })}
         </button>
       ))}
     </span>
@@ -220,7 +230,9 @@ const ENDS: ReadonlySet<Act['type']> = new Set([
 export async function confirmed(what: Act): Promise<void> {
   const changesLive = kind.value === 'live' && source.value?.readOnly === null;
   if (changesLive && ENDS.has(what.type) && 'node' in what && losesQuorum(what.node)) {
-    const question = `Without ${nameOf(what.node)} there is no majority, so writes stop. Continue?`;
+    const question = t('Without {name} there is no majority, so writes stop. Continue?', {
+      name: nameOf(what.node),
+    });
     if (!window.confirm(question)) {
       say('cancelled');
       return;
@@ -243,10 +255,10 @@ function Calls() {
   const all = calls.value.slice(-6).reverse();
   if (kind.value !== 'playground' || all.length === 0) return null;
   return (
-    <ul class="calls" aria-label="requests">
+    <ul class="calls" aria-label={t('requests')}>
       {all.map((call) => (
         <li key={call.call} class={call.outcome}>
-          <code>{`${call.act.type} ${call.act.key}${'value' in call.act ? ` ${call.act.value}` : ''}`}</code>
+          <code>{`${t(call.act.type === 'cas' ? 'set' : call.act.type)} ${call.act.key}${'value' in call.act ? ` ${call.act.value}` : ''}`}</code>
           <span>{outcomeText(call)}</span>
         </li>
       ))}
@@ -255,7 +267,10 @@ function Calls() {
 }
 
 function outcomeText(call: CallStatus): string {
-  if (call.outcome === 'pending') return 'waiting …';
-  if (call.outcome !== 'ok') return `${call.outcome}: ${call.code}`;
-  return `${resultText(call.act.type, call)} by ${nameOf(call.servedBy)}`;
+  if (call.outcome === 'pending') return t('waiting …');
+  if (call.outcome !== 'ok') return sentence(`${call.outcome} (${call.code})`);
+  return t('{result} by {node}', {
+    result: resultText(call.act.type, call),
+    node: nameOf(call.servedBy),
+  });
 }

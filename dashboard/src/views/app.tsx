@@ -1,4 +1,5 @@
 /** The whole dashboard. */
+import { useEffect } from 'preact/hooks';
 import {
   cursor,
   forkLive,
@@ -13,6 +14,7 @@ import {
   openLive,
   openPlayground,
   say,
+  seesCluster,
   shareLink,
   source,
   STANDARD_START,
@@ -20,27 +22,36 @@ import {
   type View,
 } from '../state/store.js';
 import { startDemo } from '../state/demo.js';
+import { language } from '../state/lessons.js';
 import { LiveSource } from '../sources/live-source.js';
 import { Actions } from './actions.js';
-import { Banner, Health, Lamp, Lost } from './banner.js';
-import { DataView } from './data.js';
-import { FailoverSummary, hasAdaptiveTimeouts } from './failover.js';
+import { Banner, Lamp, Lost } from './banner.js';
+import { DataView } from './data/index.js';
+import { LogOut } from './data/login.js';
 import { Feed, NewestEvents } from './feed.js';
 import { Metrics } from './metrics.js';
 import { Help } from './help.js';
 import { LessonStrip, Lessons } from './lessons.js';
 import { Links } from './links.js';
 import { Logs } from './logs.js';
+import { FailoverOverview, hasAdaptiveTimeouts, Overview } from './overview.js';
+import { Legend } from './legend.js';
 import { Ring } from './ring.js';
 import { Scrubber } from './scrubber.js';
 import { StateTable } from './table.js';
-import { uiTexts } from './ui-texts.js';
-import { translated } from './translations.js';
+import { t } from './translations.js';
 
-const VIEWS: readonly View[] = ['cluster', 'data', 'metrics', 'lessons'];
+const TITLES = {
+  cluster: 'Cluster',
+  data: 'Data',
+  metrics: 'Metrics',
+  lessons: 'Lessons',
+} as const;
+const VIEWS = Object.keys(TITLES) as readonly View[];
 const VIEWS_PRESENTED: readonly View[] = ['cluster', 'lessons'];
 
 export function App() {
+  useEffect(() => void (document.documentElement.lang = language.value), [language.value]);
   return (
     <>
       <Header />
@@ -52,17 +63,21 @@ export function App() {
         <Lost />
         {main()}
       </main>
-      <Scrubber />
+      {seesCluster.value &&
+        (shownView() === 'cluster' || shownView() === 'metrics' || cursor.value !== null) && (
+          <Scrubber />
+        )}
       <Help />
     </>
   );
 }
 
-/** The dashboard does not read the keys and files of etcd. */
-const isOffered = (name: View): boolean => name !== 'data' || !isOverEtcd.value;
-const shownView = (): View => (isOffered(view.value) ? view.value : 'cluster');
+/** Without the role root, a user sees the data, and not the state of the nodes. */
+const isOffered = (name: View): boolean =>
+  seesCluster.value || name === 'data' || name === 'lessons';
+const shownView = (): View => (isOffered(view.value) ? view.value : 'data');
 
-/** A presentation has room for the logs or for the timeouts. */
+/** A lesson needs the room of the overview. It shows the timeouts only if it is about them. */
 const isAboutTimeouts = (): boolean => lesson.value !== null && hasAdaptiveTimeouts();
 
 function main() {
@@ -71,24 +86,26 @@ function main() {
     case 'cluster':
       return isPresenting.value ? (
         <div class="cluster">
-          <section class="picture" aria-label="the cluster">
+          <section class="picture" aria-label={t('the cluster')}>
             <Ring />
           </section>
-          <section class="tables" aria-label="state">
+          <section class="tables" aria-label={t('state')}>
             <NewestEvents />
-            {isAboutTimeouts() ? <FailoverSummary /> : hasDetails && <Logs />}
+            {isAboutTimeouts() ? <FailoverOverview /> : hasDetails && <Logs />}
             {hasDetails && lesson.value === null && <Actions />}
           </section>
         </div>
       ) : (
         <div class="cluster">
-          <section class="picture" aria-label="the cluster">
+          {lesson.value === null && <Overview />}
+          <section class="picture" aria-label={t('the cluster')}>
             <Ring />
+            <Legend />
             {hasDetails && <Actions />}
           </section>
-          <section class="tables" aria-label="state">
+          <section class="tables" aria-label={t('state')}>
+            {isAboutTimeouts() && <FailoverOverview />}
             <StateTable />
-            <FailoverSummary />
             {hasDetails && (
               <div class="beside">
                 <Logs />
@@ -110,19 +127,17 @@ function main() {
 
 function Header() {
   const live = source.value;
-  const texts = uiTexts();
   const place =
-    live instanceof LiveSource ? `${live.about.cluster}, through ${live.about.proxy}` : undefined;
+    live instanceof LiveSource ? [live.about.cluster, live.about.proxy].join(' ') : undefined;
   return (
     <header>
       <h1 title={place}>
         Relevo{' '}
         <span class="quiet">
-          {kind.value ?? ''}
-          {isOverEtcd.value && ', in front of etcd'}
+          {isOverEtcd.value ? t('in front of etcd') : kind.value && t(kind.value)}
         </span>
       </h1>
-      <nav aria-label="views">
+      <nav class="tabs" aria-label={t('views')}>
         {(isPresenting.value ? VIEWS_PRESENTED : VIEWS).filter(isOffered).map((name) => (
           <button
             key={name}
@@ -130,13 +145,13 @@ function Header() {
             aria-current={shownView() === name ? 'page' : undefined}
             onClick={() => (view.value = name)}
           >
-            {texts.views[name]}
+            {t(TITLES[name])}
           </button>
         ))}
       </nav>
-      <Health />
       {!isOverEtcd.value && <Lamp />}
       {!isPresenting.value && <Sources />}
+      {!isPresenting.value && <LogOut />}
       <button
         type="button"
         class="present"
@@ -144,11 +159,11 @@ function Header() {
         aria-pressed={isPresenting.value}
         onClick={() => (isPresenting.value = !isPresenting.value)}
       >
-        {isPresenting.value ? texts.endPresentation : texts.present}
+        {isPresenting.value ? t('end presentation') : t('present')}
       </button>
       <button
         type="button"
-        aria-label="help"
+        aria-label={t('help')}
         title="?"
         onClick={() => (isHelpOpen.value = !isHelpOpen.value)}
       >
@@ -161,7 +176,7 @@ function Header() {
 function Sources() {
   const now = kind.value;
   return (
-    <div class="sources" role="group" aria-label="source">
+    <div class="sources" role="group" aria-label={t('source')}>
       {now !== 'live' && (
         <button
           type="button"
@@ -171,7 +186,7 @@ function Sources() {
             else void startDemo();
           }}
         >
-          {isDemo.value ? uiTexts().endDemo : uiTexts().demo}
+          {isDemo.value ? t('end demo') : t('demo')}
         </button>
       )}
       {hasLive.value && now !== 'live' && (
@@ -179,30 +194,30 @@ function Sources() {
           type="button"
           onClick={() => void openLive().then((is) => is || say('the proxy does not answer'))}
         >
-          {translated('live cluster')}
+          {t('live cluster')}
         </button>
       )}
-      {now === 'live' && !isOverEtcd.value && (
+      {now === 'live' && !isOverEtcd.value && seesCluster.value && (
         <button
           type="button"
           onClick={() => void forkLive()}
-          title="f: copy the current data of all nodes into the playground, and continue there"
+          title={t('f: copy the current data of all nodes into the playground, and continue there')}
         >
-          {translated('copy into playground')}
+          {t('copy into playground')}
         </button>
       )}
       {now !== 'playground' && (
         <button type="button" onClick={() => openPlayground({ start: STANDARD_START })}>
-          {translated('playground')}
+          {t('playground')}
         </button>
       )}
       {now === 'playground' && (
         <button
           type="button"
           onClick={() => void share()}
-          title="create a link that opens the current state"
+          title={t('create a link that opens the current state')}
         >
-          {translated('link')}
+          {t('link')}
         </button>
       )}
     </div>
@@ -214,5 +229,5 @@ async function share(): Promise<void> {
   if (shared === null) return;
   history.replaceState(null, '', shared.url);
   await (navigator as Partial<Navigator>).clipboard?.writeText(shared.url).catch(() => undefined);
-  say(`link copied, also in the address bar; state ${shared.hash}`);
+  say(t('link copied, also in the address bar; state {hash}', { hash: shared.hash }));
 }

@@ -6,39 +6,49 @@ import {
   cursor,
   frame,
   isLost,
+  isPresenting,
   kind,
   names,
   said,
   silentMs,
   source,
   trouble,
+  view,
 } from '../state/store.js';
 import { msText } from './labels.js';
-import { translated } from './translations.js';
+import { healthOf } from './overview.js';
+import { sentence, t } from './translations.js';
 
 export function Banner() {
   const faults = faultsOf(frame.value?.status);
+  const broken = frame.value?.status.broken ?? '';
   return (
     <div class="banners">
       {trouble.value !== null && (
-        <p class="banner trouble" role="alert">
-          {trouble.value}
+        <p class="banner bad" role="alert">
+          {sentence(trouble.value)}
         </p>
       )}
+      {broken !== '' && (
+        <p class="banner bad" role="alert">
+          {sentence(`violated property: ${broken}`)}
+        </p>
+      )}
+      <Sickness />
       <Differences />
       {faults.length > 0 && (
-        <p class="banner faults" role="status">
-          <b>{translated('faults are active')}</b>
-          <span>{faults.map((fault) => named(fault, names.value)).join(' · ')}</span>
+        <p class="banner warning" role="status">
+          <b>{t('faults are active')}</b>
+          <span>{faults.map((fault) => named(sentence(fault), names.value)).join(' · ')}</span>
           {source.value?.readOnly === null && (
             <button type="button" onClick={() => void act({ type: 'heal' })}>
-              {translated('remove all faults')}
+              {t('remove all faults')}
             </button>
           )}
         </p>
       )}
       <p class="said" aria-live="polite">
-        {said.value === null ? '' : named(said.value, names.value)}
+        {said.value === null ? '' : named(sentence(said.value), names.value)}
       </p>
     </div>
   );
@@ -50,8 +60,8 @@ function Differences() {
   if (status?.health?.statesDiffer !== true) return null;
   const problems = status.members.filter(({ problem }) => problem !== '');
   return (
-    <p class="banner trouble" role="alert">
-      <b>The data differs between nodes.</b>
+    <p class="banner bad" role="alert">
+      <b>{t('The data differs between nodes.')}</b>
       <span>{problems.map(({ name, problem }) => `${name}: ${problem}`).join(' · ')}</span>
     </p>
   );
@@ -69,70 +79,43 @@ export function Lost() {
   if (!isLost.value || cursor.value !== null) return null;
   return (
     <p class="lost" role="alert">
-      <b>The proxy does not answer.</b>
+      <b>{t('The proxy does not answer.')}</b>
       <span>
-        The cluster has sent no update for{' '}
-        {msText(Math.round((silentMs.value ?? 0) / 1_000) * 1_000)}. The page shows an old state,
-        which may be wrong.
+        {t(
+          'The cluster has sent no update for {time}. The page shows an old state, which may be wrong.',
+          { time: msText(Math.round((silentMs.value ?? 0) / 1_000) * 1_000) },
+        )}
       </span>
     </p>
   );
 }
 
-/**
- * Whether a running cluster is available, and how many failures it tolerates. `relevo cluster` uses the same
- * definition.
- */
-export function Health() {
+/** What is wrong with a running cluster, for the views that do not show it anyway. */
+function Sickness() {
   const status = frame.value?.status;
-  if (kind.value !== 'live' || status === undefined) return null;
-  const { health, members } = status;
-  if (health === undefined) return <span class="lamp broken">state unknown</span>;
-  const problems = members.filter(({ problem }) => problem !== '');
-  const title = problems.map(({ name, problem }) => `${name}: ${problem}`).join('\n');
-  const { serves, voters, votersCounted, failuresTolerated } = health;
-  const counted = `${String(votersCounted)} of ${String(voters)} healthy`;
-  const isAtRisk = serves && problems.length > 0 && failuresTolerated === 0;
-  const text = !serves
-    ? `no writes possible: ${counted}`
-    : isAtRisk
-      ? `${counted}: one more failure stops writes`
-      : counted;
+  if (kind.value !== 'live' || status === undefined || isLost.value) return null;
+  const { tone, summary, meaning } = healthOf(status);
+  if (tone === 'good' || (view.value === 'cluster' && !isPresenting.value)) return null;
   return (
-    <span
-      class={`lamp ${!serves || isAtRisk ? 'broken' : problems.length > 0 ? '' : 'holds'}`}
-      role="status"
-      title={title}
-    >
-      {text}
-    </span>
+    <p class={`banner ${tone}`} role="status">
+      {`${summary}: ${meaning}`}
+    </p>
   );
 }
 
-/** Whether all checked properties hold. Only the playground checks them. */
+/** Whether all checked properties hold. A banner names the broken one. */
 export function Lamp() {
   const status = frame.value?.status;
-  if (isLost.value && cursor.value === null) return null;
-  if (status === undefined || status.examined === 0) {
-    return (
-      <span
-        class="lamp off"
-        title="only the playground can check Raft's properties, because it sees all nodes at the same time"
-      >
-        not checked
-      </span>
-    );
-  }
-  const differs = status.health?.statesDiffer === true ? 'the data differs between nodes' : '';
-  const broken = status.broken || differs;
-  const isBroken = broken !== '';
+  if ((isLost.value && cursor.value === null) || status === undefined || status.examined === 0)
+    return null;
+  const isBroken = status.broken !== '' || status.health?.statesDiffer === true;
   return (
     <span
-      class={`lamp ${isBroken ? 'broken' : 'holds'}`}
+      class={`lamp ${isBroken ? 'bad' : 'good'}`}
       role="status"
-      title={isBroken ? broken : `checked ${String(status.examined)} times`}
+      title={t('checked {count} times', { count: status.examined })}
     >
-      {isBroken ? `broken: ${broken.slice(0, 90)}` : 'all properties hold'}
+      {isBroken ? t('a property is broken') : t('all properties hold')}
     </span>
   );
 }

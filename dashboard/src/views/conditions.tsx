@@ -4,13 +4,13 @@ import type { SimulatedConditions } from '../../../proto/generated/relevo/v1/sta
 import { warningOf } from '../state/conditions.js';
 import { act, frame, restartWith } from '../state/store.js';
 import { msText } from './labels.js';
-import { translated } from './translations.js';
+import { sentence, t, type Text } from './translations.js';
 
 type Name = keyof SimulatedConditions;
 
 interface Dial {
   readonly name: Name;
-  readonly label: string;
+  readonly label: Text;
   readonly max: number;
   readonly step: number;
   readonly text: (value: number) => string;
@@ -44,7 +44,7 @@ export function Conditions() {
   };
   const dialOf = (isTimer: boolean) => (dial: Dial) => (
     <label key={dial.name}>
-      <span>{dial.label}</span>
+      <span>{t(dial.label)}</span>
       <input
         type="range"
         min={dial.name === 'jitter' || dial.name === 'loss' ? 0 : dial.step}
@@ -62,14 +62,14 @@ export function Conditions() {
   );
   return (
     <details class="conditions">
-      <summary>{translated('network and timers')}</summary>
+      <summary>{t('network and timers')}</summary>
       <p class="warning" role="status">
-        {warning?.text}
+        {warning && sentence(warning.text)}
       </p>
       <div>{NETWORK.map(dialOf(false))}</div>
       <div>
         {TIMERS.map(dialOf(true))}
-        <p class="note">A change of a timer starts a new playground.</p>
+        <p class="note">{t('A change of a timer starts a new playground.')}</p>
       </div>
     </details>
   );

@@ -5,9 +5,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import { isElectionLine } from '../state/elections.js';
 import { look, names, nameOf, shownLines } from '../state/store.js';
-import { uiTexts } from './ui-texts.js';
 import { clockText } from './labels.js';
-import { translated } from './translations.js';
+import { sentence, t } from './translations.js';
 
 const LINES_SHOWN = 80;
 /** The minimum time between two announcements to screen readers, ms. */
@@ -36,10 +35,10 @@ const everyName = computed(() => (known = new Map([...known, ...names.value])));
 export function Feed() {
   const newest = shownLines.value.filter(FILTERS[filter.value]).slice(-LINES_SHOWN).reverse();
   return (
-    <section class="feed" aria-label="events">
-      <p class="row">
-        <h2 class="quiet">{translated('Events')}</h2>
-        <span class="filters" role="group" aria-label="which events to show">
+    <section class="feed" aria-label={t('Events')}>
+      <div class="row">
+        <h2>{t('Events')}</h2>
+        <span class="filters" role="group" aria-label={t('which events to show')}>
           {(Object.keys(FILTERS) as (keyof typeof FILTERS)[]).map((name) => (
             <button
               key={name}
@@ -47,15 +46,15 @@ export function Feed() {
               aria-pressed={filter.value === name}
               onClick={() => (filter.value = name)}
             >
-              {translated(name)}
+              {t(name)}
             </button>
           ))}
         </span>
-      </p>
-      <ol tabIndex={0} aria-label="events, newest first">
+      </div>
+      <ol tabIndex={0} class="card" aria-label={t('events, newest first')}>
         {newest.map((line, at) => (
           <li key={`${String(line.atMs)}-${String(newest.length - at)}`} class={line.kind}>
-            <button type="button" title="show this moment" onClick={() => look(line.atMs)}>
+            <button type="button" title={t('show this moment')} onClick={() => look(line.atMs)}>
               {clockText(line.atMs)}
             </button>
             <p onClick={() => look(line.atMs)}>
@@ -73,7 +72,7 @@ function Event({ line: { node, text } }: { line: FeedLine }) {
   return (
     <>
       {node !== 0 && <b>{everyName.value.get(node) ?? nameOf(node)} </b>}
-      {named(text, everyName.value)}
+      {named(sentence(text), everyName.value)}
     </>
   );
 }
@@ -84,7 +83,7 @@ const LINES_PRESENTED = 3;
 export function NewestEvents() {
   const newest = shownLines.value.filter(FILTERS.important).slice(-LINES_PRESENTED).reverse();
   return (
-    <section class="newest-events" aria-label={uiTexts().now}>
+    <section class="newest-events" aria-label={t('What happens')}>
       {newest.map((line, at) => (
         <p key={`${String(line.atMs)}-${String(newest.length - at)}`} class={line.kind}>
           <Event line={line} />
@@ -106,7 +105,9 @@ function Spoken() {
     const wait = Math.max(0, spokenAt.current + SPEAK_EVERY_MS - performance.now());
     const timer = setTimeout(() => {
       spokenAt.current = performance.now();
-      setText(`${newest.node === 0 ? '' : nameOf(newest.node)} ${named(newest.text, names.value)}`);
+      setText(
+        `${newest.node === 0 ? '' : nameOf(newest.node)} ${named(sentence(newest.text), names.value)}`,
+      );
     }, wait);
     return () => clearTimeout(timer);
   }, [newest]);

@@ -2,7 +2,7 @@
 import { openLessonFile } from '../state/demo.js';
 import { frames, kind, openRecorded, recording, say } from '../state/store.js';
 import { troubleText } from './labels.js';
-import { translated } from './translations.js';
+import { t } from './translations.js';
 
 async function openFile(file: File): Promise<void> {
   try {
@@ -29,12 +29,17 @@ export function FileButtons() {
   return (
     <>
       {kind.value !== 'recording' && frames.value.length > 0 && (
-        <button type="button" class="save" onClick={save} title="save this recording as a file">
-          {translated('save')}
+        <button
+          type="button"
+          class="save"
+          onClick={save}
+          title={t('save this recording as a file')}
+        >
+          {t('save')}
         </button>
       )}
-      <label class="button" title="open a saved recording, or a lesson">
-        {translated('open')}
+      <label class="button" title={t('open a saved recording, or a lesson')}>
+        {t('open')}
         <input
           class="unseen"
           type="file"

@@ -1,8 +1,9 @@
 /** The keyboard shortcuts, and a legend. */
-import { useEffect, useRef } from 'preact/hooks';
 import { isHelpOpen, isOverEtcd } from '../state/store.js';
+import { Dialog } from './dialog.js';
+import { t, type Text } from './translations.js';
 
-const KEYS: readonly (readonly [string, string])[] = [
+const KEYS: readonly (readonly [string, Text])[] = [
   ['space', 'play or pause'],
   [
     '← →',
@@ -27,38 +28,34 @@ const KEYS: readonly (readonly [string, string])[] = [
 /** These keys change or copy a cluster, which is not possible with etcd. */
 const ACTING: ReadonlySet<string> = new Set(['s', 'k', 't', 'x', 'd', 'a', 'w', 'f']);
 
-/** A modal dialog, because the browser then returns the focus to the previous element. */
 export function Help() {
-  const dialog = useRef<HTMLDialogElement>(null);
-  const isOpen = isHelpOpen.value;
-  useEffect(() => {
-    if (isOpen) dialog.current?.showModal();
-    else dialog.current?.close();
-  }, [isOpen]);
+  if (!isHelpOpen.value) return null;
+  const close = (): void => void (isHelpOpen.value = false);
   return (
-    <dialog ref={dialog} class="help" aria-label="help" onClose={() => (isHelpOpen.value = false)}>
-      <h2>Keyboard</h2>
-      <dl>
+    <Dialog title={t('Keyboard')} onClose={close}>
+      <dl class="shortcuts">
         {KEYS.filter(([key]) => !(isOverEtcd.value && ACTING.has(key))).map(([key, what]) => (
           <div key={key}>
             <dt>
-              <kbd>{key}</kbd>
+              <kbd>{key === 'space' ? t(key) : key}</kbd>
             </dt>
-            <dd>{what}</dd>
+            <dd>{t(what)}</dd>
           </div>
         ))}
       </dl>
-      <h2>Symbols</h2>
-      <p>★ leader, ● follower, ? candidate, … pre-candidate, ✕ stopped, ‖ paused.</p>
+      <h2>{t('Symbols')}</h2>
+      <p>{t('Log entries: dashed means missing, and thin means that no user wrote it.')}</p>
       <p>
-        The arc around a node shows its timer. Each term has a colour. Log entries: filled means
-        committed, outlined means not committed, dashed means missing, thin means that no user wrote
-        it. ✓ and ✗ are answers to a candidate; a dashed edge means a pre-vote, which is not
-        binding. Links: ● in use, ○ open, – not connected, ✂ cut.
+        {t(
+          '✓ and ✗ are answers to a candidate. A dashed edge means a pre-vote, which is not binding.',
+        )}
       </p>
-      <button type="button" class="accent" onClick={() => (isHelpOpen.value = false)}>
-        close
-      </button>
-    </dialog>
+      <p>{t('Links: ● in use, ○ connected, – not connected, ✂ cut.')}</p>
+      <p class="buttons">
+        <button type="button" class="accent" onClick={close}>
+          {t('close')}
+        </button>
+      </p>
+    </Dialog>
   );
 }

@@ -1,5 +1,7 @@
 /** Texts, symbols and formats that several views use. */
 import type { FlightStatus, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
+import { frames } from '../state/store.js';
+import { numberText, t, type Text } from './translations.js';
 
 /** The role of a node, or why it has none. */
 export type Standing =
@@ -36,26 +38,50 @@ export function standingOf({ state, status }: MemberStatus): Standing {
 
 export const iconOf = (standing: Standing): string => ICONS[standing];
 
-/** One of eight colours that are easy to distinguish. A term always has the same colour. */
-export const termClass = (term: number): string => `term-${String(term % 8)}`;
+export const TERM_COLOURS = 6;
+
+/** A term always has the same colour. None of them is a colour of a state: green, amber or red. */
+export const termClass = (term: number): string => `term-${String(term % TERM_COLOURS)}`;
 
 export function msText(ms: number): string {
   if (ms < 1_000) return `${ms.toFixed(0)} ms`;
   return ms < 60_000 ? `${(ms / 1_000).toFixed(1)} s` : `${(ms / 60_000).toFixed(1)} min`;
 }
 
-/** Formats a time as `1:02.34`; negative times as `before`. */
-export function clockText(ms: number): string {
-  if (ms < 0) return 'before';
-  const minutes = Math.floor(ms / 60_000);
-  const seconds = (ms % 60_000) / 1_000;
-  return `${String(minutes)}:${seconds.toFixed(2).padStart(5, '0')}`;
+export function secondsText(seconds: number): string {
+  if (seconds < 120) return `${String(seconds)} s`;
+  if (seconds < 7_200) return `${String(Math.floor(seconds / 60))} min`;
+  return `${numberText(Math.floor(seconds / 3_600))} h`;
+}
+
+export function bytesText(bytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  const size = bytes / 1_024 ** power;
+  return `${numberText(Number(size.toFixed(size < 100 ? 1 : 0)))} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power] ?? ''}`;
+}
+
+export const keysText = (count: number): string =>
+  count === 1 ? t('1 key') : t('{count} keys', { count });
+
+/**
+ * A moment of the source. For a running cluster it is the time of day, `14:03:27.51`, by the proxy's clock and in the
+ * browser's time zone. For the playground it is the time since its start, `1:02.34`.
+ */
+export function clockText(ms: number, digits: 0 | 2 = 2): string {
+  // The oldest frame changes least often, so the texts do not flicker.
+  const { clockMs, atMs = 0 } = frames.peek()[0]?.status ?? {};
+  const time = clockMs === undefined ? Math.max(0, ms) : clockMs - atMs + ms;
+  const fraction =
+    digits === 0 ? '' : `.${String(Math.floor((time % 1_000) / 10)).padStart(2, '0')}`;
+  if (clockMs !== undefined) return new Date(time).toTimeString().slice(0, 8) + fraction;
+  const seconds = String(Math.floor(time / 1_000) % 60).padStart(2, '0');
+  return `${String(Math.floor(time / 60_000))}:${seconds}${fraction}`;
 }
 
 export const troubleText = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
 
-export const KIND_TEXTS: Readonly<Record<string, string>> = {
+export const KIND_TEXTS: Readonly<Record<string, Text>> = {
   'append-request': 'entries',
   'append-reply': 'acknowledgement',
   'heartbeat-request': 'heartbeat',

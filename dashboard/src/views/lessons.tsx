@@ -1,11 +1,12 @@
 /** The lessons, step by step. They are the scenarios that also run as tests. */
 import { useEffect } from 'preact/hooks';
+import { COURSE } from '../../../simulator/scenarios/index.js';
 import { LANGUAGES, language, lessons, loadLessons, type LessonSource } from '../state/lessons.js';
 import { opened } from '../state/catalogue.js';
 import { loadError } from '../state/files.js';
 import { Catalogue, OpenTrace } from './catalogue.js';
-import { uiTexts } from './ui-texts.js';
-import type { Place } from '../sources/messages.js';
+import { sentence, t } from './translations.js';
+import type { LessonStep, Place } from '../sources/messages.js';
 import { lessonUrl } from '../state/demo.js';
 import {
   frame,
@@ -23,48 +24,60 @@ const LANGUAGE_NAMES = { en: 'English', es: 'Español', fr: 'Français' } as con
 
 export function Lessons() {
   useEffect(() => void loadLessons(), []);
-  const labels = uiTexts();
   const begin = (nodes: number): void => {
     openPlayground({ start: { ...STANDARD_START, nodes } });
     view.value = 'cluster';
   };
   const own = lessons.value.filter(({ file }) => file !== undefined);
-  const ours = lessons.value.filter(({ file }) => file === undefined);
-  const withAllRules = ours.filter(({ rule }) => rule === null);
-  const wrong = ours.filter(({ rule }) => rule !== null);
   if (opened.value !== null) return <OpenTrace />;
   return (
     <div class="lessons" lang={language.value}>
       {loadError.value !== null && (
-        <p class="banner trouble" role="alert">
-          {loadError.value}
+        <p class="notice bad" role="alert">
+          {sentence(loadError.value)}
         </p>
       )}
       <p class="row">
         <Languages />
-        <span class="quiet">{labels.newPlayground}</span>
+        <span class="quiet">{t('new playground:')}</span>
         {[1, 3, 4, 5, 7].map((nodes) => (
           <button key={nodes} type="button" onClick={() => begin(nodes)}>
-            {nodes === 1 ? labels.oneNode : `${String(nodes)} ${labels.nodes}`}
+            {nodes === 1 ? t('one node') : t('{count} nodes', { count: nodes })}
           </button>
         ))}
       </p>
-      <h2>{labels.raft}</h2>
-      <List of={withAllRules} />
-      <h2>{labels.mistakes}</h2>
-      <List of={wrong} />
-      <h2>{labels.own}</h2>
-      <p class="note">{labels.ownHint}</p>
-      <List of={own} />
-      <h2>{labels.bugs}</h2>
-      <Catalogue />
+      {COURSE.map(({ title, names }, at) => (
+        <section key={title}>
+          <h2>
+            <span class="quiet">{at + 1}</span> {t(title)}
+          </h2>
+          <List
+            of={names.flatMap((name) =>
+              lessons.value.filter((each) => each.name === name && each.file === undefined),
+            )}
+          />
+        </section>
+      ))}
+      <section>
+        <h2>{t('Your own lessons')}</h2>
+        <p class="note">{t('A lesson is a text file. Drop it on this page to open it.')}</p>
+        <List of={own} />
+      </section>
+      <section>
+        <h2>{t('Planted bugs, and how the tests find them')}</h2>
+        {language.value === 'en' ? (
+          <Catalogue />
+        ) : (
+          <p class="note">{t('These are only available in English.')}</p>
+        )}
+      </section>
     </div>
   );
 }
 
 function Languages() {
   return (
-    <span class="buttons" role="group" aria-label="language">
+    <span class="choice" role="group" aria-label={t('language')}>
       {LANGUAGES.map((each) => (
         <button
           key={each}
@@ -104,12 +117,36 @@ async function share(shared: LessonSource): Promise<void> {
   const url = await lessonUrl(shared);
   history.replaceState(null, '', url);
   await (navigator as Partial<Navigator>).clipboard?.writeText(url).catch(() => undefined);
-  say(uiTexts().linkCopied);
+  say(t('the link to this lesson is copied'));
 }
 
 /** Whether the picture shows what was observed at `done`. */
 const isReached = (shown: Place, done: Place): boolean =>
   shown.atMs > done.atMs || (shown.atMs === done.atMs && shown.acts >= done.acts);
+
+/** A dot for each thing that the step does or checks. It is filled when the picture shows it. */
+function Progress({ step: { statements }, isOwn }: { step: LessonStep; isOwn: boolean }) {
+  const shown = frame.value?.moment;
+  const seen = statements.filter(({ done }) => shown !== undefined && isReached(shown, done));
+  const failed = seen.find(({ held }) => !held);
+  const label = t('{done} of {all} done', { done: seen.length, all: statements.length });
+  return (
+    <p class="progress">
+      <span role="img" aria-label={label} title={label}>
+        {statements.map((each, at) => (
+          <i key={at} class={seen.includes(each) ? (each.held ? 'held' : 'failed') : 'awaited'} />
+        ))}
+      </span>
+      {failed && (
+        <span class="ill">
+          {/* The author of a lesson needs to know which line failed. */}
+          {t('This step did not go as the lesson expects.')}{' '}
+          {isOwn && `${failed.text}: ${failed.description}`}
+        </span>
+      )}
+    </p>
+  );
+}
 
 /** The current step: what happens, and what it proves. */
 export function LessonStrip() {
@@ -120,10 +157,8 @@ export function LessonStrip() {
   const texts = source.texts[language.value];
   const step = open.steps[open.at];
   const told = step === undefined ? undefined : texts.steps[step.id];
-  const labels = uiTexts();
-  const shown = frame.value?.moment;
   return (
-    <section class="lesson" aria-label="lesson" lang={language.value}>
+    <section class="lesson" aria-label={t('lesson')} lang={language.value}>
       <div class="lesson-words">
         <h2>
           <span class="quiet">{`${texts.title} · ${step === undefined ? '…' : `${String(open.at + 1)}/${String(open.steps.length)}`}`}</span>{' '}
@@ -131,42 +166,32 @@ export function LessonStrip() {
         </h2>
         <p>{told?.happens}</p>
         <p class="proves">{told?.proves}</p>
-        <p class="statements">
-          {step?.statements.map(({ text, description: seen, held, done }, at) => {
-            const isSeen = shown !== undefined && isReached(shown, done);
-            const verdict = held ? 'held' : 'failed';
-            return (
-              <code key={at} class={isSeen ? verdict : 'awaited'} {...(isSeen && { title: seen })}>
-                {text}
-              </code>
-            );
-          })}
-        </p>
+        {step && <Progress step={step} isOwn={source.file !== undefined} />}
       </div>
       <div class="lesson-buttons">
         {source.rule !== null && (
-          <span class="buttons" role="group" aria-label={`${labels.rule} ${source.rule.name}`}>
+          <span class="choice" role="group" aria-label={t('rule')}>
             <button
               type="button"
               aria-pressed={open.ruleOff}
               onClick={() => openLesson(source.name, source.text, true)}
             >
-              {labels.ruleOff}
+              {t('rule off')}
             </button>
             <button
               type="button"
               aria-pressed={!open.ruleOff}
               onClick={() => openLesson(source.name, source.text, false)}
             >
-              {labels.ruleOn}
+              {t('rule on')}
             </button>
           </span>
         )}
         <button type="button" disabled={open.at <= 0} onClick={() => showStep(open.at - 1)}>
-          {labels.previous}
+          {t('previous')}
         </button>
         <button type="button" onClick={() => showStep(open.at)}>
-          {labels.again}
+          {t('again')}
         </button>
         <button
           type="button"
@@ -174,17 +199,22 @@ export function LessonStrip() {
           disabled={open.at + 1 >= open.steps.length}
           onClick={() => showStep(open.at + 1)}
         >
-          {labels.next}
+          {t('next step')}
         </button>
         <button
           type="button"
-          aria-label={labels.link}
-          title={labels.link}
+          aria-label={t('link to this lesson')}
+          title={t('link to this lesson')}
           onClick={() => void share(source)}
         >
-          {labels.linkShort}
+          {t('link')}
         </button>
-        <button type="button" aria-label={labels.leave} title={labels.leave} onClick={leave}>
+        <button
+          type="button"
+          aria-label={t('leave the lesson')}
+          title={t('leave the lesson')}
+          onClick={leave}
+        >
           ✕
         </button>
       </div>

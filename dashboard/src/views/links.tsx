@@ -2,15 +2,15 @@
 import { computed } from '@preact/signals';
 import type { LinkStatus, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
 import { act, frame, frames, source } from '../state/store.js';
-import { translated } from './translations.js';
+import { t } from './translations.js';
 
 /** A link counts as used if it had traffic in this many frames. Heartbeats are less frequent than frames. */
 const RECENT_FRAMES = 15;
 
 const STATES = {
   cut: ['✂', 'cut'],
-  used: ['●', 'open, in use'],
-  open: ['○', 'open'],
+  used: ['●', 'in use'],
+  open: ['○', 'connected'],
   closed: ['–', 'not connected'],
 } as const;
 
@@ -35,10 +35,10 @@ export function Links() {
   const byName = new Map(links.map((link) => [nameOfLink(link), link]));
   return (
     <table class="matrix">
-      <caption class="quiet">{translated('Links')}</caption>
+      <caption>{t('Links')}</caption>
       <thead>
         <tr>
-          <th scope="col">from \ to</th>
+          <th scope="col">{t('from \\ to')}</th>
           {members.map(({ node, name }) => (
             <th key={node} scope="col" title={name}>
               {name}
@@ -80,7 +80,10 @@ function Direction({
   const [sign, description] = STATES[state];
   const isFixed = source.value?.readOnly !== null;
   const change = link.cut ? 'mend' : 'cut';
-  const label = `from ${from.name} to ${to.name}: ${description}${isFixed ? '' : ` (click: ${link.cut ? 'restore' : 'cut'} it)`}`;
+  const hint = link.cut ? t('(click: restore it)') : t('(click: cut it)');
+  const label =
+    t('from {from} to {to}: {state}', { from: from.name, to: to.name, state: t(description) }) +
+    (isFixed ? '' : ` ${hint}`);
   return (
     <button
       type="button"

@@ -3,48 +3,64 @@
  * that no user wrote are thin.
  */
 import type { LogCell, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { columnsOf, placeOf, type Column } from '../state/log-columns.js';
+import { cellsIn, columnsOf, placeOf, type Column } from '../state/log-columns.js';
+import { labeller } from '../state/log-labels.js';
 import { frame, isPresenting } from '../state/store.js';
+import { useWidth } from './hooks.js';
 import { standingOf, termClass } from './labels.js';
-import { translated } from './translations.js';
+import { t } from './translations.js';
 
-const COLUMNS = 14;
-/** Few enough to be readable from the back of a lecture hall. */
-const COLUMNS_PRESENTED = 6;
-const FOLDED = 30;
+const COLUMNS_MAX = 24;
+const CHARACTERS = 10;
+/** Widths in px, as in the style sheet: a character, a thin cell, and what a cell and a row need besides. */
+const SIZES = { character: 7.3, folded: 10, cell: 15, row: 150 } as const;
+/** A lecture hall needs larger letters. */
+const SIZES_PRESENTED = { character: 9.7, folded: 10, cell: 17, row: 165 } as const;
+
+/** The newest columns that fit into this width, and their labels. */
+function fitting(members: readonly MemberStatus[], width: number) {
+  const sizes = isPresenting.value ? SIZES_PRESENTED : SIZES;
+  const all = columnsOf(members, COLUMNS_MAX, COLUMNS_MAX);
+  const labelOf = labeller(cellsIn(members, all), CHARACTERS);
+  const columns: Column[] = [];
+  let left = width - sizes.row;
+  for (const column of all.toReversed()) {
+    const labels = [String(column.index), ...cellsIn(members, [column]).map(labelOf)];
+    const characters = Math.max(3, ...labels.map(({ length }) => length));
+    left -= column.isFolded ? sizes.folded : sizes.cell + characters * sizes.character;
+    if (left < 0) break;
+    columns.unshift(column);
+  }
+  return { columns, labelOf };
+}
 
 export function Logs() {
-  const now = frame.value;
-  if (now === null) return null;
-  const { members } = now.status;
-  const shown = isPresenting.value ? COLUMNS_PRESENTED : COLUMNS;
-  const columns = columnsOf(members, shown, isPresenting.value ? shown : FOLDED);
+  const [box, width] = useWidth<HTMLDivElement>();
+  const members = frame.value?.status.members ?? [];
+  const { columns, labelOf } = fitting(members, width);
   const split = firstDifference(members, columns);
   const leader = members.find(({ state, status }) => state === 'up' && status?.role === 'leader');
   return (
-    <div class="scroll-x newest" tabIndex={0} role="region" aria-label="logs, wide">
+    <div class="newest" ref={box}>
       <table class="logs">
-        <caption class="quiet">
-          <span>
-            {translated('Logs')}
-            {split === null ? '' : `: different from entry ${String(split)}`}
-          </span>
+        <caption>
+          {split === null ? t('Logs') : t('Logs: different from entry {index}', { index: split })}
         </caption>
         <thead>
           <tr>
             <th scope="col">
-              <span class="unseen">node</span>
+              <span class="unseen">{t('node')}</span>
             </th>
             {columns.map(({ index, isFolded }) => (
               <th key={index} scope="col" class={index === split ? 'split' : ''}>
                 {isFolded ? <span class="unseen">{index}</span> : index}
               </th>
             ))}
-            <th scope="col" title="the highest entry that the leader knows to be on this node">
-              match
+            <th scope="col" title={t('the highest entry that the leader knows to be on this node')}>
+              {t('match')}
             </th>
-            <th scope="col" title="the entry that the leader sends to this node next">
-              next
+            <th scope="col" title={t('the entry that the leader sends to this node next')}>
+              {t('next')}
             </th>
           </tr>
         </thead>
@@ -55,7 +71,13 @@ export function Logs() {
               <tr key={member.node} class={standingOf(member)}>
                 <th scope="row">{member.name}</th>
                 {columns.map((column) => (
-                  <Cell key={column.index} member={member} column={column} split={split} />
+                  <Cell
+                    key={column.index}
+                    member={member}
+                    column={column}
+                    split={split}
+                    labelOf={labelOf}
+                  />
                 ))}
                 <td class="peer">{peer?.matchIndex ?? '–'}</td>
                 <td class="peer">{peer?.nextIndex ?? '–'}</td>
@@ -72,17 +94,19 @@ function Cell({
   member,
   column: { index, isFolded },
   split,
+  labelOf,
 }: {
   member: MemberStatus;
   column: Column;
   split: number | null;
+  labelOf: (cell: LogCell) => string;
 }) {
   const { cell, state } = placeOf(member, index);
   const folded = isFolded ? 'folded' : '';
-  if (state === 'missing') return <td class={`missing ${folded}`} aria-label="missing" />;
+  if (state === 'missing') return <td class={`missing ${folded}`} aria-label={t('missing')} />;
   if (cell === undefined) {
     return (
-      <td class={`gone ${folded}`} title="part of the snapshot, or not loaded">
+      <td class={`gone ${folded}`} title={t('part of the snapshot, or not loaded')}>
         {!isFolded && <span>·</span>}
       </td>
     );
@@ -96,30 +120,14 @@ function Cell({
       title={title}
       {...(isFolded && { 'aria-label': title })}
     >
-      {!isFolded && <span>{shortText(cell)}</span>}
+      {!isFolded && <span>{labelOf(cell)}</span>}
     </td>
   );
 }
 
 function titleOf({ index, term, text }: LogCell, isCommitted: boolean): string {
-  const state = isCommitted ? 'committed' : 'not known to be committed';
-  return `entry ${String(index)} of term ${String(term)}: ${text} (${state})`;
-}
-
-const CHARACTERS = 5;
-
-const cut = (text: string): string =>
-  text.length <= CHARACTERS ? text : `${text.slice(0, CHARACTERS - 1)}…`;
-
-/** A text of at most five characters for a cell. */
-export function shortText({ kind, text }: LogCell): string {
-  if (kind === 'empty') return '∗';
-  if (kind === 'snapshot') return '▣';
-  if (kind === 'membership') return '⚇';
-  const [, key = '', value = ''] = /^put (.*) = (.*)$/s.exec(text) ?? [];
-  if (key !== '') return cut(`${key}=${value}`);
-  if (text.startsWith('delete ')) return cut(`−${text.slice(7)}`);
-  return cut(text);
+  const state = isCommitted ? t('committed') : t('not known to be committed');
+  return t('entry {index} of term {term}: {text} ({state})', { index, term, text, state });
 }
 
 /** The lowest index at which two logs have entries of different terms; null: none in the visible part. */

@@ -1,43 +1,54 @@
 /** Charts of the cluster's performance in the last minute. */
-import { useMemo } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { Frame } from '../sources/source.js';
 import { leadershipOf } from '../state/timeline.js';
-import { cursor, frames, isOverEtcd, version } from '../state/store.js';
+import { cursor, frames, isOverEtcd } from '../state/store.js';
+import { Chart } from './chart.js';
+import { clockText } from './labels.js';
+import { numberText, t, type Text } from './translations.js';
 
 const WINDOW_MS = 60_000;
-const POINTS = 120;
+/** One point for each period of this length. */
+const POINT_MS = 500;
 
 /** Members of etcd do not report these times. */
-const NOT_IN_ETCD: ReadonlySet<string> = new Set(['commit', 'sync']);
+const NOT_IN_ETCD: ReadonlySet<string> = new Set(['commit time', 'sync time']);
 
 interface Series {
-  readonly name: string;
-  readonly unit: string;
-  readonly why: string;
+  readonly name: Text;
+  readonly unit: Text;
+  readonly why: Text;
   readonly values: readonly number[];
 }
 
 export function Metrics() {
-  const series = useMemo(() => seriesOf(recent()), [version.value, cursor.value]);
+  const end = cursor.value ?? frames.value.at(-1)?.status.atMs ?? 0;
+  const { series, times } = useMemo(() => {
+    const some = recent(end);
+    return { series: seriesOf(some), times: some.slice(1).map(({ status }) => status.atMs) };
+  }, [periodOf(end)]);
   const known = series.filter(({ name }) => !(isOverEtcd.value && NOT_IN_ETCD.has(name)));
   return (
     <div class="metrics">
       {known.map((each) => (
-        <Plot key={each.name} series={each} />
+        <Plot key={each.name} series={each} times={times} />
       ))}
     </div>
   );
 }
 
-function recent(): readonly Frame[] {
-  const all = frames.value;
-  const end = cursor.value ?? all.at(-1)?.status.atMs ?? 0;
-  return all.filter(({ status }) => status.atMs <= end && status.atMs >= end - WINDOW_MS);
+const periodOf = (ms: number): number => Math.floor(ms / POINT_MS);
+
+/** The first frame of each period, so that a point keeps its value while the chart moves. */
+function recent(end: number): readonly Frame[] {
+  return frames.value
+    .filter(
+      ({ status }, at, all) => periodOf(status.atMs) !== periodOf(all[at - 1]?.status.atMs ?? -1),
+    )
+    .filter(({ status }) => status.atMs <= end && status.atMs >= end - WINDOW_MS);
 }
 
-function seriesOf(all: readonly Frame[]): readonly Series[] {
-  const step = Math.max(1, Math.floor(all.length / POINTS));
-  const some = all.filter((_frame, at) => at % step === 0);
+function seriesOf(some: readonly Frame[]): readonly Series[] {
   const over = (value: (frame: Frame, before: Frame) => number): number[] =>
     some.slice(1).map((frame, at) => value(frame, some[at] ?? frame));
   const most = (
@@ -56,8 +67,8 @@ function seriesOf(all: readonly Frame[]): readonly Series[] {
         ((of(frame) - of(before)) * 1_000) / Math.max(1, frame.status.atMs - before.status.atMs),
       );
   const proxy = (frame: Frame) => frame.status.proxies[0];
-  // Only the playground checks properties, and only the playground knows the messages in flight.
-  const seesFlights = some.some(({ status }) => status.examined > 0);
+  // Only the playground knows the messages in flight.
+  const seesFlights = some.some(({ status }) => status.conditions !== undefined);
   return [
     {
       name: 'committed',
@@ -66,20 +77,20 @@ function seriesOf(all: readonly Frame[]): readonly Series[] {
       values: over(rate((frame) => most(frame, (status) => status.commitIndex))),
     },
     {
-      name: 'commit',
+      name: 'commit time',
       unit: 'ms',
       why: 'average time until a majority has an entry on disk',
       values: commitTimes(some),
     },
     {
       name: 'writes',
-      unit: '/s',
+      unit: 'requests/s',
       why: 'writes answered through the proxy',
       values: over(rate((frame) => proxy(frame)?.writes ?? 0)),
     },
     {
       name: 'reads',
-      unit: '/s',
+      unit: 'requests/s',
       why: 'reads answered through the proxy',
       values: over(rate((frame) => proxy(frame)?.reads ?? 0)),
     },
@@ -97,12 +108,12 @@ function seriesOf(all: readonly Frame[]): readonly Series[] {
     },
     {
       name: 'term',
-      unit: '',
+      unit: 'terms',
       why: 'increases with each election',
       values: over((frame) => leadershipOf(frame).term),
     },
     {
-      name: 'sync',
+      name: 'sync time',
       unit: 'ms',
       why: 'disk sync time of the slowest node',
       values: over((frame) =>
@@ -116,7 +127,7 @@ function seriesOf(all: readonly Frame[]): readonly Series[] {
             unit: 'messages',
             why: 'messages on their way between processes',
             values: over((frame) => frame.status.flights.length),
-          },
+          } as const,
         ]
       : []),
   ];
@@ -146,30 +157,33 @@ function lagOf({ status }: Frame): number {
   return Math.max(0, ...running.map(({ appliedIndex }) => newest - appliedIndex));
 }
 
-function Plot({ series: { name, unit, why, values } }: { series: Series }) {
-  const top = Math.max(1, ...values);
-  const width = Math.max(1, values.length - 1);
-  const points = values.map(
-    (value, at) => `${((at / width) * 100).toFixed(2)},${(30 - (value / top) * 28).toFixed(2)}`,
-  );
-  const now = values.at(-1) ?? 0;
-  const shown = now >= 100 ? now.toFixed(0) : now.toFixed(now % 1 === 0 ? 0 : 1);
+function Plot({
+  series: { name, unit, why, values },
+  times,
+}: {
+  series: Series;
+  times: readonly number[];
+}) {
+  const [pointed, setPointed] = useState<number | null>(null);
+  const at = pointed ?? values.length - 1;
+  const value = values[at] ?? 0;
+  const shown = `${numberText(Number(value.toFixed(value >= 100 ? 0 : 1)))} ${t(unit)}`;
   return (
-    <figure>
+    <figure class="card">
       <figcaption>
-        <b>{name}</b>
-        <output>{`${shown} ${unit}`}</output>
-        <small>{why}</small>
+        <b>{t(name)}</b>
+        <span class="figure">
+          {pointed === null ? shown : `${clockText(times[at] ?? 0, 0)} · ${shown}`}
+        </span>
+        <small>{t(why)}</small>
       </figcaption>
-      <svg
-        viewBox="0 0 100 32"
-        preserveAspectRatio="none"
-        role="img"
-        aria-label={`${name}: now ${shown} ${unit}, at most ${top.toFixed(1)} in the last minute`}
-      >
-        <polyline class="area" points={`0,31 ${points.join(' ')} 100,31`} />
-        <polyline class="line" points={points.join(' ')} />
-      </svg>
+      <Chart
+        times={times}
+        values={values}
+        unit={t(unit)}
+        label={`${t(name)}: ${shown}`}
+        onPoint={setPointed}
+      />
     </figure>
   );
 }

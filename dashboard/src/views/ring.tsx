@@ -7,13 +7,23 @@ import type {
 } from '../../../proto/generated/relevo/v1/status.js';
 import { drawnMs } from '../state/clock.js';
 import { answersAt } from '../state/elections.js';
-import { columnsOf, placeOf } from '../state/log-columns.js';
+import { language } from '../state/lessons.js';
+import { cellsIn, columnsOf, placeOf } from '../state/log-columns.js';
+import { labeller } from '../state/log-labels.js';
 import { act, cursor, frame, kind, nameOf, names, selected, shownLines } from '../state/store.js';
 import { named } from '../../../simulator/playground/index.js';
 import { isOpen } from './links.js';
-import { shortText } from './logs.js';
 import { isSteady, leftMs } from './timers.js';
-import { flightClass, iconOf, KIND_TEXTS, mayBeLost, standingOf, termClass } from './labels.js';
+import {
+  flightClass,
+  iconOf,
+  KIND_TEXTS,
+  mayBeLost,
+  standingOf,
+  TERM_COLOURS,
+  termClass,
+} from './labels.js';
+import { sentence, t } from './translations.js';
 
 const WIDTH = 500;
 const HEIGHT = 440;
@@ -33,7 +43,7 @@ type Places = ReadonlyMap<number, Point>;
 
 export function Ring() {
   const now = frame.value;
-  if (now === null) return <div class="ring empty">waiting for data …</div>;
+  if (now === null) return <div class="ring empty">{t('loading …')}</div>;
   const { members, links, flights, proxies } = now.status;
   const places = placesOf(members);
   return (
@@ -54,6 +64,7 @@ export function Ring() {
             <LinkReach key={`${String(from)}-${String(to)}`} ends={[from, to]} places={places} />
           ))}
       </g>
+      <Clients />
       {proxies.map((proxy) => (
         <ProxyGlyph
           key={proxy.name}
@@ -79,7 +90,7 @@ export function Ring() {
 
 /** Soft light, in the colours of the terms and of the messages. The style sheet refers to them by these names. */
 function Lights() {
-  const all = [...Array.from({ length: 8 }, (_, at) => termClass(at)), ...GROUPS];
+  const all = [...Array.from({ length: TERM_COLOURS }, (_, at) => termClass(at)), ...GROUPS];
   return (
     <defs>
       {all.map((name) => (
@@ -110,8 +121,8 @@ function placesOf(members: readonly MemberStatus[]): Places {
 
 /** The description for screen readers. The table has the details. */
 function labelOf(members: readonly MemberStatus[]): string {
-  const all = members.map((member) => `${member.name} ${standingOf(member)}`);
-  return `the cluster: ${all.join(', ')}`;
+  const all = members.map((member) => `${member.name} ${t(standingOf(member))}`);
+  return `${t('the cluster')}: ${all.join(', ')}`;
 }
 
 function Link({ link, places }: { link: LinkStatus; places: Places }) {
@@ -166,7 +177,10 @@ function LinkReach({ ends, places }: { ends: readonly [number, number]; places: 
       await act({ type: isCut ? 'mend' : 'cut', from: link.from, to: link.to });
     }
   };
-  const between = `the link between ${nameOf(ends[0])} and ${nameOf(ends[1])}`;
+  const between = t('the link between {one} and {other}', {
+    one: nameOf(ends[0]),
+    other: nameOf(ends[1]),
+  });
   return (
     <line
       class="link-reach"
@@ -176,7 +190,7 @@ function LinkReach({ ends, places }: { ends: readonly [number, number]; places: 
       y2={to.y}
       onClick={() => void change()}
     >
-      <title>{`${between} (click: ${isCut ? 'restore' : 'cut'} it)`}</title>
+      <title>{`${between} ${isCut ? t('(click: restore it)') : t('(click: cut it)')}`}</title>
     </line>
   );
 }
@@ -214,7 +228,7 @@ function NodeGlyph({ member, at, atMs }: { member: MemberStatus; at: Point; atMs
       </text>
       <text class="name" dy={isLabelAbove(at) ? -54 : 62}>
         {name}
-        <tspan class="role"> {standing}</tspan>
+        <tspan class="role"> {t(standing)}</tspan>
       </text>
       <Entries member={member} top={isLabelAbove(at) ? -89 : 70} />
       {runs && isChoosing && (
@@ -228,13 +242,14 @@ function NodeGlyph({ member, at, atMs }: { member: MemberStatus; at: Point; atMs
   );
 }
 
-const ENTRY = { width: 34, height: 16, gap: 3, shown: 4 } as const;
+const ENTRY = { width: 46, height: 17, gap: 3, shown: 3, characters: 6 } as const;
 
 /** The newest entries that users wrote, at the same indexes on all nodes. */
 function Entries({ member, top }: { member: MemberStatus; top: number }) {
   const members = frame.value?.status.members ?? [];
   if (members.length > NODES_WITH_ENTRIES) return null;
   const columns = columnsOf(members, ENTRY.shown, Infinity).filter(({ isFolded }) => !isFolded);
+  const labelOf = labeller(cellsIn(members, columns), ENTRY.characters);
   const step = ENTRY.width + ENTRY.gap;
   const left = -(columns.length * step - ENTRY.gap) / 2;
   return (
@@ -249,7 +264,7 @@ function Entries({ member, top }: { member: MemberStatus; top: number }) {
           >
             <rect width={ENTRY.width} height={ENTRY.height} rx={3} />
             <text x={ENTRY.width / 2} y={ENTRY.height / 2} dy="0.34em">
-              {cell === undefined ? '' : shortText(cell)}
+              {cell === undefined ? '' : labelOf(cell)}
             </text>
           </g>
         );
@@ -330,7 +345,7 @@ function Answer({ line: { node, vote, text }, places }: { line: FeedLine; places
       class={`answer ${vote.granted ? 'yes' : 'no'} ${vote.preVote ? 'pre' : ''}`}
       transform={`translate(${String(x)} ${String(y)})`}
     >
-      <title>{`${nameOf(node)} ${named(text, names.value)}`}</title>
+      <title>{`${nameOf(node)} ${named(sentence(text), names.value)}`}</title>
       <circle r={11} />
       <text dy="0.36em">{vote.granted ? '✓' : '✗'}</text>
     </g>
@@ -358,7 +373,7 @@ function ProxyGlyph({
         <text dy="0.35em">{name}</text>
         {queued > 0 && (
           <text class="queued" dy={30}>
-            {`${String(queued)} waiting`}
+            {t('{count} waiting', { count: queued })}
           </text>
         )}
       </g>
@@ -366,14 +381,33 @@ function ProxyGlyph({
   );
 }
 
-/** Messages from clients begin at this point below the ring. */
-const OUTSIDE: Point = { x: CENTRE.x, y: HEIGHT - 6 };
+/** Where the clients are. No ring has a node in this corner. */
+const OUTSIDE: Point = { x: 58, y: 34 };
+
+function Clients() {
+  return (
+    <g class="proxy clients">
+      <line x1={OUTSIDE.x} y1={OUTSIDE.y} x2={CENTRE.x} y2={CENTRE.y} />
+      <g transform={`translate(${String(OUTSIDE.x)} ${String(OUTSIDE.y)})`}>
+        <rect x={-29} y={-17} width={64} height={26} rx={7} />
+        <rect x={-33} y={-13} width={64} height={26} rx={7} />
+        <text dy="0.35em">{t('clients')}</text>
+      </g>
+    </g>
+  );
+}
 
 /** How far the path of a message bends away from the straight line. */
 const BEND = 12;
 
 /** The user prefers reduced motion: messages then stay in the middle until they arrive. */
 const standsStill = matchMedia('(prefers-reduced-motion: reduce)');
+
+/** The contents of a message are described only in English. */
+function flightText({ kind, text }: FlightStatus, canBeDropped: boolean): string {
+  const contents = language.value === 'en' ? text : '';
+  return `${t(KIND_TEXTS[kind] ?? 'message')} ${contents} ${canBeDropped ? t('(click: drop it)') : ''}`;
+}
 
 function Flights({ flights, places }: { flights: readonly FlightStatus[]; places: Places }) {
   const now = drawnMs.value;
@@ -410,7 +444,7 @@ function Flights({ flights, places }: { flights: readonly FlightStatus[]; places
               if (isOurs) void act({ type: 'drop', flight: flight.flight });
             }}
           >
-            <title>{`${KIND_TEXTS[flight.kind] ?? flight.kind} ${flight.text}${isOurs ? ' (click: drop it)' : ''}`}</title>
+            <title>{flightText(flight, isOurs)}</title>
             <circle class="reach" r={size * 3.6} />
             {/* The empty line puts the middle of the path, and so of its light, at the head. */}
             <path

@@ -20,8 +20,9 @@ import {
   togglePlay,
 } from '../state/store.js';
 import { FileButtons } from './files.js';
+import { Icon } from './icon.js';
 import { clockText, termClass } from './labels.js';
-import { translated } from './translations.js';
+import { t } from './translations.js';
 
 const range = computed(() => {
   const all = frames.value;
@@ -37,7 +38,7 @@ export function Scrubber() {
   const percent = (ms: number): number =>
     ((Math.max(from, Math.min(to, ms)) - from) / (to - from)) * 100;
   return (
-    <footer class="time" aria-label="time">
+    <footer class="time" aria-label={t('time')}>
       <Transport />
       <div class="track">
         <svg viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true">
@@ -53,7 +54,7 @@ export function Scrubber() {
                 y={0}
                 height={10}
               >
-                <title>{`term ${String(term)}: ${leader === 0 ? 'no leader' : `leader ${nameOf(leader)}`}`}</title>
+                <title>{`${t('term {term}', { term })}: ${leader === 0 ? t('no leader') : nameOf(leader)}`}</title>
               </rect>
             );
           })}
@@ -65,7 +66,7 @@ export function Scrubber() {
         </svg>
         <input
           type="range"
-          aria-label="shown moment"
+          aria-label={t('shown moment')}
           aria-valuetext={clockText(at)}
           min={from}
           max={to}
@@ -86,16 +87,16 @@ export function Scrubber() {
         aria-pressed={isLive}
         title="l"
       >
-        {kind.value === 'live' ? (isLost.value ? 'no answer' : '● live') : translated('newest')}
+        {kind.value === 'live' ? (isLost.value ? t('no answer') : `● ${t('live')}`) : t('newest')}
       </button>
       {kind.value === 'playground' && !isLive && (
         <button
           type="button"
           class="accent"
           onClick={() => void forkHere()}
-          title="continue from this moment, and discard what came later"
+          title={t('continue from this moment, and discard what came later')}
         >
-          {translated('continue here')}
+          {t('continue here')}
         </button>
       )}
       {!isPresenting.value && <FileButtons />}
@@ -107,29 +108,29 @@ function Transport() {
   const runs = isPlaying.value;
   return (
     <div class="transport">
-      <button type="button" onClick={() => shiftCursor(-1)} aria-label="step back" title="left">
-        ◀
+      <button type="button" onClick={() => shiftCursor(-1)} aria-label={t('step back')} title="←">
+        <Icon name="back" />
       </button>
       <button
         type="button"
         onClick={togglePlay}
-        aria-label={runs ? 'pause playback' : 'play'}
-        title="space"
+        aria-label={runs ? t('pause playback') : t('play')}
+        title={t('space')}
       >
-        {runs ? '❚❚' : '▶'}
+        <Icon name={runs ? 'pause' : 'play'} />
       </button>
-      <button type="button" onClick={() => shiftCursor(1)} aria-label="step forward" title="right">
-        ▶▏
+      <button type="button" onClick={() => shiftCursor(1)} aria-label={t('step forward')} title="→">
+        <Icon name="forward" />
       </button>
       <label class="speed">
-        <span class="unseen">speed</span>
+        <span class="unseen">{t('speed')}</span>
         <input
           type="range"
           min={0}
           max={SPEEDS.length - 1}
           step={1}
           value={SPEEDS.indexOf(speed.value)}
-          aria-valuetext={`${String(speed.value)} times real time`}
+          aria-valuetext={t('{speed} times real time', { speed: speed.value })}
           onInput={(event) => setSpeed(SPEEDS[Number(event.currentTarget.value)] ?? 1)}
         />
         <output>{`${String(speed.value)}×`}</output>

@@ -5,13 +5,14 @@ import type {
   NodeStatus,
   TimerStatus,
 } from '../../../proto/generated/relevo/v1/status.js';
-import { frame, isOverEtcd, kind, nameOf, selected } from '../state/store.js';
+import { frame, isLost, isOverEtcd, kind, nameOf, selected } from '../state/store.js';
 import { isSteady, leftMs } from './timers.js';
 import { iconOf, msText, standingOf, termClass } from './labels.js';
-import { translated } from './translations.js';
+import { sentence, t, type Text } from './translations.js';
 
 interface Column {
-  readonly name: string;
+  readonly name: Text;
+  /** `detail`: left out on a narrow screen. */
   readonly class?: string;
   /** Members of etcd report it too. */
   readonly inEtcd?: true;
@@ -24,16 +25,20 @@ const COLUMNS: readonly Column[] = [
     inEtcd: true,
     cell: ({ term }) => <span class={`chip ${termClass(term)}`}>{term}</span>,
   },
-  { name: 'voted for', cell: ({ votedFor }) => (votedFor === 0 ? '–' : nameOf(votedFor)) },
-  { name: 'votes', cell: (_status, member) => votesText(member) },
+  {
+    name: 'voted for',
+    class: 'detail',
+    cell: ({ votedFor }) => (votedFor === 0 ? '–' : nameOf(votedFor)),
+  },
+  { name: 'votes', class: 'detail', cell: (_status, member) => votesText(member) },
   { name: 'log', cell: ({ lastIndex }) => lastIndex },
-  { name: 'durable', cell: ({ durableIndex }) => durableIndex },
+  { name: 'durable', class: 'detail', cell: ({ durableIndex }) => durableIndex },
   { name: 'committed', inEtcd: true, cell: ({ commitIndex }) => commitIndex },
-  { name: 'applied', inEtcd: true, cell: ({ appliedIndex }) => appliedIndex },
-  { name: 'snapshot', cell: ({ snapshot }) => snapshot?.index ?? '–' },
+  { name: 'applied', class: 'detail', inEtcd: true, cell: ({ appliedIndex }) => appliedIndex },
+  { name: 'snapshot', class: 'detail', cell: ({ snapshot }) => snapshot?.index ?? '–' },
   {
     name: 'timers',
-    class: 'timers-cell',
+    class: 'timers-cell detail',
     cell: (_status, member, atMs) =>
       member.state === 'up' ? <Timers member={member} atMs={atMs} /> : '–',
   },
@@ -46,16 +51,16 @@ export function StateTable() {
   const now = frame.value;
   if (now === null) return null;
   return (
-    <div class="scroll-x" tabIndex={0} role="region" aria-label="nodes, wide">
+    <div class="card nodes">
       <table class="states">
-        <caption class="quiet">{translated('Nodes')}</caption>
+        <caption class="unseen">{t('Nodes')}</caption>
         <thead>
           <tr>
-            <th scope="col">node</th>
-            <th scope="col">role</th>
-            {columns().map(({ name }) => (
-              <th key={name} scope="col">
-                {name}
+            <th scope="col">{t('node')}</th>
+            <th scope="col">{t('role')}</th>
+            {columns().map(({ name, class: kind }) => (
+              <th key={name} scope="col" class={kind}>
+                {t(name)}
               </th>
             ))}
           </tr>
@@ -66,6 +71,16 @@ export function StateTable() {
           ))}
         </tbody>
       </table>
+      {now.status.members.map(
+        ({ node, name, state, problem }) =>
+          state !== 'down' &&
+          problem !== '' &&
+          !isLost.value && (
+            <p key={node} class="problem">
+              <b>{name}:</b> {sentence(problem)}
+            </p>
+          ),
+      )}
     </div>
   );
 }
@@ -79,19 +94,21 @@ function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
       class={`${standing} ${isSelected ? 'selected' : ''}`}
       onClick={() => (selected.value = isSelected ? 0 : node)}
     >
-      <th scope="row">{name}</th>
+      <th scope="row">
+        <b>{name}</b> <small>{member.address}</small>
+      </th>
       <td class="role-cell">
-        <span aria-hidden="true">{iconOf(standing)}</span> {standing}
+        <span aria-hidden="true">{iconOf(standing)}</span> {t(standing)}
         {kind.value === 'live' && member.state === 'up' && member.problem !== '' && (
           <b class="ill" title={member.problem}>
             {' '}
-            unhealthy
+            {t('unhealthy')}
           </b>
         )}
       </td>
       {status === undefined ? (
         <td colSpan={columns().length} class="quiet">
-          no report yet
+          {t('no report yet')}
         </td>
       ) : (
         columns().map((column) => (
@@ -114,10 +131,12 @@ function votesText({ status }: MemberStatus): string {
 /** Rounds the remaining time, so that people can read it. */
 function Timers({ member, atMs }: { member: MemberStatus; atMs: number }) {
   const textOf = (timer: TimerStatus): string => {
-    const when = timer.name === 'heartbeat' ? 'every' : 'after';
-    if (isSteady(timer)) return `${timer.name} ${when} ${msText(timer.spanMs)}`;
+    const name = sentence(timer.name);
+    const values = { name, time: msText(timer.spanMs) };
+    if (isSteady(timer))
+      return t(timer.name === 'heartbeat' ? '{name} every {time}' : '{name} after {time}', values);
     const left = leftMs(timer, member, atMs);
-    return `${timer.name} ${left === null ? 'unknown' : msText(Math.ceil(left / 20) * 20)}`;
+    return `${name} ${left === null ? '?' : msText(Math.ceil(left / 20) * 20)}`;
   };
   return <>{member.status?.timers.map(textOf).join(', ')}</>;
 }

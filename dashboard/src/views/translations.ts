@@ -1,59 +1,28 @@
-/** Headings and buttons in the language of the lessons. The English text is the key; what is missing stays English. */
-import { language, type Language } from '../state/lessons.js';
+/** The texts of the page in the language that the user has chosen. A component that calls these follows that choice. */
+import { translatedEvent } from '../../../simulator/playground/translation.js';
+import { language } from '../state/lessons.js';
+import { CLUSTER_TEXTS } from '../texts/cluster.js';
+import { DATA_TEXTS } from '../texts/data.js';
+import { LESSON_TEXTS } from '../texts/lessons.js';
 
-type Translated = Readonly<Record<Exclude<Language, 'en'>, string>>;
+const TEXTS = { ...CLUSTER_TEXTS, ...DATA_TEXTS, ...LESSON_TEXTS };
 
-const TEXTS: Readonly<Record<string, Translated>> = {
-  Nodes: { es: 'Nodos', fr: 'Nœuds' },
-  Logs: { es: 'Registros', fr: 'Journaux' },
-  Links: { es: 'Enlaces', fr: 'Liens' },
-  Events: { es: 'Sucesos', fr: 'Événements' },
-  Keys: { es: 'Claves', fr: 'Clés' },
-  Files: { es: 'Ficheros', fr: 'Fichiers' },
-  'Requests through the proxy': {
-    es: 'Peticiones a través del proxy',
-    fr: 'Requêtes par le proxy',
-  },
-  'Requests to': { es: 'Peticiones a', fr: 'Requêtes à' },
-  important: { es: 'lo importante', fr: 'l’essentiel' },
-  elections: { es: 'elecciones', fr: 'élections' },
-  requests: { es: 'peticiones', fr: 'requêtes' },
-  faults: { es: 'fallos', fr: 'pannes' },
-  everything: { es: 'todo', fr: 'tout' },
-  set: { es: 'escribir', fr: 'écrire' },
-  get: { es: 'leer', fr: 'lire' },
-  delete: { es: 'borrar', fr: 'supprimer' },
-  start: { es: 'arrancar', fr: 'démarrer' },
-  stop: { es: 'detener', fr: 'arrêter' },
-  kill: { es: 'matar', fr: 'tuer' },
-  pause: { es: 'pausar', fr: 'suspendre' },
-  resume: { es: 'reanudar', fr: 'reprendre' },
-  isolate: { es: 'aislar', fr: 'isoler' },
-  'cut power': { es: 'cortar la corriente', fr: 'couper le courant' },
-  'wipe disk': { es: 'borrar el disco', fr: 'effacer le disque' },
-  'time out': { es: 'agotar el plazo', fr: 'expirer le délai' },
-  'make leader': { es: 'hacer líder', fr: 'nommer leader' },
-  'add node': { es: 'añadir un nodo', fr: 'ajouter un nœud' },
-  'align timers': { es: 'igualar los plazos', fr: 'aligner les délais' },
-  stalls: { es: 'se atasca', fr: 'se bloque' },
-  'is full': { es: 'está lleno', fr: 'est plein' },
-  fails: { es: 'falla', fr: 'tombe en panne' },
-  works: { es: 'funciona', fr: 'fonctionne' },
-  'remove all faults': { es: 'quitar todos los fallos', fr: 'supprimer toutes les pannes' },
-  'faults are active': { es: 'hay fallos activos', fr: 'des pannes sont actives' },
-  'network and timers': { es: 'red y plazos', fr: 'réseau et délais' },
-  'live cluster': { es: 'clúster real', fr: 'cluster réel' },
-  playground: { es: 'simulador', fr: 'simulateur' },
-  'copy into playground': { es: 'copiar al simulador', fr: 'copier dans le simulateur' },
-  link: { es: 'enlace', fr: 'lien' },
-  save: { es: 'guardar', fr: 'enregistrer' },
-  open: { es: 'abrir', fr: 'ouvrir' },
-  newest: { es: 'lo último', fr: 'le plus récent' },
-  'continue here': { es: 'seguir desde aquí', fr: 'continuer d’ici' },
-};
+/** An English text that has its translations. So the compiler finds a text without them. */
+export type Text = keyof typeof TEXTS;
 
-/** If a component calls it while rendering, the component updates when the language changes. */
-export function translated(text: string): string {
-  const { value } = language;
-  return value === 'en' ? text : (TEXTS[text]?.[value] ?? text);
+/** `{name}` in the text is replaced by `values.name`. */
+export function t(text: Text, values: Readonly<Record<string, string | number>> = {}): string {
+  const [es, fr] = TEXTS[text];
+  return { en: text, es, fr }[language.value].replace(/\{(\w+)\}/g, (whole, name: string) => {
+    const value = values[name] ?? whole;
+    return typeof value === 'number' ? numberText(value) : value;
+  });
 }
+
+/** A sentence that the cluster, the playground or the page has made in English. An unknown one stays as it is. */
+export function sentence(text: string): string {
+  if (Object.hasOwn(TEXTS, text)) return t(text as Text);
+  return language.value === 'en' ? text : (translatedEvent(text, language.value) ?? text);
+}
+
+export const numberText = (value: number): string => value.toLocaleString(language.value);

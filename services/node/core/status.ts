@@ -15,8 +15,10 @@ import type { NodeHealth } from './node-health.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { differenceText, type Difference } from './state-check.js';
 
-/** How many characters of a command are parsed, and how many are shown. */
-const TEXT_READ = 200;
+/** How many characters of a command are parsed, and how many are shown: of its key, of its value, and of other commands. */
+const TEXT_READ = 400;
+const KEY_MAX = 100;
+const VALUE_MAX = 24;
 const TEXT_MAX = 60;
 
 const ROLES: Readonly<Record<Role, NodeRole>> = {
@@ -204,7 +206,7 @@ function cellOf({ index, term, body }: Entry): LogCell {
         index,
         term,
         kind: body.kind,
-        text: shortened(commandText(body.opening ?? body.text)),
+        text: commandText(body.opening ?? body.text),
       };
   }
 }
@@ -215,15 +217,22 @@ function cellOf({ index, term, body }: Entry): LogCell {
  */
 function commandText(text: string): string {
   const start = withoutVerifiers(text.slice(0, TEXT_READ));
-  const [, key, value] =
-    /^"put":\{"key":"((?:[^"\\]|\\.)*)","value":"((?:[^"\\]|\\.)*)/.exec(start) ?? [];
-  if (key !== undefined && value !== undefined) return `put ${key} = ${value}`;
-  const [, deleted] = /^"delete":\{"key":"((?:[^"\\]|\\.)*)"\}/.exec(start) ?? [];
-  if (deleted !== undefined) return `delete ${deleted}`;
-  const [, name, rest] = /^"([^"]+)":(.*)$/s.exec(start) ?? [];
-  return name === undefined ? start : `${name} ${rest ?? ''}`;
+  const [, name = '', rest = start] = /^"([^"]+)":(.*)$/s.exec(start) ?? [];
+  const [, key] = /"key(?:64)?":"((?:[^"\\]|\\.)*)/.exec(rest) ?? [];
+  if (key !== undefined) {
+    const [, value = '…'] = /"value":"((?:[^"\\]|\\.)*)/.exec(rest) ?? [];
+    if (name === 'put') return `put ${shortKey(key)} = ${shortened(value, VALUE_MAX)}`;
+    if (name === 'delete') return `delete ${shortKey(key)}${rest.includes('"end') ? '…' : ''}`;
+    if (name === 'txn') return `txn on ${shortKey(key)}`;
+  }
+  return shortened(`${name} ${rest}`.trimStart(), TEXT_MAX);
 }
 
-function shortened(text: string): string {
-  return text.length <= TEXT_MAX ? text : `${text.slice(0, TEXT_MAX - 1)}…`;
+/** Long keys differ at their ends. */
+function shortKey(key: string): string {
+  return key.length <= KEY_MAX ? key : `…${key.slice(1 - KEY_MAX)}`;
+}
+
+function shortened(text: string, most: number): string {
+  return text.length <= most ? text : `${text.slice(0, most - 1)}…`;
 }

@@ -107,15 +107,22 @@ export class ClusterWatch {
   status(): ClusterStatus {
     if (this.isWatching) this.#watchMembers();
     const { view, cluster, proxyName, isOverEtcd } = this.#options;
-    const { health, nodes: judged, lastFailover } = cluster();
+    const { health, nodes: judged, lastFailover, clockMs } = cluster();
     const { leader, queued, nodes } = view();
     const sum = (of: (node: (typeof nodes)[number]) => number): number =>
       nodes.reduce((total, node) => total + of(node), 0);
     return {
       atMs: this.#now(),
+      clockMs,
       members: this.#watches.map((watch) => {
         const known = judged.find(({ state }) => state?.nodeId === watch.id);
-        return { ...this.#member(watch), problem: known?.problemText ?? '' };
+        return {
+          ...this.#member(watch),
+          problem: known?.problemText ?? '',
+          address: known?.address,
+          dataBytes: known?.state?.dataBytes,
+          quotaBytes: known?.state?.dataLimitBytes,
+        };
       }),
       health,
       links: isOverEtcd ? [] : this.#links(),

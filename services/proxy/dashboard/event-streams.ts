@@ -125,7 +125,7 @@ export class EventStreams {
     const needsUser = this.#needsUser();
     for (const viewer of this.#viewers) {
       if (viewer.response.writableEnded) continue;
-      // The page opens a new stream, and the browser asks for the user.
+      // The page opens a new stream, and its login is checked again.
       if (needsUser && performance.now() >= viewer.admittedUntil) viewer.response.end(RENEW);
       else if (!viewer.isFull) this.#tell(texts, viewer);
     }

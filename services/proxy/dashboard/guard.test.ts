@@ -98,3 +98,9 @@ describe('R62 who may act', () => {
     expect(here({ control: false }).mayAct(asked(token))?.status).toBe(403);
   });
 });
+
+test('with TLS, this machine needs the token too', () => {
+  const guard = new Guard(CONFIG, '127.0.0.1', true);
+  expect(guard.mayLook(asked({}), NO_QUERY)?.status).toBe(401);
+  expect(guard.mayLook(asked({ 'x-dashboard-token': 'secret' }), NO_QUERY)).toBeNull();
+});

@@ -20,7 +20,11 @@ export class Guard {
   /** The port can be reached only from this machine. */
   readonly #isPrivate: boolean;
 
-  constructor(config: DashboardConfig, host: string) {
+  /** The port for clients may ask for a certificate. Other users of this machine must not get around that here. */
+  readonly #hasTls: boolean;
+
+  constructor(config: DashboardConfig, host: string, hasTls = false) {
+    this.#hasTls = hasTls;
     this.#config = config;
     this.#isPrivate = isLoopback(host);
   }
@@ -37,7 +41,7 @@ export class Guard {
 
   /** For requests that read the contents or the state of the cluster. */
   mayLook(request: IncomingMessage, query: URLSearchParams): Denial | null {
-    if (this.#isPrivate) return null;
+    if (this.#isPrivate && !this.#hasTls) return null;
     // An EventSource can't set headers, so the token may be in the query.
     return this.#tokenDenial(request, query.get('token'));
   }
@@ -57,7 +61,9 @@ export class Guard {
   #tokenDenial({ headers }: IncomingMessage, given: string | null): Denial | null {
     const { token } = this.#config;
     if (token === null) {
-      const text = 'only this machine can see the dashboard; set DASHBOARD_TOKEN to allow others';
+      const text = this.#hasTls
+        ? 'with TLS, the dashboard needs a token; set DASHBOARD_TOKEN'
+        : 'only this machine can see the dashboard; set DASHBOARD_TOKEN to allow others';
       return { status: 403, text };
     }
     const named =

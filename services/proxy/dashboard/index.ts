@@ -10,6 +10,7 @@ import { withAnswerLimit } from './answer-limit.js';
 import type { RouterView } from '../core/types.js';
 import type { ActDependencies } from './acts.js';
 import { ClusterWatch } from './cluster-watch.js';
+import { DataApi, type ClientPort } from './data-api.js';
 import { DashboardLogin } from './login.js';
 import { DashboardServer } from './server.js';
 import { Supervisor } from './supervisor.js';
@@ -36,6 +37,9 @@ export interface DashboardOptions {
   readonly view: () => RouterView;
   readonly cluster: () => ClusterView;
   readonly viewers: Viewers | undefined;
+  readonly clientPort: ClientPort;
+  /** Whether the port for clients has TLS. */
+  readonly hasTls: boolean;
 }
 
 export function dashboardServer(options: DashboardOptions): DashboardServer {
@@ -82,14 +86,26 @@ export function dashboardServer(options: DashboardOptions): DashboardServer {
       return { ok: true };
     },
   };
-  let isAuthEnabled = false;
+  let isAuthEnabled: boolean | null = null;
   const needsUser = (): boolean => {
     // The states of etcd's members do not say whether it has users, so each viewer is checked.
     if (viewers !== undefined) return true;
     const states = view().nodes.flatMap(({ state }) => state ?? []);
     // Without a state, what the last one said still holds.
     if (states.length > 0) isAuthEnabled = states.some(({ authEnabled }) => authEnabled);
-    return isAuthEnabled;
+    return isAuthEnabled === true;
   };
-  return new DashboardServer({ config, log, dependencies, watch, login, needsUser });
+  const hasHeardNode = (): boolean => isAuthEnabled !== null;
+  const data = new DataApi(options.clientPort);
+  return new DashboardServer({
+    config,
+    log,
+    dependencies,
+    watch,
+    data,
+    login,
+    needsUser,
+    hasHeardNode,
+    hasTls: options.hasTls,
+  });
 }

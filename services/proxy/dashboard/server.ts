@@ -2,14 +2,14 @@
  * Everything that the proxy's HTTP port answers besides health and metrics: the files of the dashboard, and its API.
  *
  *   GET  /                       the page and its files
- *   GET  /api/about              the names of cluster, proxy and nodes, and whether acts are allowed
+ *   GET  /api/about              what this viewer may see and do, and the names of cluster, proxy and nodes
  *   GET  /api/events             the state of the cluster, continuously (server-sent events)
  *   GET  /api/state              the same, once
  *   GET  /api/past               earlier states, recorded while a page was open
- *   GET  /api/keys?prefix=&node= keys, through the proxy or from one node
- *   GET  /api/keys?key=&from=    the changes of one key since a revision, and its lease
+ *   GET  /api/keys?prefix=&node= the first keys of one node, without values
  *   GET  /api/files/NODE[/PATH]  the files of a node's data directory, or one of them
  *   POST /api/act                carries out an act, given as JSON
+ *   POST /api/v3/…               a part of etcd's JSON gateway, with the rights of the viewer
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ProxyConfig } from '../../../runtime/config/index.js';
@@ -26,11 +26,12 @@ import {
   type ActDependencies,
 } from './acts.js';
 import type { ClusterWatch } from './cluster-watch.js';
+import { DATA_PATH, type DataApi } from './data-api.js';
 import { EventStreams, VIEWERS_MAX } from './event-streams.js';
 import { Guard, type Denial } from './guard.js';
-import { shownHistory, shownKeys } from './keys.js';
 import type { DashboardLogin } from './login.js';
 import { IdempotencyCache } from './idempotency-cache.js';
+import { replicaKeys } from './replica-keys.js';
 import { builtDashboard } from './static-files.js';
 
 const BASE_URL = 'http://dashboard.invalid';
@@ -58,9 +59,13 @@ export interface DashboardDependencies {
   readonly log: Log;
   readonly dependencies: ActDependencies;
   readonly watch: ClusterWatch;
+  readonly data: DataApi;
   readonly login: DashboardLogin;
   /** Whether `login` must check each request. */
   readonly needsUser: () => boolean;
+  /** False: no node has answered yet, so the cluster may have users although `needsUser` is false. */
+  readonly hasHeardNode: () => boolean;
+  readonly hasTls: boolean;
 }
 
 interface Visit {
@@ -81,7 +86,11 @@ export class DashboardServer {
 
   constructor(dependencies: DashboardDependencies) {
     this.#dependencies = dependencies;
-    this.#guard = new Guard(dependencies.config.dashboard, dependencies.config.host);
+    this.#guard = new Guard(
+      dependencies.config.dashboard,
+      dependencies.config.host,
+      dependencies.hasTls,
+    );
     this.#streams = new EventStreams(dependencies.watch, dependencies.needsUser);
   }
 
@@ -98,8 +107,10 @@ export class DashboardServer {
     const visit = { request, response, url, keepOpen };
     const denial = this.#guard.mayAsk(request) ?? this.#denialFor(request, url);
     if (denial !== null) deny(response, denial);
+    else if (!url.pathname.startsWith('/api/')) this.#answerFile(visit);
+    else if (url.pathname.startsWith(DATA_PATH)) this.#answerData(visit);
     else if (this.#dependencies.needsUser()) this.#answerUser(visit);
-    else this.#answerAny(visit);
+    else this.#answerApi(visit);
     return true;
   }
 
@@ -108,17 +119,17 @@ export class DashboardServer {
   }
 
   #answerUser(visit: Visit): void {
-    const { request, response } = visit;
+    const { request, response, url } = visit;
     this.#dependencies.login
       .admits(request.socket.remoteAddress ?? '', request.headers.authorization)
       .then(
         (isAdmitted) => {
           if (response.destroyed) return;
-          if (isAdmitted) this.#answerAny(visit);
+          if (isAdmitted) this.#answerApi(visit);
+          else if (url.pathname === '/api/about') json(response, JSON.stringify(this.#offer()));
           else {
-            response.setHeader('www-authenticate', 'Basic realm="relevo", charset="UTF-8"');
             const who = this.#isOverEtcd ? 'who may see the status of etcd' : 'with the role root';
-            text(response, 401, `the dashboard needs a user ${who}`);
+            deny(response, { status: 401, text: `this needs the login of a user ${who}` });
           }
         },
         (error: unknown) => text(response, 503, String(error)),
@@ -126,9 +137,14 @@ export class DashboardServer {
       .catch(failResponse(response, DASHBOARD));
   }
 
-  #answerAny(visit: Visit): void {
-    if (visit.url.pathname.startsWith('/api/')) this.#answerApi(visit);
-    else this.#answerFile(visit);
+  #answerData({ request, response, url, keepOpen }: Visit): void {
+    keepOpen(ANSWER_MS_MAX);
+    if (request.method !== 'POST') {
+      response.setHeader('allow', 'POST');
+      text(response, 405, "etcd's API accepts only POST requests");
+    } else if (!this.#dependencies.data.answer(url.pathname, request, response)) {
+      text(response, 404, 'the dashboard does not offer this method; use the port for clients');
+    }
   }
 
   close(): void {
@@ -140,7 +156,8 @@ export class DashboardServer {
     if (!pathname.startsWith('/api/') || pathname === '/api/about') return null;
     const [, , what = ''] = pathname.split('/');
     if (this.#isOverEtcd && ASKS_NODES.has(what)) return { status: 403, text: ONLY_ETCD };
-    if (pathname === '/api/act') return this.#guard.mayAct(request);
+    const changes = what === 'act' || this.#dependencies.data.changes(pathname);
+    if (changes) return this.#guard.mayAct(request);
     return this.#guard.mayLook(request, searchParams);
   }
 
@@ -164,13 +181,13 @@ export class DashboardServer {
   #answerApi(visit: Visit): void {
     const { request, response, keepOpen } = visit;
     const { pathname, searchParams } = visit.url;
-    const wanted = pathname === '/api/act' ? 'POST' : 'GET';
+    const [, , what = '', node = '', ...path] = pathname.split('/');
+    const wanted = what === 'act' ? 'POST' : 'GET';
     if (request.method !== wanted) {
       response.setHeader('allow', wanted);
       text(response, 405, `${pathname} accepts only ${wanted} requests`);
       return;
     }
-    const [, , what = '', node = '', ...path] = pathname.split('/');
     if (ASKS_NODES.has(what)) {
       if (this.#asks >= ASKS_MAX) {
         text(
@@ -196,15 +213,20 @@ export class DashboardServer {
     else text(response, 404, 'no such address');
   }
 
+  /** What a viewer learns without a login. */
+  #offer() {
+    const { control } = this.#dependencies.config.dashboard;
+    return { control, seesCluster: false, ...(this.#isOverEtcd && { overEtcd: true }) };
+  }
+
   #about() {
     const { config, dependencies } = this.#dependencies;
-    const control = config.dashboard.control && !this.#isOverEtcd;
     return {
+      ...this.#offer(),
+      seesCluster: true,
       cluster: config.clusterName,
       proxy: config.name,
-      control,
-      ...(this.#isOverEtcd && { overEtcd: true }),
-      processes: control && dependencies.supervisor !== null,
+      processes: config.dashboard.control && dependencies.supervisor !== null,
       nodes: dependencies.nodes().map(({ id }) => ({ id, name: dependencies.nameOf(id) })),
     };
   }
@@ -278,9 +300,7 @@ export class DashboardServer {
     const node = Number(query.get('node') ?? 0);
     const relevo = await client(node > 0 ? node : 'proxy');
     try {
-      const key = query.get('key');
-      if (key !== null) return await shownHistory(relevo, key, Number(query.get('from') ?? 1));
-      return await shownKeys(relevo, query.get('prefix') ?? '', node > 0);
+      return await replicaKeys(relevo, query.get('prefix') ?? '');
     } finally {
       void relevo.close(0);
     }
@@ -291,7 +311,8 @@ export class DashboardServer {
     const { supervisor } = dependencies;
     const state = supervisor?.stateOf(node) ?? null;
     if (supervisor !== null && (state === 'down' || state === 'paused')) {
-      return supervisor.files(node, path);
+      if (this.#dependencies.hasHeardNode()) return supervisor.files(node, path);
+      throw new Error('no node has answered since this proxy started, so your rights are unknown');
     }
     return askNode(dependencies, node, async (observer) => {
       if (path === '') return observer.listFiles();

@@ -56,7 +56,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
   readonly logins = new LoginQueue(({ user, address }) => {
     this.#log('warn', 'wrong password', { user, address });
   });
-  readonly viewers = new EtcdViewers(this.#nodes, this.logins);
+  readonly viewers = new EtcdViewers(this.#nodes);
   /** The ids that the members have in etcd. They stay known when a member is lost. */
   readonly #memberIds = new Map<number, Int64>();
   /** As the cluster lists them. */

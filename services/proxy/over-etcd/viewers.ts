@@ -2,10 +2,7 @@
  * Decides who may see the state of an etcd cluster on the dashboard. The proxy reads that state with its own rights. So it repeats
  * its calls with the rights of the viewer, and etcd decides.
  */
-import { decode, encode } from '../../../core/protobuf/index.js';
-import { AuthenticateRequest, AuthenticateResponse } from '../../../proto/generated/messages.js';
-import type { User, Viewers } from '../backend.js';
-import type { LoginQueue } from '../login-queue.js';
+import type { Viewers } from '../backend.js';
 import { wasRefused } from './failures.js';
 import { NOBODY } from './login.js';
 import type { EtcdMember } from './member.js';
@@ -17,38 +14,34 @@ const NO_ANSWER =
 
 export class EtcdViewers implements Viewers {
   readonly #members: ReadonlyMap<number, EtcdMember>;
-  readonly #logins: LoginQueue;
   /** The last answer for a viewer without a login. It holds while no member answers, so that the page can show an outage. */
   #isOpen: boolean | null = null;
 
-  constructor(members: ReadonlyMap<number, EtcdMember>, logins: LoginQueue) {
-    this.#logins = logins;
+  constructor(members: ReadonlyMap<number, EtcdMember>) {
     this.#members = members;
   }
 
-  async admits(user: User | null, address: string): Promise<boolean> {
+  async admits(token: string | null): Promise<boolean> {
     // Learners refuse most methods, for all users.
     const voters = [...this.#members.values()].filter(({ status }) => status?.isLearner === false);
     const ask = async (): Promise<boolean> => {
-      const found = await Promise.any(voters.map((voter) => refusalAt(voter, user)));
+      const found = await Promise.any(voters.map((voter) => refusalAt(voter, token ?? NOBODY)));
       if (found !== null) throw found;
       return true;
     };
-    const asked = user === null ? ask() : this.#logins.run({ address, user: user.name }, ask);
-    const answer = await asked.catch((error: unknown) => {
+    const answer = await ask().catch((error: unknown) => {
       if (isRefusal(error)) return false;
-      return user === null ? this.#isOpen : null;
+      return token === null ? this.#isOpen : null;
     });
     if (answer === null) throw new Error(NO_ANSWER);
-    if (user === null) this.#isOpen = answer;
+    if (token === null) this.#isOpen = answer;
     return answer;
   }
 }
 
 /** Resolves with etcd's error if it refuses the user, and otherwise with null. Rejects if the member does not answer. */
-async function refusalAt(member: EtcdMember, user: User | null): Promise<Error | null> {
+async function refusalAt(member: EtcdMember, token: string): Promise<Error | null> {
   try {
-    const token = user === null ? NOBODY : await logIn(member, user);
     for (const method of SHOWN_METHODS) {
       await member.ask(method, new Uint8Array(0), token, ASK_MS_MAX);
     }
@@ -62,10 +55,3 @@ async function refusalAt(member: EtcdMember, user: User | null): Promise<Error |
 /** Some releases give the errors about logins the status UNKNOWN. */
 const isRefusal = (error: unknown): boolean =>
   wasRefused(error) || String(error).includes('auth: ');
-
-async function logIn(member: EtcdMember, user: User): Promise<string> {
-  const request = encode(AuthenticateRequest, user);
-  const response = await member.ask('Authenticate', request, NOBODY, ASK_MS_MAX);
-  // An empty token would stand for the proxy itself.
-  return decode(AuthenticateResponse, response).token || NOBODY;
-}

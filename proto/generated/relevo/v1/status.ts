@@ -197,6 +197,8 @@ export interface ClusterStatus {
    * commit_index and applied_index. Links and figures are unknown, and no property is checked.
    */
   overEtcd?: boolean | undefined;
+  /** The proxy's wall clock at this moment, in ms since 1970; absent in simulated clusters. */
+  clockMs?: number | undefined;
 }
 
 /** What the user of a simulated cluster can set. */
@@ -237,6 +239,10 @@ export interface MemberStatus {
   counters?: CountersStatus | undefined;
   /** Describes the problem of the node; empty: no problem is known. */
   problem: string;
+  /** Only in running clusters: the address for proxies, and the size of the data with its limit (0: unknown). */
+  address?: string | undefined;
+  dataBytes?: number | undefined;
+  quotaBytes?: number | undefined;
 }
 
 export interface LinkStatus {
@@ -1640,6 +1646,7 @@ function createBaseClusterStatus(): ClusterStatus {
     health: undefined,
     conditions: undefined,
     overEtcd: undefined,
+    clockMs: undefined,
   };
 }
 
@@ -1677,6 +1684,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.overEtcd !== undefined) {
       writer.uint32(88).bool(message.overEtcd);
+    }
+    if (message.clockMs !== undefined) {
+      writer.uint32(97).double(message.clockMs);
     }
     return writer;
   },
@@ -1780,6 +1790,14 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             }
 
             message.overEtcd = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 97) {
+              break;
+            }
+
+            message.clockMs = reader.double();
             continue;
           }
         }
@@ -1990,6 +2008,9 @@ function createBaseMemberStatus(): MemberStatus {
     seenMsAgo: 0,
     counters: undefined,
     problem: '',
+    address: undefined,
+    dataBytes: undefined,
+    quotaBytes: undefined,
   };
 }
 
@@ -2015,6 +2036,15 @@ export const MemberStatus: MessageFns<MemberStatus> = {
     }
     if (message.problem !== '') {
       writer.uint32(58).string(message.problem);
+    }
+    if (message.address !== undefined) {
+      writer.uint32(66).string(message.address);
+    }
+    if (message.dataBytes !== undefined) {
+      writer.uint32(72).uint64(message.dataBytes);
+    }
+    if (message.quotaBytes !== undefined) {
+      writer.uint32(80).uint64(message.quotaBytes);
     }
     return writer;
   },
@@ -2086,6 +2116,30 @@ export const MemberStatus: MessageFns<MemberStatus> = {
             }
 
             message.problem = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.dataBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.quotaBytes = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -1,0 +1,238 @@
+/**
+ * A running cluster, through etcd's JSON gateway and nothing else. There, bytes are in base64, 64-bit numbers are text, and
+ * fields with a default value are left out. Each method rejects as `ProxyApi.json` does.
+ */
+import { partsOf, Refusal, type ProxyApi } from '../sources/proxy-api.js';
+import { endOfPrefix, type Bytes } from './bytes.js';
+import {
+  only,
+  partsWithin,
+  type Found,
+  type KeyRange,
+  type KeyStore,
+  type Pair,
+  type Query,
+} from './key-store.js';
+
+const PERMISSION_DENIED = 7;
+const RIGHTS_MS = 10_000;
+const EVERYTHING: KeyRange = { from: '', to: null };
+
+type Fields<Name extends string> = Readonly<Partial<Record<Name, string>>>;
+type KeyValue = Fields<'key' | 'value' | 'create_revision' | 'mod_revision' | 'version' | 'lease'>;
+
+interface RangeResponse {
+  readonly header: Fields<'revision'>;
+  readonly kvs?: readonly KeyValue[];
+  readonly count?: string;
+}
+
+interface WatchMessage {
+  readonly result?: Fields<'compact_revision'> & { readonly events?: readonly { kv: KeyValue }[] };
+}
+
+export interface Lease {
+  /** In seconds. Negative: the lease has ended. */
+  readonly ttl: number;
+  readonly grantedTtl: number;
+  readonly keys: readonly Bytes[];
+}
+
+export interface Member {
+  readonly ID: string;
+  readonly name?: string;
+  readonly peerURLs?: readonly string[];
+  readonly clientURLs?: readonly string[];
+  readonly isLearner?: boolean;
+}
+
+export interface Permission extends KeyRange {
+  readonly type: 'READ' | 'WRITE' | 'READWRITE';
+}
+
+export type Alarm = Fields<'memberID' | 'alarm'>;
+
+export class Etcd implements KeyStore {
+  readonly #api: ProxyApi;
+  /** What the user may read. It is read when etcd refuses a range. */
+  #readable: readonly KeyRange[] = [EVERYTHING];
+  /** When `#readable` must be read again, because no error shows that it has grown. */
+  #readableUntil = Infinity;
+
+  constructor(api: ProxyApi) {
+    this.#api = api;
+  }
+
+  async range(query: Query): Promise<Found | null> {
+    try {
+      if (performance.now() > this.#readableUntil) await this.#readRights();
+      return await this.#readableParts(query).catch(async (error: unknown) => {
+        if (!isDenied(error) || this.#api.login.peek() === null) throw error;
+        await this.#readRights();
+        return this.#readableParts(query);
+      });
+    } catch (error) {
+      if (error instanceof Refusal && error.message.includes('has been compacted')) return null;
+      throw error;
+    }
+  }
+
+  async #readableParts(query: Query): Promise<Found> {
+    const parts = partsWithin(query, this.#readable);
+    // Without a readable part, etcd is still asked for its revision. It refuses a user who may read nothing.
+    const [other = EVERYTHING] = this.#readable;
+    if (parts.length === 0)
+      return { ...(await this.#range({ ...only(other.from), limit: 0 })), count: 0 };
+    let all: Found = { revision: 0, count: 0, pairs: [] };
+    for (const part of parts) {
+      const found = await this.#range({ ...query, ...part, limit: query.limit - all.pairs.length });
+      const pairs = [...all.pairs, ...found.pairs];
+      all = { revision: all.revision || found.revision, count: all.count + found.count, pairs };
+    }
+    return all;
+  }
+
+  async #range({ limit, revision, withValues, ...range }: Query): Promise<Found> {
+    const request = {
+      ...rangeFields(range),
+      limit,
+      revision,
+      count_only: limit === 0,
+      keys_only: withValues !== true,
+    };
+    const { header, count = 0, kvs = [] } = await this.#call<RangeResponse>('kv/range', request);
+    return { revision: Number(header.revision), count: Number(count), pairs: kvs.map(pairOf) };
+  }
+
+  async #readRights(): Promise<void> {
+    const roles = await this.rolesOf(this.#api.login.peek()?.name ?? '');
+    const permissions = await Promise.all(roles.map((role) => this.permissionsOf(role)));
+    this.#readable = permissions.flat().filter(({ type }) => type !== 'WRITE');
+    this.#readableUntil = performance.now() + RIGHTS_MS;
+  }
+
+  async followDeletions(
+    key: Bytes,
+    revision: number,
+    deleted: (revisions: readonly number[]) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const body = {
+      create_request: { key: btoa(key), start_revision: revision, filters: ['NOPUT'] },
+    };
+    let compacted = 0;
+    for await (const line of partsOf(await this.#api.open('v3/watch', { body, signal }), '\n')) {
+      const { events = [], compact_revision = 0 } = (JSON.parse(line) as WatchMessage).result ?? {};
+      compacted = Number(compact_revision);
+      if (compacted > 0) break;
+      if (events.length > 0) deleted(events.map(({ kv }) => Number(kv.mod_revision)));
+    }
+    if (compacted > revision) await this.followDeletions(key, compacted, deleted, signal);
+  }
+
+  /** `seen`: the key as the user saw it; null: it did not exist. Resolves with false if it has changed since. Its lease stays. */
+  put(key: Bytes, value: Bytes, seen: Pair | null): Promise<boolean> {
+    const put = { key: btoa(key), value: btoa(value), ignore_lease: seen !== null };
+    return this.#unlessChanged(only(key), 'EQUAL', seen?.modRevision ?? 0, { request_put: put });
+  }
+
+  /** Resolves with false if the key has changed since the user saw it. */
+  delete({ key, modRevision }: Pair): Promise<boolean> {
+    const change = { request_delete_range: rangeFields(only(key)) };
+    return this.#unlessChanged(only(key), 'EQUAL', modRevision, change);
+  }
+
+  /** All keys that `deletePrefix` would delete. Unlike `range`, it rejects if the user may not read them all. */
+  count(prefix: Bytes): Promise<Found> {
+    return this.#range({ from: prefix, to: endOfPrefix(prefix), limit: 0 });
+  }
+
+  /** Resolves with false if a key with the prefix was written after `revision`. */
+  deletePrefix(prefix: Bytes, revision: number): Promise<boolean> {
+    const range = { from: prefix, to: endOfPrefix(prefix) };
+    const change = { request_delete_range: rangeFields(range) };
+    return this.#unlessChanged(range, 'LESS', revision + 1, change);
+  }
+
+  async #unlessChanged(
+    range: KeyRange,
+    result: string,
+    revision: number,
+    change: object,
+  ): Promise<boolean> {
+    const compare = { ...rangeFields(range), target: 'MOD', result, mod_revision: revision };
+    const body = { compare: [compare], success: [change] };
+    const answer = await this.#api.json<{ succeeded?: true }>('v3/kv/txn', { body, changes: true });
+    return answer.succeeded === true;
+  }
+
+  /** The ids, in decimal. */
+  async leases(): Promise<readonly string[]> {
+    const { leases = [] } = await this.#call<{ leases?: { ID: string }[] }>('kv/lease/leases');
+    return leases.map(({ ID }) => ID).sort();
+  }
+
+  async lease(ID: string, withKeys = false): Promise<Lease> {
+    type Response = Fields<'TTL' | 'grantedTTL'> & { keys?: string[] };
+    const request = { ID, keys: withKeys };
+    const {
+      TTL = 0,
+      grantedTTL = 0,
+      keys = [],
+    } = await this.#call<Response>('kv/lease/timetolive', request);
+    return { ttl: Number(TTL), grantedTtl: Number(grantedTTL), keys: keys.map((key) => atob(key)) };
+  }
+
+  async members(): Promise<readonly Member[]> {
+    return (await this.#call<{ members?: Member[] }>('cluster/member/list')).members ?? [];
+  }
+
+  async alarms(): Promise<readonly Alarm[]> {
+    return (await this.#call<{ alarms?: Alarm[] }>('maintenance/alarm')).alarms ?? [];
+  }
+
+  async users(): Promise<readonly string[]> {
+    return (await this.#call<{ users?: string[] }>('auth/user/list')).users ?? [];
+  }
+
+  async rolesOf(name: string): Promise<readonly string[]> {
+    return (await this.#call<{ roles?: string[] }>('auth/user/get', { name })).roles ?? [];
+  }
+
+  async permissionsOf(role: string): Promise<readonly Permission[]> {
+    if (role === 'root') return [{ ...EVERYTHING, type: 'READWRITE' }];
+    type Given = Fields<'key' | 'range_end'> & { permType?: Permission['type'] };
+    const { perm = [] } = await this.#call<{ perm?: Given[] }>('auth/role/get', { role });
+    return perm.map(({ key = '', range_end = '', permType: type = 'READ' }) => {
+      const [from, end] = [atob(key), atob(range_end)];
+      return end === '' ? { ...only(from), type } : { from, to: end === '\0' ? null : end, type };
+    });
+  }
+
+  #call<Response>(path: string, body: object = {}): Promise<Response> {
+    return this.#api.json(`v3/${path}`, { body });
+  }
+}
+
+const isDenied = (error: unknown): boolean =>
+  error instanceof Refusal && error.code === PERMISSION_DENIED;
+
+/** One key is sent without an end, because etcd checks its permission differently. */
+function rangeFields({ from, to }: KeyRange): Fields<'key' | 'range_end'> {
+  const key = btoa(from || '\0');
+  return to === `${from}\0` ? { key } : { key, range_end: btoa(to ?? '\0') };
+}
+
+function pairOf({ key = '', value = '', lease = '0', ...numbers }: KeyValue): Pair {
+  return {
+    key: atob(key),
+    value: atob(value),
+    createRevision: Number(numbers.create_revision),
+    modRevision: Number(numbers.mod_revision),
+    version: Number(numbers.version),
+    lease,
+  };
+}
+
+/** An id of a lease or a member, as etcdctl prints it. */
+export const hexId = (decimal: string): string => BigInt(decimal).toString(16);

@@ -1,0 +1,70 @@
+/** Chooses how a value is shown, and makes its lines. */
+import { textOf, type Bytes } from './bytes.js';
+
+export type Format = 'json' | 'text' | 'hex';
+
+/** Longer lines are divided, so that the page draws only the visible part of a large value. */
+const LINE_MAX = 2_000;
+/** Deeper levels are not indented further. Otherwise a value of a million brackets would grow quadratically. */
+const DEPTH_MAX = 24;
+const JSON_LINES_MAX = 100_000;
+
+/** The formats that can show the value, the best first. */
+export function formatsOf(value: Bytes): readonly [Format, ...Format[]] {
+  const text = textOf(value);
+  if (text === null) return ['hex'];
+  if (/^\s*[[{]/.test(text) && isJson(text)) {
+    // Hardly any real value has so many lines, and making them takes seconds.
+    const isHuge = text.length - text.replace(/[[{,]/g, '').length > JSON_LINES_MAX;
+    return isHuge ? ['text', 'json', 'hex'] : ['json', 'text', 'hex'];
+  }
+  return /[^\P{Cc}\t\n\r]/u.test(text) ? ['hex', 'text'] : ['text', 'hex'];
+}
+
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Indents valid JSON. It changes only white space: `JSON.parse` would round large numbers, and drop repeated names. */
+export function formattedJson(json: string): string {
+  const parts: string[] = [];
+  let depth = 0;
+  const newLine = (): string => `\n${'  '.repeat(Math.min(depth, DEPTH_MAX))}`;
+  let previous = '';
+  for (const token of tokensOf(json)) {
+    const followsOpening = previous === '{' || previous === '[';
+    if (token === '}' || token === ']') {
+      depth -= 1;
+      if (!followsOpening) parts.push(newLine());
+    } else if (followsOpening || previous === ',') parts.push(newLine());
+    parts.push(token === ':' ? ': ' : token);
+    if (token === '{' || token === '[') depth += 1;
+    previous = token;
+  }
+  return parts.join('');
+}
+
+function* tokensOf(json: string): Generator<string> {
+  const next = /[{}[\],:"]|[^\s{}[\],:"]+/g;
+  for (let found = next.exec(json); found !== null; found = next.exec(json)) {
+    if (found[0] === '"') {
+      let end = found.index + 1;
+      while (end < json.length && json[end] !== '"') end += json[end] === '\\' ? 2 : 1;
+      next.lastIndex = end + 1;
+    }
+    yield json.slice(found.index, next.lastIndex);
+  }
+}
+
+/** Show each of them with `visibleText`. */
+export function linesOf(text: string): readonly string[] {
+  const piece = new RegExp(`.{1,${String(LINE_MAX)}}`, 'gsu');
+  return text
+    .split('\n')
+    .flatMap((line) => (line.length <= LINE_MAX ? line : (line.match(piece) ?? [])));
+}

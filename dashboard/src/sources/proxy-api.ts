@@ -1,0 +1,138 @@
+/** Requests to the proxy that serves the page, with the dashboard's token and the login of the user. */
+import { signal } from '@preact/signals';
+
+const LOGIN_KEY = 'relevo-login';
+const UNANSWERED = 'the proxy does not answer; try again when it is back';
+const UNKNOWN =
+  'the connection to the proxy was lost, so it is unknown whether this was done; check when the proxy is back';
+/** etcd's texts for a missing login and for an old one. They have no status of their own. */
+const NO_LOGIN =
+  /user name is empty|invalid auth token|revision (of auth store|in header) is old|needs the login/;
+
+interface Login {
+  readonly name: string;
+  readonly token: string;
+}
+
+/** The proxy or the cluster has refused a request. */
+export class Refusal extends Error {
+  /** gRPC's status; 0: the dashboard's server has refused it. */
+  readonly code: number;
+
+  constructor(body: string) {
+    const { message = body.trim(), code = 0 } = errorIn(body);
+    super(message.replace(/^etcdserver: (mvcc: )?/, ''));
+    this.code = code;
+  }
+
+  get needsLogin(): boolean {
+    return NO_LOGIN.test(this.message);
+  }
+}
+
+function errorIn(body: string): { message?: string; code?: number } {
+  if (!body.startsWith('{')) return {};
+  const parsed = JSON.parse(body) as { error?: object };
+  return parsed.error ?? (parsed as object);
+}
+
+export interface Request {
+  /** With a body, the method is POST. */
+  readonly body?: object;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly signal?: AbortSignal;
+  readonly changes?: true;
+}
+
+export class ProxyApi {
+  /** This tab keeps it. The password is only in memory, for the time when the token ends. */
+  readonly login = signal(JSON.parse(sessionStorage.getItem(LOGIN_KEY) ?? 'null') as Login | null);
+  /** Allows changes; null: the address had none. */
+  readonly dashboardToken: string | null;
+  #password: string | null = null;
+  #hasLoggedOut = false;
+  #renewal: Promise<void> | null = null;
+
+  constructor(dashboardToken: string | null) {
+    this.dashboardToken = dashboardToken;
+  }
+
+  /** `path`: after /api/. Rejects with a `Refusal`, or with an Error if there is no answer. */
+  async json<Answer>(path: string, request: Request = {}): Promise<Answer> {
+    const response = await this.open(path, request);
+    return (await response.json().catch(lost(request))) as Answer;
+  }
+
+  /** Resolves when the response begins. A request that was refused for its login is sent once more, with a new one. */
+  async open(path: string, request: Request = {}): Promise<Response> {
+    try {
+      return await this.#send(path, request, this.login.peek());
+    } catch (error) {
+      const [login, password] = [this.login.peek(), this.#password];
+      const canRenew = login !== null && password !== null;
+      if (!(error instanceof Refusal && error.needsLogin && canRenew)) throw error;
+      this.#renewal ??= this.logIn(login.name, password).finally(() => (this.#renewal = null));
+      await this.#renewal.catch((failure: unknown) => {
+        // The password has changed. More attempts would only fill the audit log.
+        if (failure instanceof Refusal && failure.message.includes('password'))
+          this.#password = null;
+        throw error;
+      });
+      return this.#send(path, request, this.login.peek());
+    }
+  }
+
+  async logIn(name: string, password: string): Promise<void> {
+    const response = await this.#send('v3/auth/authenticate', { body: { name, password } }, null);
+    const { token } = (await response.json()) as { token: string };
+    if (this.#hasLoggedOut) return;
+    this.#password = password;
+    this.login.value = { name, token };
+    sessionStorage.setItem(LOGIN_KEY, JSON.stringify({ name, token }));
+  }
+
+  /** Loads the page again, so that nothing of this user stays in it. */
+  logOut(): void {
+    this.#hasLoggedOut = true;
+    sessionStorage.removeItem(LOGIN_KEY);
+    location.reload();
+  }
+
+  async #send(path: string, request: Request, login: Login | null): Promise<Response> {
+    const { body, signal = null } = request;
+    const headers = {
+      ...request.headers,
+      ...(body && { 'content-type': 'application/json' }),
+      ...(this.dashboardToken !== null && { 'x-dashboard-token': this.dashboardToken }),
+      ...(login && { authorization: login.token }),
+    };
+    const post = body && { method: 'POST', body: JSON.stringify(body) };
+    const init = { headers, signal, cache: 'no-store', ...post } as const;
+    const response = await fetch(`/api/${path}`, init).catch(lost(request));
+    if (response.ok) return response;
+    throw new Refusal(await response.text().catch(lost(request)));
+  }
+}
+
+/** Replaces the browser's "failed to fetch". */
+const lost =
+  ({ changes }: Request) =>
+  (cause: unknown): never => {
+    throw new Error(changes ? UNKNOWN : UNANSWERED, { cause });
+  };
+
+/** The parts of a streamed response, without the separator. */
+export async function* partsOf(response: Response, separator: string): AsyncGenerator<string> {
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  if (reader === undefined) return;
+  try {
+    let rest = '';
+    for (let read = await reader.read(); !read.done; read = await reader.read()) {
+      const parts = (rest + read.value).split(separator);
+      rest = parts.pop() ?? '';
+      yield* parts;
+    }
+  } finally {
+    await reader.cancel().catch(() => undefined);
+  }
+}

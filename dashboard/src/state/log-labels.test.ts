@@ -1,0 +1,36 @@
+import { labeller } from './log-labels.js';
+
+function labels(most: number, ...texts: string[]): string[] {
+  const cells = texts.map((text, index) => ({ index, term: 1, kind: 'command', text }));
+  return cells.map(labeller(cells, most));
+}
+
+test('short keys keep their values', () => {
+  expect(labels(6, 'put x = 1', 'put y = twelve', 'delete x', 'lease-grant {}')).toEqual([
+    'x=1',
+    'y=twe…',
+    '−x',
+    'lease…',
+  ]);
+});
+
+test('long keys show the part in which they differ, wherever it is', () => {
+  const keys = [
+    '/registry/services/api-17/config',
+    '/registry/services/api-18/config',
+    '/registry/pods/default/web-0',
+    '/registry/pods/default/web-1',
+  ];
+  expect(labels(10, ...keys.map((key) => `put ${key} = {}`))).toEqual([
+    'api-17',
+    'api-18',
+    'web-0',
+    'web-1',
+  ]);
+  expect(labels(6, ...keys.map((key) => `txn on ${key}`))).toEqual([
+    '…pi-17',
+    '…pi-18',
+    '…web-0',
+    '…web-1',
+  ]);
+});

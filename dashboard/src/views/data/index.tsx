@@ -1,0 +1,51 @@
+/** The data browser, and what each node has of the data. */
+import { live, tab, viewer, type Tab } from '../../state/data.js';
+import { cursor, isOverEtcd, seesCluster, source } from '../../state/store.js';
+import { t } from '../translations.js';
+import { Keys } from './keys.js';
+import { Alarms, Leases, Members, Users } from './lists.js';
+import { Files, Replicas } from './nodes.js';
+
+export function DataView() {
+  const store = source.value?.store ?? null;
+  if (store === null)
+    return <p class="empty">{t('A recording does not contain keys and files.')}</p>;
+  const etcd = live.value?.store;
+  const ofNodes = seesCluster.value && !isOverEtcd.value;
+  const tabs = (
+    [
+      ['keys', t('Keys'), <Keys store={store} />],
+      ['leases', t('Leases'), etcd && <Leases etcd={etcd} />],
+      ['members', t('Members'), etcd && <Members etcd={etcd} />],
+      ['users', t('Users'), etcd && <Users etcd={etcd} />],
+      ['alarms', t('Alarms'), etcd && <Alarms etcd={etcd} />],
+      ['replicas', t('Replicas'), ofNodes ? <Replicas /> : undefined],
+      ['files', t('Files'), ofNodes ? <Files /> : undefined],
+    ] as const satisfies readonly (readonly [Tab, string, unknown])[]
+  ).filter(([, , content]) => content !== undefined);
+  const [shown, , content] = tabs.find(([name]) => name === tab.value) ?? tabs[0] ?? [];
+  return (
+    <div class="data">
+      <nav class="tabs" aria-label={t('kinds of data')}>
+        {tabs.map(([name, label]) => (
+          <button
+            key={name}
+            type="button"
+            aria-current={name === shown ? 'page' : undefined}
+            onClick={() => (tab.value = name)}
+          >
+            {label}
+          </button>
+        ))}
+      </nav>
+      {cursor.value !== null && (
+        <p class="note">
+          {t('Keys and files always show the current state, not the selected moment.')}
+        </p>
+      )}
+      <div class="tab" key={viewer.value}>
+        {content}
+      </div>
+    </div>
+  );
+}

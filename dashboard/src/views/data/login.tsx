@@ -1,0 +1,79 @@
+/** Logging in and out, and errors that a login may end. */
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { Refusal } from '../../sources/proxy-api.js';
+import { live } from '../../state/data.js';
+import { openLive } from '../../state/store.js';
+import { troubleText } from '../labels.js';
+import { sentence, t } from '../translations.js';
+
+/** Shows the login form instead of its children if the error asks for one. Other errors appear above them. */
+export function Guarded({ error, children }: { error: Error | null; children: ComponentChildren }) {
+  const needsLogin = error instanceof Refusal && error.needsLogin;
+  return (
+    <>
+      {needsLogin ? <LoginForm /> : <Trouble error={error} />}
+      {/* They are only hidden, so that an edit survives the end of a login. */}
+      <div class="guarded" hidden={needsLogin}>
+        {children}
+      </div>
+    </>
+  );
+}
+
+export function Trouble({ error }: { error: unknown }) {
+  if (error === null) return null;
+  const text = troubleText(error);
+  const user = live.value?.api.login.value?.name ?? '';
+  return (
+    <p class="notice bad" role="alert">
+      {text.includes('permission denied')
+        ? t('The roles of the user {user} do not allow this.', { user })
+        : sentence(text)}
+    </p>
+  );
+}
+
+function LoginForm() {
+  const [error, setError] = useState<unknown>(null);
+  const logIn = async (form: HTMLFormElement): Promise<void> => {
+    const fields = new FormData(form);
+    await live.value?.api.logIn(fields.get('user') as string, fields.get('password') as string);
+    await openLive();
+  };
+  return (
+    <form
+      class="card login"
+      onSubmit={(event) => {
+        event.preventDefault();
+        logIn(event.currentTarget).catch(setError);
+      }}
+    >
+      <h2>{t('Log in')}</h2>
+      <p class="note">{t('This cluster has users. You see what your roles allow.')}</p>
+      <label class="field">
+        {t('User')}
+        <input name="user" autocomplete="username" required />
+      </label>
+      <label class="field">
+        {t('Password')}
+        <input name="password" type="password" autocomplete="current-password" />
+      </label>
+      <Trouble error={error} />
+      <button type="submit" class="accent">
+        {t('log in')}
+      </button>
+    </form>
+  );
+}
+
+export function LogOut() {
+  const api = live.value?.api;
+  const login = api?.login.value ?? null;
+  if (api === undefined || login === null) return null;
+  return (
+    <button type="button" class="log-out" onClick={() => api.logOut()}>
+      {t('log out {user}', { user: login.name })}
+    </button>
+  );
+}

@@ -1,0 +1,260 @@
+/** The data browser. The other client here uses etcd's JSON gateway, so the same checks run in front of etcd. */
+import assert from 'node:assert/strict';
+import type { Locator } from 'playwright-core';
+import { Relevo } from '../../services/client/index.js';
+import { ended, withPlace, type Check, type Place } from './check.js';
+import { fill, KUBERNETES } from './data-sets.js';
+import { WatchedPage } from './watched-page.js';
+
+type Site = Omit<Place, 'proxy'>;
+
+/** Keys and values have one character for each byte. */
+function otherClient({ endpoints: [endpoint = ''] }: Site) {
+  const call = async <Response>(path: string, body: object): Promise<Response> => {
+    const response = await fetch(`http://${endpoint}/v3/${path}`, {
+      method: 'POST',
+      body: JSON.stringify(body),
+    });
+    assert.ok(response.ok, `${path}: ${response.status}`);
+    return (await response.json()) as Response;
+  };
+  return {
+    call,
+    put: (key: string, value: string, lease = '0') =>
+      call('kv/put', { key: btoa(key), value: btoa(value), lease }),
+    get: async (key: string) => {
+      const { kvs = [] } = await call<{ kvs?: { value?: string; lease?: string }[] }>('kv/range', {
+        key: btoa(key),
+      });
+      return kvs.map(({ value = '', lease = '0' }) => ({ value: atob(value), lease }))[0];
+    },
+  };
+}
+
+type Other = ReturnType<typeof otherClient>;
+
+async function openData({ browser, origin, token }: Site): Promise<WatchedPage> {
+  const watched = await WatchedPage.open(browser, `${origin}/#token=${token}`);
+  await watched.page.getByRole('heading', { name: /live|etcd/ }).waitFor();
+  await watched.press('Data');
+  return watched;
+}
+
+const shows = (part: Locator, text: string | RegExp): Promise<void> =>
+  part.filter({ hasText: text }).first().waitFor();
+const valueOf = ({ page }: WatchedPage): Locator => page.getByRole('region', { name: 'value' });
+
+export async function browses(site: Site): Promise<void> {
+  const other = otherClient(site);
+  for (let at = 0; at < 130; at += 1)
+    await other.put(`jobs/${String(at).padStart(3, '0')}`, '{"id":12345678901234567890}');
+  const watched = await openData(site);
+  await pagesAndSearches(watched);
+  await editsAndFollows(watched, other);
+  await showsHostileBytes(watched, other);
+  await deletesAFolder(watched, other);
+  await watched.press('Members');
+  await watched.page.locator('.record').nth(2).waitFor();
+  await watched.press('Alarms');
+  await watched.page.getByText('There are no alarms').waitFor();
+  await ended(watched);
+}
+
+async function pagesAndSearches(watched: WatchedPage): Promise<void> {
+  const { page } = watched;
+  await page.getByRole('button', { name: 'jobs/ 130', exact: true }).waitFor();
+  await watched.press('next page');
+  await watched.press('100');
+  await shows(valueOf(watched), '"id": 12345678901234567890');
+  await page.getByLabel('search keys').fill('jobs/12');
+  await page.getByText('10 keys with this prefix').waitFor();
+  await page.getByLabel('search keys').fill('S/07');
+  await page.getByText('found 10, in 130 of 130 keys').waitFor();
+  await page.getByLabel('search keys').fill('');
+}
+
+async function editsAndFollows(watched: WatchedPage, other: Other): Promise<void> {
+  const { page } = watched;
+  const write = async (text: string): Promise<void> => {
+    await page.locator('textarea').fill(text);
+    await watched.press('save');
+  };
+  await watched.press('new key');
+  await page.getByLabel('New key').fill('jobs/000');
+  await write('one');
+  await page.getByText('this key exists already').waitFor();
+  await page.getByLabel('New key').fill('colour');
+  await write('red');
+  await shows(valueOf(watched), 'red');
+
+  const { ID: lease } = await other.call<{ ID: string }>('lease/grant', { TTL: 6_000 });
+  await other.put('colour', 'green', lease);
+  await shows(valueOf(watched), 'green');
+  await page.getByText(/min of 100 min left/).waitFor();
+
+  // The other write comes while the request of the page is on its way.
+  await page.route(
+    '**/kv/txn',
+    (route) => other.put('colour', 'blue', lease).then(() => route.continue()),
+    { times: 1 },
+  );
+  await watched.press('edit');
+  await write('mine');
+  await page.getByText('Not saved: the key was changed').waitFor();
+  assert.equal((await other.get('colour'))?.value, 'blue');
+  await watched.press('save my value anyway');
+  await shows(valueOf(watched), 'mine');
+  assert.deepEqual(await other.get('colour'), { value: 'mine', lease });
+
+  await watched.press(/^revision \d+ created/);
+  await shows(valueOf(watched), 'red');
+  await watched.press('Leases');
+  await watched.press('its keys');
+  await watched.press('colour');
+  await watched.press('delete');
+  await watched.press('delete 1 key');
+  await page.getByText('This key does not exist').waitFor();
+  await page.locator('.history li').nth(4).waitFor();
+  assert.deepEqual(await page.locator('.history small').allInnerTexts(), [
+    'deleted',
+    'changed',
+    'changed',
+    'changed',
+    'created',
+  ]);
+}
+
+async function showsHostileBytes(watched: WatchedPage, other: Other): Promise<void> {
+  const { page } = watched;
+  const markup = '<img src=x onerror=alert(1)>';
+  await other.put(`${markup}\xe2\x80\xae`, markup);
+  await other.put('\0\xff', '\xff\r\n\0');
+  await watched.press(String.raw`${markup}\xe2\x80\xae`);
+  await shows(valueOf(watched), markup);
+  assert.equal(await page.locator('img').count(), 0);
+  await watched.press(String.raw`\x00\xff`);
+  await shows(valueOf(watched), 'ff 0d 0a 00');
+  await watched.press('edit');
+  await page.locator('textarea').pressSequentially('fe ');
+  await watched.press('save');
+  await page.getByText('5 B').waitFor();
+  await page.locator('textarea').waitFor({ state: 'detached' });
+  assert.equal((await other.get('\0\xff'))?.value.replace('\xfe', ''), '\xff\r\n\0');
+}
+
+async function deletesAFolder(watched: WatchedPage, other: Other): Promise<void> {
+  await other.put('jobs0', 'the first key after the folder');
+  await watched.press('delete all keys in jobs/');
+  await watched.page.getByText('Delete 130 keys?').waitFor();
+  await other.put('jobs/new', '');
+  await watched.press('delete 130 keys');
+  await watched.page.getByText('Nothing was deleted').waitFor();
+  await watched.press('delete 131 keys');
+  await watched.page.getByText('131 keys deleted').waitFor();
+  assert.deepEqual(
+    [await other.get('jobs/new'), (await other.get('jobs0'))?.lease],
+    [undefined, '0'],
+  );
+}
+
+export async function keepsToRights(site: Site): Promise<void> {
+  const other = otherClient(site);
+  for (const key of ['app/a', 'app/b', 'docs/a', 'secret/a']) await other.put(key, '1');
+  const permit = (permType: string, folder: string) =>
+    [
+      'role/grant',
+      { name: 'team', perm: { permType, key: btoa(`${folder}/`), range_end: btoa(`${folder}0`) } },
+    ] as const;
+  for (const [path, body] of [
+    ['role/add', { name: 'team' }],
+    permit('READWRITE', 'app'),
+    permit('READ', 'docs'),
+    ['user/add', { name: 'ada', password: 'pw', options: {} }],
+    ['user/grant', { user: 'ada', role: 'team' }],
+    ['user/add', { name: 'root', password: 'secret', options: {} }],
+    ['user/grant', { user: 'root', role: 'root' }],
+    ['enable', {}],
+  ] as const) {
+    await other.call(`auth/${path}`, body);
+  }
+  const watched = await openData(site);
+  const { page } = watched;
+  const logIn = async (user: string, password: string): Promise<void> => {
+    await page.getByLabel('User', { exact: true }).fill(user);
+    await page.getByLabel('Password').fill(password);
+    await watched.press('log in');
+  };
+  await logIn('ada', 'wrong');
+  await page.getByText('authentication failed').waitFor();
+  await logIn('ada', 'pw');
+  await page.getByText('3 keys', { exact: true }).waitFor();
+  await watched.press(/^docs\//);
+  assert.doesNotMatch(await page.locator('main').innerText(), /secret/);
+  await watched.press('delete all keys in docs/');
+  await watched.press('delete 1 key');
+  await page.getByText('The roles of the user ada do not allow this').waitFor();
+  await watched.press('cancel');
+  await watched.press('delete all keys in app/');
+  await watched.press('delete 2 keys');
+  await page.getByText('2 keys deleted').waitFor();
+  await Promise.all([page.waitForEvent('load'), watched.press('log out ada')]);
+  await page.getByRole('heading', { name: /live|etcd/ }).waitFor();
+  await watched.press('Data');
+  await logIn('root', 'secret');
+  await page.getByRole('button', { name: /^secret\// }).waitFor();
+  await page.reload();
+  await watched.leader();
+  await watched.press('Data');
+  await watched.press('Users');
+  await page.getByText('read and write: app/…').waitFor();
+  await ended(watched, /status of 40[013]/);
+}
+
+const MIB = 1_024 * 1_024;
+
+async function staysQuick(site: Site, count: number): Promise<string> {
+  const relevo = await Relevo.connect(site.endpoints);
+  const small = (at: number) => [KUBERNETES.pairAt(at)[0], 'k8s\0'] as const;
+  await fill(relevo, { ...KUBERNETES, count, pairAt: small });
+  for (const name of 'abcd') await relevo.put(`large/${name}`, Buffer.alloc(MIB, `${name}\0`));
+  await relevo.close();
+  const watched = await openData(site);
+  let bytes = 0;
+  watched.page.on('response', (response) => {
+    if (response.url().includes('/v3/'))
+      void response.body().then(
+        ({ length }) => (bytes += length),
+        () => 0,
+      );
+  });
+  const times: number[] = [];
+  for (const name of [/^large\//, /^\/registry\//, ...KUBERNETES.path, 'a']) {
+    const began = performance.now();
+    await watched.press(name);
+    times.push(Math.round(performance.now() - began));
+    if (String(name).includes('payment')) await watched.press(/^\/registry\//);
+  }
+  await shows(valueOf(watched), '61 00 61 00');
+  await watched.page.waitForTimeout(3_000);
+  const elements = await watched.page.locator('main *').count();
+  assert.ok(bytes < 2.5 * MIB, `${bytes} bytes were read to show one value of 1 MiB`);
+  assert.ok(elements < 500, `${elements} elements are drawn`);
+  await ended(watched);
+  return `${(bytes / MIB).toFixed(1)} MiB read, ${elements} elements, clicks after ${times.join(', ')} ms`;
+}
+
+export const DATA_CHECKS: readonly Check[] = [
+  {
+    name: 'data: pages, search, edits that collide, history, hostile bytes, and the rights of a user',
+    run: ({ browser }) =>
+      withPlace(browser, async (place) => {
+        await browses(place);
+        await keepsToRights(place);
+        return undefined;
+      }),
+  },
+  {
+    name: 'data: with a million keys and values of 1 MiB, it reads and draws only what it shows',
+    run: ({ browser }) => withPlace(browser, (place) => staysQuick(place, 1_000_000)),
+  },
+];

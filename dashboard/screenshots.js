@@ -32,7 +32,7 @@ await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
 const address = `http://127.0.0.1:${server.address().port}/#s=${encodeScript(story())}`;
 const browser = await launch(path);
 for (const colorScheme of ['light', 'dark']) {
-  const viewport = { width: 1280, height: 800 };
+  const viewport = { width: 1280, height: 900 };
   const page = await browser.newPage({ viewport, colorScheme });
   await page.goto(address);
   await page.getByText('all properties hold').waitFor();

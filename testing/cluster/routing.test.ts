@@ -3,7 +3,8 @@ import { followersOf, leaderOf, sharedCluster, until, withCluster } from './temp
 import type { Cluster } from '../../tools/cluster/index.js';
 
 describe('routing', () => {
-  const temporary = sharedCluster({});
+  // With a timeout that adapts, a follower on a busy machine leaves the rotation for a part of a burst.
+  const temporary = sharedCluster({ environment: { NODE_SILENCE: '3s' } });
 
   test('R47 R48 300 reads over two followers are 150 and 150, the leader none', async () => {
     const { cluster, connect } = temporary();

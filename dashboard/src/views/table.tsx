@@ -73,6 +73,7 @@ export function StateTable() {
       </table>
       {now.status.members.map(
         ({ node, name, state, problem }) =>
+          kind.value === 'live' &&
           state !== 'down' &&
           problem !== '' &&
           !isLost.value && (
@@ -138,5 +139,11 @@ function Timers({ member, atMs }: { member: MemberStatus; atMs: number }) {
     const left = leftMs(timer, member, atMs);
     return `${name} ${left === null ? '?' : msText(Math.ceil(left / 20) * 20)}`;
   };
-  return <>{member.status?.timers.map(textOf).join(', ')}</>;
+  return (
+    <>
+      {member.status?.timers.map((timer) => (
+        <span key={timer.name}>{textOf(timer)} </span>
+      ))}
+    </>
+  );
 }

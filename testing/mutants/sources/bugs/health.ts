@@ -30,9 +30,12 @@ export const HEALTH: readonly SourceBug[] = [
   {
     name: 'page-failed-to-fetch',
     what: 'Without its proxy, the page answers an action with "Failed to fetch".',
-    file: 'dashboard/src/sources/live-source.ts',
+    file: 'dashboard/src/sources/proxy-api.ts',
     edits: [
-      { text: 'throw new Error(unanswered, { cause: error });', replacement: 'throw error;' },
+      {
+        text: 'throw new Error(changes ? UNKNOWN : UNANSWERED, { cause });',
+        replacement: 'throw cause;',
+      },
     ],
     test: {
       file: 'dashboard/src/sources/live-source.test.ts',

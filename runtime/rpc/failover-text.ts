@@ -1,4 +1,4 @@
-/** Describes the timeouts of the nodes and the last failover, for `relevo cluster` and the dashboard. */
+/** Describes the timeouts of the nodes and the last failover, for `relevo cluster`. */
 import type { Failover, LeaderTimeout } from '../../proto/generated/relevo/v1/status.js';
 
 /** Each part fits into a line of 80 columns. `details` may be empty. */

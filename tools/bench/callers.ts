@@ -2,10 +2,8 @@
  * The process that runs all callers of one system (CallerProcess starts it). Each system has its own process, so that
  * compiled code and garbage of one client library do not affect the other's results. It runs one task after the other.
  */
-import { execFileSync } from 'node:child_process';
 import process from 'node:process';
 import { etcdClient, relevoClient } from './clients.js';
-import { GO_CALLERS } from './go-programs.js';
 import { runLoop, type LoopOptions, type LoopResult, type Operation } from './loops.js';
 import { keyCount, operationOf, type ClientKind, type Kind } from './operations.js';
 
@@ -37,10 +35,6 @@ process.on('disconnect', () => process.exit());
 async function work(task: Task): Promise<LoopResult | null> {
   const { endpoints, valueBytes, kind, loop } = task;
   const keys = keyCount(valueBytes);
-  if (task.client === 'go' && loop !== null) {
-    const input = JSON.stringify({ endpoints, valueBytes, kind, keys, ...loop });
-    return JSON.parse(execFileSync(GO_CALLERS, { input, encoding: 'utf8' })) as LoopResult;
-  }
   const callers = loop === null ? FILLERS : 'callers' in loop ? loop.callers : OPEN_CALLERS;
   const client =
     task.client === 'relevo' ? await relevoClient(endpoints) : etcdClient(endpoints, callers);

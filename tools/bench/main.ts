@@ -3,16 +3,16 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { existsSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import process from 'node:process';
-import { compare } from './comparison.js';
+import { compare, type Row } from './comparison.js';
 import { EtcdCluster } from './etcd-cluster.js';
 import { measureFailover } from './failover.js';
 import { measureFairness } from './fairness.js';
 import { findingsTable, type Finding } from './finding.js';
 import { GO_CALLERS, HOW_TO_BUILD, NEWEST_ETCD } from './go-programs.js';
 import { measureGrowth, PARTS } from './growth.js';
-import { measureOffHeap } from './off-heap.js';
 import { TITLES, type ClientKind, type Kind } from './operations.js';
 import { plotOf } from './plot.js';
+import { CASES, measureSpeed } from './speed.js';
 import { measureSteadiness } from './steady.js';
 import { startEtcd, startProxyFor, startRelevo, type Subject } from './subject.js';
 import { tableOf } from './table.js';
@@ -51,8 +51,8 @@ const command = new Command('bench')
   .option('--beside <path>', 'the program of another release of etcd, to measure it too')
   .option(
     '--clients <list>',
-    "relevo (the library), etcd (a small client of etcd's API), go (etcd's own)",
-    someOf(['relevo', 'etcd', 'go']),
+    "relevo (the library), etcd (a small client of etcd's API)",
+    someOf(['relevo', 'etcd']),
     ['relevo', 'etcd'],
   )
   .option('--kinds <list>', KINDS.join(', '), someOf(KINDS), ['put', 'get'])
@@ -67,6 +67,17 @@ const command = new Command('bench')
   .option('--plot <file>', 'also draw the results as SVG')
   .option('--json', 'print the results as JSON')
   .action(() => sideBySide(false));
+command
+  .command('speed')
+  .description(
+    "Compares with etcd at lists, events, leases and large values, with etcd's Go client.",
+  )
+  .option('--only <cases>', 'which cases to run', someOf(Object.keys(CASES)), Object.keys(CASES))
+  .action(async ({ only: cases }: { only: string[] }) => {
+    const options = command.opts<Options>();
+    const machine = checkMachine(options, true, true);
+    show(await measureSpeed({ ...options, cases, say }), machine);
+  });
 command
   .command('over-etcd')
   .description('Measures what a proxy in front of an etcd cluster costs, also with BATCH_PUTS.')
@@ -108,18 +119,13 @@ command
     'Counts system calls, wake-ups and garbage of each process, for each operation. Needs Linux.',
   )
   .action(async () => console.log(await measureWork(command.opts<Options>())));
-command
-  .command('off-heap')
-  .description('Compares the store with a prototype that keeps a million keys outside the heap.')
-  .action(() => report(measureOffHeap()));
 await command.parseAsync();
 
 async function sideBySide(isOverEtcd: boolean): Promise<void> {
   const options = command.opts<Options>();
-  const { root, set, rates, plot, beside } = options;
+  const { root, set, rates, beside } = options;
   const needsEtcd = isOverEtcd || options.compare !== undefined;
   const machine = checkMachine(options, needsEtcd);
-  say(`machine    ${machine}`);
   const subjects: Subject[] = [];
   try {
     const etcd = needsEtcd ? await startEtcd(root, options.etcd) : null;
@@ -135,28 +141,33 @@ async function sideBySide(isOverEtcd: boolean): Promise<void> {
     }
     const loads =
       rates?.map((perSecond) => ({ perSecond })) ?? options.callers.map((callers) => ({ callers }));
-    const rows = await compare(subjects, { ...options, loads, valueBytes: options.value }, say);
-    console.log(options.json === true ? JSON.stringify(rows) : tableOf(rows));
-    if (plot !== undefined)
-      writeFileSync(plot, plotOf(rows, rates === undefined ? 'rate' : 'p99', machine));
-    if (rows.some(({ rounds }) => rounds.some(({ failed }) => failed > 0))) process.exitCode = 1;
+    show(await compare(subjects, { ...options, loads, valueBytes: options.value }, say), machine);
   } finally {
     for (const subject of subjects) await subject.stop();
   }
 }
 
-/** Describes the machine. Ends the process if a program is missing. */
-function checkMachine({ etcd, beside, clients, rates }: Options, needsEtcd: boolean): string {
+/** Prints and draws the rows. The exit status is 1 if a request has failed. */
+function show(rows: readonly Row[], machine: string): void {
+  const { json, plot, rates } = command.opts<Options>();
+  console.log(json === true ? JSON.stringify(rows) : tableOf(rows));
+  if (plot !== undefined)
+    writeFileSync(plot, plotOf(rows, rates === undefined ? 'rate' : 'p99', machine));
+  if (rows.some(({ rounds }) => rounds.some(({ failed }) => failed > 0))) process.exitCode = 1;
+}
+
+/** Prints and returns a description of the machine. Ends the process if a program is missing. */
+function checkMachine({ etcd, beside }: Options, needsEtcd: boolean, needsGo = false): string {
   const missing = (path: string): never =>
     command.error(`NOT RUN: ${path} is missing; ${HOW_TO_BUILD}`, { exitCode: NOT_RUN });
   if (beside !== undefined && EtcdCluster.installed(beside) === null) missing(beside);
-  if (clients.includes('go')) {
-    if (rates !== undefined)
-      command.error('error: the Go client has no open loop; leave out --rates');
-    if (!existsSync(GO_CALLERS)) missing(GO_CALLERS);
-  }
-  const machine = `${cpus().length} x ${cpus()[0]?.model ?? 'unknown'}, Node ${process.versions.node}`;
-  return needsEtcd ? `${machine}, etcd ${EtcdCluster.installed(etcd) ?? missing(etcd)}` : machine;
+  if (needsGo && !existsSync(GO_CALLERS)) missing(GO_CALLERS);
+  const host = `${cpus().length} x ${cpus()[0]?.model ?? 'unknown'}, Node ${process.versions.node}`;
+  const machine = needsEtcd
+    ? `${host}, etcd ${EtcdCluster.installed(etcd) ?? missing(etcd)}`
+    : host;
+  say(`machine    ${machine}`);
+  return machine;
 }
 
 /** Prints the findings. The exit status is 1 if a target was missed. */

@@ -18,7 +18,6 @@ export type Kind = keyof typeof TITLES;
 export type ClientKind = 'relevo' | 'etcd' | 'go';
 
 export function canRun(client: ClientKind, kind: Kind): boolean {
-  if (client === 'go') return kind === 'put' || kind === 'get';
   return client === 'etcd' || (kind !== 'watched' && kind !== 'unwatched');
 }
 

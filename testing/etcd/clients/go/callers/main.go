@@ -1,14 +1,15 @@
-// Package main is a closed loop of etcd's Go client, for npm run bench. It reads its task and prints its result as JSON.
+// Package main puts load on a server with etcd's Go client, for npm run bench. It reads tasks from its input, and prints one
+// result for each, all as lines of JSON. The first task prepares the keys, watches and leases, and the others use them.
 package main
 
 import (
 	"context"
 	"encoding/json"
-	"fmt"
+	"io"
 	"log"
+	"math"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,65 +18,119 @@ import (
 )
 
 type task struct {
-	Endpoints                 []string
-	Kind                      string
+	Endpoints []string
+	Kind      string
+	// Keys is also the number of watches or leases.
 	Keys, ValueBytes, Callers int
-	WarmUpMs, MeasureMs       float64
+	// With MeasureMs 0, the task only prepares.
+	WarmUpMs, MeasureMs float64
 }
+
+// An operation gets a number that is different in each call.
+type operation func(ctx context.Context, caller, n int) error
+
+// A load is measured by its operation. The operation beside it, if any, runs in one more caller, and has its own latencies.
+type load struct{ measured, beside operation }
 
 func main() {
-	var given task
-	if err := json.NewDecoder(os.Stdin).Decode(&given); err != nil {
-		log.Fatal(err)
-	}
-	client, err := clientv3.New(clientv3.Config{Endpoints: given.Endpoints})
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer client.Close()
-	if err := json.NewEncoder(os.Stdout).Encode(run(client, given)); err != nil {
-		log.Fatal(err)
+	log.SetFlags(0)
+	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	var prepared *load
+	for {
+		var given task
+		if err := input.Decode(&given); err == io.EOF {
+			return
+		} else {
+			check(err)
+		}
+		if prepared == nil {
+			prepare, isKnown := kinds[given.Kind]
+			if !isKnown {
+				log.Fatalf("there is no kind %q", given.Kind)
+			}
+			client := must(clientv3.New(clientv3.Config{Endpoints: given.Endpoints, MaxCallRecvMsgSize: math.MaxInt32}))
+			prepared = new(prepare(&store{client, given}))
+		}
+		check(output.Encode(run(*prepared, given)))
 	}
 }
 
-func run(client *clientv3.Client, given task) map[string]any {
-	value := strings.Repeat("v", given.ValueBytes)
+func run(work load, given task) map[string]any {
+	if given.MeasureMs == 0 {
+		return nil
+	}
 	begin := time.Now().Add(time.Duration(given.WarmUpMs) * time.Millisecond)
 	end := begin.Add(time.Duration(given.MeasureMs) * time.Millisecond)
 	// So each call has a deadline, as in real programs.
-	ctx, cancel := context.WithDeadline(context.Background(), end.Add(30*time.Second))
+	ctx, cancel := context.WithDeadline(context.Background(), end.Add(2*time.Minute))
 	defer cancel()
-	var started, failed atomic.Int64
+	var measured, beside tally
 	var callers sync.WaitGroup
-	latencies := make([][]float64, given.Callers)
 	for caller := range given.Callers {
-		callers.Go(func() {
-			for start := time.Now(); start.Before(end); start = time.Now() {
-				key := fmt.Sprintf("k%07d", started.Add(1)*7919%int64(given.Keys))
-				operation := clientv3.OpGet(key)
-				if given.Kind == "put" {
-					operation = clientv3.OpPut(key, value)
-				}
-				if _, err := client.Do(ctx, operation); err != nil {
-					failed.Add(1)
-				} else if now := time.Now(); now.After(begin) && now.Before(end) {
-					latencies[caller] = append(latencies[caller], now.Sub(start).Seconds()*1000)
-				}
-			}
-		})
+		callers.Go(func() { measured.loop(ctx, work.measured, caller, begin, end) })
+	}
+	if work.beside != nil {
+		callers.Go(func() { beside.loop(ctx, work.beside, 0, begin, end) })
 	}
 	callers.Wait()
-	all := slices.Concat(latencies...)
+	result := measured.result(given.MeasureMs)
+	if work.beside != nil {
+		result["beside"] = beside.result(given.MeasureMs)
+	}
+	return result
+}
+
+var lastNumber atomic.Int64
+
+type tally struct {
+	sync.Mutex
+	operations, failed int
+	// An operation counts with the share of its time that is within the measurement, because a round may have only a few.
+	inTime    float64
+	latencies []float64
+}
+
+func (t *tally) loop(ctx context.Context, work operation, caller int, begin, end time.Time) {
+	for start := time.Now(); start.Before(end); start = time.Now() {
+		err := work(ctx, caller, int(lastNumber.Add(1)))
+		took := time.Since(start)
+		within := min(took, end.Sub(start)) - max(0, begin.Sub(start))
+		t.Lock()
+		if err != nil {
+			if t.failed++; t.failed == 1 {
+				log.Print(err)
+			}
+		} else if t.operations++; within > 0 {
+			t.inTime += float64(within) / float64(took)
+			t.latencies = append(t.latencies, took.Seconds()*1000)
+		}
+		t.Unlock()
+	}
+}
+
+func (t *tally) result(measureMs float64) map[string]any {
+	all := t.latencies
 	if len(all) == 0 {
 		log.Fatal("no call succeeded")
 	}
 	slices.Sort(all)
 	return map[string]any{
-		"operations": started.Load() - failed.Load(),
-		"failed":     failed.Load(),
-		"rate":       float64(len(all)) * 1000 / given.MeasureMs,
+		"operations": t.operations,
+		"failed":     t.failed,
+		"rate":       t.inTime * 1000 / measureMs,
 		"p50":        all[len(all)/2],
 		"p99":        all[len(all)*99/100],
 		"p999":       all[len(all)*999/1000],
 	}
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func must[T any](result T, err error) T {
+	check(err)
+	return result
 }

@@ -1,0 +1,224 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+const (
+	prefix   = "/registry/pods/"
+	pageKeys = 500
+	// Longer than any benchmark.
+	leaseSeconds = 3600
+	// How many keep-alives one caller of the kind "renew" sends before it waits for their responses.
+	renewedAtOnce = 1000
+)
+
+var (
+	background = context.Background()
+	noise      = func() string { bytes := make([]byte, 8<<20); rand.Read(bytes); return string(bytes) }()
+)
+
+var kinds = map[string]func(*store) load{
+	"put":        func(s *store) load { s.fill(); return load{measured: s.put} },
+	"get":        func(s *store) load { s.fill(); return load{measured: s.get} },
+	"list":       func(s *store) load { s.fill(); return load{measured: s.list} },
+	"pages":      func(s *store) load { s.fill(); return load{measured: s.pages} },
+	"besideList": func(s *store) load { s.fill(); return load{measured: s.get, beside: s.list} },
+	"events":     (*store).events,
+	"guarded":    func(s *store) load { return load{measured: s.guarded()} },
+	"renew":      (*store).renew,
+	"renewOnce":  (*store).renewOnce,
+	"kubernetes": (*store).kubernetes,
+}
+
+type store struct {
+	*clientv3.Client
+	task
+}
+
+// About 50 bytes. Consecutive numbers are spread over all keys.
+func (s *store) key(n int) string {
+	at := n * 7919 % s.Keys
+	return fmt.Sprintf("%snamespace-%03d/workload-%012d", prefix, at%100, at)
+}
+
+// Random bytes.
+func (s *store) value(n int) string {
+	at := n * 7919 % (len(noise) - s.ValueBytes)
+	return noise[at : at+s.ValueBytes]
+}
+
+func (s *store) put(ctx context.Context, _, n int) error {
+	_, err := s.Put(ctx, s.key(n), s.value(n))
+	return err
+}
+
+func (s *store) get(ctx context.Context, _, n int) error {
+	got, err := s.Get(ctx, s.key(n))
+	if err == nil && (len(got.Kvs) != 1 || len(got.Kvs[0].Value) != s.ValueBytes) {
+		return errors.New("a value is missing")
+	}
+	return err
+}
+
+func (s *store) fill() {
+	forEach(s.Keys, min(500, max(1, (4<<20)/s.ValueBytes)), func(n int) { check(s.put(background, 0, n)) })
+}
+
+func (s *store) list(ctx context.Context, _, _ int) error {
+	got, err := s.Get(ctx, prefix, clientv3.WithPrefix())
+	if err != nil {
+		return err
+	}
+	return s.expectAll(len(got.Kvs))
+}
+
+// As Kubernetes does it: all pages are of the revision of the first.
+func (s *store) pages(ctx context.Context, _, _ int) error {
+	from, end, revision, keys := prefix, clientv3.GetPrefixRangeEnd(prefix), int64(0), 0
+	for {
+		page, err := s.Get(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(pageKeys), clientv3.WithRev(revision))
+		if err != nil {
+			return err
+		}
+		if keys += len(page.Kvs); !page.More {
+			return s.expectAll(keys)
+		}
+		if revision == 0 {
+			revision = page.Header.Revision
+		}
+		from = string(page.Kvs[len(page.Kvs)-1].Key) + "\x00"
+	}
+}
+
+func (s *store) expectAll(keys int) error {
+	if keys != s.Keys {
+		return fmt.Errorf("a list has %d of %d keys", keys, s.Keys)
+	}
+	return nil
+}
+
+// One caller puts a key, and waits until each of its watches has the event.
+func (s *store) events() load {
+	var missing sync.WaitGroup
+	forEach(s.Keys, 100, func(int) { s.watch(s.key(0), func(*clientv3.Event) { missing.Done() }) })
+	return load{measured: func(ctx context.Context, _, n int) error {
+		missing.Add(s.Keys)
+		must(s.Put(ctx, s.key(0), s.value(n)))
+		missing.Wait()
+		return nil
+	}}
+}
+
+// Returns when the watch is created.
+func (s *store) watch(key string, take func(*clientv3.Event), options ...clientv3.OpOption) {
+	responses := s.Watch(background, key, append(options, clientv3.WithCreatedNotify())...)
+	<-responses
+	go func() {
+		for response := range responses {
+			check(response.Err())
+			for _, event := range response.Events {
+				take(event)
+			}
+		}
+	}()
+}
+
+// Each caller updates its own keys if their revision is unchanged, while one watch gets all changes with the previous values.
+// A caller waits if the watch is far behind, so the rate is also that of the events.
+func (s *store) guarded() operation {
+	unseen := make(chan struct{}, 1000)
+	revisions := make([]int64, s.Keys)
+	forEach(s.Keys, 100, func(n int) { revisions[n] = must(s.Put(background, s.key(n), s.value(n))).Header.Revision })
+	s.watch(prefix, func(*clientv3.Event) { <-unseen }, clientv3.WithPrefix(), clientv3.WithPrevKV())
+	return func(ctx context.Context, caller, n int) error {
+		at := n%(s.Keys/s.Callers)*s.Callers + caller
+		key := s.key(at)
+		unseen <- struct{}{}
+		isUnchanged := clientv3.Compare(clientv3.ModRevision(key), "=", revisions[at])
+		done := must(s.Txn(ctx).If(isUnchanged).Then(clientv3.OpPut(key, s.value(n))).Else(clientv3.OpGet(key)).Commit())
+		if !done.Succeeded {
+			check(errors.New("a guarded update found another revision"))
+		}
+		revisions[at] = done.Header.Revision
+		return nil
+	}
+}
+
+func (s *store) grant(count int) []clientv3.LeaseID {
+	leases := make([]clientv3.LeaseID, count)
+	forEach(count, 500, func(n int) { leases[n] = must(s.Grant(background, leaseSeconds)).ID })
+	return leases
+}
+
+// Many keep-alives in a row on one stream, as Lease.KeepAlive sends them. Three callers reach all members of etcd.
+func (s *store) renew() load {
+	leases := s.grant(s.Keys)
+	streams := make([]etcdserverpb.Lease_LeaseKeepAliveClient, s.Callers)
+	for caller := range streams {
+		streams[caller] = must(etcdserverpb.NewLeaseClient(s.ActiveConnection()).LeaseKeepAlive(background))
+	}
+	return load{measured: func(_ context.Context, caller, n int) error {
+		for at := range renewedAtOnce {
+			check(streams[caller].Send(&etcdserverpb.LeaseKeepAliveRequest{ID: int64(leases[(n*renewedAtOnce+at)%s.Keys])}))
+		}
+		for range renewedAtOnce {
+			if must(streams[caller].Recv()).TTL != leaseSeconds {
+				check(errors.New("a lease has ended"))
+			}
+		}
+		return nil
+	}}
+}
+
+// A new stream for each keep-alive.
+func (s *store) renewOnce() load {
+	leases := s.grant(s.Keys)
+	return load{measured: func(ctx context.Context, _, n int) error {
+		_, err := s.KeepAliveOnce(ctx, leases[n%s.Keys])
+		return err
+	}}
+}
+
+// Of ten small requests, five are guarded updates, three are gets, one puts a key with a lease, and one keeps a lease alive. Each
+// namespace has a watch, and one caller lists all keys in pages all the time.
+func (s *store) kubernetes() load {
+	update, leases := s.guarded(), s.grant(1000)
+	for namespace := range 100 {
+		s.watch(fmt.Sprintf("%snamespace-%03d/", prefix, namespace), func(*clientv3.Event) {}, clientv3.WithPrefix())
+	}
+	return load{beside: s.pages, measured: func(ctx context.Context, caller, n int) (err error) {
+		switch share, lease := n%10, leases[n/10%len(leases)]; {
+		case share < 5:
+			return update(ctx, caller, n/10)
+		case share < 8:
+			return s.get(ctx, caller, n/10)
+		case share < 9:
+			_, err = s.Put(ctx, fmt.Sprintf("/registry/events/%d", lease), s.value(n)[:500], clientv3.WithLease(lease))
+		default:
+			_, err = s.KeepAliveOnce(ctx, lease)
+		}
+		return err
+	}}
+}
+
+func forEach(count, callers int, work func(n int)) {
+	var next atomic.Int64
+	var group sync.WaitGroup
+	for range callers {
+		group.Go(func() {
+			for n := int(next.Add(1)) - 1; n < count; n = int(next.Add(1)) - 1 {
+				work(n)
+			}
+		})
+	}
+	group.Wait()
+}

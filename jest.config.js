@@ -1,6 +1,7 @@
 /** Tests are next to their sources. swc transforms the ES modules, and `npm run verify` checks the types. */
 export default {
   testEnvironment: './scripts/test-environment.js',
+  setupFilesAfterEnv: ['./scripts/test-equality.js'],
   // Use all cores. Tests of processes mostly wait, and other tests run meanwhile.
   maxWorkers: '100%',
   // The limit is high because the machine may be busy. It should catch tests that hang, not slow ones.

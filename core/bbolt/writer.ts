@@ -25,9 +25,7 @@ const CHILDREN_MIN = 2;
 
 export interface NewEntry {
   readonly key: Uint8Array;
-  /** The room for the value. */
-  readonly valueBytesMax: number;
-  value(): Uint8Array;
+  readonly value: Uint8Array;
 }
 
 export interface NewBucket {
@@ -51,11 +49,7 @@ type Node = { readonly id: number; readonly pages: number } & (
   | { readonly kind: 'branch'; readonly children: readonly Child[] }
 );
 
-export const entryOf = (key: Uint8Array, value: Uint8Array): NewEntry => ({
-  key,
-  valueBytesMax: value.length,
-  value: () => value,
-});
+export const entryOf = (key: Uint8Array, value: Uint8Array): NewEntry => ({ key, value });
 
 /** `buckets`: in the order of their names. It yields after each node, so that the caller can pause. */
 export function* layoutOf(buckets: readonly NewBucket[]): Generator<undefined, Layout> {
@@ -116,7 +110,7 @@ class Tree {
     let leaf: NewEntry[] = [];
     let bytes = HEADER_BYTES;
     for (const entry of entries) {
-      const added = ELEMENT_BYTES + entry.key.length + entry.valueBytesMax;
+      const added = ELEMENT_BYTES + entry.key.length + entry.value.length;
       const room = pagesFor(bytes) * PAGE_BYTES;
       if (bytes + added > room && room - bytes <= room * UNUSED_MAX) {
         yield* this.#addLeaf(leaf, bytes);
@@ -161,7 +155,7 @@ function leafPage({ id, pages, entries, flags }: Extract<Node, { kind: 'leaf' }>
   let element = HEADER_BYTES;
   let data = element + entries.length * ELEMENT_BYTES;
   for (const entry of entries) {
-    const [key, value] = [entry.key, entry.value()];
+    const { key, value } = entry;
     view.setUint32(element, flags, true);
     view.setUint32(element + 4, data - element, true);
     view.setUint32(element + 8, key.length, true);

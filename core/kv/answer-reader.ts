@@ -1,5 +1,6 @@
-import { BYTES_OF_NUMBERS, bytesOfPair, type Keyspace, type RangeQuery } from './keyspace.js';
-import { needsSelection, select, shownPair } from './range-selection.js';
+import type { Keyspace, RangeQuery } from './keyspace.js';
+import { needsSelection, select, selectedPair, shownPair } from './range-selection.js';
+import { BYTES_OF_NUMBERS, bytesOfPair } from './stored-pair.js';
 import type { KeyRange, Pair, Range, RangeResult } from './types.js';
 import { unitsOf, type Steps } from './work.js';
 
@@ -41,7 +42,7 @@ export class AnswerReader {
     const pairs: Pair[] = [];
     for (const item of items) {
       if (counter.left <= 0) yield;
-      const pair = shownPair(item, at, range);
+      const pair = shownPair(selectedPair(this.#keyspace, item, at), range);
       counter.total += unitsOf(bytesOfPair(pair));
       this.#bytesLeft -= bytesOfPair(pair);
       if (this.isOver) return { kind: 'range', revision, pairs: [], more: true, count };
@@ -74,6 +75,6 @@ export function rangeResult(
   revision: number,
 ): RangeResult {
   if (range.countOnly) return { kind: 'range', revision, pairs: [], more: false, count };
-  const shown = range.keysOnly ? pairs.map((pair) => ({ ...pair, value: '' })) : pairs;
+  const shown = range.keysOnly ? pairs.map((pair) => shownPair(pair, range)) : pairs;
   return { kind: 'range', revision, pairs: shown, more: count > pairs.length, count };
 }

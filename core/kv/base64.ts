@@ -4,6 +4,10 @@
  */
 import type { ByteString } from './types.js';
 
+/** The digits that may come before one `=`, and before two: their unused bits are 0. */
+const BEFORE_ONE = 'AEIMQUYcgkosw048';
+const BEFORE_TWO = 'AQgw';
+
 export function toBase64(bytes: ByteString): string {
   return btoa(bytes);
 }
@@ -14,8 +18,11 @@ export function fromBase64(text: string): ByteString | null {
   const bytes = decoded(text);
   // `atob` also accepts white space, and unused bits at the end that are not 0. This code rejects both.
   if (bytes === null || bytes.length !== (text.length / 4) * 3 - paddingOf(text)) return null;
-  const last = bytes.slice(Math.floor((bytes.length - 1) / 3) * 3);
-  return text.endsWith(btoa(last)) ? bytes : null;
+  const padding = paddingOf(text);
+  const isExact =
+    padding === 0 ||
+    (padding === 1 ? BEFORE_ONE : BEFORE_TWO).includes(text.charAt(text.length - 1 - padding));
+  return isExact ? bytes : null;
 }
 
 function decoded(text: string): ByteString | null {

@@ -69,6 +69,11 @@ function charactersOf(bytes: Uint8Array): string {
   return Reflect.apply(String.fromCharCode, null, bytes) as string;
 }
 
+/** A copy of a part of a string. In V8 a part keeps the whole string in memory, and is compared several times slower. */
+export function flattened(part: string): string {
+  return [part.slice(0, 1), part.slice(1)].join('');
+}
+
 /** A key for use in messages: readable, and short enough for a log line. */
 export function shownKey(key: ByteString): string {
   const text = toText(key);

@@ -5,7 +5,7 @@
  */
 import { REQUEST_BYTES_CEILING } from '../api/sizes.js';
 import { fromText } from './byte-string.js';
-import { peekCommand } from './command-decoding.js';
+import { decodeCommand } from './command-decoding.js';
 import { encodeCommand } from './command-encoding.js';
 import type { Command } from './command.js';
 
@@ -44,7 +44,7 @@ function readProblem(command: Command, text: string): CommandProblem | null {
   if (text.includes('\n') || !text.isWellFormed()) {
     return unreadable(command, 'it is not one line of UTF-8');
   }
-  const path = difference(command, peekCommand(text));
+  const path = difference(command, decodeCommand(text));
   return path === null ? null : unreadable(command, `command${path} differs`);
 }
 

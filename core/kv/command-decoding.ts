@@ -1,4 +1,5 @@
 /** Parses the texts that command-encoding.ts writes. */
+import { flattened } from './byte-string.js';
 import type { Command, Write } from './command.js';
 import { FIRST_FORMAT } from './format-level.js';
 import {
@@ -14,7 +15,7 @@ import {
 import { memberTextsOf } from './members.js';
 import type { WriteOperation } from './operations/index.js';
 import { WRITES } from './operations/table.js';
-import { COUNT, numberOf, POSITIVE, TEXT, textOf } from './plain-form.js';
+import { COUNT, numberOf, POSITIVE, TEXT, VALUE, valueOf } from './plain-form.js';
 import type { Put } from './types.js';
 
 /** The text is not a valid command. The message says why. */
@@ -22,14 +23,9 @@ export class CommandMalformed extends Error {
   override readonly name = 'CommandMalformed';
 }
 
-/** Throws only `CommandMalformed`, whatever the text is. */
+/** Throws only `CommandMalformed`, whatever the text is. The strings of the command may keep `text` in memory. */
 export function decodeCommand(text: string): Command {
-  return plainPut(text, textOf) ?? decodeAnyCommand(text);
-}
-
-/** The same for a command that is not kept. Its strings are not copied, so they may keep `text` in memory. */
-export function peekCommand(text: string): Command {
-  return plainPut(text, String) ?? decodeAnyCommand(text);
+  return plainPut(text) ?? decodeAnyCommand(text);
 }
 
 /** Does the same as `decodeCommand`, without the fast path. */
@@ -43,32 +39,35 @@ export function decodeAnyCommand(text: string): Command {
 }
 
 const PUT = new RegExp(
-  `^"put":{"key":${TEXT},"value":${TEXT}(?:,"lease":${COUNT})?(,"previous":true)?}` +
+  `^"put":{"key":${TEXT},${VALUE}(?:,"lease":${COUNT})?(,"previous":true)?}` +
     `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT}(?:,"sum":${COUNT})?)?(?:,"user":${TEXT})?$`,
 );
 
 /** A fast path for a put with a plain key and value. Returns null for any other text. */
-function plainPut(text: string, stringOf: typeof textOf): Command | null {
+function plainPut(text: string): Command | null {
   const found = PUT.exec(text);
   if (found === null) return null;
-  const lease = numberOf(found[3]);
-  const session = numberOf(found[5]);
-  const sequence = numberOf(found[6]);
-  const lowestAwaited = numberOf(found[7]);
-  const sum = numberOf(found[8]);
+  const lease = numberOf(found[4]);
+  const session = numberOf(found[6]);
+  const sequence = numberOf(found[7]);
+  const lowestAwaited = numberOf(found[8]);
+  const sum = numberOf(found[9]);
   if (lease < 0 || session < 0 || sequence < 0 || lowestAwaited < 0 || sum < 0) return null;
+  const value = valueOf(found[2], found[3]);
+  if (value === null) return null;
   const operation: Put = {
     kind: 'put',
-    key: stringOf(found[1]),
-    value: stringOf(found[2]),
+    // A search compares the key often.
+    key: flattened(found[1] as string),
+    value,
     lease,
-    prevKv: found[4] !== undefined,
+    prevKv: found[5] !== undefined,
   };
   const command: Write =
-    found[8] === undefined
+    found[9] === undefined
       ? { kind: 'write', session, sequence, lowestAwaited, operation }
       : { kind: 'write', session, sequence, lowestAwaited, operation, sum };
-  return found[9] === undefined ? command : Object.assign(command, { user: stringOf(found[9]) });
+  return found[10] === undefined ? command : Object.assign(command, { user: found[10] });
 }
 
 function commandOf(members: Members): Command {

@@ -2,21 +2,21 @@
  * The deleted keys whose versions are still in the history. A large deletion adds all its keys at once, as the tree that
  * was cut out of the current keys. So it does not have to move a million keys from one tree to another.
  */
-import type { Item } from './item.js';
-import { KeyIndex, type Walk } from './key-index.js';
+import type { KeyIndex, Walk } from './key-index.js';
+import type { Handle } from './slabs.js';
 import type { ByteString } from './types.js';
 
 /** A deletion keeps its tree if it has this many keys for each tree that is kept already. So there are never many. */
 const KEYS_PER_TREE = 16;
 
 export class DeletedKeys {
-  readonly #single: KeyIndex<Item>;
+  readonly #single: KeyIndex;
   /** The keys of large deletions. Some may exist again, and some may be in several trees, with the same item. */
-  readonly #trees = new Set<KeyIndex<Item>>();
+  readonly #trees = new Set<KeyIndex>();
   /** Most states have no deleted keys, and then nothing has to be looked up here. */
   isEmpty: boolean;
 
-  constructor(keys = new KeyIndex<Item>()) {
+  constructor(keys: KeyIndex) {
     this.#single = keys;
     this.isEmpty = keys.size === 0;
   }
@@ -25,12 +25,12 @@ export class DeletedKeys {
     return keys > KEYS_PER_TREE * this.#trees.size;
   }
 
-  add(item: Item): void {
-    this.#single.set(item.key, item);
+  add(key: ByteString, id: Handle): void {
+    this.#single.set(key, id);
     this.isEmpty = false;
   }
 
-  addTree(items: KeyIndex<Item>): void {
+  addTree(items: KeyIndex): void {
     this.#trees.add(items);
     this.isEmpty = false;
   }
@@ -42,12 +42,12 @@ export class DeletedKeys {
   }
 
   /** Removes the tree of a deletion that has been compacted. */
-  deleteTree(items: KeyIndex<Item>): void {
+  deleteTree(items: KeyIndex): void {
     this.#trees.delete(items);
     this.isEmpty = this.#single.size + this.#trees.size === 0;
   }
 
-  get(key: ByteString): Item | undefined {
+  get(key: ByteString): Handle | undefined {
     let item = this.#single.get(key);
     for (const tree of this.#trees) item ??= tree.get(key);
     return item;
@@ -60,7 +60,7 @@ export class DeletedKeys {
     return count;
   }
 
-  walks(from: ByteString, to: ByteString | null): Walk<Item>[] {
+  walks(from: ByteString, to: ByteString | null): Walk[] {
     return [this.#single, ...this.#trees].map((tree) => tree.walk(from, to));
   }
 }

@@ -2,10 +2,13 @@
  * Executes operations. All changes of an operation get the same revision. First it checks whether the operation must be
  * refused, then it makes the changes. Work on many keys pauses between slices.
  */
+import { copies } from '../protobuf/index.js';
 import { AnswerReader } from './answer-reader.js';
-import type { Keyspace } from './keyspace.js';
+import type { Item } from './item.js';
+import { endOf, versionIn, type Keyspace } from './keyspace.js';
 import { compactedAway, inFuture, noKeyToKeep, noLease } from './refusal.js';
 import { quotaProblem, type State } from './state.js';
+import type { StoredPair } from './stored-pair.js';
 import type {
   ByteString,
   LeaseId,
@@ -23,7 +26,7 @@ import type {
   Refused,
 } from './types.js';
 import { addsData, executionClash, problemOf } from './validation.js';
-import type { Steps } from './work.js';
+import { unitsOf, type Steps, type WorkCounter } from './work.js';
 
 /** Performs puts, ranges and deletes: on the state (`Execution`), or from a stored answer (`replay.ts`). */
 export interface OperationExecutor {
@@ -151,7 +154,7 @@ export function putKey(
   const kept = ignoreValue ? (keyspace.get(key)?.value ?? '') : value;
   const previous = keyspace.put(key, kept, named, revision, sub);
   const before = previous?.lease ?? 0;
-  if (before !== named) leases.move(keyspace.get(key)?.key ?? key, before, named);
+  if (before !== named) leases.move(key, (keyspace.find(key) as Item).id, before, named);
   return previous;
 }
 
@@ -179,22 +182,40 @@ export function checkSteps(steps: readonly Simple[], contents: Contents): Refuse
   return executionClash(steps, (key) => keyspace.get(key) !== undefined);
 }
 
-/** For a missing key, all numbers count as 0. A comparison with its value always fails. */
 function* holds(compare: Compare, keyspace: Keyspace, at: number): Steps<boolean> {
-  const { pairs } = yield* keyspace.pairs(compare, {
-    at,
-    limit: 0,
-    bytesMax: Infinity,
-    keysOnly: true,
-  });
-  if (pairs.length > 0) return pairs.every((pair) => holdsFor(compare, pair));
+  const { counter } = keyspace;
+  if (compare.end === null) {
+    const pair = at === 0 ? keyspace.get(compare.key) : keyspace.getAsOf(compare.key, at);
+    counter.total += 1 + unitsOf(compare.key.length);
+    return pair === undefined ? holdsForMissing(compare) : holdsFor(compare, pair, counter);
+  }
+  const walk = keyspace.items(compare.key, endOf(compare), at === 0);
+  let isFound = false;
+  for (let item = walk.next(); item !== null; item = walk.next()) {
+    if (counter.left <= 0) yield;
+    const pair = versionIn(item, at);
+    if (pair === undefined) continue;
+    isFound = true;
+    if (!holdsFor(compare, pair, counter)) return false;
+  }
+  return isFound || holdsForMissing(compare);
+}
+
+/** For a missing key, all numbers count as 0. A comparison with its value always fails. */
+function holdsForMissing(compare: Compare): boolean {
   return compare.target !== 'value' && matches(0, compare.number, compare.result);
 }
 
-function holdsFor(compare: Compare, pair: Pair): boolean {
+function holdsFor(compare: Compare, pair: StoredPair, work: WorkCounter): boolean {
   switch (compare.target) {
     case 'value':
-      return matches(pair.value, compare.value, compare.result);
+      work.total += unitsOf(Math.min(pair.valueLength, compare.value.length));
+      // The rest of a longer value can't change the result.
+      return matches(
+        copies.read(pair.valueBytes, 0, Math.min(pair.valueLength, compare.value.length + 1)),
+        compare.value,
+        compare.result,
+      );
     case 'version':
       return matches(pair.version, compare.number, compare.result);
     case 'create':

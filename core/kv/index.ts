@@ -59,5 +59,6 @@ export { Store } from './store.js';
 export * from './types.js';
 export { isReadOnly, problemOf } from './validation.js';
 export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
-export { bytesOfPair, inRange, Keyspace } from './keyspace.js';
+export { inRange } from './keyspace.js';
+export { bytesOfPair, dataBytesOf } from './stored-pair.js';
 export { withoutPairs } from './outline.js';

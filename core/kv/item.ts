@@ -1,9 +1,19 @@
 /**
- * One key with its versions. Each older version is a `Pair`. A deletion is a `Pair` with version 0. Each version also has a
- * sub-revision (`HistoryPosition`), which only watches need.
+ * The keys with their versions, in slabs. Each version is one block: a head, and the encoded pair. The handle of the newest
+ * version names the key, so a key with one version is one block. A deletion among the older versions is a pair with version 0.
+ * Each version also has a sub-revision (`HistoryPosition`), which only watches need.
  */
+import type { KeysOfItems } from './key-index.js';
 import { firstPlace } from './search.js';
+import { lengthAt, Slabs, type Handle } from './slabs.js';
+import { compareKeyAt, dataBytesOf, encodedBytesOf, StoredPair, writePair } from './stored-pair.js';
 import type { ByteString, LeaseId, Pair } from './types.js';
+
+/** Where the parts of a version are. Only the newest version uses `older`, `deletedAt` and `deletedSub`. */
+const Version = { sub: 0, older: 4, deletedAt: 8, deletedSub: 16, pair: 20 } as const;
+/** The block `older` has the handles of the older versions, the oldest first. They are at the positions [first, end). */
+const Older = { first: 0, end: 4, handles: 8 } as const;
+const HANDLE_BYTES = 4;
 
 /** A deletion. Only its key and its revision have a meaning. */
 function tombstone(key: ByteString, revision: number): Pair {
@@ -14,121 +24,66 @@ export function isTombstone(version: Pair): boolean {
   return version.version === 0;
 }
 
-/** Replaces a removed version until the list is shortened. */
-const REMOVED = tombstone('', 0);
+/** All items of one store. */
+export class Items implements KeysOfItems {
+  readonly slabs = new Slabs();
 
-/** The versions before the newest pair, oldest first, starting at `first`. */
-interface Older {
-  versions: Pair[];
-  /** The sub-revision of each version. */
-  subs: number[];
-  first: number;
-}
-
-/**
- * The newest pair is stored in the fields themselves, because most keys have only one version, and a million keys with
- * an object more take 50 MB more.
- */
-export class Item {
-  readonly key: ByteString;
-  #value: ByteString;
-  #createRevision: number;
-  #modRevision: number;
-  #version: number;
-  #lease: LeaseId;
-  #sub: number;
-  /**
-   * The revision at which the key was deleted after its newest pair; 0 if it exists. A number is enough and costs little
-   * time: one deletion may remove a million keys.
-   */
-  deletedAt = 0;
-  #deletedSub = 0;
-  #older: Older | null = null;
-
-  constructor(pair: Pair, sub = 0) {
-    this.key = pair.key;
-    this.#value = pair.value;
-    this.#createRevision = pair.createRevision;
-    this.#modRevision = pair.modRevision;
-    this.#version = pair.version;
-    this.#lease = pair.lease;
-    this.#sub = sub;
-  }
-
-  /** A key of which only the deletion is left, because the history is compacted at that revision. */
-  static deleted(key: ByteString, revision: number, sub: number): Item {
-    const item = new Item(tombstone(key, 0));
-    item.delete(revision, sub);
+  /** A key with one version. If that is a deletion, the history is compacted at its revision. */
+  add(version: Pair, sub: number): Item {
+    if (!isTombstone(version)) return this.get(newVersion(this.slabs, version, sub));
+    const item = this.get(newVersion(this.slabs, tombstone(version.key, 0), 0));
+    item.delete(version.modRevision, sub);
     return item;
   }
 
-  /** A copy of the newest pair, which may be deleted. */
-  get newest(): Pair {
-    return {
-      key: this.key,
-      value: this.#value,
-      createRevision: this.#createRevision,
-      modRevision: this.#modRevision,
-      version: this.#version,
-      lease: this.#lease,
-    };
+  get(id: Handle): Item {
+    return new Item(this.slabs, id);
+  }
+
+  keyOf(id: Handle): ByteString {
+    return pairOf(this.slabs, id).key;
+  }
+
+  compare(id: Handle, key: ByteString): number {
+    return compareKeyAt(this.slabs.slabOf(id).bytes, this.slabs.startOf(id) + Version.pair, key);
+  }
+}
+
+/** Gives access to one key, until `free`. It holds no data, so keep only its `id` for long. */
+export class Item {
+  readonly id: Handle;
+  readonly #slabs: Slabs;
+
+  constructor(slabs: Slabs, id: Handle) {
+    this.#slabs = slabs;
+    this.id = id;
+  }
+
+  get key(): ByteString {
+    return this.newest.key;
+  }
+
+  /** The newest pair, which may be deleted. */
+  get newest(): StoredPair {
+    return pairOf(this.#slabs, this.id);
   }
 
   /** The size of key and value of the newest pair. */
   get bytes(): number {
-    return this.key.length + this.#value.length;
+    return dataBytesOf(this.newest);
   }
 
-  /** Sets the value at `revision`. Returns the pair before, or undefined if the key did not exist. */
-  put(value: ByteString, lease: LeaseId, revision: number, sub: number): Pair | undefined {
-    const before = this.#makeOld();
-    if (before === undefined) this.#createRevision = revision;
-    this.#version = (before?.version ?? 0) + 1;
-    this.#modRevision = revision;
-    this.#value = value;
-    this.#lease = lease;
-    this.#sub = sub;
-    return before;
-  }
-
-  delete(revision: number, sub: number): void {
-    this.deletedAt = revision;
-    this.#deletedSub = sub;
-  }
-
-  /** Makes the newer `pair` the current version. */
-  supersede(pair: Pair, sub: number): void {
-    this.#makeOld();
-    this.#sub = sub;
-    this.#value = pair.value;
-    this.#createRevision = pair.createRevision;
-    this.#modRevision = pair.modRevision;
-    this.#version = pair.version;
-    this.#lease = pair.lease;
-  }
-
-  /** Adds the newest pair to the old versions. Returns it, or undefined if it was deleted. */
-  #makeOld(): Pair | undefined {
-    const { newest, deletedAt } = this;
-    this.precede(newest, this.#sub);
-    if (deletedAt === 0) return newest;
-    this.precede(tombstone(this.key, deletedAt), this.#deletedSub);
-    this.deletedAt = 0;
-    return undefined;
+  /** The revision at which the key was deleted after its newest pair; 0 if it exists. One deletion may remove a million keys, so it copies nothing. */
+  get deletedAt(): number {
+    const slabs = this.#slabs;
+    return slabs
+      .slabOf(this.id)
+      .numbers.getFloat64(slabs.startOf(this.id) + Version.deletedAt, true);
   }
 
   /** The revision of the newest version, which may be a deletion. */
   get changedAt(): number {
-    return this.deletedAt === 0 ? this.#modRevision : this.deletedAt;
-  }
-
-  /** Adds an old version that is newer than the other old ones. */
-  precede(version: Pair, sub: number): void {
-    if (this.#older === null) this.#older = { versions: [version], subs: [sub], first: 0 };
-    else {
-      this.#older.versions.push(version);
-      this.#older.subs.push(sub);
-    }
+    return this.deletedAt || this.newest.modRevision;
   }
 
   /** The number of versions, including the current one. */
@@ -136,57 +91,165 @@ export class Item {
     return this.#olderCount + (this.deletedAt === 0 ? 1 : 2);
   }
 
-  get #olderCount(): number {
-    return this.#older === null ? 0 : this.#older.versions.length - this.#older.first;
+  /** Sets the value at `revision`. `key` is that of this item. Returns the pair before, or undefined if the key did not exist. */
+  put(
+    key: ByteString,
+    value: ByteString,
+    lease: LeaseId,
+    revision: number,
+    sub: number,
+  ): StoredPair | undefined {
+    const before = this.deletedAt === 0 ? this.newest : undefined;
+    const createRevision = before?.createRevision ?? revision;
+    const version = (before?.version ?? 0) + 1;
+    this.supersede({ key, value, createRevision, modRevision: revision, version, lease }, sub);
+    return before;
+  }
+
+  delete(revision: number, sub: number): void {
+    const slabs = this.#slabs;
+    slabs
+      .slabOf(this.id)
+      .numbers.setFloat64(slabs.startOf(this.id) + Version.deletedAt, revision, true);
+    this.#write(this.id, Version.deletedSub, sub);
+  }
+
+  /** Makes the newer `pair` the current version. */
+  supersede(pair: Pair, sub: number): void {
+    const { deletedAt } = this;
+    const other = newVersion(this.#slabs, pair, sub);
+    this.#slabs.swap(this.id, other);
+    this.#write(this.id, Version.older, this.#read(other, Version.older));
+    this.#addOlder(other);
+    if (deletedAt !== 0)
+      this.precede(tombstone(pair.key, deletedAt), this.#read(other, Version.deletedSub));
+  }
+
+  /** Adds an old version that is newer than the other old ones. */
+  precede(version: Pair, sub: number): void {
+    this.#addOlder(newVersion(this.#slabs, version, sub));
   }
 
   /** The version at position `at`: 0 is the oldest, count - 1 the current one. */
   versionAt(at: number): Pair {
-    const older = this.#older?.versions[this.#older.first + at];
-    if (older !== undefined) return older;
-    return at === this.#olderCount ? this.newest : tombstone(this.key, this.deletedAt);
+    const handle = this.#handleAt(at);
+    return handle === 0 ? tombstone(this.key, this.deletedAt) : pairOf(this.#slabs, handle);
   }
 
   /** The sub-revision of the version at position `at`. */
   subAt(at: number): number {
-    const older = this.#older?.subs[this.#older.first + at];
-    return older ?? (at === this.#olderCount ? this.#sub : this.#deletedSub);
+    const handle = this.#handleAt(at);
+    return handle === 0 ? this.#read(this.id, Version.deletedSub) : this.#read(handle, Version.sub);
   }
 
   /** The position of the newest version that is not newer than `revision`; -1 if there is none. */
   placeOf(revision: number): number {
-    if (this.changedAt <= revision) return this.count - 1;
-    if (this.#modRevision <= revision) return this.#olderCount;
-    if (this.#older === null) return -1;
-    const { versions, first } = this.#older;
-    const isNewer = (at: number): boolean => (versions[at] as Pair).modRevision > revision;
-    return firstPlace(first, versions.length, isNewer) - 1 - first;
+    const count = this.#olderCount;
+    const { deletedAt } = this;
+    if (deletedAt !== 0 && deletedAt <= revision) return count + 1;
+    if (this.newest.modRevision <= revision) return count;
+    return firstPlace(0, count, (at) => this.versionAt(at).modRevision > revision) - 1;
   }
 
   /** The pair at `revision`, or undefined if the key did not exist then. */
-  asOf(revision: number): Pair | undefined {
-    const place = this.placeOf(revision);
-    if (place < 0) return undefined;
-    const version = this.versionAt(place);
+  asOf(revision: number): StoredPair | undefined {
+    const { deletedAt } = this;
+    if (deletedAt !== 0 && deletedAt <= revision) return undefined;
+    let version = this.newest;
+    if (version.modRevision > revision) {
+      const place = this.placeOf(revision);
+      if (place < 0) return undefined;
+      version = pairOf(this.#slabs, this.#handleAt(place));
+    }
     return isTombstone(version) ? undefined : version;
   }
 
   /** Removes the versions before the newest pair that are older than `revision`, and also a deletion at `revision`. */
   forgetBefore(revision: number): void {
-    const older = this.#older;
-    if (older === null) return;
-    const { versions } = older;
-    while (older.first < versions.length) {
-      const version = versions[older.first] as Pair;
+    const older = this.#read(this.id, Version.older);
+    if (older === 0) return;
+    let count = this.#olderCount;
+    for (; count > 0; count--) {
+      const handle = this.#handleAt(0);
+      const version = pairOf(this.#slabs, handle);
       if (version.modRevision >= revision + (isTombstone(version) ? 1 : 0)) break;
-      versions[older.first++] = REMOVED;
+      this.#slabs.free(handle);
+      this.#write(older, Older.first, this.#read(older, Older.first) + 1);
     }
-    if (older.first === versions.length) {
-      this.#older = null;
-    } else if (older.first > 16 && older.first * 2 > versions.length) {
-      older.versions = versions.slice(older.first);
-      older.subs = older.subs.slice(older.first);
-      older.first = 0;
-    }
+    if (4 * count < this.#capacityOf(older)) this.#resizeOlder(2 * count);
   }
+
+  /** Removes all that is left of the key. Its id may then name another one. */
+  free(): void {
+    this.forgetBefore(Infinity);
+    this.#slabs.free(this.id);
+  }
+
+  get #olderCount(): number {
+    const older = this.#read(this.id, Version.older);
+    return older === 0 ? 0 : this.#read(older, Older.end) - this.#read(older, Older.first);
+  }
+
+  /** 0 for the deletion after the newest pair. */
+  #handleAt(at: number): Handle {
+    const count = this.#olderCount;
+    if (at >= count) return at === count ? this.id : 0;
+    const older = this.#read(this.id, Version.older);
+    return this.#read(older, offsetOf(this.#read(older, Older.first) + at));
+  }
+
+  #addOlder(version: Handle): void {
+    let older = this.#read(this.id, Version.older);
+    if (older === 0 || this.#read(older, Older.end) === this.#capacityOf(older)) {
+      older = this.#resizeOlder(2 * this.#olderCount + 2);
+    }
+    const end = this.#read(older, Older.end);
+    this.#write(older, offsetOf(end), version);
+    this.#write(older, Older.end, end + 1);
+  }
+
+  #capacityOf(older: Handle): number {
+    return (this.#slabs.lengthOf(older) - Older.handles) / HANDLE_BYTES;
+  }
+
+  /** Moves the handles of the older versions to a new block, and returns that; 0 if `capacity` is 0. */
+  #resizeOlder(capacity: number): Handle {
+    const slabs = this.#slabs;
+    const [before, count] = [this.#read(this.id, Version.older), this.#olderCount];
+    const older = capacity === 0 ? 0 : slabs.allocate(offsetOf(capacity));
+    if (count > 0) {
+      const start = slabs.startOf(before) + offsetOf(this.#read(before, Older.first));
+      const handles = slabs.slabOf(before).bytes.subarray(start, start + count * HANDLE_BYTES);
+      slabs.slabOf(older).bytes.set(handles, slabs.startOf(older) + Older.handles);
+      this.#write(older, Older.end, count);
+    }
+    if (before !== 0) slabs.free(before);
+    this.#write(this.id, Version.older, older);
+    return older;
+  }
+
+  #read(block: Handle, offset: number): number {
+    return this.#slabs.slabOf(block).numbers.getUint32(this.#slabs.startOf(block) + offset, true);
+  }
+
+  #write(block: Handle, offset: number, value: number): void {
+    this.#slabs.slabOf(block).numbers.setUint32(this.#slabs.startOf(block) + offset, value, true);
+  }
+}
+
+const offsetOf = (position: number): number => Older.handles + position * HANDLE_BYTES;
+
+function newVersion(slabs: Slabs, pair: Pair, sub: number): Handle {
+  const handle = slabs.allocate(Version.pair + encodedBytesOf(pair));
+  const { bytes, numbers } = slabs.slabOf(handle);
+  const start = slabs.startOf(handle);
+  numbers.setUint32(start + Version.sub, sub, true);
+  writePair(bytes, start + Version.pair, pair);
+  return handle;
+}
+
+function pairOf(slabs: Slabs, version: Handle): StoredPair {
+  const slab = slabs.slabOf(version);
+  const start = slabs.startOf(version);
+  return new StoredPair(slab.bytes, start + Version.pair, start + lengthAt(slab, start));
 }

@@ -1,57 +1,73 @@
 /**
- * An ordered map: a B+-tree whose leaves are linked from left to right. Keys are byte-strings, compared with `<`. Nodes
- * are arrays of up to 64 keys, so a million small entries take about 20 bytes each.
+ * Items in the order of their keys: a B+-tree whose leaves are linked from left to right. A leaf has only the ids of up to 64
+ * items, so a key takes about 12 bytes of the JavaScript heap, and the garbage collector has no object to visit for it.
  */
+import { flattened } from './byte-string.js';
+import type { Handle } from './slabs.js';
+
+/** Knows the key of each item. Keys are byte-strings. */
+export interface KeysOfItems {
+  keyOf(id: Handle): string;
+  /** Below 0 if the key of the item is before `key`, and 0 if they are equal. */
+  compare(id: Handle, key: string): number;
+}
+
 const FAN_OUT = 64;
 /** A node with fewer keys than this is merged with a neighbour, if both fit into one node. */
 const MERGE_BELOW = 16;
+/** Separators are strings in the heap, and stay when their key is deleted. So they are only the start of a long key. */
+const SEPARATOR_BYTES_MAX = 128;
 
-interface Leaf<V> {
+interface Leaf {
   readonly kind: 'leaf';
-  readonly keys: string[];
-  readonly values: V[];
-  next: Leaf<V> | null;
+  readonly ids: Handle[];
+  next: Leaf | null;
 }
 
-interface Branch<V> {
+interface Branch {
   readonly kind: 'branch';
-  /** In ascending order. Child i has the keys below `keys[i]`, child i+1 has `keys[i]` and the keys after it. */
+  /** In ascending order. Child i has the keys below `keys[i]`, child i+1 has `keys[i]` and the keys after it. See `isAtOrAfter` for long ones. */
   readonly keys: string[];
   /** One more than `keys`. */
-  readonly children: Node<V>[];
+  readonly children: Node[];
   /** The number of entries in all leaves below this node. */
   size: number;
 }
 
-type Node<V> = Leaf<V> | Branch<V>;
+type Node = Leaf | Branch;
 
 /** The right half of a node that was split, and its smallest possible key. */
-interface Split<V> {
+interface Split {
   readonly separator: string;
-  readonly right: Node<V>;
+  readonly right: Node;
 }
 
-/** Walks through entries in the order of their keys. Do not use it after the map has changed. */
-export class Walk<V> {
-  #leaf: Leaf<V> | null;
-  #at: number;
+/** Walks through items in the order of their keys. Do not use it after the index has changed. */
+export class Walk {
+  readonly #keys: KeysOfItems;
   readonly #to: string | null;
+  #leaf: Leaf | null = null;
+  #at = 0;
+  /** Where the walk ends in this leaf. */
+  #end = 0;
 
-  constructor(leaf: Leaf<V>, at: number, to: string | null) {
-    this.#leaf = leaf;
-    this.#at = at;
+  constructor(keys: KeysOfItems, leaf: Leaf, at: number, to: string | null) {
+    this.#keys = keys;
     this.#to = to;
+    this.#enter(leaf);
+    this.#at = at;
     this.#settle();
   }
 
   /** Undefined at the end. */
-  get key(): string | undefined {
-    return this.#leaf?.keys[this.#at];
+  get id(): Handle | undefined {
+    return this.#leaf?.ids[this.#at];
   }
 
   /** Undefined at the end. */
-  get value(): V | undefined {
-    return this.#leaf?.values[this.#at];
+  get key(): string | undefined {
+    const { id } = this;
+    return id === undefined ? undefined : this.#keys.keyOf(id);
   }
 
   advance(): void {
@@ -59,58 +75,67 @@ export class Walk<V> {
     this.#settle();
   }
 
-  /** Up to `limit` values from the current one on, all from one leaf. Goes on after them. Empty at the end. */
-  take(limit: number): readonly V[] {
+  /** Up to `limit` items from the current one on, all from one leaf. Goes on after them. Empty at the end. */
+  take(limit: number): readonly Handle[] {
     if (this.#leaf === null) return [];
-    const { keys, values } = this.#leaf;
-    const last = this.#to === null ? keys.length : lowerBound(keys, this.#to);
-    const taken = values.slice(this.#at, Math.min(last, this.#at + limit));
+    const taken = this.#leaf.ids.slice(this.#at, Math.min(this.#end, this.#at + limit));
     this.#at += taken.length;
     this.#settle();
     return taken;
   }
 
   #settle(): void {
-    while (this.#leaf !== null && this.#at >= this.#leaf.keys.length) {
-      this.#leaf = this.#leaf.next;
-      this.#at = 0;
+    while (this.#leaf !== null && this.#at >= this.#end) {
+      this.#enter(this.#end < this.#leaf.ids.length ? null : this.#leaf.next);
     }
-    const key = this.#leaf?.keys[this.#at];
-    if (key !== undefined && this.#to !== null && key >= this.#to) this.#leaf = null;
+  }
+
+  #enter(leaf: Leaf | null): void {
+    this.#leaf = leaf;
+    this.#at = 0;
+    if (leaf === null) return;
+    const last = leaf.ids.at(-1);
+    const to = this.#to;
+    const endsHere = to !== null && last !== undefined && this.#keys.compare(last, to) >= 0;
+    this.#end = endsHere ? lowerBound(this.#keys, leaf, to) : leaf.ids.length;
   }
 }
 
-export class KeyIndex<V> {
-  #root: Node<V> = newLeaf<V>();
+export class KeyIndex {
+  readonly #keys: KeysOfItems;
+  #root: Node = { kind: 'leaf', ids: [], next: null };
   #size = 0;
+
+  constructor(keys: KeysOfItems) {
+    this.#keys = keys;
+  }
 
   get size(): number {
     return this.#size;
   }
 
-  get(key: string): V | undefined {
+  get(key: string): Handle | undefined {
     const leaf = this.#leafOf(key);
-    const at = lowerBound(leaf.keys, key);
-    return leaf.keys[at] === key ? leaf.values[at] : undefined;
+    return leaf.ids[placeIn(this.#keys, leaf, key)];
   }
 
-  set(key: string, value: V): void {
-    const split = this.#insert(this.#root, key, value);
+  /** `key` must be that of the item. */
+  set(key: string, id: Handle): void {
+    const split = this.#insert(this.#root, key, id);
     if (split !== null) this.#root = parentOf(this.#root, split);
   }
 
-  /** Like `set`, but mostly without a search. `key` must come after all keys that the map ever had. */
-  append(key: string, value: V): void {
+  /** Like `set`, but mostly without a search. `key` must come after all keys that the index ever had. */
+  append(key: string, id: Handle): void {
     let last = this.#root;
-    while (last.kind === 'branch') last = last.children.at(-1) as Node<V>;
-    if (last.keys.length === FAN_OUT) {
-      this.set(key, value);
+    while (last.kind === 'branch') last = last.children.at(-1) as Node;
+    if (last.ids.length === FAN_OUT) {
+      this.set(key, id);
       return;
     }
-    last.keys.push(key);
-    last.values.push(value);
+    last.ids.push(id);
     this.#size++;
-    for (let node = this.#root; node.kind === 'branch'; node = node.children.at(-1) as Node<V>)
+    for (let node = this.#root; node.kind === 'branch'; node = node.children.at(-1) as Node)
       node.size++;
   }
 
@@ -119,10 +144,10 @@ export class KeyIndex<V> {
   }
 
   /**
-   * Removes up to `limit` entries from the first one in [from, to) on, all of one leaf, and returns their values. Empty
+   * Removes up to `limit` entries from the first one in [from, to) on, all of one leaf, and returns their ids. Empty
    * if the range is empty.
    */
-  take(from: string, to: string | null, limit: number): readonly V[] {
+  take(from: string, to: string | null, limit: number): readonly Handle[] {
     const walk = this.walk(from, to);
     const first = walk.key;
     const taken = walk.take(limit);
@@ -130,13 +155,13 @@ export class KeyIndex<V> {
     return taken;
   }
 
-  /** Removes all entries in [from, to) and returns them as a map. Takes O(log size) time. */
-  cut(from: string, to: string | null): KeyIndex<V> {
-    const taken = new KeyIndex<V>();
+  /** Removes all entries in [from, to) and returns them as an index. Takes O(log size) time. */
+  cut(from: string, to: string | null): KeyIndex {
+    const taken = new KeyIndex(this.#keys);
     if (to !== null && to <= from) return taken;
-    const root = splitAt(this.#root, from);
+    const root = splitAt(this.#keys, this.#root, from);
     if (to !== null) {
-      const split = join(this.#root, splitAt(root, to), to);
+      const split = join(this.#root, splitAt(this.#keys, root, to), separatorOf(to));
       if (split !== null) this.#root = parentOf(this.#root, split);
     }
     taken.#setRoot(root);
@@ -144,32 +169,23 @@ export class KeyIndex<V> {
     return taken;
   }
 
-  #setRoot(root: Node<V>): void {
+  #setRoot(root: Node): void {
     this.#root = withoutSingleChildren(root);
     this.#size = entriesIn(root);
   }
 
   /** Removes `count` entries of one leaf, from `key` on. Returns true if `key` existed. */
   #remove(key: string, count: number): boolean {
-    const removed = remove(this.#root, key, count);
+    const removed = remove(this.#keys, this.#root, key, count);
     if (removed) this.#size -= count;
     this.#root = withoutSingleChildren(this.#root);
     return removed;
   }
 
-  /** All values, in the order of their keys. */
-  *values(): Generator<V> {
-    const walk = this.walk('', null);
-    for (let { value } = walk; value !== undefined; { value } = walk) {
-      yield value;
-      walk.advance();
-    }
-  }
-
   /** Walks through the keys from `from` up to but not including `to`. If `to` is null, up to the last key. */
-  walk(from: string, to: string | null): Walk<V> {
+  walk(from: string, to: string | null): Walk {
     const leaf = this.#leafOf(from);
-    return new Walk(leaf, lowerBound(leaf.keys, from), to);
+    return new Walk(this.#keys, leaf, lowerBound(this.#keys, leaf, from), to);
   }
 
   /** The number of keys in [from, to). Takes O(log size) time. */
@@ -183,11 +199,11 @@ export class KeyIndex<V> {
     let rank = 0;
     let node = this.#root;
     while (node.kind === 'branch') {
-      const at = childFor(node.keys, key);
-      for (let left = 0; left < at; left++) rank += entriesIn(node.children[left] as Node<V>);
-      node = node.children[at] as Node<V>;
+      const at = childFor(this.#keys, node, key);
+      for (let left = 0; left < at; left++) rank += entriesIn(node.children[left] as Node);
+      node = node.children[at] as Node;
     }
-    return rank + lowerBound(node.keys, key);
+    return rank + lowerBound(this.#keys, node, key);
   }
 
   /** The number of nodes in the tree, which shows how full they are. */
@@ -195,17 +211,17 @@ export class KeyIndex<V> {
     return nodesIn(this.#root);
   }
 
-  #leafOf(key: string): Leaf<V> {
+  #leafOf(key: string): Leaf {
     let node = this.#root;
-    while (node.kind === 'branch') node = node.children[childFor(node.keys, key)] as Node<V>;
+    while (node.kind === 'branch') node = node.children[childFor(this.#keys, node, key)] as Node;
     return node;
   }
 
-  #insert(node: Node<V>, key: string, value: V): Split<V> | null {
-    if (node.kind === 'leaf') return this.#insertInLeaf(node, key, value);
-    const at = childFor(node.keys, key);
+  #insert(node: Node, key: string, id: Handle): Split | null {
+    if (node.kind === 'leaf') return this.#insertInLeaf(node, key, id);
+    const at = childFor(this.#keys, node, key);
     const before = this.#size;
-    const split = this.#insert(node.children[at] as Node<V>, key, value);
+    const split = this.#insert(node.children[at] as Node, key, id);
     node.size += this.#size - before;
     if (split === null) return null;
     node.keys.splice(at, 0, split.separator);
@@ -213,55 +229,57 @@ export class KeyIndex<V> {
     return node.children.length > FAN_OUT ? splitBranch(node) : null;
   }
 
-  #insertInLeaf(leaf: Leaf<V>, key: string, value: V): Split<V> | null {
-    const at = lowerBound(leaf.keys, key);
-    if (leaf.keys[at] === key) {
-      leaf.values[at] = value;
+  #insertInLeaf(leaf: Leaf, key: string, id: Handle): Split | null {
+    const { ids } = leaf;
+    const at = lowerBound(this.#keys, leaf, key);
+    const found = ids[at];
+    if (found !== undefined && this.#keys.compare(found, key) === 0) {
+      ids[at] = id;
       return null;
     }
     this.#size++;
-    leaf.keys.splice(at, 0, key);
-    leaf.values.splice(at, 0, value);
-    const { length } = leaf.keys;
-    if (length <= FAN_OUT) return null;
+    ids.splice(at, 0, id);
+    if (ids.length <= FAN_OUT) return null;
     // If keys arrive in ascending order, the full leaf stays full, and only the newest keys go into the next one.
-    const appended = leaf.next === null && at + 1 === length;
-    return splitLeaf(leaf, appended ? FAN_OUT : length >>> 1);
+    const appended = leaf.next === null && at + 1 === ids.length;
+    const right: Leaf = {
+      kind: 'leaf',
+      ids: ids.splice(appended ? FAN_OUT : ids.length >>> 1),
+      next: leaf.next,
+    };
+    leaf.next = right;
+    return { separator: separatorOf(this.#keys.keyOf(right.ids[0] as Handle)), right };
   }
 }
 
-function newLeaf<V>(): Leaf<V> {
-  return { kind: 'leaf', keys: [], values: [], next: null };
-}
-
-function parentOf<V>(left: Node<V>, { separator, right }: Split<V>): Branch<V> {
+function parentOf(left: Node, { separator, right }: Split): Branch {
   return branchOf([separator], [left, right]);
 }
 
-function branchOf<V>(keys: string[], children: Node<V>[]): Branch<V> {
+function branchOf(keys: string[], children: Node[]): Branch {
   return { kind: 'branch', keys, children, size: sum(children) };
 }
 
-function sum<V>(nodes: readonly Node<V>[]): number {
+function sum(nodes: readonly Node[]): number {
   return nodes.reduce((total, node) => total + entriesIn(node), 0);
 }
 
-function withoutSingleChildren<V>(root: Node<V>): Node<V> {
+function withoutSingleChildren(root: Node): Node {
   let node = root;
-  while (node.kind === 'branch' && node.children.length === 1) node = node.children[0] as Node<V>;
+  while (node.kind === 'branch' && node.children.length === 1) node = node.children[0] as Node;
   return node;
 }
 
 /** Removes the keys from `key` on and returns them as a tree of the same height. */
-function splitAt<V>(node: Node<V>, key: string): Node<V> {
+function splitAt(keys: KeysOfItems, node: Node, key: string): Node {
   if (node.kind === 'leaf') {
-    const at = lowerBound(node.keys, key);
+    const at = lowerBound(keys, node, key);
     const { next } = node;
     node.next = null;
-    return { kind: 'leaf', keys: node.keys.splice(at), values: node.values.splice(at), next };
+    return { kind: 'leaf', ids: node.ids.splice(at), next };
   }
-  const at = childFor(node.keys, key);
-  const half = splitAt(node.children[at] as Node<V>, key);
+  const at = childFor(keys, node, key);
+  const half = splitAt(keys, node.children[at] as Node, key);
   const right = branchOf(node.keys.splice(at), [half, ...node.children.splice(at + 1)]);
   node.size = sum(node.children);
   return right;
@@ -271,13 +289,13 @@ function splitAt<V>(node: Node<V>, key: string): Node<V> {
  * Adds a tree of the same height to the end of `left`. All keys of `left` are below `separator`, all others are not.
  * Returns what does not fit.
  */
-function join<V>(left: Node<V>, right: Node<V>, separator: string): Split<V> | null {
+function join(left: Node, right: Node, separator: string): Split | null {
   if (left.kind === 'leaf' && right.kind === 'leaf') {
     left.next = right;
     return merge(left, right, separator) ? null : { separator, right };
   }
   if (left.kind === 'leaf' || right.kind === 'leaf') throw new Error('the heights differ.');
-  const seam = join(left.children.at(-1) as Node<V>, right.children[0] as Node<V>, separator);
+  const seam = join(left.children.at(-1) as Node, right.children[0] as Node, separator);
   let between = seam?.separator;
   if (seam === null) {
     right.children.shift();
@@ -290,37 +308,53 @@ function join<V>(left: Node<V>, right: Node<V>, separator: string): Split<V> | n
 }
 
 /** The number of keys below `key`. */
-function lowerBound(keys: readonly string[], key: string): number {
+function lowerBound(keys: KeysOfItems, { ids }: Leaf, key: string): number {
   let low = 0;
-  let high = keys.length;
+  let high = ids.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((keys[middle] as string) < key) low = middle + 1;
+    const order = keys.compare(ids[middle] as Handle, key);
+    if (order === 0) return middle;
+    if (order < 0) low = middle + 1;
     else high = middle;
   }
   return low;
 }
 
-/** The number of separators that are at most `key`. */
-function childFor(separators: readonly string[], key: string): number {
+/** The position of the key, or the length of the leaf if it is not there. */
+function placeIn(keys: KeysOfItems, leaf: Leaf, key: string): number {
+  const at = lowerBound(keys, leaf, key);
+  const id = leaf.ids[at];
+  return id !== undefined && keys.compare(id, key) === 0 ? at : leaf.ids.length;
+}
+
+function separatorOf(key: string): string {
+  return key.length <= SEPARATOR_BYTES_MAX ? key : flattened(key.slice(0, SEPARATOR_BYTES_MAX));
+}
+
+/** The position of the child that has this key, or would get it. */
+function childFor(keys: KeysOfItems, branch: Branch, key: string): number {
   let low = 0;
-  let high = separators.length;
+  let high = branch.keys.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((separators[middle] as string) <= key) low = middle + 1;
+    if (isAtOrAfter(keys, branch, middle, key)) low = middle + 1;
     else high = middle;
   }
   return low;
 }
 
-function splitLeaf<V>(leaf: Leaf<V>, at: number): Split<V> {
-  const keys = leaf.keys.splice(at);
-  const right: Leaf<V> = { kind: 'leaf', keys, values: leaf.values.splice(at), next: leaf.next };
-  leaf.next = right;
-  return { separator: keys[0] as string, right };
+/** Whether the key belongs after the separator `at`. Keys that begin with a shortened one are on both sides, and the first item after it decides. */
+function isAtOrAfter(keys: KeysOfItems, branch: Branch, at: number, key: string): boolean {
+  const separator = branch.keys[at] as string;
+  if (separator.length < SEPARATOR_BYTES_MAX || !key.startsWith(separator)) return separator <= key;
+  let node = branch.children[at + 1] as Node;
+  while (node.kind === 'branch') node = node.children[0] as Node;
+  const { id } = new Walk(keys, node, 0, null);
+  return id !== undefined && keys.compare(id, key) <= 0;
 }
 
-function splitBranch<V>(branch: Branch<V>): Split<V> {
+function splitBranch(branch: Branch): Split {
   const at = branch.children.length >>> 1;
   const children = branch.children.splice(at);
   const keys = branch.keys.splice(at);
@@ -332,17 +366,14 @@ function splitBranch<V>(branch: Branch<V>): Split<V> {
 }
 
 /** Removes `count` entries from `key` on, all of them in one leaf. Does nothing if `key` does not exist. */
-function remove<V>(node: Node<V>, key: string, count: number): boolean {
+function remove(keys: KeysOfItems, node: Node, key: string, count: number): boolean {
   if (node.kind === 'leaf') {
-    const at = lowerBound(node.keys, key);
-    if (node.keys[at] !== key) return false;
-    node.keys.splice(at, count);
-    node.values.splice(at, count);
-    return true;
+    const at = placeIn(keys, node, key);
+    return node.ids.splice(at, count).length > 0;
   }
-  const at = childFor(node.keys, key);
-  const child = node.children[at] as Node<V>;
-  if (!remove(child, key, count)) return false;
+  const at = childFor(keys, node, key);
+  const child = node.children[at] as Node;
+  if (!remove(keys, child, key, count)) return false;
   node.size -= count;
   if (sizeOf(child) < MERGE_BELOW) {
     if (!mergeAt(node, at - 1)) mergeAt(node, at);
@@ -350,21 +381,21 @@ function remove<V>(node: Node<V>, key: string, count: number): boolean {
   return true;
 }
 
-function nodesIn<V>(node: Node<V>): number {
+function nodesIn(node: Node): number {
   if (node.kind === 'leaf') return 1;
   return node.children.reduce((sum, child) => sum + nodesIn(child), 1);
 }
 
-function sizeOf<V>(node: Node<V>): number {
-  return node.kind === 'leaf' ? node.keys.length : node.children.length;
+function sizeOf(node: Node): number {
+  return node.kind === 'leaf' ? node.ids.length : node.children.length;
 }
 
-function entriesIn<V>(node: Node<V>): number {
-  return node.kind === 'leaf' ? node.keys.length : node.size;
+function entriesIn(node: Node): number {
+  return node.kind === 'leaf' ? node.ids.length : node.size;
 }
 
 /** Merges the children `at` and `at + 1`, if both exist and fit into one node. */
-function mergeAt<V>(parent: Branch<V>, at: number): boolean {
+function mergeAt(parent: Branch, at: number): boolean {
   const left = parent.children[at];
   const right = parent.children[at + 1];
   if (left === undefined || right === undefined) return false;
@@ -375,11 +406,10 @@ function mergeAt<V>(parent: Branch<V>, at: number): boolean {
 }
 
 /** Adds the entries of the next node to `left`, if they fit. */
-function merge<V>(left: Node<V>, right: Node<V>, separator: string): boolean {
+function merge(left: Node, right: Node, separator: string): boolean {
   if (sizeOf(left) + sizeOf(right) > FAN_OUT) return false;
   if (left.kind === 'leaf' && right.kind === 'leaf') {
-    left.keys.push(...right.keys);
-    left.values.push(...right.values);
+    left.ids.push(...right.ids);
     left.next = right.next;
   } else if (left.kind === 'branch' && right.kind === 'branch') {
     left.keys.push(separator, ...right.keys);

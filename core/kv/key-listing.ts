@@ -5,6 +5,7 @@
 import type { RangeCursor } from './range-cursor.js';
 import { ReadableBytes } from './readable-bytes.js';
 import type { Store } from './store.js';
+import { StoredPair } from './stored-pair.js';
 
 /** About 1 ms of work. A slice also ends after 256 KiB of keys and values. */
 const KEYS_AT_ONCE = 1_000;
@@ -47,10 +48,12 @@ export class KeyListing {
     if (!this.#cursor.isOpen) return null;
     const text = this.#text;
     const { pairs } = this.#cursor.next(keysAtOnce);
-    for (const { key, value } of pairs) {
-      text.addKey(key);
+    for (const pair of pairs) {
+      if (!(pair instanceof StoredPair))
+        throw new TypeError('a range with values has only stored pairs.');
+      text.addKey(pair.keyBytes);
       text.addAscii(' = ');
-      text.addValue(value);
+      text.addValue(pair.valueBytes);
       text.addAscii('\n');
     }
     this.#keys += pairs.length;

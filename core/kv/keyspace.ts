@@ -4,13 +4,14 @@
  */
 import { ChangeLog } from './change-log.js';
 import { DeletedKeys } from './deleted-keys.js';
-import { Item } from './item.js';
+import { Items, type Item } from './item.js';
 import { ItemWalk } from './item-walk.js';
 import { KeyIndex } from './key-index.js';
-import { changesFrom } from './restored-changes.js';
+import { restoreChanges } from './restored-changes.js';
+import type { Handle } from './slabs.js';
+import { bytesOfPair, dataBytesOf, type StoredPair } from './stored-pair.js';
 import type { ByteString, ChangesRead, KeyRange, LeaseId, Pair, HistoryPosition } from './types.js';
 import { BYTES_OF_UNIT, KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from './work.js';
-import { ShardedMap } from './sharded-map.js';
 
 export interface PairsFound {
   /** Empty if the pairs have more bytes than `bytesMax`. */
@@ -40,29 +41,19 @@ export interface KeyspaceState {
   readonly bytes: number;
 }
 
-/** Approximate size of the numbers of a pair, in bytes. */
-export const BYTES_OF_NUMBERS = 40;
-
-/** What a key takes besides the bytes of key and value, measured with a million keys. */
+/** What a key takes besides the bytes of key and value, with its place in the list of older versions. */
 export const MEMORY_OF_KEY = 200;
 
-/** V8 hashes a string of 16 KiB or more only by its length, so a Map of such keys is as slow as a list. */
-const CACHED_KEY_BYTES_MAX = 4 * 1024;
-
-export function bytesOfPair({ key, value }: Pair): number {
-  return key.length + value.length + BYTES_OF_NUMBERS;
-}
+/** `countAsOf` visits this many changes in one unit of work. */
+const CHANGES_COUNTED_PER_UNIT = 4;
 
 export class Keyspace {
+  /** The current and the deleted keys. */
+  readonly all: Items;
   /** The current keys. */
-  #live = new KeyIndex<Item>();
-  #deleted = new DeletedKeys();
-  /**
-   * A cache of the keys of both maps that were looked up, at about 40 bytes each. Without it, a lookup in the tree
-   * takes about 15 string comparisons, most of them outside the CPU caches.
-   */
-  readonly #found = new ShardedMap<Item>();
-  readonly #changes = new ChangeLog();
+  #live: KeyIndex;
+  #deleted: DeletedKeys;
+  readonly #changes: ChangeLog;
   #revision = 1;
   /** The number of keys at `#revision`. */
   #size = 0;
@@ -73,8 +64,12 @@ export class Keyspace {
   #oldestHeld = 0;
   readonly counter: WorkCounter;
 
-  constructor(counter = new WorkCounter()) {
+  constructor(counter = new WorkCounter(), all = new Items()) {
     this.counter = counter;
+    this.all = all;
+    this.#live = new KeyIndex(all);
+    this.#deleted = new DeletedKeys(new KeyIndex(all));
+    this.#changes = new ChangeLog(all);
   }
 
   get revision(): number {
@@ -136,25 +131,20 @@ export class Keyspace {
     return this.#changes.heldBytes;
   }
 
-  get(key: ByteString): Pair | undefined {
-    const item = this.#find(key);
-    return item?.deletedAt === 0 ? item.newest : undefined;
+  get(key: ByteString): StoredPair | undefined {
+    const id = this.#live.get(key);
+    return id === undefined ? undefined : this.all.get(id).newest;
   }
 
   /** The pair of `key` at `revision`, which must not be compacted. */
-  getAsOf(key: ByteString, revision: number): Pair | undefined {
-    return this.#find(key)?.asOf(revision);
+  getAsOf(key: ByteString, revision: number): StoredPair | undefined {
+    return this.find(key)?.asOf(revision);
   }
 
-  #find(key: ByteString): Item | undefined {
-    if (key.length > CACHED_KEY_BYTES_MAX) return this.#live.get(key) ?? this.#deleted.get(key);
-    const known = this.#found.get(key);
-    if (known !== undefined) return known;
-    let item = this.#live.get(key);
-    if (item === undefined && !this.#deleted.isEmpty) item = this.#deleted.get(key);
-    // Use the string of the item as the key, so that no second copy stays in memory.
-    if (item !== undefined) this.#found.set(item.key, item);
-    return item;
+  /** A current or a deleted key. */
+  find(key: ByteString): Item | undefined {
+    const id = this.#live.get(key) ?? (this.#deleted.isEmpty ? undefined : this.#deleted.get(key));
+    return id === undefined ? undefined : this.all.get(id);
   }
 
   /** Sets a key as part of `revision`, which becomes visible when `changed` is called. Returns the previous pair. */
@@ -164,17 +154,17 @@ export class Keyspace {
     lease: LeaseId,
     revision: number,
     sub = 0,
-  ): Pair | undefined {
+  ): StoredPair | undefined {
     this.counter.total += 1 + unitsOf(value.length) + Math.floor(key.length / BYTES_OF_UNIT);
-    const item = this.#find(key);
-    const previous = item?.put(value, lease, revision, sub);
-    const changed = item ?? new Item(firstPair(key, value, lease, revision), sub);
-    const replaced = previous === undefined ? 0 : key.length + previous.value.length;
-    this.#bytes += changed.bytes - replaced;
-    this.#changes.addPut(changed, revision, sub, replaced);
+    const item = this.find(key);
+    const previous = item?.put(key, value, lease, revision, sub);
+    const { id } = item ?? this.all.add(firstPair(key, value, lease, revision), sub);
+    const replaced = previous === undefined ? 0 : dataBytesOf(previous);
+    this.#bytes += key.length + value.length - replaced;
+    this.#changes.addPut(id, revision, sub, replaced);
     if (previous === undefined) {
       if (item !== undefined) this.#deleted.delete(key);
-      this.#live.set(changed.key, changed);
+      this.#live.set(key, id);
     }
     return previous;
   }
@@ -190,25 +180,24 @@ export class Keyspace {
     }
     for (let left = keys; left > 0;) {
       if (this.counter.left <= 0) yield;
-      const items = this.#live.take(from, to, this.#deletedInSlice);
-      for (const item of items) {
-        this.#markDeleted(item, revision, sub);
-        this.#deleted.add(item);
-        this.#changes.addDeletion(item, revision, sub, item.bytes);
+      const ids = this.#live.take(from, to, this.#deletedInSlice);
+      for (const id of ids) {
+        this.#deleted.add(this.all.keyOf(id), id);
+        this.#changes.addDeletion(id, revision, sub, this.#markDeleted(id, revision, sub));
       }
-      left -= items.length;
+      left -= ids.length;
     }
     return keys;
   }
 
   /** Deletes the keys of a tree that was cut out. Until all are marked, reads of earlier revisions still find them. */
-  *#removeTree(items: KeyIndex<Item>, revision: number, sub: number): Steps<void> {
+  *#removeTree(items: KeyIndex, revision: number, sub: number): Steps<void> {
     this.#deleted.addTree(items);
     const before = this.#bytes;
     const walk = items.walk('', null);
-    while (walk.value !== undefined) {
+    while (walk.id !== undefined) {
       if (this.counter.left <= 0) yield;
-      for (const item of walk.take(this.#deletedInSlice)) this.#markDeleted(item, revision, sub);
+      for (const id of walk.take(this.#deletedInSlice)) this.#markDeleted(id, revision, sub);
     }
     this.#changes.addDeletion(items, revision, sub, before - this.#bytes);
   }
@@ -218,10 +207,14 @@ export class Keyspace {
     return Math.max(1, Math.ceil(this.counter.left * KEYS_DELETED_PER_UNIT));
   }
 
-  #markDeleted(item: Item, revision: number, sub: number): void {
+  /** Returns the size of the key and its value. */
+  #markDeleted(id: Handle, revision: number, sub: number): number {
+    const item = this.all.get(id);
+    const { bytes } = item;
     item.delete(revision, sub);
-    this.#bytes -= item.bytes;
+    this.#bytes -= bytes;
     this.counter.total += 1 / KEYS_DELETED_PER_UNIT;
+    return bytes;
   }
 
   /** Completes `revision`: its changes become visible. */
@@ -270,6 +263,18 @@ export class Keyspace {
     return this.#live.count(range.key, endOf(range));
   }
 
+  /**
+   * The number of keys in the range at `revision`, from the changes since then; null if that takes more than `units` of work. No
+   * revision may be in progress.
+   */
+  countAsOf(range: KeyRange, revision: number, units: number): number | null {
+    const bounds = 1 + Math.floor((range.key.length + (range.end?.length ?? 0)) / BYTES_OF_UNIT);
+    const work = (bounds * this.#changes.countAfter(revision)) / CHANGES_COUNTED_PER_UNIT;
+    if (work > units) return null;
+    this.counter.total += work;
+    return this.count(range) - this.#changes.growthAfter(revision, range.key, endOf(range));
+  }
+
   /** The number of keys in the range, including deleted keys that are not removed yet. */
   span(range: KeyRange): number {
     return this.count(range) + this.#deleted.count(range.key, endOf(range));
@@ -278,7 +283,7 @@ export class Keyspace {
   /** Current and deleted keys in order, or only current ones. Do not use the result after a change. */
   items(from: ByteString, to: ByteString | null, isLiveOnly = false): ItemWalk {
     const deleted = isLiveOnly ? [] : this.#deleted.walks(from, to);
-    return new ItemWalk([this.#live.walk(from, to), ...deleted], this.counter);
+    return new ItemWalk([this.#live.walk(from, to), ...deleted], this.all, this.counter);
   }
 
   /** Compacts the history up to `revision`, which must be after `compacted`. */
@@ -295,35 +300,39 @@ export class Keyspace {
 
   /**
    * Removes compacted versions from memory, in at most `steps` short steps, but none that a read or a watch
-   * from revision `floor` on needs. Returns true if there is more to remove.
+   * from revision `floor` on needs. Then it makes their space usable again. Returns true if there is more to do.
    */
   work(steps: number, floor: number): boolean {
     const goal = Math.min(this.#compacted, floor) - 1;
     this.#oldestHeld = Math.max(this.#oldestHeld, goal);
     for (let left = steps; ; left--) {
       const changed = this.#changes.oldest(goal);
-      if (changed === undefined) return false;
+      if (changed === undefined) {
+        this.counter.total += this.all.slabs.work(left);
+        return this.all.slabs.hasWork;
+      }
       if (left === 0) return true;
       this.counter.total++;
       const revision = this.#changes.oldestRevision;
       if (changed instanceof KeyIndex) {
-        const items = changed.take('', null, KEYS_DELETED_PER_UNIT);
-        for (const item of items) this.#forget(item, revision);
+        for (const id of changed.take('', null, KEYS_DELETED_PER_UNIT))
+          this.#forget(id, revision, false);
         if (changed.size > 0) continue;
         this.#deleted.deleteTree(changed);
-      } else if (this.#forget(changed, revision)) {
-        this.#deleted.delete(changed.key);
-      }
+      } else this.#forget(changed, revision, true);
       this.#changes.removeOldest();
     }
   }
 
-  /** Removes the versions that the change at `revision` replaced. Returns true if nothing remains of the key. */
-  #forget(item: Item, revision: number): boolean {
-    const isGone = item.deletedAt === revision;
-    if (isGone) this.#found.delete(item.key);
-    else item.forgetBefore(revision);
-    return isGone;
+  /** Removes the versions that the change at `revision` replaced, or the whole key if that was its last change and deleted it. */
+  #forget(id: Handle, revision: number, isSingle: boolean): void {
+    const item = this.all.get(id);
+    if (item.deletedAt !== revision) {
+      item.forgetBefore(revision);
+      return;
+    }
+    if (isSingle) this.#deleted.delete(item.key);
+    item.free();
   }
 
   /** The changes from `place` on. They must not have been removed by `work`. */
@@ -335,36 +344,31 @@ export class Keyspace {
    * Restores a keyspace from its current and deleted keys, each with its versions from `compacted` on.
    */
   static *restored(
-    live: KeyIndex<Item>,
-    deleted: KeyIndex<Item>,
+    all: Items,
+    live: KeyIndex,
+    deleted: KeyIndex,
     { revision, compacted, bytes }: KeyspaceState,
     counter: WorkCounter,
   ): Steps<Keyspace> {
-    const keyspace = new Keyspace(counter);
+    const keyspace = new Keyspace(counter, all);
     keyspace.#revision = revision;
     keyspace.#compacted = keyspace.#oldestHeld = compacted;
     keyspace.#live = live;
     keyspace.#size = live.size;
     keyspace.#bytes = bytes;
     keyspace.#deleted = new DeletedKeys(deleted);
-    const changes = yield* changesFrom(compacted, keyspace.items('', null), counter);
-    for (const { item, revision: at, sub, isDeletion, superseded } of changes) {
-      if (counter.left <= 0) yield;
-      counter.total++;
-      if (isDeletion) keyspace.#changes.addDeletion(item, at, sub, superseded);
-      else keyspace.#changes.addPut(item, at, sub, superseded);
-    }
+    yield* restoreChanges(keyspace.#changes, compacted, keyspace.items('', null), counter);
     keyspace.#changes.compact(compacted);
     return keyspace;
   }
 }
 
-function sizeOf(pair: Pair, keysOnly: boolean): number {
-  return bytesOfPair(pair) - (keysOnly ? pair.value.length : 0);
+function sizeOf(pair: StoredPair, keysOnly: boolean): number {
+  return bytesOfPair(pair) - (keysOnly ? pair.valueLength : 0);
 }
 
 /** The pair that a read at `at` sees, if any. For `at` 0, the key must exist. */
-export function versionIn(item: Item, at: RangeQuery['at']): Pair | undefined {
+export function versionIn(item: Item, at: RangeQuery['at']): StoredPair | undefined {
   if (at === 0) return item.newest;
   return item.asOf(typeof at === 'number' ? at : at(item.key));
 }

@@ -2,9 +2,11 @@
  * The leases. A lease has a time to live, and keys that are attached to it. When it expires or is revoked, its keys are
  * deleted. The state contains no deadlines: the leader measures them on its own clock (`services/leader/core/expiry.ts`).
  */
+import type { Items } from './item.js';
 import { KeyIndex } from './key-index.js';
 import { endOf } from './keyspace.js';
 import { firstPlace } from './search.js';
+import type { Handle } from './slabs.js';
 import type { ByteString, KeyRange, LeaseId, LeaseView } from './types.js';
 
 export const MEMORY_OF_LEASE = 400;
@@ -27,9 +29,15 @@ export class LeaseTable {
   #ordered: Lease[] = [];
   #ended = 0;
   /** The attached keys of each lease. */
-  readonly #keys = new Map<LeaseId, KeyIndex<true>>();
-  /** The lease of each attached key. So the deletion of a range only visits keys with a lease. */
-  readonly #attached = new KeyIndex<LeaseId>();
+  readonly #keys = new Map<LeaseId, KeyIndex>();
+  /** All attached keys. So the deletion of a range only visits keys with a lease. */
+  readonly #attached: KeyIndex;
+  readonly #items: Items;
+
+  constructor(items: Items) {
+    this.#items = items;
+    this.#attached = new KeyIndex(items);
+  }
 
   get size(): number {
     return this.#leases.size;
@@ -55,12 +63,12 @@ export class LeaseTable {
 
   /** Whether a key of this range is attached to the lease. */
   hasKeysOf(lease: LeaseId, range: KeyRange): boolean {
-    return this.#keys.get(lease)?.walk(range.key, endOf(range)).key !== undefined;
+    return this.#keys.get(lease)?.walk(range.key, endOf(range)).id !== undefined;
   }
 
   /** Whether a key of this range is attached to any lease. */
   hasKeysIn(range: KeyRange): boolean {
-    return this.#attached.walk(range.key, endOf(range)).key !== undefined;
+    return this.#attached.walk(range.key, endOf(range)).id !== undefined;
   }
 
   /** An id that no lease has: `wanted`, if possible. */
@@ -88,32 +96,23 @@ export class LeaseTable {
   }
 
   /** A put has changed the lease of the key; 0: none. */
-  move(key: ByteString, from: LeaseId, to: LeaseId): void {
+  move(key: ByteString, item: Handle, from: LeaseId, to: LeaseId): void {
     if (from === to) return;
     if (from !== 0) this.#detach(key, from);
     if (to === 0) this.#attached.delete(key);
-    else this.#attached.set(key, to);
+    else this.#attached.set(key, item);
     if (to === 0) return;
     let keys = this.#keys.get(to);
-    if (keys === undefined) this.#keys.set(to, (keys = new KeyIndex()));
-    keys.set(key, true);
+    if (keys === undefined) this.#keys.set(to, (keys = new KeyIndex(this.#items)));
+    keys.set(key, item);
   }
 
-  /** Detaches up to `max` keys of the range, because they are being deleted. Returns how many. */
+  /** Detaches up to `max` keys of the range, because they are being deleted. Returns how many; 0: none is left. */
   detachSome(range: KeyRange, max: number): number {
     if (this.#attached.size === 0) return 0;
-    const found: [key: ByteString, lease: LeaseId][] = [];
-    const walk = this.#attached.walk(range.key, endOf(range));
-    for (
-      let { key, value } = walk;
-      key !== undefined && found.length < max;
-      { key, value } = walk
-    ) {
-      found.push([key, value as LeaseId]);
-      walk.advance();
-    }
-    for (const [key, lease] of found) {
-      this.#attached.delete(key);
+    const found = this.#attached.take(range.key, endOf(range), max);
+    for (const id of found) {
+      const { key, lease } = this.#items.get(id).newest;
       this.#detach(key, lease);
     }
     return found.length;

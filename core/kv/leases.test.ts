@@ -125,7 +125,7 @@ describe('leases', () => {
 
   test('only the quota limits their number', () => {
     const driver = new Driver();
-    const capacity = 400 * 200_100;
+    const capacity = 2 * 400 * 200_100;
     driver.apply({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity });
     const operation = { kind: 'grant', lease: 0, ttl: 9 } as const;
     const command = {

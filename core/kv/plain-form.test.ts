@@ -3,7 +3,7 @@ import { int64Of } from '../protobuf/index.js';
 import { CommandMalformed, decodeAnyCommand, decodeCommand } from './command-decoding.js';
 import { encodeCommand } from './command-encoding.js';
 import { Malformed } from './json-members.js';
-import { COUNT, numberOf, TEXT, textOf } from './plain-form.js';
+import { COUNT, numberOf, TEXT } from './plain-form.js';
 import { keyLine, oldLine, parseAnyLine, parseStateLine } from './state-lines.js';
 
 /** What a reader makes of a text: a value, or that it is refused, and why. */
@@ -91,12 +91,5 @@ describe('the plain form', () => {
     const number = (text: string): number => numberOf(count.exec(text)?.[1] ?? '-');
     expect(['0', '17', '9007199254740991'].map(number)).toEqual([0, 17, Number.MAX_SAFE_INTEGER]);
     expect(['', '-1', '01', 'x', '9007199254740992'].map(number)).toEqual([-1, -1, -1, -1, -1]);
-  });
-
-  test('a text is its group, short or long', () => {
-    expect(textOf('a text of its own, of more than a few letters')).toBe(
-      'a text of its own, of more than a few letters',
-    );
-    expect(textOf('')).toBe('');
   });
 });

@@ -155,3 +155,18 @@ describe('users and roles', () => {
     expect(change(driver, 'remove-role', { role: nameOf(0) }).kind).toBe('auth');
   });
 });
+
+test('leases get only half of a large quota, because they are in the JavaScript heap', () => {
+  const driver = withQuota(140 * MIB);
+  const grant = {
+    kind: 'write',
+    session: 0,
+    sequence: 0,
+    lowestAwaited: 0,
+    operation: { kind: 'grant', lease: 0, ttl: 9 },
+  } as const;
+  while (driver.store.apply(driver.store.appliedIndex + 1, '', grant).kind === 'grant');
+  expect(Math.round(driver.store.memory / MIB)).toBe(70);
+  expect(driver.apply(grant)).toMatchObject({ code: 'no-space' });
+  expect(driver.do(put('a', '1')).kind).toBe('put');
+});

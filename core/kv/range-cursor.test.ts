@@ -158,3 +158,23 @@ describe('RangeCursor', () => {
     });
   });
 });
+
+test('a page of an earlier revision has the right count, and does not visit the keys after it', () => {
+  const driver = new Driver();
+  for (let n = 0; n < 20_000; n++) driver.do(put(`k${n}`, 'v'));
+  const { store } = driver;
+  const { revision } = store;
+  for (const change of [
+    put('k-new', 'v'),
+    put('k5', 'w'),
+    remove('k6'),
+    put('k6', 'w'),
+    remove('k7', 'k8'),
+    put('other', 'v'),
+  ])
+    driver.do(change);
+  const before = store.workDone;
+  const page = inSlices(store, range('k', 'l', { revision, limit: 5 }), () => undefined);
+  expect(page).toMatchObject({ count: 20_000, more: true });
+  expect(store.workDone - before).toBeLessThan(100);
+});

@@ -2,8 +2,15 @@
  * Reads a long range at one revision, in slices, while writes continue. The versions visible at that revision stay in
  * memory until the cursor is closed. It closes itself at the end of the range.
  */
-import { bytesOfPair, endOf, type Keyspace } from './keyspace.js';
-import { needsSelection, select, shownPair, type Selection } from './range-selection.js';
+import { endOf, type Keyspace } from './keyspace.js';
+import {
+  needsSelection,
+  select,
+  selectedPair,
+  shownPair,
+  type Selection,
+} from './range-selection.js';
+import { bytesOfPair, type StoredPair } from './stored-pair.js';
 import type { ByteString, Pair, Range, RangeProgress, RangeResult } from './types.js';
 import type { Steps } from './work.js';
 
@@ -45,11 +52,12 @@ export class RangeCursor {
   #parts: number;
   #isOpen = true;
 
-  /** Begins at the start of the range, or after its `progress`. `asOf`: the revision to read; 0: now. */
+  /** Begins at the start of the range, or after its `progress`. `asOf`: the revision to read; 0: now. `isUnderway`: the next revision is in progress. */
   constructor(
     keyspace: Keyspace,
     range: Range,
     asOf: number,
+    isUnderway: boolean,
     closed: (cursor: RangeCursor) => void,
   ) {
     const { progress } = range;
@@ -57,7 +65,9 @@ export class RangeCursor {
     this.#revision = progress?.revision ?? keyspace.revision;
     this.#parts = progress?.messages ?? 0;
     this.#closed = closed;
-    const count = asOf === 0 ? keyspace.count(range) : null;
+    const mayCount = progress === undefined && !isUnderway;
+    // Otherwise each page of a list would have to visit all later keys.
+    const count = mayCount ? keyspace.countAsOf(range, this.compacted, KEYS_AT_ONCE) : null;
     const place = progress ?? { nextKey: range.key, sent: 0, counted: 0, count };
     this.#scan = needsSelection(range)
       ? new SelectingScan(keyspace, range, this.compacted, place)
@@ -102,7 +112,7 @@ class KeyOrderScan implements Scan {
   readonly #keyspace: Keyspace;
   readonly #range: Range;
   readonly #at: number;
-  /** The count of the whole range, if the read began at the newest revision: then the tree knew it. */
+  /** The count of the whole range, if it was known at the start. */
   readonly #count: number | null;
   #nextKey: ByteString;
   #sent: number;
@@ -142,7 +152,7 @@ class KeyOrderScan implements Scan {
       }
       this.#sent++;
       bytes += bytesOfPair(pair);
-      pairs.push(range.keysOnly ? { ...pair, value: '' } : pair);
+      pairs.push(shownPair(pair, range));
     }
     const count = this.#count ?? this.#counted;
     return { pairs, more: !range.countOnly && count > this.#sent, count, isLast: true };
@@ -160,7 +170,7 @@ class SelectingScan implements Scan {
   readonly #at: number;
   #sent: number;
   /** The last pair that was returned, with its value. */
-  #last: Pair | undefined;
+  #last: StoredPair | undefined;
   #pass: Steps<Selection> | null = null;
   #selection: Selection | null = null;
   /** How many items of the selection were returned. */
@@ -213,7 +223,8 @@ class SelectingScan implements Scan {
     const pairs: Pair[] = [];
     let bytes = 0;
     for (const item of items.slice(this.#taken, this.#taken + keysAtOnce)) {
-      const pair = shownPair(item, this.#at, this.#range);
+      this.#last = selectedPair(this.#keyspace, item, this.#at);
+      const pair = shownPair(this.#last, this.#range);
       pairs.push(pair);
       bytes += bytesOfPair(pair);
       if (bytes >= BYTES_AT_ONCE) break;
@@ -221,7 +232,6 @@ class SelectingScan implements Scan {
     this.#keyspace.counter.total += pairs.length;
     this.#taken += pairs.length;
     this.#sent += pairs.length;
-    if (pairs.length > 0) this.#last = items[this.#taken - 1]?.asOf(this.#at);
     return pairs;
   }
 }

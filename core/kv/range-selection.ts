@@ -3,19 +3,20 @@
  * Pairs that are equal in the target of the sort are in ascending order of their keys. So the order is total, and a pair
  * is enough to say where an answer continues.
  */
-import { BYTES_COMPARED_PER_UNIT, ItemHeap, unitsOfComparison } from './item-heap.js';
-import type { Item } from './item.js';
+import { copies } from '../protobuf/index.js';
+import { ItemHeap, type IsBefore } from './item-heap.js';
 import { endOf, versionIn, type Keyspace, type RangeQuery } from './keyspace.js';
+import type { Handle } from './slabs.js';
+import { plainPair, type StoredPair } from './stored-pair.js';
 import type { Pair, Range } from './types.js';
-import type { Steps } from './work.js';
+import type { Steps, WorkCounter } from './work.js';
 
-const FIELDS = {
-  key: 'key',
-  version: 'version',
-  create: 'createRevision',
-  mod: 'modRevision',
-  value: 'value',
-} as const;
+const NUMBERS = { version: 'version', create: 'createRevision', mod: 'modRevision' } as const;
+
+/** The work of comparisons. Powers of two, so that fractions of units add up exactly. */
+const NUMBERS_COMPARED_PER_UNIT = 16;
+const PAIRS_COMPARED_PER_UNIT = 4;
+const BYTES_COMPARED_PER_UNIT = 2048;
 
 /** False if the answer is simply the first pairs of the range, or has no pairs. */
 export function needsSelection(range: Range): boolean {
@@ -55,7 +56,7 @@ export function unitsOfValues(keyspace: Keyspace, range: Range, at: number): num
   for (let item = walk.next(); item !== null && left > 0; item = walk.next()) {
     const pair = versionIn(item, at);
     if (pair === undefined) continue;
-    bytes += pair.value.length;
+    bytes += pair.valueLength;
     left--;
   }
   return Math.floor(bytes / BYTES_COMPARED_PER_UNIT);
@@ -64,14 +65,14 @@ export function unitsOfValues(keyspace: Keyspace, range: Range, at: number): num
 export interface SelectionQuery {
   readonly at: RangeQuery['at'];
   /** Select only pairs that follow this one in the answer; undefined: from its start. */
-  readonly after: Pair | undefined;
+  readonly after: StoredPair | undefined;
   /** The maximum number of items. The memory that a selection needs depends only on this. */
   readonly size: number;
 }
 
 export interface Selection {
   /** In the order of the answer. */
-  readonly items: readonly Item[];
+  readonly items: readonly Handle[];
   /** Other pairs follow, but `size` left them out. */
   readonly more: boolean;
   /** The number of keys in the whole range, regardless of the filters. */
@@ -85,15 +86,7 @@ export interface Selection {
 export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery): Steps<Selection> {
   const { at, after, size } = query;
   const { counter } = keyspace;
-  const field = FIELDS[range.sortTarget ?? 'key'];
-  const isDescending = range.sortOrder === 'descend';
-  const follows = (pair: Pair, last: Pair): boolean => {
-    const rank = pair[field];
-    counter.total += unitsOfComparison(rank);
-    if (rank === last[field]) return pair.key > last.key;
-    return isDescending ? rank < last[field] : rank > last[field];
-  };
-  const heap = new ItemHeap(size, isDescending, counter);
+  const heap = new ItemHeap(size, orderOf(keyspace, range, at), counter);
   const candidates = candidatesOf(range);
   let count = 0;
   let matches = 0;
@@ -101,25 +94,72 @@ export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery)
   for (let item = walk.next(); item !== null; item = walk.next()) {
     const pair = versionIn(item, at);
     if (pair !== undefined && count++ < candidates && passesFilters(pair, range)) {
-      if (after === undefined || follows(pair, after)) {
+      if (after === undefined || isBefore(range, after, pair, counter)) {
         matches++;
-        // The walk is in the order of the keys, and numbers are compared faster than keys.
-        heap.add(item, field === 'key' ? count : pair[field]);
+        heap.add(item.id, rankOf(range, pair, count));
       }
     }
     // For the newest state, the tree knows the count.
     if (at === 0 && count >= candidates) break;
     if (counter.left > 0) continue;
+    // The item may be gone after the pause.
+    const next = `${item.key}\0`;
     yield;
-    walk = keyspace.items(`${item.key}\0`, endOf(range), at === 0);
+    walk = keyspace.items(next, endOf(range), at === 0);
   }
   const items = yield* heap.sorted();
   return { items, more: matches > size, count: at === 0 ? keyspace.count(range) : count };
 }
 
-/** The pair of a selected item as the answer shows it. `at`: as in the query. */
-export function shownPair(item: Item, at: RangeQuery['at'], { keysOnly }: Range): Pair {
-  const pair = versionIn(item, at);
+/** `count`: the position of the pair in the order of the keys. Values have no rank. */
+function rankOf({ sortTarget }: Range, pair: Pair, count: number): number {
+  if (sortTarget === undefined) return count;
+  return sortTarget === 'value' ? 0 : pair[NUMBERS[sortTarget]];
+}
+
+/** Reads the pairs only if their ranks are equal. */
+function orderOf(keyspace: Keyspace, range: Range, at: RangeQuery['at']): IsBefore {
+  const { counter } = keyspace;
+  const isDescending = range.sortOrder === 'descend';
+  return (one, rank, other, otherRank) => {
+    if (rank === otherRank) {
+      return isBefore(
+        range,
+        selectedPair(keyspace, one, at),
+        selectedPair(keyspace, other, at),
+        counter,
+      );
+    }
+    counter.total += 1 / NUMBERS_COMPARED_PER_UNIT;
+    return isDescending ? rank > otherRank : rank < otherRank;
+  };
+}
+
+function isBefore(
+  { sortTarget, sortOrder }: Range,
+  one: StoredPair,
+  other: StoredPair,
+  work: WorkCounter,
+): boolean {
+  work.total += 1 / PAIRS_COMPARED_PER_UNIT;
+  let order: number;
+  if (sortTarget === 'value') {
+    work.total += Math.min(one.valueLength, other.valueLength) / BYTES_COMPARED_PER_UNIT;
+    order = copies.compare(one.valueBytes, other.valueBytes);
+  } else if (sortTarget === undefined) order = one.compareKey(other);
+  else order = one[NUMBERS[sortTarget]] - other[NUMBERS[sortTarget]];
+  if (order === 0) return one.compareKey(other) < 0;
+  return sortOrder === 'descend' ? order > 0 : order < 0;
+}
+
+/** The pair of a selected item. `at`: as in the query. */
+export function selectedPair(keyspace: Keyspace, item: Handle, at: RangeQuery['at']): StoredPair {
+  const pair = versionIn(keyspace.all.get(item), at);
   if (pair === undefined) throw new Error('a selected pair was removed before it was read.');
-  return keysOnly ? { ...pair, value: '' } : pair;
+  return pair;
+}
+
+/** The pair as the answer shows it. */
+export function shownPair(pair: Pair, { keysOnly }: Range): Pair {
+  return keysOnly ? plainPair(pair, '') : pair;
 }

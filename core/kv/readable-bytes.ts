@@ -2,6 +2,7 @@
  * Writes keys and values for people: on one line, safe for a terminal, and without ambiguity. Text stays as it is, in any
  * language. The escapes are `\\`, `\n`, `\r`, `\t`, and `\xNN` for one byte, so `printf %b` returns the original bytes.
  */
+import { toBytes } from './byte-string.js';
 import type { ByteString } from './types.js';
 
 const SPACE = 0x20;
@@ -31,58 +32,63 @@ function isHidden(code: number): boolean {
   return code === 0x200b || code === 0x200e || code === 0x200f;
 }
 
-/** Printable ASCII without a backslash, and without a space at either end. For a key: without any space. */
-const UNESCAPED_VALUE = /^(?! )[ -[\]-~]*$(?<! )/;
-const UNESCAPED_KEY = /^[!-[\]-~]*$/;
-
-/** For shorter texts, a loop is faster than a call of the encoder. */
-const ENCODER_LENGTH_MIN = 64;
-
-const encoder = new TextEncoder();
+/** For each byte, what stands for it in ASCII or in binary data: up to four bytes, and their number. */
+const ESCAPED = new DataView(new ArrayBuffer(256 * ESCAPE_BYTES));
+const ESCAPED_LENGTHS = Uint8Array.from({ length: 256 }, (_, byte) => {
+  const [bytes, at] = [new Uint8Array(ESCAPED.buffer), byte * ESCAPE_BYTES];
+  if (byte < SPACE || byte >= DELETE || byte === BACKSLASH)
+    return writeEscape(bytes, at, byte) - at;
+  bytes[at] = byte;
+  return 1;
+});
 
 /** Collects UTF-8 text. It escapes into bytes, because binary values would need a string for each byte. */
 export class ReadableBytes {
   #bytes = new Uint8Array(256);
+  #words = new DataView(this.#bytes.buffer);
   #length = 0;
-  /** Follows the bytes. Most keys and values need no escapes, and the encoder copies them much faster than a loop. */
-  #ascii = '';
 
   /** Adds ASCII without escaping it. */
   addAscii(text: string): void {
-    this.#ascii += text;
+    this.#reserve(text.length);
+    for (let at = 0; at < text.length; at++) this.#bytes[this.#length++] = text.charCodeAt(at);
   }
 
   /** An `=` after a space is escaped, so that the first ` = ` of a line always ends the key. */
-  addKey(key: ByteString): void {
-    if (UNESCAPED_KEY.test(key)) this.#ascii += key;
-    else this.#addEscaped(key, true);
+  addKey(key: Uint8Array): void {
+    if (key.includes(SPACE) || !this.#addByTable(key)) this.#addEscaped(key, true);
   }
 
-  addValue(value: ByteString): void {
-    if (UNESCAPED_VALUE.test(value)) this.#ascii += value;
-    else this.#addEscaped(value, false);
+  addValue(value: Uint8Array): void {
+    const hasOuterSpace = value[0] === SPACE || value[value.length - 1] === SPACE;
+    if (hasOuterSpace || !this.#addByTable(value)) this.#addEscaped(value, false);
   }
 
   /** Returns what was added, and begins again. The result is valid until the next addition. */
   take(): Uint8Array {
-    this.#encodeAscii();
     const taken = this.#bytes.subarray(0, this.#length);
     this.#length = 0;
     return taken;
   }
 
-  #encodeAscii(): void {
-    const ascii = this.#ascii;
-    this.#reserve(ascii.length);
-    const [bytes, length] = [this.#bytes, this.#length];
-    if (ascii.length >= ENCODER_LENGTH_MIN) encoder.encodeInto(ascii, bytes.subarray(length));
-    else for (let at = 0; at < ascii.length; at++) bytes[length + at] = ascii.charCodeAt(at);
-    this.#length += ascii.length;
-    this.#ascii = '';
+  /** A fast path for ASCII and for binary data, without a branch for each byte. Returns false, and adds nothing, for other text. */
+  #addByTable(source: Uint8Array): boolean {
+    this.#reserve(source.length * ESCAPE_BYTES);
+    const [words, escaped, lengths] = [this.#words, ESCAPED, ESCAPED_LENGTHS];
+    let length = this.#length;
+    let allBits = 0;
+    for (let at = 0, end = source.length; at < end; at++) {
+      const byte = source[at] as number;
+      allBits |= byte;
+      words.setInt32(length, escaped.getInt32(byte * ESCAPE_BYTES, true), true);
+      length += lengths[byte] as number;
+    }
+    if (allBits > DELETE && isUtf8(source, 0)) return false;
+    this.#length = length;
+    return true;
   }
 
-  #addEscaped(source: ByteString, isKey: boolean): void {
-    this.#encodeAscii();
+  #addEscaped(source: Uint8Array, isKey: boolean): void {
     this.#reserve(source.length * ESCAPE_BYTES);
     const bytes = this.#bytes;
     const last = source.length - 1;
@@ -91,14 +97,14 @@ export class ReadableBytes {
     /** The bytes before this place belong to a character that is escaped. */
     let hiddenEnd = 0;
     for (let at = 0; at <= last; at++) {
-      const byte = source.charCodeAt(at);
+      const byte = source[at] as number;
       let isLiteral: boolean;
       if (byte > DELETE) {
         isText ??= isUtf8(source, at);
         if (isText && byte >= 0xc0) hiddenEnd = at + hiddenLength(source, at);
         isLiteral = isText && at >= hiddenEnd;
       } else if (byte > SPACE) {
-        const isSeparator = isKey && byte === EQUALS && source.charCodeAt(at - 1) === SPACE;
+        const isSeparator = isKey && byte === EQUALS && (source[at - 1] ?? 0) === SPACE;
         isLiteral = byte !== BACKSLASH && byte !== DELETE && !isSeparator;
       } else {
         // A space at either end could not be seen.
@@ -116,17 +122,18 @@ export class ReadableBytes {
     const larger = new Uint8Array(Math.max(needed, 2 * this.#bytes.length));
     larger.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = larger;
+    this.#words = new DataView(larger.buffer);
   }
 }
 
 /** Whether the bytes from `from` on are valid UTF-8 (Unicode standard, table 3-7). Unlike a decoder, it copies nothing. */
-function isUtf8(bytes: ByteString, from: number): boolean {
+function isUtf8(bytes: Uint8Array, from: number): boolean {
   for (let at = from; at < bytes.length; at++) {
-    const first = bytes.charCodeAt(at);
+    const first = bytes[at] as number;
     if (first <= DELETE) continue;
-    if (first < 0xc2 || first > 0xf4 || !mayFollow(first, bytes.charCodeAt(at + 1))) return false;
+    if (first < 0xc2 || first > 0xf4 || !mayFollow(first, bytes[at + 1] ?? 0)) return false;
     const last = at + (first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1);
-    while (at < last) if ((bytes.charCodeAt(++at) & 0xc0) !== 0x80) return false;
+    while (at < last) if (((bytes[++at] ?? 0) & 0xc0) !== 0x80) return false;
   }
   return true;
 }
@@ -140,12 +147,12 @@ function mayFollow(first: number, second: number): boolean {
 }
 
 /** The number of bytes of the UTF-8 character at `at` if it is hidden; otherwise 0. */
-function hiddenLength(text: ByteString, at: number): number {
-  const first = text.charCodeAt(at);
+function hiddenLength(text: Uint8Array, at: number): number {
+  const first = text[at] as number;
   if (first >= 0xf0) return 0;
-  const second = text.charCodeAt(at + 1) & 0x3f;
+  const second = (text[at + 1] ?? 0) & 0x3f;
   if (first < 0xe0) return isHidden(((first & 0x1f) << 6) | second) ? 2 : 0;
-  const third = text.charCodeAt(at + 2) & 0x3f;
+  const third = (text[at + 2] ?? 0) & 0x3f;
   return isHidden(((first & 0x0f) << 12) | (second << 6) | third) ? 3 : 0;
 }
 
@@ -165,13 +172,13 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 /** The key as it appears in keys.txt. */
 export function readableKey(key: ByteString): string {
   const text = new ReadableBytes();
-  text.addKey(key);
+  text.addKey(toBytes(key));
   return decoder.decode(text.take());
 }
 
 /** The value as it appears in keys.txt. */
 export function readableValue(value: ByteString): string {
   const text = new ReadableBytes();
-  text.addValue(value);
+  text.addValue(toBytes(value));
   return decoder.decode(text.take());
 }

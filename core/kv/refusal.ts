@@ -55,6 +55,11 @@ export function noSpace(quota: number): Refused {
   return refused('no-space', message);
 }
 
+export function noSpaceForObjects(bytesMax: number): Refused {
+  const message = `leases, users and roles have reached their share of ${bytesMax} bytes of memory; remove some, or let several keys share a lease.`;
+  return refused('no-space', message);
+}
+
 export function alreadyAnswered(sequence: number, lowest: number): Refused {
   const message =
     `write ${sequence} was answered, because its session awaits nothing below ${lowest}; ` +

@@ -9,7 +9,7 @@ export function placeAfter(ascending: readonly number[], value: number, first = 
 export function firstPlace(low: number, end: number, isPast: (at: number) => boolean): number {
   let [from, to] = [low, end];
   while (from < to) {
-    const middle = (from + to) >>> 1;
+    const middle = Math.floor((from + to) / 2);
     if (isPast(middle)) to = middle;
     else from = middle + 1;
   }

@@ -4,7 +4,7 @@ import type { Auth } from './auth.js';
 import { AuthReader } from './auth-lines.js';
 import type { Epoch } from './epoch.js';
 import { FIRST_FORMAT } from './format-level.js';
-import { Item, isTombstone } from './item.js';
+import { isTombstone, Items } from './item.js';
 import { Malformed } from './json-members.js';
 import { Keyspace } from './keyspace.js';
 import { isBefore, LeaseTable } from './lease-table.js';
@@ -54,10 +54,11 @@ class RestoreProgress {
   lastMember = 0;
   /** The size of the current keys and values. */
   bytes = 0;
-  readonly live = new KeyIndex<Item>();
+  readonly items = new Items();
+  readonly live = new KeyIndex(this.items);
   /** Deleted keys that have older versions. */
-  readonly dead = new KeyIndex<Item>();
-  readonly leases = new LeaseTable();
+  readonly dead = new KeyIndex(this.items);
+  readonly leases = new LeaseTable(this.items);
   readonly sessions = new SessionTable();
   readonly members: Members = new Map();
   readonly auth = new AuthReader();
@@ -147,7 +148,7 @@ export class SnapshotRestorer {
         this.#addKey(line.pair, line.sub, head);
         return;
       case 'old':
-        this.#addOld(line.version, line.sub, head);
+        this.#addOld(line.version, checkedSub(line.sub), head);
         return;
       case 'session': {
         const { sessions, lastSession } = this.#progress;
@@ -184,7 +185,7 @@ export class SnapshotRestorer {
   *#finished(): Steps<Restored> {
     const head = this.#headRead();
     this.#checkLastOld();
-    const { live, dead, leases, sessions, members, bytes } = this.#progress;
+    const { items, live, dead, leases, sessions, members, bytes } = this.#progress;
     const { auth } = this.#progress;
     expectCount('keys', live.size, head.keys);
     expectCount('sessions', sessions.size, head.sessions);
@@ -197,7 +198,7 @@ export class SnapshotRestorer {
       if (leases.get(lease) === undefined)
         throw new Malformed(`is missing: that of lease ${lease}`);
     }
-    const keyspace = yield* Keyspace.restored(live, dead, { ...head, bytes }, this.work);
+    const keyspace = yield* Keyspace.restored(items, live, dead, { ...head, bytes }, this.work);
     const { formatLevel, epoch, nextCompact = nextCompactAfter(head.compacted) } = head;
     return {
       keyspace,
@@ -223,16 +224,17 @@ export class SnapshotRestorer {
     if (pair.key === '') throw new Malformed('has an empty key');
     if (pair.modRevision > head.revision) throw new Malformed('is newer than the state');
     if (this.#progress.lastOld !== null) throw new Malformed('is a key after older versions');
-    if (pair.lease !== 0) this.#progress.leases.move(pair.key, 0, pair.lease);
-    const item = new Item(pair, sub);
-    this.#progress.live.append(pair.key, item);
-    this.#progress.bytes += item.bytes;
+    const { id } = this.#progress.items.add(pair, checkedSub(sub));
+    if (pair.lease !== 0) this.#progress.leases.move(pair.key, id, 0, pair.lease);
+    this.#progress.live.append(pair.key, id);
+    this.#progress.bytes += pair.key.length + pair.value.length;
     this.#progress.lastKey = pair.key;
   }
 
   #addOld(version: Pair, sub: number, head: StateHead): void {
     const last = this.#progress.lastOld;
     const isSameKey = last?.key === version.key;
+    if (version.key === '') throw new Malformed('has an empty key');
     if (version.modRevision > head.revision) throw new Malformed('is newer than the state');
     if (last !== null && last.key > version.key) throw new Malformed('is out of order');
     if (isSameKey && last.modRevision >= version.modRevision) {
@@ -244,23 +246,19 @@ export class SnapshotRestorer {
     }
     if (!isSameKey) this.#checkLastOld();
     this.#progress.lastOld = version;
-    const live = this.#progress.live.get(version.key);
+    const id = this.#progress.live.get(version.key);
+    const live = id === undefined ? id : this.#progress.items.get(id);
     if (live === undefined) this.#addDead(version, sub);
     else if (version.modRevision < live.changedAt) live.precede(version, sub);
     else throw new Malformed('follows a version newer than its key');
   }
 
   #addDead(version: Pair, sub: number): void {
-    const { dead } = this.#progress;
-    const { key, modRevision } = version;
-    const item = dead.get(key);
-    if (item === undefined) {
-      dead.set(
-        key,
-        isTombstone(version) ? Item.deleted(key, modRevision, sub) : new Item(version, sub),
-      );
-    } else if (isTombstone(version)) item.delete(modRevision, sub);
-    else item.supersede(version, sub);
+    const { items, dead } = this.#progress;
+    const id = dead.get(version.key);
+    if (id === undefined) dead.set(version.key, items.add(version, sub).id);
+    else if (isTombstone(version)) items.get(id).delete(version.modRevision, sub);
+    else items.get(id).supersede(version, sub);
   }
 
   /** Called after all older versions of a key: the key must exist now, or end with a deletion. */
@@ -276,6 +274,11 @@ export class SnapshotRestorer {
 function faultOf(error: unknown): string {
   if (error instanceof Malformed) return error.message;
   throw error;
+}
+
+function checkedSub(sub: number): number {
+  if (sub < 2 ** 32) return sub;
+  throw new Malformed('has a "sub" above 2^32 - 1');
 }
 
 function inOrder(last: number, next: number): void {

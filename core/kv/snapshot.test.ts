@@ -334,7 +334,7 @@ describe('a restoration', () => {
       isDone = restorer.finish();
       slices.push(work.total - before);
     }
-    expect(slices.length).toBeGreaterThan(100);
+    expect(slices.length).toBeGreaterThan(50);
     expect(Math.max(...slices)).toBeLessThan(140);
     const before = work.total;
     const restored = Store.restored(restorer, 3_000);

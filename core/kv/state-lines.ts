@@ -27,7 +27,7 @@ import {
 } from './json-members.js';
 import type { Lease } from './lease-table.js';
 import type { Member } from './members.js';
-import { COUNT, numberOf, POSITIVE, TEXT, textOf } from './plain-form.js';
+import { COUNT, numberOf, POSITIVE, TEXT, VALUE, valueOf } from './plain-form.js';
 import type { Answer, StoredAnswer } from './cached-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from './session-table.js';
 import { type Pair, type RefusalCode } from './types.js';
@@ -169,23 +169,25 @@ export function parseAnyLine(text: string): StateLine {
 }
 
 const PAIR = new RegExp(
-  `^{"key":${TEXT},"value":${TEXT},"create":${COUNT},"mod":${COUNT},"version":${POSITIVE}` +
+  `^{"key":${TEXT},${VALUE},"create":${COUNT},"mod":${COUNT},"version":${POSITIVE}` +
     `(?:,"lease":${COUNT})?(?:,"sub":${COUNT})?}$`,
 );
 
-/** A fast path for a pair with an ASCII key and value, and a lease id from 0 to 2^53 - 1. Returns null for any other line. */
+/** A fast path for a pair with an ASCII key, and a lease id from 0 to 2^53 - 1. Returns null for any other line. */
 function fastKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | null {
   const found = PAIR.exec(text);
   if (found === null) return null;
-  const createRevision = numberOf(found[3]);
-  const modRevision = numberOf(found[4]);
-  const version = numberOf(found[5]);
-  const lease = numberOf(found[6]);
-  const sub = numberOf(found[7]);
+  const createRevision = numberOf(found[4]);
+  const modRevision = numberOf(found[5]);
+  const version = numberOf(found[6]);
+  const lease = numberOf(found[7]);
+  const sub = numberOf(found[8]);
   if (createRevision < 0 || modRevision < 0 || version < 0 || lease < 0 || sub < 0) return null;
+  const value = valueOf(found[2], found[3]);
+  if (value === null) return null;
   const pair = {
-    key: textOf(found[1]),
-    value: textOf(found[2]),
+    key: found[1] as string,
+    value,
     createRevision,
     modRevision,
     version,

@@ -2,8 +2,8 @@ import type { Alarm } from './alarms.js';
 import type { Auth } from './auth.js';
 import type { Epoch } from './epoch.js';
 import type { Keyspace } from './keyspace.js';
-import type { LeaseTable } from './lease-table.js';
-import { noSpace } from './refusal.js';
+import { MEMORY_OF_LEASE, type LeaseTable } from './lease-table.js';
+import { noSpace, noSpaceForObjects } from './refusal.js';
 import type { StateRules } from './rules.js';
 import type { SessionTable, Space } from './session-table.js';
 import type { Refused } from './types.js';
@@ -39,4 +39,15 @@ export function spaceOf(state: State): Space {
 /** Why a write that adds data is refused, or null. */
 export function quotaProblem(state: State): Refused | null {
   return state.rules.hasSpace(memoryOf(state), state.quota) ? null : noSpace(state.quota);
+}
+
+/** Leases, users and roles are objects in the JavaScript heap, which is much smaller than a large host. They get half of the quota, within these limits. */
+const OBJECT_BYTES_MIN = 64 * 1024 * 1024;
+const OBJECT_BYTES_MAX = 1024 * 1024 * 1024;
+
+/** Why a write that adds a lease, a user or a role is refused, or null. */
+export function objectQuotaProblem(state: State): Refused | null {
+  const bytesMax = Math.min(OBJECT_BYTES_MAX, Math.max(OBJECT_BYTES_MIN, state.quota / 2));
+  const bytes = state.leases.size * MEMORY_OF_LEASE + state.auth.memory;
+  return quotaProblem(state) ?? (bytes < bytesMax ? null : noSpaceForObjects(bytesMax));
 }

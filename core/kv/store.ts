@@ -98,7 +98,7 @@ export class Store {
     const keyspace = restored?.keyspace ?? new Keyspace(work);
     this.#members = restored?.members ?? new Map<number, Member>();
     const sessions = restored?.sessions ?? new SessionTable();
-    const leases = restored?.leases ?? new LeaseTable();
+    const leases = restored?.leases ?? new LeaseTable(keyspace.all);
     const auth = restored?.auth ?? new Auth();
     const epoch = restored === undefined ? 0 : restored.epoch;
     const quota = quotaOf(this.#members);
@@ -445,7 +445,13 @@ export class Store {
     if (refused !== null) {
       return progress !== undefined && asked.revision === 0 ? this.beginRange(whole) : refused;
     }
-    const cursor = new RangeCursor(this.#state.keyspace, asked, revision, this.#forgetCursor);
+    const cursor = new RangeCursor(
+      this.#state.keyspace,
+      asked,
+      revision,
+      this.isUnderway,
+      this.#forgetCursor,
+    );
     this.#cursors.add(cursor);
     return cursor;
   }

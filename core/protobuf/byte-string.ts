@@ -5,6 +5,10 @@ export interface ByteCopies {
   read(bytes: Uint8Array, start: number, end: number): string;
   /** `bytes` has room for the whole text. */
   write(bytes: Uint8Array, start: number, text: string): void;
+  /** Below 0 if `one` is before `other`, and 0 if they are equal. */
+  compare(one: Uint8Array, other: Uint8Array): number;
+  /** The first place of this byte from `start` on; -1: there is none. */
+  indexOf(bytes: Uint8Array, byte: number, start: number): number;
 }
 
 /** String.fromCharCode gets the codes as arguments, and the number of arguments is limited. */
@@ -23,6 +27,13 @@ export const PORTABLE_COPIES: ByteCopies = {
   write(bytes, start, text) {
     for (let at = 0; at < text.length; at++) bytes[start + at] = text.charCodeAt(at);
   },
+  compare(one, other) {
+    const common = Math.min(one.length, other.length);
+    let at = 0;
+    while (at < common && one[at] === other[at]) at++;
+    return at < common ? (one[at] as number) - (other[at] as number) : one.length - other.length;
+  },
+  indexOf: (bytes, byte, start) => bytes.indexOf(byte, start),
 };
 
 export let copies = PORTABLE_COPIES;

@@ -52,10 +52,19 @@ class Writer {
       if (value === undefined) continue;
       if (field.isRepeated) {
         const list = value as readonly unknown[];
+        if (list.length > 1) this.#reserve(list);
         for (let place = list.length - 1; place >= 0; place--) this.#field(field, list[place]);
       } else if (field.oneof !== '' || field.type !== null) this.#field(field, value);
       else if (value && (value as { length?: number }).length !== 0) this.#field(field, value);
     }
+  }
+
+  /** Makes room for the encoded elements of a list in one step, so that a long list is copied only once. */
+  #reserve(list: readonly unknown[]): void {
+    let bytes = 0;
+    for (const element of list)
+      if (element instanceof Uint8Array) bytes += element.length + HEAD_BYTES_MAX;
+    if (this.#start < bytes) this.#grow(bytes);
   }
 
   #field(field: Field, value: unknown): void {

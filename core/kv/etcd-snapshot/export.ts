@@ -17,11 +17,13 @@ import { encode } from '../../protobuf/index.js';
 import type { AuthTables } from '../auth.js';
 import { fromText, toBytes } from '../byte-string.js';
 import { startOf } from '../history-position.js';
-import { isTombstone, type Item } from '../item.js';
+import { isTombstone } from '../item.js';
 import type { Keyspace } from '../keyspace.js';
 import type { LeasesView } from '../lease-table.js';
 import { permissionMessage } from '../operations/auth-queries.js';
 import { refused } from '../refusal.js';
+import type { Handle } from '../slabs.js';
+import { StoredPair } from '../stored-pair.js';
 import { memoryOf, type State } from '../state.js';
 import type { ByteString, LeaseView, Pair, Refused } from '../types.js';
 import { unitsOf, type Steps } from '../work.js';
@@ -184,16 +186,16 @@ export class DatabaseCursor {
   }
 
   /** The keys whose version at the compacted revision is older than that. Each run is ordered by that version's revision. */
-  *#keyRuns(): Steps<Item[][]> {
+  *#keyRuns(): Steps<Handle[][]> {
     const { compacted } = this.#state;
-    const runs: Item[][] = [];
+    const runs: Handle[][] = [];
     for (let from: ByteString | null = ''; from !== null;) {
       const items = this.#keyspace.items(from, null);
-      const run: { item: Item; revision: number }[] = [];
+      const run: { item: Handle; revision: number }[] = [];
       let item = items.next();
       for (let visited = 0; item !== null && visited < RUN_LENGTH; visited++, item = items.next()) {
         const revision = item.asOf(compacted)?.modRevision ?? Infinity;
-        if (revision < compacted) run.push({ item, revision });
+        if (revision < compacted) run.push({ item: item.id, revision });
       }
       from = item?.key ?? null;
       this.#keyspace.counter.total += run.length;
@@ -217,10 +219,11 @@ export class DatabaseCursor {
   }
 
   /** All versions and deletions, by revision. */
-  *#versions(keyRuns: readonly Item[][]): Generator<Pair, void> {
+  *#versions(keyRuns: readonly Handle[][]): Generator<Pair, void> {
     const { compacted, revision } = this.#state;
+    const { all } = this.#keyspace;
     const runs = keyRuns.map(function* (run) {
-      for (const item of run) yield item.asOf(compacted) as Pair;
+      for (const item of run) yield all.get(item).asOf(compacted) as Pair;
     });
     yield* merged(runs, (one, other) => one.modRevision < other.modRevision);
     let position = startOf(compacted);
@@ -253,29 +256,12 @@ function* versionEntries(versions: Iterable<Pair>, lastRevision: number): Genera
     revision = version.modRevision;
     const isDeletion = isTombstone(version);
     const key = schema.encodeRevision({ revision, sub, isDeletion });
-    const value = () => encode(KeyValue, isDeletion ? { key: version.key } : version);
-    yield { key, valueBytesMax: encodedBytesMax(version), value };
+    const isPut = version instanceof StoredPair && !isDeletion;
+    yield entryOf(key, isPut ? version.encoded : encode(KeyValue, { key: version.key }));
   }
   if (revision === lastRevision) return;
   const last = schema.encodeRevision({ revision: lastRevision, sub: 0, isDeletion: true });
   yield entryOf(last, new Uint8Array(0));
-}
-
-/** Each field has a tag, and a number or a length. */
-function encodedBytesMax({
-  key,
-  value,
-  modRevision,
-  createRevision,
-  version,
-  lease,
-}: Pair): number {
-  let bytes = key.length + value.length + (lease === 0 ? 0 : 11);
-  for (const number of [key.length, value.length, modRevision, createRevision, version]) {
-    bytes += 2;
-    for (let limit = 0x80; number >= limit; limit *= 0x80) bytes++;
-  }
-  return bytes;
 }
 
 /** In the file, negative ids come last. */

@@ -7,7 +7,7 @@ import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { endFrom } from '../limits.js';
 import * as text from '../log-text.js';
 import { refused } from '../refusal.js';
-import { quotaProblem } from '../state.js';
+import { objectQuotaProblem } from '../state.js';
 import { ACCESSES, AUTH_CHANGES, type AuthChange, type Refused } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 
@@ -64,7 +64,7 @@ export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
 
   *execute(change, state) {
     const addsData = change.change.startsWith('add') || change.change.startsWith('grant');
-    const changed = (addsData ? quotaProblem(state) : null) ?? state.auth.changed(change);
+    const changed = (addsData ? objectQuotaProblem(state) : null) ?? state.auth.changed(change);
     if (!(changed instanceof Auth)) return changed;
     state.auth = changed;
     return { kind: 'auth', revision: state.keyspace.revision };

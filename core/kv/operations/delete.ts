@@ -5,6 +5,7 @@ import { FIRST_FORMAT } from '../format-level.js';
 import { endFrom, keyProblem } from '../limits.js';
 import * as text from '../log-text.js';
 import { replay } from '../replay.js';
+import { encodable } from '../stored-pair.js';
 import type { Delete, DeleteResult } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 
@@ -37,6 +38,6 @@ export const deleteRange: WriteDefinition<Delete, DeleteResult, 'DeleteRange'> =
   respond: ({ revision, deleted, previous }) => ({
     header: { revision },
     deleted,
-    prevKvs: previous,
+    prevKvs: previous.map(encodable),
   }),
 };

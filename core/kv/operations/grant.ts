@@ -3,7 +3,7 @@ import { idAt } from '../epoch.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../log-text.js';
 import * as refusal from '../refusal.js';
-import { quotaProblem } from '../state.js';
+import { objectQuotaProblem } from '../state.js';
 import type { LeaseId } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 
@@ -43,7 +43,7 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
   *execute({ lease: wanted, ttl }, state, { index }) {
     const { leases, keyspace, epoch } = state;
     if (leases.get(wanted) !== undefined) return refusal.leaseExists(wanted);
-    const full = quotaProblem(state);
+    const full = objectQuotaProblem(state);
     if (full !== null) return full;
     const lease = wanted === 0 ? leases.freeId(idAt(epoch, index)) : wanted;
     leases.add({ lease, ttl, granted: index });

@@ -8,6 +8,7 @@ import { encode, fieldsOf, type MessageType } from '../../protobuf/index.js';
 import { anyMessage } from '../../protobuf/testing/arbitraries.js';
 import { memoryOfAnswer, memoryOfDetails } from '../cached-answer.js';
 import { checkedText } from '../checked-command.js';
+import { plainPair } from '../stored-pair.js';
 import type { Applied, Write } from '../command.js';
 import { describeCommand } from '../command-description.js';
 import { encodeCommand } from '../command-encoding.js';
@@ -132,7 +133,7 @@ function ask(store: Store, query: Query, user: string | undefined): Uint8Array |
 
 function pairsOf({ store }: Driver, key = EVERYTHING.key, end = EVERYTHING.end) {
   const result = store.read(range(key, end));
-  return result.kind === 'range' ? result.pairs.map((pair) => ({ ...pair })) : [];
+  return result.kind === 'range' ? result.pairs.map((pair) => plainPair(pair)) : [];
 }
 
 function hasLeaseField({ fields }: MessageType, depth = 0): boolean {

@@ -8,6 +8,7 @@ import * as text from '../log-text.js';
 import { mayNotAttach, refused } from '../refusal.js';
 import { replay } from '../replay.js';
 import { quotaProblem, type State } from '../state.js';
+import { encodable } from '../stored-pair.js';
 import type { Put, PutResult, Refused } from '../types.js';
 import { problemOf } from '../validation.js';
 import type { WriteDefinition } from './definition.js';
@@ -45,7 +46,10 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
   remember: ({ revision }) => ({ revision }),
   recall: (_, { revision }) => ({ kind: 'put', revision, previous: null, readGone: true }),
   replay,
-  respond: ({ revision, previous }) => ({ header: { revision }, prevKv: previous ?? undefined }),
+  respond: ({ revision, previous }) => ({
+    header: { revision },
+    prevKv: previous === null ? undefined : encodable(previous),
+  }),
 };
 
 function parsePut(request: PutRequest): Put | Refused {

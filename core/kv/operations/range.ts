@@ -7,6 +7,7 @@ import { endFrom, keyProblem } from '../limits.js';
 import * as text from '../log-text.js';
 import { refused } from '../refusal.js';
 import { replay } from '../replay.js';
+import { encodable, plainPair } from '../stored-pair.js';
 import type { Range, RangeResult, Refused } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 
@@ -52,7 +53,7 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
   respond({ revision, pairs, more, count }, { keysOnly, sortTarget }) {
     // Since 3.7, etcd reads the leases only together with the values.
     const hasLeases = !keysOnly || sortTarget === 'value';
-    const kvs = hasLeases ? pairs : pairs.map((pair) => ({ ...pair, lease: 0 }));
+    const kvs = pairs.map(hasLeases ? encodable : (pair) => ({ ...plainPair(pair), lease: 0 }));
     return { header: { revision }, kvs, more, count };
   },
 };

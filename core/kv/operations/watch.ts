@@ -4,6 +4,7 @@ import { auditedKeys } from '../descriptions.js';
 import { startOf } from '../history-position.js';
 import { endFrom } from '../limits.js';
 import { refused } from '../refusal.js';
+import { encodable } from '../stored-pair.js';
 import type { Change, Watch, WatchResult } from '../types.js';
 import type { GuardedDefinition, Response } from './definition.js';
 
@@ -49,5 +50,5 @@ export function watchResponse({
 
 function eventOf({ pair, previous }: Change) {
   const type = pair.version === 0 ? EventType.DELETE : EventType.PUT;
-  return { type, kv: pair, prevKv: previous ?? undefined };
+  return { type, kv: encodable(pair), prevKv: previous === null ? undefined : encodable(previous) };
 }

@@ -13,14 +13,17 @@ interface TextFunctions {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
   readonly utf8Write: (this: Uint8Array, text: string, start: number, length: number) => number;
   readonly latin1Write: (this: Uint8Array, text: string, start: number, length: number) => number;
+  readonly indexOf: (this: Uint8Array, byte: number, start: number) => number;
 }
-const { utf8Slice, latin1Slice, utf8Write, latin1Write } =
+const { utf8Slice, latin1Slice, utf8Write, latin1Write, indexOf } =
   Buffer.prototype as unknown as TextFunctions;
 
 // Every process with a session stream loads this file.
 useCopies({
   read: (bytes, start, end) => latin1Slice.call(bytes, start, end),
   write: (bytes, start, text) => void latin1Write.call(bytes, text, start, text.length),
+  compare: (one, other) => Buffer.compare(one, other),
+  indexOf: (bytes, byte, start) => indexOf.call(bytes, byte, start),
 });
 
 /** The largest values of the 32-bit types. */

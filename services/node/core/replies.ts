@@ -1,6 +1,7 @@
 /** Collects the replies of one event, so that each connection gets them in one batch. */
 import {
   BYTES_OF_UNIT,
+  bytesOfPair,
   encodeResponse,
   unitsOf,
   watchResponse,
@@ -247,7 +248,7 @@ export function* partsOf(result: RangeResult): Generator<[RangeResult, boolean]>
   let from = 0;
   let bytes = 0;
   for (let i = 0; i < result.pairs.length; i++) {
-    const size = sizeOf(result.pairs[i]);
+    const size = bytesOfPair(result.pairs[i] as Pair);
     if (i > from && bytes + size > PART_BYTES) {
       yield [{ ...result, pairs: result.pairs.slice(from, i) }, true];
       from = i;
@@ -260,9 +261,4 @@ export function* partsOf(result: RangeResult): Generator<[RangeResult, boolean]>
 
 function hasPairs(result: WriteResult): result is OperationResult {
   return result.kind === 'put' || result.kind === 'delete' || result.kind === 'txn';
-}
-
-function sizeOf(pair: Pair | undefined): number {
-  const numbers = 40;
-  return pair === undefined ? 0 : pair.key.length + pair.value.length + numbers;
 }

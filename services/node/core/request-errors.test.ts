@@ -1,5 +1,6 @@
 /** An unexpected error while a node reads or answers a request ends only that request. */
 import { Outcome, type Reply } from '../../../core/call/frames.js';
+import { StoredPair } from '../../../core/kv/stored-pair.js';
 import { copies, useCopies } from '../../../core/protobuf/index.js';
 import { encodeRequest } from '../../client/core/encoded-request.js';
 import type { EncodedRequest } from '../../client/index.js';
@@ -9,13 +10,6 @@ const PUT = encodeRequest('Put', { key: 'a', value: '2', prevKv: true });
 const GET = encodeRequest('Range', { key: 'a' });
 const STALE_GET = encodeRequest('Range', { key: 'a', serializable: true });
 const LONG_RANGE = encodeRequest('Range', { key: '\0', rangeEnd: '\0' });
-/** Its messages have no keys, but their positions have. */
-const LONG_COUNT = encodeRequest('Range', {
-  key: '\0',
-  rangeEnd: '\0',
-  revision: 6,
-  countOnly: true,
-});
 const WATCH = encodeRequest('Watch', { createRequest: { key: 'a' } });
 
 function leaderWithKeys(): LoneLeader {
@@ -24,28 +18,33 @@ function leaderWithKeys(): LoneLeader {
   return leader;
 }
 
-/** The codec throws when it decodes (`read`) or encodes (`write`) a key. */
-function askWithBug(leader: LoneLeader, request: EncodedRequest, step: 'read' | 'write'): Reply[] {
+/** Where a bug throws: when a key is decoded (`read`) or encoded (`write`), or when a stored pair goes into a response (`copy`). */
+type Step = 'read' | 'write' | 'copy';
+
+function askWithBug(leader: LoneLeader, request: EncodedRequest, step: Step): Reply[] {
   const sound = copies;
+  const encoded = Object.getOwnPropertyDescriptor(StoredPair.prototype, 'encoded') ?? {};
   const bug = (): never => {
     throw new RangeError('a bug that quotes a secret');
   };
-  useCopies({ ...sound, [step]: bug });
+  if (step === 'copy') Object.defineProperty(StoredPair.prototype, 'encoded', { get: bug });
+  else useCopies({ ...sound, [step]: bug });
   try {
     return leader.askAll(request.kind, request);
   } finally {
     useCopies(sound);
+    Object.defineProperty(StoredPair.prototype, 'encoded', encoded);
   }
 }
 
 test.each([
   ['a write', 'read', PUT],
-  ['a write', 'write', PUT],
+  ['a write', 'copy', PUT],
   ['a read', 'read', GET],
-  ['a read', 'write', GET],
-  ['a stale read', 'write', STALE_GET],
-  ['a long range', 'write', LONG_RANGE],
-  ['the position of a long range', 'write', LONG_COUNT],
+  ['a read', 'copy', GET],
+  ['a stale read', 'copy', STALE_GET],
+  ['a long range', 'copy', LONG_RANGE],
+  ['the position of a long range', 'write', LONG_RANGE],
   ['a watch', 'read', WATCH],
 ] as const)('%s, if the codec fails to %s', (_, step, request) => {
   const leader = leaderWithKeys();
@@ -61,7 +60,7 @@ test.each([
 test('an open watch whose next message can not be encoded ends', () => {
   const leader = leaderWithKeys();
   const { id } = leader.ask(WATCH.kind, WATCH);
-  const replies = askWithBug(leader, encodeRequest('Put', { key: 'a' }), 'write');
+  const replies = askWithBug(leader, encodeRequest('Put', { key: 'a' }), 'copy');
   expect(replies).toMatchObject([{ outcome: Outcome.ok }, { id, code: 'internal' }]);
   expect(leader.handler.reads.watches.size).toBe(0);
 });

@@ -25,8 +25,8 @@ const ALLOWED = [
   ['core/call', ['core/api'], 'Requests and replies do not depend on their payloads.'],
   [
     'core/storage',
-    ['core/raft', 'core/call'],
-    'The storage keeps entries and votes; their text is opaque to it.',
+    ['core/raft', 'core/call', 'core/protobuf'],
+    'The storage keeps entries and votes; their text is opaque to it. It uses only the byte functions of the codec.',
   ],
   ['services/leader/core', ['core'], 'What a leader does is decided without I/O.'],
   ['services/follower/core', ['core'], 'What a follower does is decided without I/O.'],

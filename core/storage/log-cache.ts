@@ -1,11 +1,11 @@
 /**
  * The lines of the log in memory, with the same bytes as in the files, but without the notes. Replication sends these
- * bytes. Entries that have no line yet are encoded here.
+ * bytes. Entries that have no line yet are encoded here. Older lines are read from the files when they are needed.
  */
 import { InvariantBroken, type Entry, type EntrySource } from '../raft/index.js';
 import { readHex } from './crc32c.js';
 import type { ChainPosition, LogLines, Piece } from './log-state.js';
-import { chained, commandsIn, draft, finish, StoredEntry, type LineRun } from './record.js';
+import { chained, commandIn, draft, finish, StoredEntry, type LineRun } from './record.js';
 import { TAIL_BYTES, bytesOfLines } from './sealed.js';
 
 const ARENA_BYTES = 256 * 1024;
@@ -13,6 +13,27 @@ const encoder = new TextEncoder();
 
 const countOf = (piece: Piece): number => piece.starts.length - 1;
 const endOf = (piece: Piece): number => piece.starts[piece.starts.length - 1] ?? 0;
+const bytesOf = (piece: Piece): number => endOf(piece) - (piece.starts[0] ?? 0);
+const hasLine = (piece: Piece, index: number): boolean =>
+  index >= piece.first && index - piece.first < countOf(piece);
+
+/** The lines that `evict` has removed from memory. */
+export interface OldLines {
+  /** Lines from this entry on. Throws if it is not in the log. */
+  pieceAt(index: number): Piece;
+  /** The position of this entry, if it is the one before a segment. */
+  positionBefore(index: number): ChainPosition | undefined;
+}
+
+const NO_OLD_LINES: OldLines = {
+  pieceAt: (index) => {
+    throw new Error(`entry ${index} is not in memory`);
+  },
+  positionBefore: () => undefined,
+};
+
+/** One message to a follower takes its lines from a few pieces, and uses each twice. */
+const READ_PIECES_MAX = 48;
 
 export class LogCache {
   /** The position before the first line in memory. */
@@ -24,10 +45,17 @@ export class LogCache {
   #arena = new Uint8Array(0);
   /** The bytes of the arena before this offset are in use, and never change. */
   #arenaAt = 0;
-  /** The last result of `sourceOf`. Consecutive entries share it. */
-  #source: { readonly piece: Piece; readonly commands: EntrySource } | null = null;
+  /** The last result of `sourceOf`. The entries of a term share it. */
+  #source: EntrySource | null = null;
+  readonly #old: OldLines;
+  /** The pieces that were last read from `#old`, the newest first. */
+  #read: Piece[] = [];
+  /** The size of the lines in `#pieces`. */
+  #bytes: number;
 
-  constructor({ base, pieces }: LogLines) {
+  constructor({ base, pieces }: LogLines, old = NO_OLD_LINES) {
+    this.#old = old;
+    this.#bytes = pieces.reduce((sum, piece) => sum + bytesOf(piece), 0);
     this.#base = base;
     this.#pieces = [...pieces];
     this.last = this.#newest();
@@ -73,6 +101,7 @@ export class LogCache {
     const first = this.last.index + 1;
     const { bytes, start, end } = this.#store(text);
     const piece = this.#pieceAt(first, bytes, start);
+    this.#bytes += end - start;
     const chain = finish(bytes, start, end, to - from, this.last.chain, piece.starts);
     this.last = { index: first + to - from - 1, term: entries[to - 1]?.term ?? 0, chain };
   }
@@ -112,6 +141,7 @@ export class LogCache {
       starts: run.starts.slice(from, from + count + 1),
     });
     const end = run.starts[from + count] ?? 0;
+    this.#bytes += end - start;
     this.last = {
       index: first + count - 1,
       term: last?.term ?? 0,
@@ -139,8 +169,10 @@ export class LogCache {
     if (from <= this.#base.index) throw new Error(`entry ${from} is no longer in memory to be cut`);
     for (let last = this.#pieces.at(-1); last !== undefined; last = this.#pieces.at(-1)) {
       const keep = from - last.first;
+      this.#bytes -= bytesOf(last);
       if (keep > 0) {
         if (keep < countOf(last)) last.starts.length = keep + 1;
+        this.#bytes += bytesOf(last);
         break;
       }
       this.#pieces.pop();
@@ -153,46 +185,62 @@ export class LogCache {
     this.#base = base;
     this.last = base;
     this.#pieces = [];
-    this.#source = null;
+    this.#read = [];
+    this.#bytes = 0;
   }
 
-  /** Removes lines up to `index` from memory, only complete pieces. */
-  drop(index: number): void {
+  /** The lines up to this entry are not in memory. */
+  get evicted(): number {
+    return this.#base.index;
+  }
+
+  /** Removes lines up to `index` from memory, only complete pieces, until the others have at most `bytesMax` bytes. */
+  evict(index: number, bytesMax = 0): void {
+    // With some slack, so that the list of pieces is not moved for each entry.
+    if (this.#bytes <= bytesMax * 1.125) return;
     let pieces = 0;
     for (const piece of this.#pieces) {
-      if (piece.first + countOf(piece) - 1 > index) break;
+      if (this.#bytes <= bytesMax || piece.first + countOf(piece) - 1 > index) break;
+      this.#bytes -= bytesOf(piece);
       pieces++;
     }
-    const next = this.#pieces[pieces - 1];
-    if (next === undefined) return;
-    this.#base = this.position(next.first + countOf(next) - 1);
+    const last = this.#pieces[pieces - 1];
+    if (last === undefined) return;
+    this.#base = positionIn(last, countOf(last) - 1);
     this.#pieces.splice(0, pieces);
+    this.#read = [];
   }
 
-  /** The lowest index for which the lines after it, up to `last`, have at most `bytesMax` bytes in memory. */
-  reach(last: number, bytesMax: number): number {
+  /** Goes back from `last` through the lines in memory while they fit into `bytesMax`. Returns the entry before them, and the bytes left. */
+  reach(last: number, bytesMax: number): [index: number, left: number] {
     let index = last;
     let left = bytesMax;
     for (let at = this.#find(last); at >= 0; at--) {
       const piece = this.#pieces[at];
       for (let line = index - (piece?.first ?? Infinity); line >= 0; line--, index--) {
         left -= (piece?.starts[line + 1] ?? 0) - (piece?.starts[line] ?? 0);
-        if (left < 0) return index;
+        if (left < 0) return [index, 0];
       }
     }
-    return index;
+    return [index, left];
   }
 
-  /** A source that decodes this command from its line. Throws if the line is not in memory. */
-  sourceOf({ index, term }: Entry): EntrySource {
-    const last = this.#source;
-    const isInLast =
-      last !== null && index >= last.piece.first && index - last.piece.first < countOf(last.piece);
-    if (isInLast && last.commands.term === term) return last.commands;
-    const piece = this.#pieces[this.#find(index)];
-    if (piece === undefined) throw new Error(`entry ${index} is not in memory`);
-    this.#source = { piece, commands: commandsIn(piece, term) };
-    return this.#source.commands;
+  /** A source that decodes this command from its line. It keeps no line in memory. */
+  sourceOf({ term }: Entry): EntrySource {
+    if (this.#source?.term !== term) {
+      this.#source = { term, entryAt: (index) => commandIn(this.#pieceOf(index), index, term) };
+    }
+    return this.#source;
+  }
+
+  /** Throws if the entry is not in the log. */
+  #pieceOf(index: number): Piece {
+    const piece =
+      this.#pieces[this.#find(index)] ?? this.#read.find((each) => hasLine(each, index));
+    if (piece !== undefined) return piece;
+    const read = this.#old.pieceAt(index);
+    this.#read = [read, ...this.#read.slice(0, READ_PIECES_MAX - 1)];
+    return read;
   }
 
   /** The position of the piece with the line of the entry, or -1. */
@@ -210,23 +258,23 @@ export class LogCache {
     return (this.#pieces[low]?.first ?? Infinity) <= index && index <= this.last.index ? low : -1;
   }
 
-  /** The position of the entry, with its term and chain value. Throws if it is not in memory. */
+  /** The position of the entry, with its term and chain value. Throws if it is not in the log. */
   position(index: number): ChainPosition {
     if (index === this.#base.index) return this.#base;
-    const piece = this.#pieces[this.#find(index)];
-    if (piece === undefined) throw new Error(`entry ${index} is not in memory`);
+    const known = index < this.#base.index ? this.#old.positionBefore(index) : undefined;
+    if (known !== undefined) return known;
+    const piece = this.#pieceOf(index);
     return positionIn(piece, index - piece.first);
   }
 
   /**
-   * The lines of the entries [first, last], after the bytes in `front`. Throws if one of them is not in memory. Do not
+   * The lines of the entries [first, last], after the bytes in `front`. Throws if one of them is not in the log. Do not
    * change the bytes.
    */
   lines(first: number, last: number, front: readonly Uint8Array[] = []): Uint8Array {
     const parts = [...front];
-    for (let index = first, at = this.#find(first); index <= last; at++) {
-      const piece = this.#pieces[at];
-      if (piece === undefined) throw new Error(`entries ${first} to ${last} are not all in memory`);
+    for (let index = first; index <= last;) {
+      const piece = this.#pieceOf(index);
       const end = Math.min(last + 1 - piece.first, countOf(piece));
       parts.push(piece.bytes.subarray(piece.starts[index - piece.first], piece.starts[end]));
       index = piece.first + end;

@@ -3,9 +3,10 @@
  * Entries that are appended in the meantime go into the next write, and share one sync.
  */
 import type { Entry } from '../raft/index.js';
-import type { ChainPosition, LogProgress, LogState, Note, Segment } from './log-state.js';
+import type { ChainPosition, LogProgress, LogState, Note, Piece, Segment } from './log-state.js';
 import { LogCache } from './log-cache.js';
 import { noteLine } from './note.js';
+import { readPiece } from './old-lines.js';
 import { LOG, segmentPath } from './paths.js';
 import { submit, submitAll, type Requests } from './requests.js';
 import type { StorageRules } from './rules.js';
@@ -17,7 +18,7 @@ import {
   syncDirectory,
   truncation,
 } from './segments.js';
-import type { DiskOperation, Owner } from './types.js';
+import type { Disk, DiskOperation, Owner } from './types.js';
 
 /** If no other write comes for this time, the note about synced entries is written alone. */
 export const LONE_NOTE_MS = 20;
@@ -48,7 +49,10 @@ export class LogFile {
     this.#rules = rules;
     this.#owner = owner;
     this.#segmentBytes = segmentBytes;
-    this.cache = new LogCache(lines);
+    this.cache = new LogCache(lines, {
+      pieceAt: (index) => this.#readPiece(index),
+      positionBefore: (index) => this.#segments.find(({ after }) => after.index === index)?.after,
+    });
     this.#segments = [...segments];
     this.#markers = [...markers];
     this.#progress = progress;
@@ -168,7 +172,37 @@ export class LogFile {
     }
     if (operations.length > 0) operations.push(...syncDirectory(LOG, this.#rules));
     submitAll(this.#requests, 'log', operations);
-    this.cache.drop(upTo);
+    this.cache.evict(upTo);
+  }
+
+  /** Keeps at most `bytesMax` bytes of lines in memory, or more if they are after `applied` or not durable. */
+  evict(applied: number, bytesMax: number): void {
+    if (this.#requests.disk.readNow === undefined) return;
+    // The newest durable line is followed by bytes that are perhaps not written yet, so it is never read.
+    this.cache.evict(Math.min(applied, this.#progress.durable - 1), bytesMax);
+  }
+
+  /** The lowest index for which the lines after it, up to `last`, have at most `bytesMax` bytes. On disk, their notes count too. */
+  reach(last: number, bytesMax: number): number {
+    let [index, left] = this.cache.reach(last, bytesMax);
+    if (index > this.cache.evicted || this.#requests.disk.readNow === undefined) return index;
+    for (const { first, positions, size } of this.#segments.toReversed()) {
+      for (; index >= first; index--) {
+        left -= (positions[index - first + 1] ?? size) - (positions[index - first] ?? 0);
+        if (left < 0) return index;
+      }
+    }
+    return index;
+  }
+
+  #readPiece(index: number): Piece {
+    const { disk } = this.#requests;
+    const segment = this.#segments.findLast(({ first }) => first <= index);
+    const { evicted } = this.cache;
+    if (segment === undefined || index > evicted || disk.readNow === undefined) {
+      throw new Error(`entry ${index} is not in the log`);
+    }
+    return readPiece(disk as Required<Disk>, segment, index, evicted);
   }
 
   #note(): Note | null {

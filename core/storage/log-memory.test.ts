@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { logIndex, term, type Entry } from '../raft/index.js';
 import { StorageHarness } from '../../simulator/cluster/index.js';
 import { LogCache } from './log-cache.js';
+import { segmentPath } from './paths.js';
 import { decodeLines } from './record.js';
 
 const valueOf = (index: number, size: number): string =>
@@ -136,4 +137,49 @@ test('the lines in memory are right when texts that are not ASCII reach the end 
   for (const entry of appended) bench.storage.append([entry]);
   const lines = bench.storage.linesBetween(logIndex(1), logIndex(appended.length));
   expect(decodeLines(bench.storage.chainAt(logIndex(0)), lines)).toEqual(appended);
+});
+
+describe('lines that are no longer in memory', () => {
+  /** Each entry is written by itself, so there are notes between them. */
+  function written(sizes: readonly number[]): StorageHarness {
+    const bench = new StorageHarness(1, { segmentBytes: 400_000 });
+    bench.start();
+    for (const entry of entries(sizes)) {
+      bench.storage.append([entry]);
+      bench.settle();
+    }
+    return bench;
+  }
+
+  test('are read from their segments, and are the same as before', () => {
+    const sizes = fc.array(fc.oneof(fc.nat(300), fc.nat(300_000)), { maxLength: 20 });
+    fc.assert(
+      fc.property(sizes, fc.nat(), (some, pick) => {
+        // Long lines are pieces of their own, so all before the last can go.
+        const all = [...some, 40_000, 40_000];
+        const { storage } = written(all);
+        const [after, last] = [logIndex(pick % all.length), logIndex(all.length)];
+        storage.evictLog(last, 0);
+        expect(storage.evictedIndex).toBe(last - 1);
+        const lines = decodeLines(
+          storage.chainAt(after),
+          storage.linesBetween(logIndex(after + 1), last),
+        );
+        expect(lines).toEqual(entries(all).slice(after));
+        const [first] = entries(all) as [Entry];
+        const { body } = storage.sourceOf(first).entryAt(first.index);
+        expect(body.kind === 'command' && body.text).toBe(valueOf(1, all[0] ?? 0));
+      }),
+      { numRuns: 30 },
+    );
+  });
+
+  test('are never sent if the disk has changed them', () => {
+    const bench = written([40_000, 40_000, 40_000]);
+    bench.storage.evictLog(3, 0);
+    bench.disk.spoil(segmentPath(1), 1_000, Uint8Array.of(0x79));
+    expect(() => bench.storage.linesBetween(logIndex(1), logIndex(2))).toThrow(
+      'the checksum of entry 1 does not hold',
+    );
+  });
 });

@@ -32,6 +32,8 @@ export interface LogLines {
 export interface Segment {
   /** The index of its first entry, which is also its file name. The entry may not exist yet. */
   readonly first: number;
+  /** The entry before that one, as in its header. */
+  readonly after: ChainPosition;
   /** Size of the file, in bytes. */
   size: number;
   /** The offset of each entry's line, in bytes. */

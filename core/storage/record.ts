@@ -3,13 +3,13 @@
  * previous entry's checksum, and the bytes of this line before `,"crc":"`. So the lines form a chain, and a missing,
  * repeated or misplaced line is detected. FORMAT.md has the details.
  */
+import { copies } from '../protobuf/index.js';
 import {
   logIndex,
   nodeId,
   term,
   type Entry,
   type EntryBody,
-  type EntrySource,
   type Membership,
 } from '../raft/index.js';
 import { crc32c, fromHex, hex, writeHex } from './crc32c.js';
@@ -68,19 +68,15 @@ export function withoutText(entry: Entry, run: LineRun & { readonly first: numbe
   return new StoredEntry(index, entryTerm, command, run, at);
 }
 
-/** Makes the commands of one term from their lines. `run` begins with the entry `first`. */
-export function commandsIn(
+/** Makes a command from its line. `run` has that line, and begins with the entry `first`. */
+export function commandIn(
   run: LineRun & { readonly first: number },
+  index: Entry['index'],
   entryTerm: Entry['term'],
-): EntrySource {
-  return {
-    term: entryTerm,
-    entryAt: (index) => {
-      const at = index - run.first;
-      const length = (run.starts[at + 1] ?? 0) - NO_CHECKSUM.length - textStart(run, at);
-      return new StoredEntry(index, entryTerm, new StoredCommand(length, run, at), run, at);
-    },
-  };
+): Entry {
+  const at = index - run.first;
+  const length = (run.starts[at + 1] ?? 0) - NO_CHECKSUM.length - textStart(run, at);
+  return new StoredEntry(index, entryTerm, new StoredCommand(length, run, at), run, at);
 }
 
 /** Where the text of line `at` begins: after the index and the term. */
@@ -241,7 +237,7 @@ export function finish(
   let chain = previousChain;
   let start = from;
   for (let line = 0; line < count; line++) {
-    const feed = bytes.indexOf(LINE_FEED, start);
+    const feed = copies.indexOf(bytes, LINE_FEED, start);
     const tail = feed - TAIL_BYTES;
     chain = chained(chain, bytes, start, tail);
     writeHex(bytes, tail + 8, chain);
@@ -336,7 +332,7 @@ export function readEntry(cursor: LineCursor): EntryLine | string {
   const textFeed = text.indexOf('\n', textAt);
   if (textFeed < 0) return 'it does not end with a line feed';
   const isAscii = text.length === bytes.length;
-  const feed = isAscii ? textFeed : bytes.indexOf(LINE_FEED, at);
+  const feed = isAscii ? textFeed : copies.indexOf(bytes, LINE_FEED, at);
   const written = checksumAt(bytes, at, feed);
   if (written < 0) return 'it does not end with a checksum';
   const chain = chained(cursor.chain, bytes, at, feed - TAIL_BYTES);

@@ -150,7 +150,12 @@ export class LogScanner {
   }
 
   #readLines(number: number, file: SegmentFile, header: number): void {
-    const segment: Segment = { first: file.first, size: header, positions: [] };
+    const segment: Segment = {
+      first: file.first,
+      after: this.scan.last,
+      size: header,
+      positions: [],
+    };
     this.scan.segments.push(segment);
     let line = 2;
     while (segment.size < file.bytes.length && this.scan.bad === null) {

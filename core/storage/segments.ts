@@ -16,7 +16,7 @@ export function newSegment(
   after: ChainPosition,
 ): { segment: Segment; header: Uint8Array } {
   const header = headerLine({ owner, after });
-  return { segment: { first: after.index + 1, size: header.length, positions: [] }, header };
+  return { segment: { first: after.index + 1, after, size: header.length, positions: [] }, header };
 }
 
 export const syncDirectory = (path: string, rules: StorageRules): DiskOperation[] =>

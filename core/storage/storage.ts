@@ -157,7 +157,7 @@ export class Storage {
 
   /**
    * The chain value of the entry: eight hexadecimal digits. Index 0 has the first value of the chain. Throws if the
-   * entry is no longer in memory.
+   * entry is no longer in the log.
    */
   chainAt(index: LogIndex): string {
     return hex(this.#log.cache.position(index).chain);
@@ -192,7 +192,17 @@ export class Storage {
 
   /** The lowest index for which the log's lines after it, up to `last`, have at most `bytesMax` bytes. */
   reach(last: LogIndex, bytesMax: number): LogIndex {
-    return logIndex(this.#log.cache.reach(last, bytesMax));
+    return logIndex(this.#log.reach(last, bytesMax));
+  }
+
+  /** Keeps only the newest `bytesMax` bytes of the log in memory, and the entries after `applied`. Others are read when they are needed. */
+  evictLog(applied: number, bytesMax: number): void {
+    this.#log.evict(applied, bytesMax);
+  }
+
+  /** The entries up to here are not in memory. */
+  get evictedIndex(): number {
+    return this.#log.cache.evicted;
   }
 
   /** A source that decodes this command from its line. It must be committed, and in the log. */

@@ -64,6 +64,11 @@ export interface DiskCompletion {
 /** Receives the requests. Their completions go to `Storage.complete`. */
 export interface Disk {
   submit(request: DiskRequest): void;
+  /**
+   * Reads synced bytes of a segment without a request, for a follower that is far behind. Throws if that fails. Absent: the whole log
+   * stays in memory.
+   */
+  readNow?(path: string, offset: number, length: number): Uint8Array;
 }
 
 /**

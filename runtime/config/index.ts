@@ -5,7 +5,7 @@ export { dataDirectorySetting } from './data-directory.js';
 export { settingsDirectory, invocationDirectory } from './dot-env.js';
 export { envExample, nodeUsage, proxyUsage } from './env-example.js';
 export { DIRECTORY_MODE, FILE_MODE } from './file-modes.js';
-export { capacityOfHeap, heapFor } from './heap.js';
+export { capacityOfHost, memoryFor } from './capacity.js';
 export { hostRole, type HostRole } from './host-role.js';
 export { loadNodeConfig, type NodeConfig } from './node.js';
 export {

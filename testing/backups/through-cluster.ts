@@ -8,12 +8,11 @@ import { peakOfProcess, relevo, type Report, type Step, type Trip } from './meas
 const CALLERS = 16;
 /** Three nodes read all data at the same time. */
 const START_MS_MAX = 900_000;
-/** A node uses half of its heap for data, except for 64 MiB. A tenth more, for keys, sessions and rounding. */
-const heapMibFor = (mib: number): number => Math.ceil(2 * (1.1 * mib + 64));
+/** The data is outside the heap, so a small one is enough for any size. */
+const HEAP_MIB = 512;
 
 export async function throughCluster(folder: string, mib: number, report: Report): Promise<Trip> {
-  const heapMib = heapMibFor(mib);
-  const environment = { ...process.env, NODE_OPTIONS: `--max-old-space-size=${heapMib}` };
+  const environment = { ...process.env, NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` };
   const create = (name: string): Promise<Cluster> => {
     const dataDirectory = join(folder, name);
     return Cluster.create({ dataDirectory, clusterName: name, ports: 'random', environment });
@@ -22,7 +21,7 @@ export async function throughCluster(folder: string, mib: number, report: Report
   const backedUp = async (cluster: Cluster): Promise<string> => {
     const file = join(folder, `${cluster.name}.jsonl`);
     report(await relevo('relevo backup FILE', 'backup', file, ...to(cluster)));
-    for (const step of peaksOf(cluster, heapMib)) report(step);
+    for (const step of peaksOf(cluster)) report(step);
     await cluster.stopAll();
     return file;
   };
@@ -64,12 +63,12 @@ async function fill(cluster: Cluster, keys: number): Promise<void> {
   await client.close();
 }
 
-function peaksOf({ nodes, proxies }: Cluster, heapMib: number): Step[] {
+function peaksOf({ nodes, proxies }: Cluster): Step[] {
   const peak = (processes: readonly { readonly process: { readonly pid: number | null } }[]) =>
     Math.max(...processes.map(({ process: { pid } }) => (pid === null ? 0 : peakOfProcess(pid))));
   const own = { seconds: 0, isCommand: false };
   return [
-    { what: `a node with a heap of ${heapMib} MiB`, peakMib: peak(nodes), ...own },
+    { what: `a node with a heap of ${HEAP_MIB} MiB`, peakMib: peak(nodes), ...own },
     { what: 'the proxy', peakMib: peak(proxies), ...own },
   ];
 }

@@ -186,6 +186,7 @@ export const CASES = {
     ...DEFAULTS,
     about: 'endless puts are refused at the quota, and every node can restart',
     heap: 320,
+    settings: { MAX_DATA_BYTES: '120MiB' },
     clients: [],
     faults: ['fill-quota'],
     checks: [],

@@ -100,8 +100,8 @@ groups:
         expr: min_over_time(relevo_heap_used_bytes[10m]) / relevo_heap_limit_bytes > 0.8
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.node }}{{ $labels.proxy }} uses {{ $value | humanizePercentage }} of its memory'
-          action: 'Delete keys, or give the process more memory. A node that runs out of memory ends and cannot start again.'
+          summary: '{{ $labels.node }}{{ $labels.proxy }} uses {{ $value | humanizePercentage }} of its JavaScript heap'
+          action: 'Reduce the number of calls, watches or leases, or raise --max-old-space-size in NODE_OPTIONS. A process with a full heap ends.'
       - alert: RelevoCertificateExpires
         expr: relevo_certificate_expires_timestamp_seconds - time() < 14 * 86400
         labels: { severity: warn }

@@ -141,8 +141,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: relevo, node: bob }
             exp_annotations:
-              summary: 'bob uses 85% of its memory'
-              action: 'Delete keys, or give the process more memory. A node that runs out of memory ends and cannot start again.'
+              summary: 'bob uses 85% of its JavaScript heap'
+              action: 'Reduce the number of calls, watches or leases, or raise --max-old-space-size in NODE_OPTIONS. A process with a full heap ends.'
   - name: data that nears its limit, and reaches it
     interval: 1m
     input_series:

@@ -101,7 +101,7 @@ export const NODE_SETTINGS = {
     default: '100000',
     reason:
       'The cluster takes a snapshot after this many log entries, or after half as many entries ' +
-      'as there are keys if that is more. Then it removes old log entries. This keeps restarts ' +
+      'as there are keys (at most 2 million) if that is more. Then it removes old log entries. This keeps restarts ' +
       'short. With many thousand writes a second, it waits for up to 20 s of them.',
     parser: parsers.integer(10, MANY),
   }),
@@ -129,7 +129,8 @@ export const NODE_SETTINGS = {
   }),
   trailingBytes: setting('TRAILING_BYTES', {
     default: '64MiB',
-    reason: 'The maximum size of these log entries. It limits memory if values are large.',
+    reason:
+      'The maximum size of these log entries. It limits their disk space if values are large.',
     parser: parsers.byteCount(0, 1024 * GIB),
   }),
   historyRevisions: setting('HISTORY_REVISIONS', {
@@ -149,11 +150,11 @@ export const NODE_SETTINGS = {
   }),
   dataBytesMax: derived('MAX_DATA_BYTES', {
     unit: 'size in bytes, KiB, MiB or GiB',
-    default: 'half of the memory that Node.js may use, minus 64MiB',
+    default: '40 % of what the host or the container has above 256MiB, at most 16GiB',
     reason:
       'How much memory the data may take, with past revisions and sessions. The smallest value ' +
       'of all nodes applies. When it is reached, writes that add data are refused, and reads and ' +
-      'deletes go on. To give Node.js more memory, use --max-old-space-size in NODE_OPTIONS.',
+      'deletes go on. A node needs up to 2.5 times as much. Lower it if other programs share the host.',
     parser: parsers.byteCount(MIB, 1024 * GIB),
   }),
   sessionTimeoutMs: setting('SESSION_TIMEOUT', {

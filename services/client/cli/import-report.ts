@@ -1,7 +1,7 @@
 /** What an operator must know before the nodes start with the data of a snapshot of etcd. */
 import { REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
 import { BCRYPT_COST_MAX, costOf, shownText, type EtcdImport } from '../../../core/kv/index.js';
-import { capacityOfHeap, heapFor, type NodeConfig } from '../../../runtime/config/index.js';
+import { capacityOfHost, memoryFor, type NodeConfig } from '../../../runtime/config/index.js';
 import { UsageError } from './exit-code.js';
 
 const MIB = 1024 * 1024;
@@ -11,7 +11,7 @@ const ROOM_FACTOR = 1.5;
 type Limits = Pick<NodeConfig, 'dataBytesMax' | 'historyBytes' | 'historyRevisions'>;
 
 const inMib = (bytes: number): number => Math.ceil(bytes / MIB);
-const quotaOf = ({ dataBytesMax }: Limits): number => dataBytesMax ?? capacityOfHeap();
+const quotaOf = ({ dataBytesMax }: Limits): number => dataBytesMax ?? capacityOfHost();
 
 /** Throws a UsageError if a node with these settings would run out of memory, refuse all writes, or be unable to send a key. */
 export function refuseTooLarge(state: EtcdImport, keepsRevisions: boolean, limits: Limits): void {
@@ -27,11 +27,13 @@ export function refuseTooLarge(state: EtcdImport, keepsRevisions: boolean, limit
   if (needed < quota) return;
   const wanted = needed * ROOM_FACTOR;
   const history = keepsRevisions ? `, of which ${inMib(historyMemory)} MiB are history` : '';
-  const heap = `NODE_OPTIONS=--max-old-space-size=${inMib(heapFor(wanted))}`;
-  const settings = limits.dataBytesMax === null ? heap : `MAX_DATA_BYTES=${inMib(wanted)}MiB`;
+  const remedy =
+    limits.dataBytesMax === null && wanted <= capacityOfHost(Infinity)
+      ? `Use hosts with ${inMib(memoryFor(wanted))} MiB of memory`
+      : `Set MAX_DATA_BYTES=${inMib(wanted)}MiB for this command and for the nodes`;
   throw new UsageError(
     `the data of the snapshot need ${inMib(needed)} MiB of memory${history}, and the quota of this node is ${inMib(quota)} MiB. ` +
-      `Set ${settings} for this command and for the nodes, or keep etcd behind a proxy of Relevo`,
+      `${remedy}, or keep etcd behind a proxy of Relevo`,
   );
 }
 

@@ -26,6 +26,11 @@ describe('SnapshotSchedule', () => {
     expect(isDue({ commandsSinceMarker: 500_000, keys: 1_000_000 })).toBe(true);
   });
 
+  test('after two million entries at the latest, because a restart must hold them', () => {
+    expect(isDue({ commandsSinceMarker: 1_999_999, keys: 50_000_000 })).toBe(false);
+    expect(isDue({ commandsSinceMarker: 2_000_000, keys: 50_000_000 })).toBe(true);
+  });
+
   test('a long history of young revisions delays it, but not beyond the limit in bytes', () => {
     const isDueWith = (more: Partial<LogGrowth>): boolean =>
       new SnapshotSchedule(LIMITS, 0).due(growth(more), 1, 150_000);

@@ -34,6 +34,9 @@ function pause(snapshotBytes: number): number {
 /** Fewer revisions are quick to write, and delay no snapshot. */
 const LONG_HISTORY = 50_000;
 
+/** However large the state is. A restart has each entry of the log in the JavaScript heap, with up to 300 bytes. */
+const RECOVERED_ENTRIES_MAX = 2_000_000;
+
 /** One more second for each 5 MB. */
 const SNAPSHOT_BYTES_PER_MS = 5_000;
 
@@ -68,7 +71,10 @@ export class SnapshotSchedule {
     const forHistory = isLong ? 2 * revisions : 0;
     const full =
       growth.commandsSinceMarker >=
-        Math.max(this.#limits.entriesMax, growth.keys / 2, forHistory) ||
+        Math.max(
+          this.#limits.entriesMax,
+          Math.min(RECOVERED_ENTRIES_MAX, Math.max(growth.keys / 2, forHistory)),
+        ) ||
       growth.bytesSinceMarker >=
         Math.max(this.#limits.bytesMax, growth.snapshotBytes / (isLong ? 1 : 2));
     const quiet = now - this.#quietSince >= this.#limits.quietMs + pause(growth.snapshotBytes);

@@ -12,12 +12,14 @@ import { NODE_RULES } from './rules.js';
 
 /** The most entries that one event applies, however small they are: about 1 ms of work. */
 const APPLIED_AT_ONCE = 250;
+/** Twice as much as can be on its way to a follower. */
+const CACHED_LOG_BYTES = 16 * 1024 * 1024;
 
 export interface ApplyDependencies {
   readonly config: ReplicaConfig;
   readonly counters: ReplicaCounters;
   readonly raft: Pick<Raft, 'commitIndex' | 'lastIndex' | 'entriesBetween' | 'releaseEntry'>;
-  readonly storage: Pick<Storage, 'sourceOf'>;
+  readonly storage: Pick<Storage, 'sourceOf' | 'evictLog'>;
   readonly applier: Pick<Applier, 'store' | 'apply'>;
   readonly requests: Pick<RequestHandler, 'proposals' | 'applied'>;
 }
@@ -34,7 +36,7 @@ export class ApplyLoop {
    * then stop writing and applying, because other nodes may have applied that entry.
    */
   run(duties: LeaderDuties | null): Failure | null {
-    const { config, raft, applier, counters } = this.#dependencies;
+    const { config, raft, storage, applier, counters } = this.#dependencies;
     const { store } = applier;
     const applied = store.appliedIndex;
     const known = (config.rules?.node ?? NODE_RULES).applies(raft.commitIndex, raft.lastIndex);
@@ -44,6 +46,7 @@ export class ApplyLoop {
       raft.entriesBetween(logIndex(applied), logIndex(upTo)),
       duties,
     );
+    storage.evictLog(store.appliedIndex, config.cachedLogBytes ?? CACHED_LOG_BYTES);
     counters.applied += store.appliedIndex - applied;
     return failure;
   }

@@ -80,6 +80,8 @@ export interface ReplicaConfig {
   readonly trailingEntries: number;
   /** The same limit in bytes of log lines. The smaller of the two applies. */
   readonly trailingBytes: number;
+  /** The newest lines of the log stay in memory up to this size, in bytes. Default: 16 MiB. */
+  readonly cachedLogBytes?: number;
   /** The maximum size of the entries in one message, in bytes. Default: that of Raft. */
   readonly batchBytesMax?: number;
   /** The size of one snapshot chunk that is sent to a follower, in bytes. Default: 256 KiB. */
@@ -88,6 +90,8 @@ export interface ReplicaConfig {
   readonly sliceUnits?: number;
   /** The number of keys in one part of a long answer. Default: that of the state. */
   readonly partKeys?: number;
+  /** The pause after each such part, ms. Default: none. In the simulator work takes no time, and this stands for it. */
+  readonly partPauseMs?: number;
   /** The work to read the changes for one message of a watch, in units. Default: 500. */
   readonly watchUnits?: number;
   /** The changes of this time, in ms, stay in memory through a compaction (`Watches.hold`). Absent: 0. */

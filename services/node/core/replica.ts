@@ -194,7 +194,9 @@ export class Replica {
 
   /** The complete status, for display. `cells`: the maximum number of log entries in it; the newest are shown. */
   status(now: number, cells: number): NodeStatus {
-    return statusOf(this.#statusView(), now, cells);
+    // Older entries would have to be read from the disk.
+    const inMemory = this.raft.lastIndex - this.storage.evictedIndex;
+    return statusOf(this.#statusView(), now, Math.min(cells, inMemory));
   }
 
   /** The work that the last event did. */

@@ -45,6 +45,10 @@ export class BreakableDisk implements NodeDisk {
     else this.#inner.submit(request);
   }
 
+  readNow(path: string, offset: number, length: number): Uint8Array {
+    return this.#inner.readNow(path, offset, length);
+  }
+
   get syncs(): NodeDisk['syncs'] {
     return this.#inner.syncs;
   }

@@ -2,7 +2,7 @@
  * Performs the disk operations of a node in its data directory. Each lane is a separate queue, processed in order.
  * Files stay open after they were written to. Completions are delivered in batches.
  */
-import { constants, fdatasync, write } from 'node:fs';
+import { constants, fdatasync, readSync, write } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
@@ -90,6 +90,14 @@ export class FileDisk implements Disk {
     this.#lanes.set(request.lane, lane);
     lane.queue.push(request);
     if (!lane.isWorking) lane.working = this.#work(lane);
+  }
+
+  /** Each segment is open since it was written, or synced at the start. So this needs no further file descriptor. */
+  readNow(name: string, offset: number, length: number): Uint8Array {
+    const file = this.#open.get(name);
+    if (file === undefined) throw new Error(`${name} cannot be read: it is not open`);
+    const data = new Uint8Array(length);
+    return data.subarray(0, readSync(file.handle.fd, data, 0, length, offset));
   }
 
   async runStart<Result>(steps: Steps<Result>): Promise<Result> {

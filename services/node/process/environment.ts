@@ -12,7 +12,7 @@ import type { Ports, ReplicaEvent } from '../core/ports.js';
 import { FileDisk } from './disk.js';
 
 /** A disk with the operations that only the process needs: recovery before the replica exists, and closing after it. */
-export interface NodeDisk extends Disk {
+export interface NodeDisk extends Required<Disk> {
   /** How long each write and sync of the log took. */
   readonly syncs: Durations;
   /** Runs the recovery or the initialisation of the directory. */

@@ -5,7 +5,7 @@ import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
-  capacityOfHeap,
+  capacityOfHost,
   endpointText,
   listenError,
   type NodeConfig,
@@ -132,7 +132,7 @@ async function startLocked(
   // No function below may use `recovered`: it would keep the log in memory.
   const { identity, vote } = recovered;
   const { clusterId, storeId } = identity;
-  const config = { ...given, clusterId, capacity: given.dataBytesMax ?? capacityOfHeap() };
+  const config = { ...given, clusterId, capacity: given.dataBytesMax ?? capacityOfHost() };
   let transfers: LeadershipTransfers | null = null;
   /** Every log line from here on has the current term; until the replica exists, the term of the saved vote. */
   let term = (): number => vote.term;

@@ -115,6 +115,13 @@ export class SimulatedDisk implements Disk {
     this.#port.complete({ id: request.id, result }, doneAt - now);
   }
 
+  readNow(path: string, offset: number, length: number): Uint8Array {
+    const now = this.#port.now();
+    const result = this.#volume.perform({ op: 'read', path, offset, length }, now, now);
+    if (!result.ok || !result.data) throw new Error(`${path} cannot be read`);
+    return result.data;
+  }
+
   /** Runs recovery or initialisation to its end without delays. */
   runStart<Result>(steps: Steps<Result>): Result {
     const now = this.#port.now();

@@ -84,11 +84,13 @@ export function replicaConfigOf(
     bounds: BOUNDS,
     readTimeoutMs: plan.callTimeoutMs,
     // Small parts, so that a range that the flooder does not read stays open.
-    ...(kindsOf(plan).has('flood') && { partKeys: 1 }),
+    ...(kindsOf(plan).has('flood') && { partKeys: 1, partPauseMs: 4 }),
     // A revision with a hundred keys is then sent in several messages.
     ...(plan.sliceUnits < 100 && { watchUnits: 40 }),
     trailingEntries: plan.trailingEntries,
     trailingBytes: plan.trailingBytes,
+    // With small slices, a follower that is a little behind gets lines from the leader's disk.
+    ...(plan.sliceUnits < 100 && { cachedLogBytes: 2_000 }),
     chunkBytes: plan.chunkBytes,
     batchBytesMax: plan.batchBytesMax,
     sliceUnits: plan.sliceUnits,

@@ -52,7 +52,7 @@ class Move {
       this.#kubernetes = await Kubernetes.start(kubernetes, directory, this.#store.address);
     }
     await this.#use();
-    await this.#moveTo((file) => startRelevo(this.#folder, file, mib));
+    await this.#moveTo((file) => startRelevo(this.#folder, file));
     await this.#use();
     await this.#moveTo((file) => startEtcd(this.#programs, this.#folder, file));
     // etcd now removes most entries of the tree that Relevo wrote.

@@ -2,7 +2,6 @@
 import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import process from 'node:process';
 import { promisify } from 'node:util';
 import { EtcdCluster } from '../../../tools/bench/etcd-cluster.js';
 import { Cluster, until } from '../../../tools/cluster/index.js';
@@ -100,21 +99,14 @@ async function isHealthy(address: string): Promise<boolean> {
   return health?.['status'] === 200;
 }
 
-/** `mib`: the size of the data. */
-export async function startRelevo(folder: string, snapshot: string, mib: number): Promise<Store> {
-  // Half of the heap is for data. It also has the history, and some bytes for each key.
-  const heap = `--max-old-space-size=${Math.ceil(2 * (1.3 * mib + 128))}`;
-  const environment = { ...process.env, NODE_OPTIONS: heap };
+export async function startRelevo(folder: string, snapshot: string): Promise<Store> {
   const dataDirectory = join(folder, 'relevo');
   const cluster = await Cluster.create({
     dataDirectory,
     clusterName: 'moved',
     ports: 'random',
-    environment,
   });
   const nodes = cluster.nodes.map(({ id, port }) => `${id}=127.0.0.1:${port}`).join(',');
-  // The command checks that the data fit into a node with its own settings.
-  process.env['NODE_OPTIONS'] = heap;
   const steps = await Promise.all(
     cluster.nodes.map(({ id, dataDirectory: directory }) => {
       const whose = ['--nodes', nodes, '--cluster-name', 'moved', '--node-id', String(id)];

@@ -58,6 +58,10 @@ export class FailpointDisk implements NodeDisk {
     if (!lane.isWorking) lane.working = this.#work(lane);
   }
 
+  readNow(path: string, offset: number, length: number): Uint8Array {
+    return this.#inner.readNow(path, offset, length);
+  }
+
   get syncs(): NodeDisk['syncs'] {
     return this.#inner.syncs;
   }

@@ -1,0 +1,28 @@
+/** How much data fits into the memory of this host. All sizes are in bytes. */
+import { totalmem } from 'node:os';
+import process from 'node:process';
+
+const MIB = 1024 * 1024;
+/** For the program itself, the newest part of the log, and requests. */
+const RESERVED_BYTES = 256 * MIB;
+/** A node has the data twice while it receives a snapshot, and up to a fifth of its slabs is free. */
+const DATA_SHARE = 0.4;
+const CAPACITY_MIN = 16 * MIB;
+/** The index takes some bytes of the JavaScript heap for each key, and that heap does not grow with a large host. */
+const CAPACITY_MAX = 16 * 1024 * MIB;
+
+/** The memory of the host, or the limit of the container or the service if that is lower. */
+function hostMemory(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+}
+
+/** The default of MAX_DATA_BYTES. */
+export function capacityOfHost(memory = hostMemory()): number {
+  const share = Math.floor((memory - RESERVED_BYTES) * DATA_SHARE);
+  return Math.min(CAPACITY_MAX, Math.max(CAPACITY_MIN, share));
+}
+
+/** The memory that gives this capacity. */
+export function memoryFor(capacity: number): number {
+  return capacity / DATA_SHARE + RESERVED_BYTES;
+}

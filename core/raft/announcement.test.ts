@@ -1,4 +1,5 @@
 import { Solo } from './testing/solo.js';
+import { nodeId } from './types.js';
 
 /** A leader of three whose first entry is committed, and which tells the commit index after 2 ms. */
 function leader(): Solo {
@@ -21,6 +22,24 @@ describe('R30 the commit index, told late', () => {
     expect(node.raft.deadline()).toBe(node.now + 2);
     node.wait(2);
     expect(node.sentOne('append-request', 2)).toMatchObject({ ...empty, commitIndex: 2 });
+  });
+
+  test('a follower that waits for it gets it at once', () => {
+    const node = leader();
+    node.propose('"a":1');
+    const reply = {
+      type: 'append-reply',
+      term: node.raft.term,
+      success: true,
+      matchIndex: node.raft.lastIndex,
+    } as const;
+    const effects = node.raft.step(
+      { type: 'message', from: nodeId(2), message: { ...reply, awaitsCommit: true } },
+      node.now,
+    );
+    expect(effects.filter(({ type }) => type === 'send')).toMatchObject([
+      { to: 2, message: { ...empty, commitIndex: 2 } },
+    ]);
   });
 
   test('the delay begins again with each entry', () => {

@@ -106,6 +106,8 @@ export interface Progress {
   gone: boolean;
   /** The highest commit index that was sent in an append-request. */
   commitSent: LogIndex;
+  /** As in its last successful append-reply. */
+  awaitsCommit: boolean;
   sending: OutgoingSnapshot | null;
 }
 
@@ -124,6 +126,7 @@ export function newProgress(node: NodeId, lastIndex: LogIndex, now: number): Pro
     roundTripMs: 0,
     gone: false,
     commitSent: logIndex(0),
+    awaitsCommit: false,
     sending: null,
   };
 }

@@ -67,6 +67,7 @@ type AppendReply = MessageOf<'append-reply'>;
 
 export function onAppendReply(core: Core, peer: Progress, reply: AppendReply): void {
   if (reply.success) {
+    peer.awaitsCommit = reply.awaitsCommit === true;
     onAcknowledged(core, peer, reply.matchIndex, true);
     return;
   }
@@ -174,12 +175,12 @@ export function advanceCommit(core: Core): void {
 }
 
 /**
- * Sends the commit index to an idle follower after a short delay. Entries proposed in the meantime make it unnecessary.
+ * Sends the commit index to an idle follower after a short delay, unless it waits for it. Entries proposed in the meantime make it unnecessary.
  */
 function announce(core: Core, peer: Progress): void {
   const { leadership, config } = core;
   if (leadership === null || !isIdle(core, peer)) return;
-  if (config.commitDelayMs === 0) sendCommit(core, peer);
+  if (config.commitDelayMs === 0 || peer.awaitsCommit) sendCommit(core, peer);
   else leadership.announceDue ??= core.now + config.commitDelayMs;
 }
 

@@ -147,6 +147,8 @@ export type Message =
       readonly success: true;
       /** Up to here the follower's log is durable and equal to the leader's. */
       readonly matchIndex: LogIndex;
+      /** Clients of the follower wait for its commit index, so the leader must not delay that. The owner of the core sets this. */
+      readonly awaitsCommit?: true;
     }
   | {
       readonly type: 'append-reply';

@@ -2,7 +2,7 @@
  * Steps Raft, and carries out its effects in their order: messages go to the network, entries and votes to the storage,
  * confirmed reads and changes of the leader to the request handler.
  */
-import type { Effect, EffectOf, Raft, RaftEvent } from '../../../core/raft/index.js';
+import type { Effect, EffectOf, Message, Raft, RaftEvent } from '../../../core/raft/index.js';
 import type { Storage, StorageEvent } from '../../../core/storage/index.js';
 import type { Applier } from './applier.js';
 import { OWN_READ } from './contact.js';
@@ -106,7 +106,10 @@ export class RaftDriver {
         if (effect.message.type === 'append-request') {
           work.countReplicated(effect.message.entries);
         }
-        ports.network.send(effect.to, { type: 'raft', message: effect.message });
+        ports.network.send(effect.to, {
+          type: 'raft',
+          message: this.#withCommitWish(effect.message),
+        });
         return;
       case 'append-log':
         work.countReplicated(effect.entries);
@@ -157,6 +160,14 @@ export class RaftDriver {
       case 'change-refused':
         ports.report({ type: 'decision', text: `membership: ${effect.reason}` });
     }
+  }
+
+  /** The events of a watch can only leave when this node knows that their entry is committed. */
+  #withCommitWish(message: Message): Message {
+    const hasWatches = this.#dependencies.requests.reads.watches.size > 0;
+    return hasWatches && message.type === 'append-reply' && message.success
+      ? { ...message, awaitsCommit: true }
+      : message;
   }
 
   #roleChanged({ role, term, leader }: EffectOf<'role-changed'>, now: number): void {

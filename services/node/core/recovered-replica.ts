@@ -13,7 +13,8 @@ import { sliceUnitsOf, type ReplicaConfig } from './replica-config.js';
 
 /**
  * How long the leader may delay a new commit index for idle followers. A client that writes again after each answer
- * does so sooner, and then its next entry carries the index. Reads use ReadIndex, so they never wait for this.
+ * does so sooner, and then its next entry carries the index. Reads use ReadIndex, so they never wait for this, and a follower with
+ * watches asks for no delay.
  */
 const COMMIT_DELAY_MS = 2;
 

@@ -23,7 +23,7 @@ const data = Uint8Array.of(1, 2, 3);
 const membership = { voters: [nodeId(1), nodeId(200)], learners: [nodeId(3)] };
 const [request, reply] = [emptyRequest(8, 1), emptyReply(9, 1)];
 const refusal = { refusedIndex: logIndex(4), success: false, lost: true } as const;
-const noRefusal = { refusedIndex: 0, hintIndex: 0, hintTerm: 0, lost: false };
+const noRefusal = { refusedIndex: 0, hintIndex: 0, hintTerm: 0, lost: false, awaitsCommit: false };
 
 const read = (bytes: Uint8Array): PeerMessage => fromWire(decodeEnvelope(bytes));
 
@@ -72,7 +72,18 @@ const CASES: readonly Case[] = [
     matchIndex: index,
     ...noRefusal,
   }),
+  raft(
+    { type: 'append-reply', success: true, matchIndex: index, awaitsCommit: true },
+    'appendReply',
+    {
+      success: true,
+      matchIndex: index,
+      ...noRefusal,
+      awaitsCommit: true,
+    },
+  ),
   raft({ type: 'append-reply', ...refusal, hint: position }, 'appendReply', {
+    awaitsCommit: false,
     ...refusal,
     matchIndex: 0,
     hintIndex: index,

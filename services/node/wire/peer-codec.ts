@@ -96,7 +96,7 @@ function fieldsOf(message: Message, lines: LineSource): Fields {
     case 'append-request':
       return fieldsOfAppend(message, lines);
     case 'append-reply':
-      if (message.success) return [true, message.matchIndex];
+      if (message.success) return [true, message.matchIndex, 0, 0, 0, false, message.awaitsCommit];
       return [false, 0, message.refusedIndex, message.hint.index, message.hint.term, message.lost];
     case 'heartbeat-request': {
       const { commitIndex, round, timing } = message;
@@ -178,7 +178,10 @@ function messageOf(type: Message['type'], term: Term, fields: Fields): Message {
     case 'append-request':
       return appendOf(term, fields);
     case 'append-reply': {
-      if (flagOf(first)) return { type, term, success: true, matchIndex: indexOf(second) };
+      if (flagOf(first)) {
+        const reply = { type, term, success: true, matchIndex: indexOf(second) } as const;
+        return flagOf(fields[6]) ? { ...reply, awaitsCommit: true } : reply;
+      }
       const refused = { refusedIndex: indexOf(third), hint: positionAt(fields, 3) };
       return { type, term, success: false, ...refused, ...(flagOf(fields[5]) && { lost: true }) };
     }

@@ -145,6 +145,8 @@ export interface AppendReply {
   hintTerm: number;
   /** On failure: true if the follower had confirmed refused_index, but its disk lost the entry. */
   lost: boolean;
+  /** On success: the follower has watches, so the leader must send each new commit index at once. */
+  awaitsCommit: boolean;
 }
 
 export interface HeartbeatRequest {
@@ -1155,7 +1157,15 @@ export const AppendRequest: MessageFns<AppendRequest> = {
 };
 
 function createBaseAppendReply(): AppendReply {
-  return { success: false, matchIndex: 0, refusedIndex: 0, hintIndex: 0, hintTerm: 0, lost: false };
+  return {
+    success: false,
+    matchIndex: 0,
+    refusedIndex: 0,
+    hintIndex: 0,
+    hintTerm: 0,
+    lost: false,
+    awaitsCommit: false,
+  };
 }
 
 export const AppendReply: MessageFns<AppendReply> = {
@@ -1177,6 +1187,9 @@ export const AppendReply: MessageFns<AppendReply> = {
     }
     if (message.lost !== false) {
       writer.uint32(48).bool(message.lost);
+    }
+    if (message.awaitsCommit !== false) {
+      writer.uint32(56).bool(message.awaitsCommit);
     }
     return writer;
   },
@@ -1240,6 +1253,14 @@ export const AppendReply: MessageFns<AppendReply> = {
             }
 
             message.lost = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.awaitsCommit = reader.bool();
             continue;
           }
         }

@@ -246,7 +246,7 @@ export class Calls {
    */
   watch(
     payload: Uint8Array,
-    signal: AbortSignal,
+    signal: CancelSignal,
     onMessage: MessageReader,
     caller?: Caller,
     minRevision = 0,

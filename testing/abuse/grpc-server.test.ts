@@ -168,6 +168,20 @@ describe.each([
     expect(session.closed).toBe(false);
   });
 
+  test('nor is a PING after each short message of a stream, as when a Go client opens thousands of watches', async () => {
+    const served = await serve(isFast);
+    const connection = polite(served);
+    const { stream } = connection.call(SESSION);
+    stream.write(GREETING);
+    await once(stream, 'data');
+    for (let id = 1; id <= 1_500 && !connection.session.closed; id += 1) {
+      served.opened[0]?.send([emptyReply(id, 1)]);
+      await once(stream, 'data');
+      await new Promise((resolve) => connection.session.ping(resolve));
+    }
+    expect(connection.session.closed).toBe(false);
+  });
+
   test('many cancelled calls end no other call of their connection', async () => {
     const served = await serve(isFast);
     const connection = polite(served);

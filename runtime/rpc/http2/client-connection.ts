@@ -96,6 +96,8 @@ export class ClientConnection extends Connection {
   /** Begins a call. `path`: such as `/etcdserverpb.KV/Put`. */
   open(path: string, events: CallEvents, metadata = NO_FIELDS): Stream {
     const stream = new Stream(this);
+    // A client has chosen its server. So a part of a long range gets its whole buffer with its first frame.
+    stream.bufferFactor = 64;
     stream.listener = new ClientCall(this, stream, events);
     const block = this.#blockOf(path, metadata);
     if (this.refusal !== null) setImmediate(() => stream.close(this.refusal));

@@ -66,6 +66,8 @@ export abstract class Connection implements StreamConnection {
   /** Streams that wait for room, in the order of their turns. */
   readonly #scheduled = new Set<Stream>();
   readonly #timer: NodeJS.Timeout;
+  /** The last buffer that the kernel did not take at once. It is used again when the socket has nothing left to write. */
+  #lent: Buffer = NO_BYTES;
   #theirWindowBytes = DEFAULT_WINDOW_BYTES;
   /** Since the last WINDOW_UPDATE of the connection. */
   #receivedBytes = 0;
@@ -246,7 +248,7 @@ export abstract class Connection implements StreamConnection {
 
   protected tick(ms: number): void {
     // An idle connection keeps no buffer.
-    if (this.#output.length === 0) this.#output.bytes = NO_BYTES;
+    if (this.#output.length === 0) this.#output.bytes = this.#lent = NO_BYTES;
     const { keepaliveMs, keepaliveTimeoutMs } = this.limits;
     this.#sincePingMs += ms;
     if (this.#sincePingMs < (this.#awaitsPing ? keepaliveTimeoutMs : keepaliveMs)) return;
@@ -271,13 +273,15 @@ export abstract class Connection implements StreamConnection {
     this.#isFlushDue = false;
     if (this.isClosed || output.length === 0 || socket.writableNeedDrain) return;
     const frames = output.bytes.subarray(0, output.length);
+    const spare = socket.writableLength === 0 ? this.#lent : NO_BYTES;
     output.length = 0;
     socket.write(frames);
     if (this.#awaitsReader) socket.resume();
     this.#awaitsReader = false;
     // The buffer can be used again only if the kernel has taken all of it.
-    if (socket.writableLength > 0) output.bytes = NO_BYTES;
-    if (this.#scheduled.size > 0) this.output();
+    if (socket.writableLength > 0) [output.bytes, this.#lent] = [spare, output.bytes];
+    // In the next turn, so that a long message does not keep other connections waiting.
+    if (this.#scheduled.size > 0 && this.room() > 0) setImmediate(this.#flush);
   };
 
   #receive(bytes: Buffer): void {

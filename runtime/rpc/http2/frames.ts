@@ -62,7 +62,7 @@ const BUFFER_BYTES_MIN = 1_024;
 
 /** Collects frames, so that one system call sends all of them. */
 export class FrameBuffer {
-  bytes = NO_BYTES;
+  bytes: Buffer = NO_BYTES;
   length = 0;
 
   /** Adds the header of a frame. Returns the position in `bytes` at which the caller must write all of its payload. */

@@ -5,6 +5,7 @@ import { status, type Metadata } from '@grpc/grpc-js';
 import { requestErrors } from '../request-errors.js';
 import { CallMemory, type RequestLimits } from '../transport/call-memory.js';
 import { UNCHECKED_BYTES_MAX } from '../transport/message-cost.js';
+import { LongMessage, type EncodedMessage } from '../transport/long-message.js';
 import type { Explain } from '../transport/unary-errors.js';
 import { encodeTrailers, NOT_GRPC, OK, RESPONSE_HEADERS, type RequestHead } from './headers.js';
 import type { CallStatus, StreamConnection, Stream, StreamListener } from './stream.js';
@@ -175,9 +176,9 @@ export class ServerCall implements StreamListener {
   /** `sent`: see `Stream.write`. */
   send(response: unknown, sent: (() => void) | null): void {
     if (this.#isEnded || this.#method === undefined) return;
-    let message: Uint8Array;
+    let message: EncodedMessage;
     try {
-      message = this.#method.serialize(response);
+      message = response instanceof LongMessage ? response : this.#method.serialize(response);
     } catch {
       this.#fail(status.INTERNAL, 'Error serializing response');
       return;

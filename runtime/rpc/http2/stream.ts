@@ -4,6 +4,7 @@
  */
 import { status, type Metadata } from '@grpc/grpc-js';
 import { decompress } from '../transport/decompression.js';
+import { LongMessage, type EncodedMessage } from '../transport/long-message.js';
 import { NOT_COMPRESSED } from '../transport/raw-messages.js';
 import {
   Flag,
@@ -75,6 +76,8 @@ export class Stream {
   allowsCompression = true;
   /** False for a request that is not gRPC: the listener gets the bytes as they arrive. */
   hasMessages = true;
+  /** The buffer for a message is at most this many times as large as what has arrived of it. */
+  bufferFactor = 8;
   sendWindow = 0;
   receiveWindow: number;
   hasSentEnd = false;
@@ -119,14 +122,18 @@ export class Stream {
    * Sends a message. `sent` is called when flow control has let all of it pass, which may be at once, and never if the
    * stream breaks. `isLast`: a client ends its half of the stream with it.
    */
-  write(message: Uint8Array, sent: (() => void) | null, isLast = false): void {
+  write(message: EncodedMessage, sent: (() => void) | null, isLast = false): void {
     if (this.listener === null || this.#trailers !== null) return;
     const length = PREFIX_BYTES + message.length;
-    if (this.hasUnsent || length > this.sendWindow || length > this.#carrier.room()) {
+    const isInParts = message instanceof LongMessage;
+    if (isInParts || this.hasUnsent || length > this.sendWindow || length > this.#carrier.room()) {
       const prefix = new Uint8Array(PREFIX_BYTES);
       writeUint32(prefix, 1, message.length);
-      if (message.length > 0) this.#enqueue(prefix, null, false);
-      this.#enqueue(message.length > 0 ? message : prefix, sent, isLast);
+      const all =
+        message.length === 0 ? [prefix] : [prefix, ...(isInParts ? message.parts : [message])];
+      const last = all.pop() as Uint8Array;
+      for (const part of all) this.#enqueue(part, null, false);
+      this.#enqueue(last, sent, isLast);
       this.#carrier.schedule(this);
       return;
     }
@@ -241,7 +248,7 @@ export class Stream {
       const claimed =
         kept < PREFIX_BYTES ? 0 : PREFIX_BYTES + this.#unread.readUInt32BE(this.#start + 1);
       const larger = Buffer.allocUnsafe(
-        claimed >= needed ? Math.min(claimed, 4 * needed) : 2 * needed,
+        claimed >= needed ? Math.min(claimed, this.bufferFactor * needed) : 2 * needed,
       );
       this.#unread.copy(larger, 0, this.#start, this.#end);
       [this.#unread, this.#start, this.#end] = [larger, 0, kept];

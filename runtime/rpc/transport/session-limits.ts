@@ -53,9 +53,9 @@ const CONTROL_BURST = 500;
 const CONTROL_PER_SECOND = 50;
 /**
  * One PING for this many sent bytes, or for each answered call, is a measurement of the link and not a flood: Go clients may send one
- * after each answer and each event of a watch. The answer to a PING itself has 17 bytes.
+ * after each answer and each event of a watch. The answer to a PING itself has 17 bytes, and the shortest message 14.
  */
-const BYTES_PER_CONTROL = 64;
+const BYTES_PER_CONTROL = 30;
 
 /** The text of a GOAWAY. gRPC clients know it, and send fewer PINGs after it. */
 export const TOO_MANY_PINGS = 'too_many_pings';

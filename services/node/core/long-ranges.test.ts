@@ -62,7 +62,7 @@ describe('LongRanges', () => {
     expect(ranges.expire(3_600_000).map(({ id }) => id)).toEqual([2]);
   });
 
-  test('parts come one at a time, in turn, with pauses between', () => {
+  test('parts come one in each event, in turn', () => {
     const store = filled();
     const shares = new ReadShares();
     const ranges = new LongRanges(() => 0, shares);
@@ -70,11 +70,12 @@ describe('LongRanges', () => {
     ranges.add(readOf(2, 2));
     const order: string[] = [];
     for (let now = 0; shares.reads > 0; now = ranges.deadline) {
-      for (const { read, result, number, more } of ranges.next(store, now)) {
+      const slice = ranges.next(store, now);
+      expect(slice).toHaveLength(1);
+      for (const { read, result, number, more } of slice) {
         const pairs = result.kind === 'range' ? result.pairs.length : 0;
         order.push(`${read.id}:${number}:${pairs}:${more}`);
       }
-      expect(ranges.next(store, now)).toEqual([]);
     }
     expect(order).toEqual([
       '1:0:1000:true',
@@ -85,6 +86,16 @@ describe('LongRanges', () => {
       '2:2:500:false',
     ]);
     expect(ranges.deadline).toBe(Infinity);
+  });
+
+  test('a range without credit needs no timer, and goes on as soon as it gets some', () => {
+    const store = filled();
+    const ranges = new LongRanges(() => 0);
+    ranges.add(readOf(1, 1, { credit: 1 }));
+    expect([ranges.next(store, 0), ranges.next(store, 0)].map(numbersOf)).toEqual([[0], []]);
+    expect(ranges.deadline).toBe(Infinity);
+    ranges.grant(1, 1, 1);
+    expect(numbersOf(ranges.next(store, 0))).toEqual([1]);
   });
 
   test('who does not take the parts is waited for, and holds up nobody else', () => {
@@ -129,7 +140,8 @@ describe('LongRanges', () => {
     expect(removed()).toBe(KEYS - 1);
     expect(ranges.expire(STALLED_MS - 1)).toEqual([]);
     expect(ranges.expire(STALLED_MS).map(({ id }) => id)).toEqual([1]);
-    expect(removed()).toBe(100);
+    expect(removed()).toBeGreaterThanOrEqual(100);
+    expect(removed()).toBe(0);
   });
 
   test('few are read at a time, for each connection and in all; the others wait without holding anything', () => {

@@ -1,8 +1,9 @@
 /**
- * Long ranges and snapshots for clients, which are answered in parts. Connections take turns, with pauses for other work. An open range keeps the
+ * Long ranges and snapshots for clients, which are answered in parts. Connections take turns, and other events come between the slices. An open range keeps the
  * old versions of the keys that it shows. Therefore only a few ranges are open at a time, and a range whose client does
  * not read its parts is ended. Waiting ranges keep nothing.
  */
+import { dataBytesOf } from '../../../core/kv/index.js';
 import type {
   DatabaseCursor,
   DatabasePart,
@@ -16,10 +17,12 @@ import type {
 } from '../../../core/kv/index.js';
 import type { ConnectionId } from './ports.js';
 import { ReadShares } from './read-shares.js';
-import { type WaitingRead, hasCredit, UNREAD_BYTES_MAX } from './reads.js';
+import { type WaitingRead, hasCredit } from './reads.js';
 
-/** The interval between slices. A slice takes about 2 ms. */
-const SLICE_EVERY_MS = 4;
+/** Each event sends one slice, which takes up to 2 ms. If no range could go on, the next attempt comes after this time. */
+const BLOCKED_MS = 1;
+/** A connection with more unsent bytes gets no further part, because its short replies would have to wait behind them. */
+const UNSENT_BYTES_MAX = 512 * 1024;
 const SLICE_ANSWERS_MAX = 1_000;
 const SLICE_BYTES_MAX = 1024 * 1024;
 /** A short answer may have taken much work: a count, or the first pair of an order. */
@@ -83,13 +86,18 @@ export class LongRanges {
   readonly #queues = new Map<ConnectionId, RangeQueue>();
   #open = 0;
   #sliceAt = 0;
+  /** The pause after each slice, ms, and the end of the last one. */
+  readonly #pauseMs: number;
+  #pausesUntil = -Infinity;
 
   /** `unread`: returns the bytes of replies in the send buffer of a connection. */
   constructor(
     unread: (connection: ConnectionId) => number,
     shares = new ReadShares(),
     keysMax?: number,
+    pauseMs = 0,
   ) {
+    this.#pauseMs = pauseMs;
     this.#unread = unread;
     this.#shares = shares;
     this.#keysMax = keysMax;
@@ -101,7 +109,7 @@ export class LongRanges {
 
   /** When the next slice is due, ms. */
   get deadline(): number {
-    return this.#queues.size === 0 ? Infinity : this.#sliceAt;
+    return this.#queues.size === 0 ? Infinity : Math.max(this.#sliceAt, this.#pausesUntil);
   }
 
   add(read: LongRead): void {
@@ -111,12 +119,15 @@ export class LongRanges {
     queue.waiting.push(read);
     queue.expiresAt = Math.min(queue.expiresAt, dueAt);
     this.#queues.set(connection, queue);
+    this.#sliceAt = -Infinity;
   }
 
   /** Allows this many further messages. Does nothing if the range is not open. */
   grant(connection: ConnectionId, id: number, credit: number): void {
     for (const range of this.#queues.get(connection)?.open ?? []) {
-      if (range.read.id === id) range.credit += credit;
+      if (range.read.id !== id) continue;
+      range.credit += credit;
+      this.#sliceAt = -Infinity;
     }
   }
 
@@ -129,7 +140,6 @@ export class LongRanges {
   /** Returns the next slice if it is due: one part of a long answer, or several short answers. */
   next(store: Store, now: number): Part[] {
     if (now < this.deadline) return [];
-    this.#sliceAt = now + SLICE_EVERY_MS;
     const slice: Part[] = [];
     const turns = [...this.#queues.values()];
     const unitsEnd = store.workDone + SLICE_UNITS_MAX;
@@ -144,6 +154,8 @@ export class LongRanges {
       if (slice.length >= SLICE_ANSWERS_MAX || bytes >= SLICE_BYTES_MAX) break;
       if (store.workDone >= unitsEnd) break;
     }
+    if (slice.length > 0) this.#pausesUntil = now + this.#pauseMs;
+    this.#sliceAt = slice.length > 0 ? now : this.#nextAttemptAt(now);
     return slice;
   }
 
@@ -167,9 +179,16 @@ export class LongRanges {
     this.#drop(this.#queues.get(connection), () => true);
   }
 
+  /** A range without credit goes on at the next `grant`. Nothing tells when a connection has room again. */
+  #nextAttemptAt(now: number): number {
+    const mayGoOn = ({ open, waiting }: RangeQueue): boolean =>
+      waiting.length > 0 || open.some(hasCredit);
+    return [...this.#queues.values()].some(mayGoOn) ? now + BLOCKED_MS : Infinity;
+  }
+
   /** The next part for this connection, which then moves to the end of the order. Null if it can't have one now. */
   #nextPart(queue: RangeQueue, store: Store, now: number): Part | null {
-    if (this.#unread(queue.connection) > UNREAD_BYTES_MAX) return null;
+    if (this.#unread(queue.connection) > UNSENT_BYTES_MAX) return null;
     const at = queue.open.findIndex(hasCredit);
     const hasRoom = this.#open < OPEN_MAX && queue.open.length < OPEN_PER_CONNECTION_MAX;
     const begins = queue.waiting.length > 0 && hasRoom && (queue.beginsNext || at < 0);
@@ -253,7 +272,7 @@ export function stallMsOf({ operation }: WaitingRead): number {
 
 export function bytesOfPairs({ pairs }: RangeResult): number {
   let bytes = 0;
-  for (const { key, value } of pairs) bytes += key.length + value.length;
+  for (const pair of pairs) bytes += dataBytesOf(pair);
   return bytes;
 }
 

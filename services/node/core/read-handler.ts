@@ -84,7 +84,7 @@ export class ReadHandler {
     this.#rules = rules;
     this.#reads = new Reads(rules, this.shares);
     const unread = (connection: ConnectionId): number => ports.network.unread(connection);
-    this.#longRanges = new LongRanges(unread, this.shares, config.partKeys);
+    this.#longRanges = new LongRanges(unread, this.shares, config.partKeys, config.partPauseMs);
     this.watches = new Watches(unread, rules, config.watchUnits, config.heldMs);
   }
 

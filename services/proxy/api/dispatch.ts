@@ -55,7 +55,8 @@ export function endpointsOf(
     const handler = own[method.name];
     if (handler === undefined) {
       if (method.responseStream) throw new TypeError(`the stream ${method.name} needs a handler`);
-      const send: UnaryHandler = (request, call) => cluster.send(method, request, call);
+      const send: UnaryHandler = (request, call) =>
+        cluster.answer?.(method, request, call) ?? cluster.send(method, request, call);
       return { method, kind: 'unary', handle: counted(send, held) };
     }
     const handle = withoutRequestId(method, handler);

@@ -10,6 +10,7 @@ import { grpcStatus, unaryError, type UnaryError } from '../../../runtime/rpc/er
 import { StreamingCall } from '../../../runtime/rpc/http2/server-call.js';
 import { callerOf } from '../../../runtime/rpc/login.js';
 import { bufferOf } from '../../../runtime/rpc/transport/generated-codecs.js';
+import { joined, type EncodedMessage } from '../../../runtime/rpc/transport/long-message.js';
 import { NotBegun } from './cut-off-calls.js';
 import type { Endpoint } from './dispatch.js';
 import { failureOf } from './errors.js';
@@ -60,7 +61,7 @@ export function grpcErrorOf(error: unknown): UnaryError {
 }
 
 function unaryHandler(handle: UnaryHandler) {
-  return (grpc: UnaryCall, respond: sendUnaryData<Uint8Array>): void => {
+  return (grpc: UnaryCall, respond: sendUnaryData<EncodedMessage>): void => {
     try {
       handle(grpc.request, callOf(grpc)).then(
         (response) => respond(null, response),
@@ -105,5 +106,5 @@ function redirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {
 
 /** Not `passThrough`: the port does not measure or decompress the messages of methods with that codec. */
 const asItIs = (request: Buffer): Uint8Array => request;
-const asBuffer = (response: Uint8Array): Buffer =>
-  Buffer.isBuffer(response) ? response : bufferOf(response);
+const asBuffer = (response: EncodedMessage): Buffer =>
+  Buffer.isBuffer(response) ? response : bufferOf(joined(response));

@@ -5,6 +5,7 @@
 import type { Method, MethodName, METHODS } from '../../../core/api/methods.js';
 import type { ResponseHeader } from '../../../proto/generated/messages.js';
 import type { KnownCaller } from '../../../runtime/rpc/login.js';
+import type { EncodedMessage } from '../../../runtime/rpc/transport/long-message.js';
 import type { MessageReader } from '../../client/calls.js';
 import type { CallSettings, CancelSignal, OpenWatch } from '../../client/index.js';
 
@@ -32,7 +33,7 @@ export interface Responses {
 }
 
 /** A handler fails by throwing or rejecting with a `RelevoError` (errors.ts), or with a `MalformedMessage` for the request. */
-export type UnaryHandler = (request: Uint8Array, call: ApiCall) => Promise<Uint8Array>;
+export type UnaryHandler = (request: Uint8Array, call: ApiCall) => Promise<EncodedMessage>;
 
 /** The stream ends when the promise settles. */
 export type ServerStreamHandler = (
@@ -68,6 +69,8 @@ export interface Cluster {
    * header. Throws, or rejects with, a `RelevoError` or a `MalformedMessage`. It leaves no listener on the signal.
    */
   send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array>;
+  /** The same for a response that goes to a client. It may be in parts. Absent: `send` does this too. */
+  answer?(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage>;
   /**
    * Begins one watch. `request`: a WatchRequest with a `createRequest`. The messages and the result are WatchResponses, as
    * session.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the client may not watch these keys.
@@ -75,7 +78,7 @@ export interface Cluster {
   watch(
     request: Uint8Array,
     caller: KnownCaller,
-    signal: AbortSignal,
+    signal: CancelSignal,
     onMessage: MessageReader,
   ): OpenWatch;
   /** For a response that the proxy makes itself. */

@@ -16,6 +16,7 @@ import {
 } from '../core/api/index.js';
 import { failureOf, WithoutStatus } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
+import { CallEnd } from './open-call.js';
 import { Turns } from './turns.js';
 
 type MakeMachine = (ports: CallPorts, call: ApiCall) => CallMachine;
@@ -108,7 +109,7 @@ function unary(cluster: Cluster, make: MakeMachine): UnaryHandler {
 }
 
 interface RunningWatch {
-  readonly stop: AbortController;
+  readonly stop: CallEnd;
   open: OpenWatch | null;
   /** The machine has not taken the last message. */
   isUnread: boolean;
@@ -177,7 +178,7 @@ class RunningCall implements CallPorts {
   readonly send: CallPorts['send'] = (id, method, request, isSteady) => {
     const { caller, deadline, signal } = this.#call;
     const call: ApiCall = isSteady
-      ? { caller, deadline: Infinity, signal: new AbortController().signal, requestId: null }
+      ? { caller, deadline: Infinity, signal: new CallEnd(), requestId: null }
       : { caller, deadline, signal, requestId: null };
     const send = (): Promise<Uint8Array> => this.#cluster.send(method, request, call);
     const turns = method.name === 'Range' ? RANGE_TURNS : STEP_TURNS;
@@ -185,7 +186,7 @@ class RunningCall implements CallPorts {
   };
 
   watch(id: number, request: Uint8Array): void {
-    const stop = new AbortController();
+    const stop = new CallEnd();
     const watch: RunningWatch = { stop, open: null, isUnread: false, onTaken: null };
     this.#watches.set(id, watch);
     const take = (payload: Uint8Array): Promise<void> | null => {
@@ -194,7 +195,7 @@ class RunningCall implements CallPorts {
       return untilTaken(watch);
     };
     this.#report(id, async () => {
-      watch.open = this.#cluster.watch(request, this.#call.caller, stop.signal, take);
+      watch.open = this.#cluster.watch(request, this.#call.caller, stop, take);
       return (await watch.open.ended).payload;
     });
   }
@@ -213,7 +214,7 @@ class RunningCall implements CallPorts {
 
   cancel(id: number): void {
     this.taken(id);
-    this.#watches.get(id)?.stop.abort();
+    this.#watches.get(id)?.stop.end();
     this.#watches.delete(id);
   }
 

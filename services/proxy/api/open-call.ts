@@ -13,34 +13,10 @@ export const API_VERSION = 'client-api-version';
 /** How many earlier responses of a session are kept for repeated writes (extensions.proto). */
 const RESPONSES_KEPT = 100;
 
-/** It is its own signal, because an AbortController costs more than the rest of the call. */
-export class OpenCall implements ApiCall, CancelSignal {
-  readonly caller: KnownCaller;
-  readonly deadline: number;
-  readonly requestId: ApiCall['requestId'];
-  readonly requiresLeader: boolean;
-  readonly apiVersion: unknown;
-  readonly signal: CancelSignal = this;
+/** Signals the end of a call or a watch. An AbortController takes more time and memory than the rest of either. */
+export class CallEnd implements CancelSignal {
   aborted = false;
   readonly #listeners: (() => void)[] = [];
-
-  /**
-   * `requestIds`: the values of `REQUEST_ID`. Throws a RelevoError unless there is none, or one that is well-formed.
-   * `hasLeader`: the value of `HAS_LEADER`. `apiVersion`: that of `API_VERSION`.
-   */
-  constructor(
-    caller: KnownCaller,
-    deadline: number,
-    requestIds: readonly unknown[],
-    hasLeader?: unknown,
-    apiVersion?: unknown,
-  ) {
-    this.apiVersion = apiVersion;
-    this.requiresLeader = hasLeader === 'true';
-    this.caller = caller;
-    this.deadline = deadline;
-    this.requestId = requestIds.length === 0 ? null : requestIdIn(requestIds.join(', '));
-  }
 
   addEventListener(_type: 'abort', listener: () => void): void {
     if (!this.aborted) this.#listeners.push(listener);
@@ -54,6 +30,35 @@ export class OpenCall implements ApiCall, CancelSignal {
   end(): void {
     this.aborted = true;
     while (this.#listeners.length > 0) this.#listeners.pop()?.();
+  }
+}
+
+/** It is its own signal. */
+export class OpenCall extends CallEnd implements ApiCall {
+  readonly caller: KnownCaller;
+  readonly deadline: number;
+  readonly requestId: ApiCall['requestId'];
+  readonly requiresLeader: boolean;
+  readonly apiVersion: unknown;
+  readonly signal: CancelSignal = this;
+
+  /**
+   * `requestIds`: the values of `REQUEST_ID`. Throws a RelevoError unless there is none, or one that is well-formed.
+   * `hasLeader`: the value of `HAS_LEADER`. `apiVersion`: that of `API_VERSION`.
+   */
+  constructor(
+    caller: KnownCaller,
+    deadline: number,
+    requestIds: readonly unknown[],
+    hasLeader?: unknown,
+    apiVersion?: unknown,
+  ) {
+    super();
+    this.apiVersion = apiVersion;
+    this.requiresLeader = hasLeader === 'true';
+    this.caller = caller;
+    this.deadline = deadline;
+    this.requestId = requestIds.length === 0 ? null : requestIdIn(requestIds.join(', '));
   }
 }
 

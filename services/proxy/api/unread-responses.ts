@@ -1,6 +1,7 @@
 /** Runs reads within the memory for large responses. `ResponseMemory` decides which of them must wait. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
+import type { EncodedMessage } from '../../../runtime/rpc/transport/long-message.js';
 import { hasCode, RelevoError } from '../../client/index.js';
 import { Claim, ResponseMemory, SMALL_BYTES_MAX } from '../core/api/index.js';
 import { apiError } from './errors.js';
@@ -32,7 +33,7 @@ export class UnreadResponses {
   readonly memory = new ResponseMemory();
   readonly events = new UnreadEvents();
   /** Responses that were just read. `hold` takes over their memory, so that no waiting read gets it in between. */
-  readonly #finished = new Map<Uint8Array, Claim>();
+  readonly #finished = new Map<EncodedMessage, Claim>();
 
   /** True while clients that read nothing should lose their calls. */
   get isShort(): boolean {
@@ -43,7 +44,10 @@ export class UnreadResponses {
    * Calls `attempt` until its response has room. An attempt must change nothing. Rejects with the error of an attempt, or if the
    * call ends while it waits.
    */
-  async read(call: ApiCall, attempt: (need: NeedRoom) => Promise<Uint8Array>): Promise<Uint8Array> {
+  async read<Response extends EncodedMessage>(
+    call: ApiCall,
+    attempt: (need: NeedRoom) => Promise<Response>,
+  ): Promise<Response> {
     const claim = new Claim(call.caller);
     const need: NeedRoom = (bytes, isWhole) => {
       if (bytes > RESPONSE_BYTES_MAX) throw apiError('response-too-large', TOO_LARGE);
@@ -80,7 +84,7 @@ export class UnreadResponses {
   }
 
   /** Counts a response until its call ends. */
-  hold(response: Uint8Array, { caller, signal }: ApiCall): void {
+  hold(response: EncodedMessage, { caller, signal }: ApiCall): void {
     if (response.length <= SMALL_BYTES_MAX || signal.aborted) return;
     const claim = this.#finished.get(response) ?? new Claim(caller);
     this.#finished.delete(response);
@@ -88,7 +92,7 @@ export class UnreadResponses {
     signal.addEventListener('abort', () => this.memory.release(claim));
   }
 
-  #finish(response: Uint8Array, claim: Claim): Uint8Array {
+  #finish<Response extends EncodedMessage>(response: Response, claim: Claim): Response {
     if (response.length <= SMALL_BYTES_MAX) {
       this.memory.release(claim);
       return response;

@@ -5,6 +5,7 @@
 import type { Method, Route } from '../../../core/api/methods.js';
 import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/call/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
+import { detached } from '../../../runtime/rpc/transport/long-message.js';
 import type { Calls, CallSettings, Done, EncodedRequest, OpenWatch } from '../../client/index.js';
 import type { NeedRoom, UnreadResponses } from './unread-responses.js';
 import type { ApiCall, Cluster } from './handler.js';
@@ -68,7 +69,7 @@ export class Upstream {
       if (isFirst) [parts, bytes] = [[], 0];
       bytes += part.length;
       need(bytes, false);
-      parts.push(part);
+      parts.push(detached(part));
     });
     return [beganAgain(last) ? [] : parts, last];
   }

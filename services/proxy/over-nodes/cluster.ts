@@ -13,6 +13,12 @@ import {
   RangeRequest,
   ResponseHeader,
 } from '../../../proto/generated/messages.js';
+import {
+  detached,
+  joined,
+  LongMessage,
+  type EncodedMessage,
+} from '../../../runtime/rpc/transport/long-message.js';
 import { RelevoError, type Done, type EncodedRequest } from '../../client/index.js';
 import { apiError, LoginBeforeRepeat } from '../api/errors.js';
 import type { ApiCall, Cluster } from '../api/handler.js';
@@ -54,9 +60,16 @@ export class NodeCluster implements Cluster {
     return this.facts.header(this.facts.speaker?.nodeId ?? 0, revision);
   }
 
+  answer(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
+    return method.name === 'Range'
+      ? this.#range(method, request, call)
+      : this.send(method, request, call);
+  }
+
   send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const { name } = method;
-    if (name === 'Range' || name === 'HeldRange') return this.#range(method, request, call);
+    if (name === 'Range' || name === 'HeldRange')
+      return this.#range(method, request, call).then(joined);
     if (name === 'LeaseTimeToLive') return this.#large.timeToLive(request, call);
     const route = routeOf(method, request);
     const envelope = envelopeOf(method, route, request);
@@ -122,16 +135,16 @@ export class NodeCluster implements Cluster {
     return decode(AlarmResponse, response).alarms.map(({ alarm }) => alarmName(alarm));
   }
 
-  #range(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
+  #range(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
     const range = decode(RangeRequest, request);
     const envelope = this.#rangeEnvelope(method, range, request);
     const upstream = this.#upstream;
     return upstream.held.read(call, (need) =>
       range.rangeEnd === ''
-        ? upstream.send(envelope, call, this.#responseOf)
+        ? upstream.send(envelope, call, this.#partsOf)
         : upstream
             .collect(envelope, call, need)
-            .then(([parts, last]) => this.#responseOf(last, parts)),
+            .then(([parts, last]) => this.#partsOf(last, parts)),
     );
   }
 
@@ -144,15 +157,20 @@ export class NodeCluster implements Cluster {
     return envelopeOf(method, isKnown ? METHODS.Range.route(range) : 'read', request);
   }
 
+  readonly #responseOf = (done: Done): Uint8Array => joined(this.#partsOf(done));
+
   /** Encoded messages, one after the other, are one message with the pairs of all, and the last `count`. */
-  readonly #responseOf = (last: Done, parts: readonly Uint8Array[] = NO_PARTS): Uint8Array => {
+  readonly #partsOf = (last: Done, parts: readonly Uint8Array[] = NO_PARTS): EncodedMessage => {
     const { payload, servedBy } = last;
     const end = endOfHeader(payload);
     const { revision } = decode(ResponseHeader, payload.subarray(2, end));
     const header = encode(OnlyHeader, { header: this.facts.header(servedBy, revision) });
     if (end === payload.length && parts.length === 0) return header;
     const earlier = parts.map((part) => part.subarray(endOfHeader(part)));
-    return Buffer.concat([header, ...earlier, payload.subarray(end)]);
+    const rest = payload.subarray(end);
+    return parts.length === 0
+      ? Buffer.concat([header, rest])
+      : new LongMessage([header, ...earlier, detached(rest)]);
   };
 }
 

@@ -10,6 +10,7 @@ import { CallMemory, type RequestLimits } from '../../../../runtime/rpc/transpor
 import { bufferOf } from '../../../../runtime/rpc/transport/generated-codecs.js';
 import { TooComplex } from '../../../../runtime/rpc/transport/message-cost.js';
 import { callerNames } from '../../../../runtime/tls/index.js';
+import { joined } from '../../../../runtime/rpc/transport/long-message.js';
 import type { Endpoint } from '../dispatch.js';
 import { failureOf } from '../errors.js';
 import { HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
@@ -61,6 +62,7 @@ export function answerCall(exchange: Exchange): void {
   new RequestReader(exchange, (failure) => output.refuse(failure)).readOne((message) => {
     endpoint
       .handle(message, call)
+      .then(joined)
       .then(async (encoded) => {
         if (encoded.length <= WHOLE_BYTES_MAX) output.send(responseText(endpoint, encoded));
         else await output.sendInPieces(jsonPiecesOf(endpoint.method.response, encoded));

@@ -3,6 +3,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { METHODS } from '../../../../core/api/methods.js';
 import { encode } from '../../../../core/protobuf/index.js';
 import { listen } from '../../../../runtime/rpc/transport/connection-gate.js';
+import { joined } from '../../../../runtime/rpc/transport/long-message.js';
 import { RequestMemory } from '../../../../runtime/rpc/transport/request-memory.js';
 import type { Endpoint } from '../dispatch.js';
 import type { UnaryHandler as Handler } from '../handler.js';
@@ -22,7 +23,7 @@ async function afterSending<Result>(
       method: METHODS.Watch,
       kind: 'duplex',
       handle: async (requests, call, responses) => {
-        for await (const request of requests) responses.write(await handler(request, call));
+        for await (const request of requests) responses.write(joined(await handler(request, call)));
       },
     },
   ];

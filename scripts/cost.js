@@ -14,6 +14,8 @@ const BURST_CALLS_GROWTH_MAX = 1.5;
 const BURSTS = 40;
 /** After a put, the commit index and the note in the log follow within this time. */
 const SETTLE_MS = 26;
+/** After the last put, keys.txt is written within this time. */
+const KEYS_FILE_MS = 3_000;
 const NOT_RUN = 77;
 
 const { values: options } = parseArgs({ options: { note: { type: 'boolean' } } });
@@ -56,6 +58,32 @@ async function countAll({ endpoints }, servers) {
     delete found[`${api}, 100 x txn: system calls that write`];
     await client.close();
   }
+  return { ...found, ...(await countEventsAndLists(etcdClient(endpoints, 100), processes)) };
+}
+
+/** Their system calls depend on how fast the other side reads, so they are left out. */
+async function countEventsAndLists(client, processes) {
+  const found = {};
+  const count = async (name, burst, size) => {
+    const counts = await countCase(processes, burst, size);
+    for (const what of ['bytes written and sent', 'function calls'])
+      found[`etcd API, ${name}: ${what}`] = Math.round(counts[what]);
+  };
+  const watchedPut = await operationOf('watched', client, 100);
+  await count('1,000 events', () => watchedPut(0).then(() => pause(SETTLE_MS)), 1_000);
+  const value = Buffer.alloc(200, 0xfe);
+  await Promise.all(
+    Array.from({ length: 100 }, async (_, caller) => {
+      for (let n = 0; n < 20; n++) await client.put(Buffer.from(`list/${caller}/${n}`), value);
+    }),
+  );
+  await pause(KEYS_FILE_MS);
+  await count(
+    'list of 2,000',
+    () => client.list(Buffer.from('list/'), Buffer.from('list0')),
+    2_000,
+  );
+  await client.close();
   return found;
 }
 
@@ -113,7 +141,7 @@ function judge(found, baseline) {
     const isOfBurst = /100 x .*system calls/.test(what);
     const holds = ratio > 0 && ratio <= (isOfBurst ? BURST_CALLS_GROWTH_MAX : GROWTH_MAX);
     console.log(
-      `${what.padEnd(48)}${String(count).padStart(8)}  ${ratio.toFixed(2)} x${holds ? '' : '  FAILED'}`,
+      `${what.padEnd(52)}${String(count).padStart(8)}  ${ratio.toFixed(2)} x${holds ? '' : '  FAILED'}`,
     );
     if (!holds) process.exitCode = 1;
   }

@@ -18,6 +18,8 @@ import { Relevo } from '../../services/client/index.js';
 export interface BenchClient {
   put(key: Buffer, value: Buffer): Promise<unknown>;
   get(key: Buffer, isStale: boolean): Promise<unknown>;
+  /** Reads the keys from `key` up to `end`. */
+  list(key: Buffer, end: Buffer): Promise<unknown>;
   /** A transaction that puts the value if the key exists. */
   update(key: Buffer, value: Buffer): Promise<unknown>;
   /** Opens a watch for each key, and resolves when all are open. They end with the client. */
@@ -36,6 +38,7 @@ export async function relevoClient(endpoints: readonly string[]): Promise<BenchC
         compares: [{ key, target: 'version', result: 'greater', number: 0 }],
         success: [{ kind: 'put', key, value }],
       }),
+    list: () => Promise.reject(new Error("lists are measured over etcd's API")),
     watch: () => Promise.reject(new Error("watches are measured over etcd's API")),
     close: () => relevo.close(),
   };
@@ -62,6 +65,7 @@ export function etcdClient(endpoints: readonly string[], callers: number): Bench
     put: (key, value) => next().call('/etcdserverpb.KV/Put', encodeKey(key, value, 0)),
     get: (key, isStale) =>
       next().call('/etcdserverpb.KV/Range', encodeKey(key, NO_BYTES, Number(isStale))),
+    list: (key, end) => next().call('/etcdserverpb.KV/Range', encodeKey(key, end, 0)),
     update: (key, value) => next().call('/etcdserverpb.KV/Txn', encodeUpdate(key, value)),
     watch: async (keys, changed) => {
       const shareOf = (place: number) => keys.filter((_, n) => n % connections.length === place);

@@ -12,6 +12,7 @@ import { GO_CALLERS, HOW_TO_BUILD, NEWEST_ETCD } from './go-programs.js';
 import { measureGrowth, PARTS } from './growth.js';
 import { TITLES, type ClientKind, type Kind } from './operations.js';
 import { plotOf } from './plot.js';
+import { measureSize, SIZE_PARTS } from './size.js';
 import { CASES, measureSpeed } from './speed.js';
 import { measureSteadiness } from './steady.js';
 import { startEtcd, startProxyFor, startRelevo, type Subject } from './subject.js';
@@ -77,6 +78,22 @@ command
     const options = command.opts<Options>();
     const machine = checkMachine(options, true, true);
     show(await measureSpeed({ ...options, cases, say }), machine);
+  });
+command
+  .command('size')
+  .description(
+    'Measures memory, restarts and pauses with much data. The parts large and churn are long, and run only if you name them.',
+  )
+  .option('--only <parts>', Object.keys(SIZE_PARTS).join(', '), someOf(Object.keys(SIZE_PARTS)), [
+    'values',
+    'keys',
+    'watches',
+  ])
+  .option('--minutes <n>', 'how long the part churn runs', count, 60)
+  .action(async ({ only: parts, minutes }: { only: string[]; minutes: number }) => {
+    const options = command.opts<Options>();
+    checkMachine(options, true, true);
+    report(await measureSize({ ...options, parts, minutes, say }));
   });
 command
   .command('over-etcd')

@@ -85,7 +85,7 @@ export async function measureSteadiness(
 }
 
 /** The first quarter does not count, because history and caches fill in it. */
-function trend(what: string, values: readonly number[], growthMax: number): Finding {
+export function trend(what: string, values: readonly number[], growthMax: number): Finding {
   const size = values.length / 4;
   const quarters = [0, 1, 2, 3].map((n) => median(values.slice(n * size, (n + 1) * size)));
   const growth = (quarters[3] ?? NaN) / (quarters[1] ?? NaN);

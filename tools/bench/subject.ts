@@ -1,7 +1,7 @@
 /** The systems of a benchmark: Relevo, etcd, and etcd behind a proxy. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Cluster } from '../cluster/index.js';
+import { Cluster, until } from '../cluster/index.js';
 import { EtcdCluster, untilItAnswers } from './etcd-cluster.js';
 import { proxyFor } from './etcd-proxy.js';
 
@@ -14,17 +14,25 @@ export interface Subject {
   stop(): Promise<unknown>;
 }
 
-/** Starts three nodes and a proxy. `root` is a folder on a real disk. */
+/** Starts `count` nodes and a proxy. `root` is a folder on a real disk. */
 export async function startRelevo(
   root: string,
   settings: Readonly<Record<string, string>> = {},
+  count = 3,
 ): Promise<Subject & { readonly cluster: Cluster }> {
   mkdirSync(root, { recursive: true });
   const dataDirectory = mkdtempSync(join(root, 'relevo-'));
   // An idle cluster would write a snapshot while another system is measured. Snapshots under load stay as they are.
   const environment = { QUIET_SNAPSHOT: '24h', ...settings };
-  const cluster = await Cluster.start({ dataDirectory, nodes: 3, ports: 'random', environment });
-  const leader = await cluster.leader();
+  const cluster = await Cluster.start({
+    dataDirectory,
+    nodes: count,
+    ports: 'random',
+    environment,
+  });
+  // The first node asks for the leadership soon after its start.
+  const leader = cluster.nodes[0]?.name;
+  await until(`${leader} leads`, async () => (await cluster.leader()) === leader);
   const nodes = cluster.nodes.map(({ name, process }) => ({
     name: name === leader ? 'leader' : 'follower',
     pid: process.pid ?? 0,

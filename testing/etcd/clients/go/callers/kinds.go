@@ -5,8 +5,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
+	mathrand "math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -37,6 +40,7 @@ var kinds = map[string]func(*store) load{
 	"renew":      (*store).renew,
 	"renewOnce":  (*store).renewOnce,
 	"kubernetes": (*store).kubernetes,
+	"churn":      func(s *store) load { return load{measured: s.churn} },
 }
 
 type store struct {
@@ -65,6 +69,18 @@ func (s *store) get(ctx context.Context, _, n int) error {
 	got, err := s.Get(ctx, s.key(n))
 	if err == nil && (len(got.Kvs) != 1 || len(got.Kvs[0].Value) != s.ValueBytes) {
 		return errors.New("a value is missing")
+	}
+	return err
+}
+
+// Overwrites and deletes keys at a moderate rate. Each order of magnitude from 1 to ValueBytes is equally likely as a size.
+func (s *store) churn(ctx context.Context, _, n int) (err error) {
+	time.Sleep(5 * time.Millisecond)
+	key, size := s.key(mathrand.IntN(s.Keys)), int(math.Pow(float64(s.ValueBytes), mathrand.Float64()))
+	if n%5 == 0 {
+		_, err = s.Delete(ctx, key)
+	} else {
+		_, err = s.Put(ctx, key, s.value(n)[:size])
 	}
 	return err
 }

@@ -1,5 +1,7 @@
-import { totalmem } from 'node:os';
-import { capacityOfHost, memoryFor } from './capacity.js';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir, totalmem } from 'node:os';
+import { dirname, join } from 'node:path';
+import { capacityOfHost, cgroupLimit, memoryFor } from './capacity.js';
 
 const MIB = 1024 * 1024;
 
@@ -9,4 +11,26 @@ test('the quota leaves room for a second copy of the data, on a small host and o
   );
   expect(capacityOfHost(memoryFor(4_096 * MIB))).toBe(4_096 * MIB);
   expect(capacityOfHost()).toBeLessThan(totalmem() / 2);
+});
+
+test.each([
+  ['version 1', '4:memory:/a/b\n0::/\n', 'memory/', 'memory.limit_in_bytes', '9223372036854771712'],
+  ['version 2', '0::/a/b\n', '', 'memory.max', 'max'],
+])('the limit of a control group above counts, in %s', (_name, groups, folder, file, none) => {
+  const root = mkdtempSync(join(tmpdir(), 'relevo-cgroup-'));
+  try {
+    expect(cgroupLimit(root)).toBe(Infinity);
+    const files = {
+      'proc/self/cgroup': groups,
+      [`sys/fs/cgroup/${folder}a/${file}`]: '4096\n',
+      [`sys/fs/cgroup/${folder}a/b/${file}`]: `${none}\n`,
+    };
+    for (const [path, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(root, path)), { recursive: true });
+      writeFileSync(join(root, path), text);
+    }
+    expect(cgroupLimit(root)).toBe(4_096);
+  } finally {
+    rmSync(root, { recursive: true });
+  }
 });

@@ -1,5 +1,7 @@
 /** How much data fits into the memory of this host. All sizes are in bytes. */
+import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
+import { join } from 'node:path';
 import process from 'node:process';
 
 const MIB = 1024 * 1024;
@@ -13,7 +15,33 @@ const CAPACITY_MAX = 16 * 1024 * MIB;
 
 /** The memory of the host, or the limit of the container or the service if that is lower. */
 function hostMemory(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity, cgroupLimit());
+}
+
+/**
+ * The lowest memory limit of this process's control group and those above it; Infinity: none. Node.js reads only the group itself,
+ * and would miss the limit of a systemd slice or a pod. `root`: of the file system. Source: cgroups(7).
+ */
+export function cgroupLimit(root = '/'): number {
+  const groups = textOf(join(root, 'proc/self/cgroup'));
+  const ofVersion1 = /^\d+:memory:(.*)$/m.exec(groups)?.[1];
+  const [folder, file] =
+    ofVersion1 === undefined ? ['', 'memory.max'] : ['memory', 'memory.limit_in_bytes'];
+  const names = (ofVersion1 ?? /^0::(.*)$/m.exec(groups)?.[1] ?? '').split('/');
+  const limits = names.map((_, at) => {
+    const path = join(root, 'sys/fs/cgroup', folder, ...names.slice(0, at + 1), file);
+    return Number(textOf(path)) || Infinity;
+  });
+  return Math.min(...limits);
+}
+
+/** Empty if the file can't be read, as on other systems than Linux. */
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
 }
 
 /** The default of MAX_DATA_BYTES. */

@@ -364,6 +364,8 @@ export class Calls {
       waiter.reject(error);
       this.#handle({ type: 'cancel', callId });
     }
+    // This frees the room of the array, which an idle watch would keep.
+    arrived.length = 0;
     reader.isReading = false;
     if (reader.settlement !== null) this.#settle(callId, reader.settlement);
   }

@@ -5,9 +5,17 @@ import { experimental, status } from '@grpc/grpc-js';
 import { CLIENT_LIMITS } from '../transport/channel.js';
 import { PREFACE } from '../transport/first-bytes.js';
 import { HOST_NAMES, unresolved, type HostNames } from '../transport/host-names.js';
-import { Connection, statusOf } from './connection.js';
+import { Connection, LENT_DATA, statusOf } from './connection.js';
 import type { FrameReader } from './frame-reader.js';
-import { ErrorCode, Flag, FrameType, INT31_MAX, NO_BYTES, Setting } from './frames.js';
+import {
+  ErrorCode,
+  Flag,
+  FRAME_BYTES_MAX,
+  FrameType,
+  INT31_MAX,
+  NO_BYTES,
+  Setting,
+} from './frames.js';
 import { encodeRequest, OK, readStatus } from './headers.js';
 import { encodeFields, HeaderDecoder, type Field } from './hpack.js';
 import { Stream, type CallStatus, type StreamListener } from './stream.js';
@@ -63,8 +71,8 @@ export class ClientConnection extends Connection {
   readonly #address: string;
   readonly #isSecure: boolean;
   readonly #decoder = new HeaderDecoder(CLIENT_LIMITS.headerListBytesMax, readStatus);
-  /** The header block of each method, by path. */
-  readonly #blocks = new Map<string, Buffer>();
+  /** The last header block of each method, by path. */
+  readonly #blocks = new Map<string, HeaderBlock>();
   /** Calls that wait until the server accepts more streams, with their header blocks. */
   readonly #waiting = new Map<Stream, Buffer>();
 
@@ -236,13 +244,20 @@ export class ClientConnection extends Connection {
   }
 
   #blockOf(path: string, metadata: readonly Field[]): Buffer {
-    let block = this.#blocks.get(path);
-    if (block === undefined) {
-      block = encodeRequest(path, this.#address, this.#isSecure);
-      this.#blocks.set(path, block);
-    }
-    return metadata.length === 0 ? block : Buffer.concat([block, encodeFields(metadata)]);
+    const last = this.#blocks.get(path);
+    if (last?.metadata === metadata) return last.block;
+    const head = last?.head ?? encodeRequest(path, this.#address, this.#isSecure);
+    const block = Buffer.concat([head, encodeFields(metadata)]);
+    this.#blocks.set(path, { head, metadata, block });
+    return block;
   }
+}
+
+interface HeaderBlock {
+  /** The part before the metadata. */
+  readonly head: Buffer;
+  readonly metadata: readonly Field[];
+  readonly block: Buffer;
 }
 
 /** Also if the server has no limit: headers have no flow control, and must fit into the buffer of the connection. */
@@ -281,6 +296,16 @@ class ClientCall implements StreamListener {
   }
 }
 
+/** With a new buffer for each read, V8 would collect the whole heap for each long list. */
+const READ_BUFFER = Buffer.allocUnsafeSlow(256 * 1024);
+
+/** Returns true, so that the socket reads on unless it was paused. */
+function lend(socket: Socket, bytes: Buffer): true {
+  if (socket.isPaused() || socket.readableLength > 0) socket.push(Buffer.from(bytes));
+  else socket.emit(LENT_DATA, bytes);
+  return true;
+}
+
 /** Never throws: the socket emits the error. */
 function dial(address: string, tls: ConnectionOptions | null, names: HostNames): Socket {
   const { host = '', port = 0 } = experimental.splitHostPort(address) ?? {};
@@ -296,8 +321,14 @@ function dial(address: string, tls: ConnectionOptions | null, names: HostNames):
   };
   try {
     if (host === '' || port === 0) throw new Error(`'${address}' is not host:port`);
-    const options = { host, port, lookup, autoSelectFamily: true };
-    const socket =
+    // TLS gives one record at a time, and may do so during a call for another socket.
+    const buffer = tls === null ? READ_BUFFER : Buffer.allocUnsafeSlow(FRAME_BYTES_MAX);
+    const onread = {
+      buffer,
+      callback: (length: number) => lend(socket, buffer.subarray(0, length)),
+    };
+    const options = { host, port, lookup, autoSelectFamily: true, onread };
+    const socket: Socket =
       tls === null ? connect(options) : connectTls({ ...options, ...tls, ALPNProtocols: ['h2'] });
     socket.setNoDelay(true).write(PREFACE);
     return socket;

@@ -32,6 +32,9 @@ export interface Http2Limits {
   readonly keepaliveTimeoutMs: number;
 }
 
+/** An event of a socket like `data`, whose bytes are overwritten afterwards. */
+export const LENT_DATA = 'lentData';
+
 /** If the kernel has not taken this many bytes, messages wait in their streams. */
 const CONGESTED_BYTES = 256 * 1024;
 /** Other frames have no flow control. If the other side causes so many and does not read them, its frames are not read either. */
@@ -94,7 +97,8 @@ export abstract class Connection implements StreamConnection {
     this.output().addSettings([...settings, [Setting.maxHeaderListSize, headerListBytesMax]]);
     this.output().addNumber(FrameType.windowUpdate, 0, windowBytes - DEFAULT_WINDOW_BYTES);
     this.#timer = setInterval(() => this.tick(tickMs), tickMs).unref();
-    socket.on('data', (bytes: Buffer) => this.#receive(bytes));
+    socket.on('data', (bytes: Buffer) => this.#receive(bytes, false));
+    socket.on(LENT_DATA, (bytes: Buffer) => this.#receive(bytes, true));
     socket.on('drain', this.#flush);
     // If all addresses of a host fail, the error has a code but no message.
     socket.on('error', (error: NodeJS.ErrnoException) =>
@@ -240,7 +244,7 @@ export abstract class Connection implements StreamConnection {
       this.reset(stream.id, ErrorCode.protocol);
     else if (stream.listener !== null) {
       stream.hasReceivedEnd = isLast;
-      stream.receive(bytes, start, end);
+      stream.receive(bytes, start, end, this.#reader.isLent);
     } else if (isLast) this.remove(stream, null);
     // The call is answered. Some clients read the answer only after they have sent everything.
     else stream.openWindow();
@@ -284,10 +288,10 @@ export abstract class Connection implements StreamConnection {
     if (this.#scheduled.size > 0 && this.room() > 0) setImmediate(this.#flush);
   };
 
-  #receive(bytes: Buffer): void {
+  #receive(bytes: Buffer, isLent: boolean): void {
     const frame = this.#reader;
     const turnEnd = performance.now() + TURN_MS;
-    if (!this.isClosed) frame.add(bytes);
+    if (!this.isClosed) frame.add(bytes, isLent);
     try {
       while (!this.isClosed && this.#frames < FRAMES_PER_TURN_MAX && frame.next()) {
         this.#handle(frame);

@@ -1,4 +1,7 @@
-/** Cuts the bytes of a connection into frames. It removes padding, and joins the frames of a header block. */
+/**
+ * Cuts the bytes of a connection into frames. It removes padding, and joins the frames of a header block. A DATA frame that arrives in
+ * parts becomes several frames, so that it need not be copied.
+ */
 import {
   checkFrame,
   ConnectionError,
@@ -25,10 +28,13 @@ export class FrameReader {
   bytes: Buffer = NO_BYTES;
   start = 0;
   end = 0;
+  /** `bytes` will be overwritten, so what is kept of them must be copied. */
+  isLent = false;
   #input: Buffer = NO_BYTES;
   #at = 0;
-  /** The bytes after `#input`, if that is a frame that came in parts. */
-  #following: Buffer = NO_BYTES;
+  /** How much of the current DATA frame has not arrived, and the flags for its last part. */
+  #missingBytes = 0;
+  #lastFlags = 0;
   /** A header block whose last frame has not arrived. */
   #block: { readonly stream: number; readonly flags: number; readonly parts: Buffer[] } | null =
     null;
@@ -37,24 +43,19 @@ export class FrameReader {
     return this.bytes.subarray(this.start, this.end);
   }
 
-  /** Call it only after `next` has returned false, or after `takeRest`. */
-  add(bytes: Buffer): void {
-    if (this.#at < this.#input.length) {
-      // Only the frame that has begun is copied.
-      const begun = this.#input.subarray(this.#at);
-      const hasHeader = begun.length >= FRAME_HEADER_BYTES;
-      const missing = hasHeader ? FRAME_HEADER_BYTES + this.length - begun.length : bytes.length;
-      this.#input = Buffer.concat([begun, bytes.subarray(0, missing)]);
-      if (missing < bytes.length) this.#following = bytes.subarray(missing);
-    } else this.#input = bytes;
-    this.#at = 0;
+  /** Call it only after `next` has returned false, or after `takeRest`. From then on, `bytes` may be overwritten if `isLent`. */
+  add(bytes: Buffer, isLent = false): void {
+    const hasBegun = this.#input.length > 0;
+    this.#input = hasBegun ? Buffer.concat([this.#input, bytes]) : bytes;
+    this.isLent = isLent && !hasBegun;
   }
 
   /** Removes and returns the bytes after the current frame. */
   takeRest(): Buffer {
-    const [rest, following] = [this.#input.subarray(this.#at), this.#following];
-    this.#input = this.#following = NO_BYTES;
-    return following.length === 0 ? rest : Buffer.concat([rest, following]);
+    const [input, at] = [this.#input, this.#at];
+    [this.#input, this.#at] = [NO_BYTES, 0];
+    if (at === input.length) return NO_BYTES;
+    return this.isLent ? Buffer.from(input.subarray(at)) : input.subarray(at);
   }
 
   /** Returns false if no complete frame is left. Throws a ConnectionError if the frame is malformed. */
@@ -64,14 +65,13 @@ export class FrameReader {
       if (this.#block === null && !isPart && this.type !== FrameType.continuation) return true;
       if (this.#join()) return true;
     }
-    if (this.#at === this.#input.length) this.bytes = this.#input = NO_BYTES;
+    this.#input = this.takeRest();
+    this.bytes = NO_BYTES;
     return false;
   }
 
   #cut(): boolean {
-    if (this.#following.length > 0 && this.#at === this.#input.length) {
-      [this.#input, this.#following, this.#at] = [this.#following, NO_BYTES, 0];
-    }
+    if (this.#missingBytes > 0) return this.#cutData(this.#at);
     const bytes = this.#input;
     const at = this.#at;
     if (bytes.length - at < FRAME_HEADER_BYTES) return false;
@@ -84,10 +84,26 @@ export class FrameReader {
     this.bytes = bytes;
     this.start = at + FRAME_HEADER_BYTES;
     this.end = this.start + this.length;
-    if (this.end > bytes.length) return false;
+    if (this.end > bytes.length) {
+      const isPlainData = this.type === FrameType.data && (this.flags & Flag.padded) === 0;
+      if (!isPlainData) return false;
+      [this.#missingBytes, this.#lastFlags] = [this.length, this.flags];
+      return this.#cutData(this.start);
+    }
     this.#at = this.end;
     if (this.type <= FrameType.headers) this.#trim();
     return true;
+  }
+
+  /** Takes what has arrived of the current DATA frame. */
+  #cutData(start: number): boolean {
+    this.bytes = this.#input;
+    this.length = Math.min(this.#missingBytes, this.bytes.length - start);
+    this.start = start;
+    this.#at = this.end = start + this.length;
+    this.#missingBytes -= this.length;
+    this.flags = this.#missingBytes === 0 ? this.#lastFlags : 0;
+    return this.length > 0;
   }
 
   /** Priorities are ignored (RFC 9113, 5.3.2). */
@@ -119,7 +135,7 @@ export class FrameReader {
         `a header block has more than ${CONTINUATIONS_MAX} CONTINUATION frames`,
       );
     }
-    parts.push(this.content);
+    parts.push(Buffer.from(this.content));
     if ((this.flags & Flag.endHeaders) === 0) return false;
     this.#block = null;
     this.bytes = Buffer.concat(parts);

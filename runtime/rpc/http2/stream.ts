@@ -196,9 +196,12 @@ export class Stream {
     this.#deliverUnread();
   }
 
-  /** Takes the content of a DATA frame. The connection has set `receiveWindow` and `hasReceivedEnd` before. */
-  receive(bytes: Buffer, start: number, end: number): void {
-    const from = this.#start === this.#end ? this.#deliver(bytes, start, end) : start;
+  /**
+   * Takes the content of a DATA frame. The connection has set `receiveWindow` and `hasReceivedEnd` before. `isLent`: the bytes will be
+   * overwritten.
+   */
+  receive(bytes: Buffer, start: number, end: number, isLent = false): void {
+    const from = this.#start === this.#end && !isLent ? this.#deliver(bytes, start, end) : start;
     if (from < end && this.#isWanted) this.#keep(bytes, from, end);
     this.#deliverUnread();
     if (this.#start < this.#end && !this.#isPaused && !this.#isBusy) this.listener?.receiving?.();
@@ -245,8 +248,9 @@ export class Stream {
     if (this.#end + end - start > this.#unread.length) {
       const kept = this.#end - this.#start;
       const needed = kept + end - start;
+      const hasPrefix = kept === 0 && needed >= PREFIX_BYTES;
       const claimed =
-        kept < PREFIX_BYTES ? 0 : PREFIX_BYTES + this.#unread.readUInt32BE(this.#start + 1);
+        PREFIX_BYTES + (hasPrefix ? bytes.readUInt32BE(start + 1) : this.incomingBytes);
       const larger = Buffer.allocUnsafe(
         claimed >= needed ? Math.min(claimed, this.bufferFactor * needed) : 2 * needed,
       );

@@ -24,6 +24,7 @@ import {
   type Request,
   RequestKind,
 } from '../../../core/call/frames.js';
+import { asBuffer, LongMessage, type EncodedMessage } from '../transport/long-message.js';
 
 const wide = fc.oneof(
   fc.nat(300),
@@ -70,11 +71,11 @@ const REQUESTS_CODEC: Encoder<{ requests: Request[] }> = SessionRequests;
 const REPLIES_CODEC: Encoder<{ replies: Reply[] }> = SessionReplies;
 
 function encoded<Item>(
-  encode: (items: readonly Item[], emit: (message: Buffer) => void) => void,
+  encode: (items: readonly Item[], emit: (message: EncodedMessage) => void) => void,
   items: readonly Item[],
 ): Buffer[] {
   const messages: Buffer[] = [];
-  encode(items, (message) => messages.push(message));
+  encode(items, (message) => messages.push(asBuffer(message)));
   return messages;
 }
 
@@ -251,6 +252,22 @@ describe('replies with the same data', () => {
     const replies = messages.flatMap((message) => decodeReplies(message).replies);
     expect(replies.map(({ payload }) => payload.length)).toEqual([size, size, size]);
     expect(messages).toHaveLength(1);
+  });
+
+  test('long payloads between short ones are sent as they are, in order', () => {
+    const replies = [5, 40_000, 33_000, 0, 7, 32_768].map((size, id) => ({
+      ...emptyReply(id, Outcome.ok),
+      payload: new Uint8Array(size).fill(id),
+      position: Uint8Array.of(id),
+    }));
+    const messages: EncodedMessage[] = [];
+    encodeSharedReplies(replies, (message) => messages.push(message));
+    const own = messages.filter((message) => message instanceof LongMessage);
+    expect(
+      own.map(({ parts }) => replies.findIndex(({ payload }) => payload === parts[1])),
+    ).toEqual([1, 2, 5]);
+    const received = messages.flatMap((message) => decodeReplies(asBuffer(message)).replies);
+    expect(received).toEqual(replies);
   });
 
   test('are malformed at the start of a message', () => {

@@ -28,7 +28,8 @@ import {
   type Reply,
   type Request,
 } from '../../../core/call/frames.js';
-import { BATCH_ITEMS_MAX, encodeBatches } from '../transport/batches.js';
+import { BATCH_ITEMS_MAX, encodeBatches, ITEM_TAG } from '../transport/batches.js';
+import { LongMessage, type EncodedMessage } from '../transport/long-message.js';
 import { sendable } from './sendable.js';
 
 /** The content of one message from a client or proxy. */
@@ -77,9 +78,39 @@ export function encodeReplies(replies: readonly Reply[], emit: Emit): void {
   encodeBatches(replies.map(sendable), replyBytes, writeReply, emit);
 }
 
-/** Like `encodeReplies`, for a caller that has set `takesSameData` in its greeting. */
-export function encodeSharedReplies(replies: readonly Reply[], emit: Emit): void {
-  encodeBatches(replies.map(sendable), replyBytes, writeReply, emit, hasSameData);
+/** From this size on, a message of its own costs less than the copy into a batch. */
+const LONG_PAYLOAD_BYTES = 32 * 1024;
+
+/** Like `encodeReplies`, for a caller that has set `takesSameData` in its greeting. A long payload is not copied. */
+export function encodeSharedReplies(
+  given: readonly Reply[],
+  emit: (message: EncodedMessage) => void,
+): void {
+  const replies = given.map(sendable);
+  let first = 0;
+  const emitUpTo = (end: number): void =>
+    encodeBatches(replies.slice(first, end), replyBytes, writeReply, emit, hasSameData);
+  replies.forEach((reply, at) => {
+    const { payload } = reply;
+    if (payload.length < LONG_PAYLOAD_BYTES) return;
+    if (payload === replies[at - 1]?.payload || payload === replies[at + 1]?.payload) return;
+    emitUpTo(at);
+    emit(longReply(reply));
+    first = at + 1;
+  });
+  emitUpTo(replies.length);
+}
+
+/** A batch with one reply, whose payload is the last field. */
+function longReply(reply: Reply): LongMessage {
+  const { payload } = reply;
+  const size = replyBytes(reply);
+  const head = Buffer.allocUnsafe(fieldBytes(size) - payload.length);
+  head[0] = ITEM_TAG;
+  const at = writeReply(head, writeVarint(head, 1, size), { ...reply, payload: NO_BYTES });
+  head[at] = 0x1a;
+  writeVarint(head, at + 1, payload.length);
+  return new LongMessage([head, payload]);
 }
 
 const hasSameData = (reply: Reply, before: Reply): boolean =>

@@ -7,11 +7,12 @@ import {
   type Reply,
 } from '../../../core/call/frames.js';
 import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel.js';
+import { asBuffer } from '../transport/long-message.js';
 import { decodeReplies, decodeRequests, encodeRequests, encodeSharedReplies } from './codec.js';
 
 function received(replies: readonly Reply[]): Reply[] {
   const messages: Buffer[] = [];
-  encodeSharedReplies(replies, (message) => messages.push(message));
+  encodeSharedReplies(replies, (message) => messages.push(asBuffer(message)));
   for (const { length } of messages) expect(length).toBeLessThanOrEqual(SERVER_MESSAGE_BYTES_MAX);
   return messages.flatMap((message) => decodeReplies(message).replies);
 }

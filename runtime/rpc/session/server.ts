@@ -119,7 +119,7 @@ function answer(
 ): SessionConnection {
   /** How many requests may be in flight, as Welcome says. It also limits the requests of one message. */
   let requestsMax = 0;
-  let encode = encodeReplies;
+  let encode: typeof encodeSharedReplies = encodeReplies;
   /** One message may be larger than the limit, and must not end the connection. */
   let largestBytes = 0;
   const connection: SessionConnection = answerStream(call, greetingTimeoutMs, {

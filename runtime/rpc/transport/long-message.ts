@@ -16,6 +16,12 @@ export function joined(message: EncodedMessage): Uint8Array {
   return message instanceof LongMessage ? Buffer.concat(message.parts) : message;
 }
 
+/** For grpc-js. */
+export function asBuffer(message: EncodedMessage): Buffer {
+  const bytes = joined(message);
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
 /** A copy, if these bytes are a small part of a received batch. A client that reads slowly would otherwise keep all of that in memory. */
 export function detached(part: Uint8Array): Uint8Array {
   return 2 * part.length < part.buffer.byteLength ? Buffer.from(part) : part;

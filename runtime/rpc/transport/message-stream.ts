@@ -13,17 +13,18 @@ import {
 import { ClientConnection } from '../http2/client-connection.js';
 import { StreamingCall } from '../http2/server-call.js';
 import { internalError } from './call-boundary.js';
+import { asBuffer, type EncodedMessage } from './long-message.js';
 import { passThrough } from './raw-messages.js';
 import type { HostNames } from './host-names.js';
 import type { Security } from './security.js';
 import { openClient, rememberPeer } from './target.js';
 
-export type IncomingCall = ServerDuplexStream<Buffer, Buffer>;
+export type IncomingCall = ServerDuplexStream<Buffer, EncodedMessage>;
 
 /** The gRPC call under a stream. */
 interface UnderlyingCall {
   /** `sent` may be called at once. It is not called if the call breaks. */
-  write(message: Buffer, sent: () => void): void;
+  write(message: EncodedMessage, sent: () => void): void;
   pause(): void;
   resume(): void;
 }
@@ -43,7 +44,7 @@ export type ProcessKind = 'client' | 'proxy' | 'node';
 /** What a stream asks and tells the code that opened it. */
 export interface StreamOwner<Item> {
   /** Encodes the items of one turn, in order. Calls `push` with each message. */
-  encode(items: readonly Item[], push: (message: Buffer) => void): void;
+  encode(items: readonly Item[], push: (message: EncodedMessage) => void): void;
   received(message: Buffer): void;
   /** A long message is arriving slowly, so the other side is alive. Not called if the stream goes through grpc-js. */
   receiving?(): void;
@@ -76,7 +77,7 @@ export class MessageStream<Item> {
   #items: Item[] = [];
   #first: Buffer | null = null;
   #isFlushing = false;
-  #waiting: Buffer[] = [];
+  #waiting: EncodedMessage[] = [];
   #waitingBytes = 0;
   #inFlightBytes = 0;
   #onDrained: (() => void) | null = null;
@@ -163,7 +164,7 @@ export class MessageStream<Item> {
   }
 
   /** Sends an encoded message now. */
-  readonly push = (message: Buffer): void => {
+  readonly push = (message: EncodedMessage): void => {
     if (this.#waiting.length === 0 && this.#inFlightBytes < IN_FLIGHT_BYTES_MAX) {
       this.#write(message);
     } else {
@@ -235,7 +236,7 @@ export class MessageStream<Item> {
     });
   }
 
-  #write(message: Buffer): void {
+  #write(message: EncodedMessage): void {
     this.#inFlightBytes += message.length;
     this.#call.write(message, () => {
       this.#inFlightBytes -= message.length;
@@ -305,7 +306,7 @@ function dialWithGrpcJs<Item>(
 ): MessageStream<Item> {
   const client = openClient(Client, address, security, names);
   const metadata = new Metadata({ waitForReady: false });
-  const call = client.makeBidiStreamRequest(path, passThrough, passThrough, metadata);
+  const call = client.makeBidiStreamRequest(path, asBuffer, passThrough, metadata);
   const stream = new MessageStream(call, address, greetingTimeoutMs, owner, {
     hangUp: () => {
       call.cancel();
@@ -370,7 +371,7 @@ export function streamService(path: string) {
   const raw = {
     requestSerialize: passThrough,
     requestDeserialize: passThrough,
-    responseSerialize: passThrough,
+    responseSerialize: asBuffer,
     responseDeserialize: passThrough,
   };
   return { connect: { path, requestStream: true, responseStream: true, ...raw } } as const;

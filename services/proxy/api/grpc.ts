@@ -9,8 +9,7 @@ import type {
 import { grpcStatus, unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
 import { StreamingCall } from '../../../runtime/rpc/http2/server-call.js';
 import { callerOf } from '../../../runtime/rpc/login.js';
-import { bufferOf } from '../../../runtime/rpc/transport/generated-codecs.js';
-import { joined, type EncodedMessage } from '../../../runtime/rpc/transport/long-message.js';
+import { asBuffer, type EncodedMessage } from '../../../runtime/rpc/transport/long-message.js';
 import { NotBegun } from './cut-off-calls.js';
 import type { Endpoint } from './dispatch.js';
 import { failureOf } from './errors.js';
@@ -106,5 +105,3 @@ function redirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {
 
 /** Not `passThrough`: the port does not measure or decompress the messages of methods with that codec. */
 const asItIs = (request: Buffer): Uint8Array => request;
-const asBuffer = (response: EncodedMessage): Buffer =>
-  Buffer.isBuffer(response) ? response : bufferOf(joined(response));

@@ -16,10 +16,13 @@ const RESPONSES_KEPT = 100;
 /** Signals the end of a call or a watch. An AbortController takes more time and memory than the rest of either. */
 export class CallEnd implements CancelSignal {
   aborted = false;
-  readonly #listeners: (() => void)[] = [];
+  #listeners: (() => void)[] = [];
 
   addEventListener(_type: 'abort', listener: () => void): void {
-    if (!this.aborted) this.#listeners.push(listener);
+    if (this.aborted) return;
+    // Most have one listener, and `push` would reserve room for 17.
+    if (this.#listeners.length === 0) this.#listeners = [listener];
+    else this.#listeners.push(listener);
   }
 
   removeEventListener(_type: 'abort', listener: () => void): void {

@@ -3,6 +3,7 @@ import { Metadata } from '@grpc/grpc-js';
 import type { MethodName } from '../../../core/api/methods.js';
 import type { Caller } from '../../../core/call/frames.js';
 import type { EtcdBackend } from '../../../runtime/config/index.js';
+import type { Field } from '../../../runtime/rpc/http2/hpack.js';
 import { OwnUser, wantsLogin } from '../core/over-etcd/own-user.js';
 
 /** Stands for the login of a client that has none. */
@@ -21,12 +22,13 @@ export type AskAs = (...call: [...Parameters<Ask>, token: string]) => ReturnType
  * `token`: a login, or `NOBODY`, or empty for the proxy itself. etcd takes the name in a certificate for that of a user without a login,
  * but not with this header, which its own JSON gateway sends for the same reason.
  */
-export function fieldsFor(token: string): [name: string, value: string][] {
+export function fieldsFor(token: string): readonly Field[] {
   if (token === '') return [];
   // Also with a token, because HTTP/2 libraries drop a header whose value they do not like.
-  const noCertificate: [string, string] = ['grpcgateway-accept', 'relevo'];
-  return token === NOBODY ? [noCertificate] : [noCertificate, ['token', token]];
+  return token === NOBODY ? NO_CERTIFICATE : [...NO_CERTIFICATE, ['token', token]];
 }
+
+const NO_CERTIFICATE: readonly Field[] = [['grpcgateway-accept', 'relevo']];
 
 /** The same for grpc-js. */
 export function metadataFor(token: string): Metadata {

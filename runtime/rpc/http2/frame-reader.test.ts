@@ -1,0 +1,48 @@
+import fc from 'fast-check';
+import { FrameReader } from './frame-reader.js';
+import { Flag, FrameType } from './frames.js';
+import { frame } from './testing/memory-socket.js';
+
+const anyContent = fc.uint8Array({ maxLength: 40 });
+const anyFrames = fc.oneof(
+  fc
+    .tuple(anyContent, fc.constantFrom(0, Flag.endStream), fc.constantFrom(1, 3))
+    .map(([content, flags, stream]) => frame(FrameType.data, flags, stream, content)),
+  anyContent.map((content) => frame(FrameType.data, Flag.padded, 1, Buffer.of(1, ...content, 0))),
+  anyContent.map((content) =>
+    Buffer.concat([
+      frame(FrameType.headers, 0, 5, content),
+      frame(FrameType.continuation, Flag.endHeaders, 5, content),
+    ]),
+  ),
+);
+
+/** Each byte with its type and stream, each end of a stream, and the sum for flow control. All reads use one buffer. */
+function read(all: Buffer, lengths: readonly number[]): unknown[] {
+  const reader = new FrameReader();
+  const buffer = Buffer.alloc(all.length);
+  const seen: unknown[] = [];
+  let counted = 0;
+  for (let at = 0, turn = 0; at < all.length; turn++) {
+    const length = all.copy(buffer.fill(0xee), 0, at, at + (lengths[turn % lengths.length] ?? 1));
+    at += length;
+    reader.add(buffer.subarray(0, length), true);
+    while (reader.next()) {
+      const { type, stream, flags, content } = reader;
+      for (const byte of content) seen.push([type, stream, byte]);
+      if ((flags & Flag.endStream) !== 0) seen.push(['end', stream]);
+      if (type === FrameType.data) counted += reader.length;
+    }
+  }
+  return [...seen, counted];
+}
+
+test('frames have the same content however they are cut, also if each read overwrites the last', () => {
+  const anyLengths = fc.array(fc.integer({ min: 1, max: 70 }), { minLength: 1 });
+  fc.assert(
+    fc.property(fc.array(anyFrames), anyLengths, (frames, lengths) => {
+      const all = Buffer.concat(frames);
+      expect(read(all, lengths)).toEqual(read(all, [all.length]));
+    }),
+  );
+});

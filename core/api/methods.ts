@@ -112,6 +112,7 @@ const ROWS = {
   ListAlarms: { number: 81, route: 'read' },
   ChangeAlarm: { number: 82, route: 'write' },
   HeldRange: { number: 83, route: 'read' },
+  RenewLeases: { number: 84, route: 'leaderRead' },
 } as const satisfies { readonly [Name in MethodName]: Row<RequestOf<Name>> };
 
 function authChange(number: number, path: string) {

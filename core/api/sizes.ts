@@ -42,3 +42,6 @@ export const TOO_MANY_LONG_WATCHES =
 export function countedBytesOfWatch(bytes: number): number {
   return bytes > SHORT_WATCH_BYTES_MAX ? bytes : 0;
 }
+
+/** The most leases in one request of RenewLeases. */
+export const RENEWED_LEASES_MAX = 500;

@@ -1586,6 +1586,25 @@ export const ListLeaseKeysResponse: MessageType<
   ],
 );
 
+export interface RenewLeasesRequest {
+  leases: LeaseKeepAliveRequest[];
+}
+export const RenewLeasesRequest: MessageType<RenewLeasesRequest, RenewLeasesRequest> = messageType(
+  'relevo.v1.RenewLeasesRequest',
+  () => ({ leases: [] }),
+  [[1, 'leases', 'message', { isRepeated: true, type: () => LeaseKeepAliveRequest }]],
+);
+
+export interface RenewLeasesResponse {
+  header?: ResponseHeader | undefined;
+  leases: LeaseKeepAliveResponse[];
+}
+export const RenewLeasesResponse: MessageType<RenewLeasesResponse, RenewLeasesResponse> =
+  messageType('relevo.v1.RenewLeasesResponse', () => ({ header: undefined, leases: [] }), [
+    [1, 'header', 'message', { type: () => ResponseHeader }],
+    [2, 'leases', 'message', { isRepeated: true, type: () => LeaseKeepAliveResponse }],
+  ]);
+
 export interface LeaseDescription {
   lease: Int64;
   ttl: number;
@@ -2144,6 +2163,13 @@ export const RPCS = {
     path: '/relevo.v1.Extensions/ListLeaseKeys',
     request: ListLeaseKeysRequest,
     response: ListLeaseKeysResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  RenewLeases: {
+    path: '/relevo.v1.Extensions/RenewLeases',
+    request: RenewLeasesRequest,
+    response: RenewLeasesResponse,
     requestStream: false,
     responseStream: false,
   },

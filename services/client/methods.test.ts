@@ -24,6 +24,7 @@ const NOT_SENT: Partial<Record<NodeMethodName, string>> = {
   RoleList: 'DescribeAuth has it',
   CheckRights: 'only proxies ask it',
   DescribeCluster: 'only proxies ask it',
+  RenewLeases: 'only proxies ask it',
   ListAlarms: 'only proxies ask it',
   ChangeAlarm: 'only proxies ask it',
   Snapshot: "it has etcd's format; the library makes backups as text",

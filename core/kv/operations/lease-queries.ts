@@ -2,9 +2,10 @@
  * The requests about leases that do not go through the log. The leader answers them, because it has the deadlines. As in etcd,
  * a lease that does not exist is no error.
  */
+import { RENEWED_LEASES_MAX } from '../../api/sizes.js';
 import { mayNotKeepLease, mayNotSeeLease, refused } from '../refusal.js';
 import type { ByteString, LeaseId, LeaseView } from '../types.js';
-import type { QueryDefinition } from './definition.js';
+import type { QueryContext, QueryDefinition } from './definition.js';
 
 /** The most leases in one response. */
 const LEASES_AT_ONCE = 1_000;
@@ -19,14 +20,45 @@ export const keepAlive: QueryDefinition<
   authorize: ({ lease }, rights) =>
     rights.mayUseKeysOf(lease, 'write') ? null : mayNotKeepLease(lease),
   subject: ({ lease }) => `lease ${lease}`,
-  answer({ lease: ID }, { store, deadlines }) {
-    const header = { revision: store.revision };
-    const lease = store.leaseOf(ID);
-    if (lease === undefined) return { header, ID, TTL: 0 };
-    // If its end is in the log, the response waits for what happens.
-    return deadlines?.renew(lease) === true ? { header, ID, TTL: lease.ttl } : null;
+  answer({ lease: ID }, context) {
+    const TTL = renew(ID, context);
+    return TTL === null ? null : { header: { revision: context.store.revision }, ID, TTL };
   },
 };
+
+/** The keep-alives of one stream, which a proxy has collected. */
+export const renewLeases: QueryDefinition<
+  { readonly kind: 'renew-leases'; readonly leases: readonly LeaseId[] },
+  'RenewLeases'
+> = {
+  kind: 'renew-leases',
+  parse: {
+    RenewLeases: ({ leases }) =>
+      leases.length > RENEWED_LEASES_MAX
+        ? refused('invalid', `one request may renew ${RENEWED_LEASES_MAX} leases; split it.`)
+        : { kind: 'renew-leases', leases: leases.map(({ ID }) => ID) },
+  },
+  authorize({ leases }, rights) {
+    const foreign = leases.find((lease) => !rights.mayUseKeysOf(lease, 'write'));
+    return foreign === undefined ? null : mayNotKeepLease(foreign);
+  },
+  subject: ({ leases }) => `${leases.length} leases`,
+  answer({ leases }, context) {
+    const renewed = leases.flatMap((ID) => {
+      const TTL = renew(ID, context);
+      return TTL === null ? [] : { ID, TTL };
+    });
+    if (renewed.length < leases.length) return null;
+    return { header: { revision: context.store.revision }, leases: renewed };
+  },
+};
+
+/** Returns the new time to live; 0: there is no such lease. Null: its end is in the log, and the response waits for what happens. */
+function renew(id: LeaseId, { store, deadlines }: QueryContext): number | null {
+  const lease = store.leaseOf(id);
+  if (lease === undefined) return 0;
+  return deadlines?.renew(lease) === true ? lease.ttl : null;
+}
 
 export const timeToLive: QueryDefinition<
   { readonly kind: 'time-to-live'; readonly lease: LeaseId; readonly withKeys: boolean },

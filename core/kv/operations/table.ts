@@ -6,7 +6,7 @@ import { describeCluster, listAlarms } from './cluster-queries.js';
 import { compact } from './compact.js';
 import { deleteRange } from './delete.js';
 import { grant } from './grant.js';
-import { keepAlive, listLeaseKeys, listLeases, timeToLive } from './lease-queries.js';
+import { keepAlive, listLeaseKeys, listLeases, renewLeases, timeToLive } from './lease-queries.js';
 import { login, newPassword } from './passwords.js';
 import { put } from './put.js';
 import { range } from './range.js';
@@ -31,6 +31,7 @@ export const WRITES = [
 /** Reads with a short response. */
 export const QUERIES = [
   keepAlive,
+  renewLeases,
   timeToLive,
   listLeases,
   listLeaseKeys,

@@ -11,7 +11,7 @@ import { Expiry, leasesFor } from './expiry.js';
 import { leaseDeadlines } from './lease-deadlines.js';
 
 const WRITE = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
-const LIMITS = { requestBytesMax: 99, txnOperationsMax: 9 };
+const LIMITS = { requestBytesMax: 9_999, txnOperationsMax: 9 };
 
 /** Lease 7 has 10 seconds, and two keys. */
 function leaderWithLease() {
@@ -26,7 +26,7 @@ function leaderWithLease() {
     store.apply(store.appliedIndex + 1, encodeCommand({ ...WRITE, operation }));
   const leases = new Expiry(leasesFor((ttlMs) => ttlMs));
   /** Null: the request waits. */
-  function ask<Name extends 'LeaseKeepAlive' | 'LeaseTimeToLive' | 'ListLeases'>(
+  function ask<Name extends 'LeaseKeepAlive' | 'RenewLeases' | 'LeaseTimeToLive' | 'ListLeases'>(
     name: Name,
     request: NewRequest<Name>,
     now: number,
@@ -71,6 +71,25 @@ test('a lease whose end is in the log is not kept alive: the response waits for 
   expect(ask('LeaseKeepAlive', { ID: 7 }, 10_001)).toBeNull();
   store.apply(store.appliedIndex + 1, encodeCommand(end ?? { kind: 'open-session' }));
   expect(ask('LeaseKeepAlive', { ID: 7 }, 10_002)).toMatchObject({ TTL: 0 });
+});
+
+test('a batch renews each of its leases, and waits if the end of one is in the log', () => {
+  const { store, leases, ask } = leaderWithLease();
+  const batch = { leases: [{ ID: 8 }, { ID: 7 }] };
+  leases.due(store, 0);
+  expect(ask('RenewLeases', batch, 4_000)?.leases).toMatchObject([
+    { ID: 8, TTL: 0 },
+    { ID: 7, TTL: 10 },
+  ]);
+  expect(leases.due(store, 10_000)).toEqual([]);
+  expect(leases.due(store, 14_000)).toHaveLength(1);
+  expect(ask('RenewLeases', batch, 14_001)).toBeNull();
+});
+
+test('a batch of more than 500 leases is refused', () => {
+  const leases = Array.from({ length: 501 }, () => ({ ID: 7 }));
+  const request = encode(METHODS.RenewLeases.request, { leases });
+  expect(parseRequest(METHODS.RenewLeases, request, LIMITS)).toMatchObject({ code: 'invalid' });
 });
 
 test('a long list comes in parts', () => {

@@ -64,6 +64,8 @@ export type Handlers<Names extends MethodName> = { readonly [Name in Names]: Han
 
 /** What both back ends offer to handlers. */
 export interface Cluster {
+  /** It knows the methods of extensions.proto. */
+  readonly hasExtensions: boolean;
   /**
    * Sends one request of a method that has a route. Resolves with the whole response, as the client may get it: with a complete
    * header. Throws, or rejects with, a `RelevoError` or a `MalformedMessage`. It leaves no listener on the signal.

@@ -1,7 +1,7 @@
 /** Runs the state machines of core/api as handlers. It only turns promises and signals into events; the machines decide. */
 import { performance } from 'node:perf_hooks';
 import { NO_BYTES } from '../../../core/call/frames.js';
-import { RelevoError, type OpenWatch } from '../../client/index.js';
+import { RelevoError, type Done, type OpenWatch } from '../../client/index.js';
 import {
   LoginCall,
   machineFor,
@@ -57,7 +57,14 @@ export function machineHandlers(
   watchStreams: WatchStreams,
 ): Handlers<MachineMethodName> {
   const updates = new WatchUpdates((one, other) => Buffer.compare(one, other) === 0);
-  const dependencies = { config: watchStreams.config, headers: cluster, updates, unread };
+  const { hasExtensions } = cluster;
+  const dependencies = {
+    config: watchStreams.config,
+    headers: cluster,
+    updates,
+    unread,
+    hasExtensions,
+  };
   const maker = (method: MachineMethodName): MakeMachine => {
     return (ports, { caller }) => machineFor(method, ports, dependencies, caller.address);
   };
@@ -194,9 +201,9 @@ class RunningCall implements CallPorts {
       this.#handle({ type: 'message', id, payload });
       return untilTaken(watch);
     };
-    this.#report(id, async () => {
+    this.#report(id, () => {
       watch.open = this.#cluster.watch(request, this.#call.caller, stop, take);
-      return (await watch.open.ended).payload;
+      return watch.open.ended;
     });
   }
 
@@ -232,11 +239,17 @@ class RunningCall implements CallPorts {
   }
 
   /** Gives the machine the result of a request, also if `start` throws. */
-  #report(id: number, start: () => Promise<Uint8Array>): void {
-    (async () => start())().then(
-      (payload) => this.#handle({ type: 'result', id, result: { outcome: 'ok', payload } }),
-      (error: unknown) => this.#handle({ type: 'result', id, result: failureOf(error) }),
-    );
+  #report(id: number, start: () => Promise<Uint8Array | Done>): void {
+    const fail = (error: unknown): void =>
+      this.#handle({ type: 'result', id, result: failureOf(error) });
+    try {
+      start().then((done) => {
+        const payload = done instanceof Uint8Array ? done : done.payload;
+        this.#handle({ type: 'result', id, result: { outcome: 'ok', payload } });
+      }, fail);
+    } catch (error) {
+      queueMicrotask(() => fail(error));
+    }
   }
 
   #handle(event: CallEvent): void {

@@ -26,6 +26,7 @@ const NO_REQUEST_IDS =
 export const OUR_PACKAGE = '/relevo.v1.';
 
 export class EtcdCluster implements Cluster {
+  readonly hasExtensions = false;
   readonly #upstream: Upstream;
   readonly #members: EtcdMembers;
 

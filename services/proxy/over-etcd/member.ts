@@ -28,6 +28,7 @@ import {
   type HostNames,
   type Security,
 } from '../../../runtime/rpc/session/index.js';
+import { asBuffer } from '../../../runtime/rpc/transport/long-message.js';
 import { apiError } from '../api/errors.js';
 import type { Arrivals } from '../core/over-etcd/arrivals.js';
 import { hasOrderedProgress, type MemberWatch } from '../core/over-etcd/member-watch.js';
@@ -97,7 +98,7 @@ export class EtcdMember {
   readonly #log: Log;
   readonly #target: WriteTarget;
   #client: Client | null = null;
-  /** For the calls of the KV service, which are nearly all. Opened by the first of them. */
+  /** For keep-alives and the calls of the KV service, which are nearly all. Opened by the first of them. */
   #fastConnection: ClientConnection | null = null;
   /** The replies of this turn of the event loop, which become one event of the router. */
   #replies: Reply[] = [];
@@ -175,7 +176,8 @@ export class EtcdMember {
     const client = this.#client;
     if (client === null) return Promise.reject(notConnected());
     const { path } = METHODS[method];
-    if (this.#options.fastHttp2 && path.startsWith('/etcdserverpb.KV/')) {
+    const isFrequent = method === 'LeaseKeepAlive' || path.startsWith('/etcdserverpb.KV/');
+    if (this.#options.fastHttp2 && isFrequent) {
       return this.#connection().call(path, message, fieldsFor(token), timeoutMs, mayHold);
     }
     const options: CallOptions = timeoutMs === 0 ? {} : { deadline: Date.now() + timeoutMs };
@@ -464,8 +466,4 @@ function reasonIn(text: string): string {
   return reason;
 }
 
-const asBuffer = (message: Uint8Array): Buffer =>
-  Buffer.isBuffer(message)
-    ? message
-    : Buffer.from(message.buffer, message.byteOffset, message.byteLength);
 const asIs = (message: Buffer): Uint8Array => message;

@@ -13,6 +13,7 @@ import {
   RangeRequest,
   ResponseHeader,
 } from '../../../proto/generated/messages.js';
+import { FRAME_BYTES_MAX } from '../../../runtime/rpc/http2/frames.js';
 import {
   detached,
   joined,
@@ -40,6 +41,7 @@ type Freshness = 'linearizable' | 'best-effort';
 const FRESH_MS_MAX = 1_000;
 
 export class NodeCluster implements Cluster {
+  readonly hasExtensions = true;
   readonly facts: ClusterFacts;
   readonly watch: Cluster['watch'];
   readonly #upstream: Upstream;
@@ -168,7 +170,7 @@ export class NodeCluster implements Cluster {
     if (end === payload.length && parts.length === 0) return header;
     const earlier = parts.map((part) => part.subarray(endOfHeader(part)));
     const rest = payload.subarray(end);
-    return parts.length === 0
+    return parts.length === 0 && rest.length < FRAME_BYTES_MAX
       ? Buffer.concat([header, rest])
       : new LongMessage([header, ...earlier, detached(rest)]);
   };

@@ -125,7 +125,6 @@ export class Contender extends ApiClient {
       const stream = { isOpen: true, sentAt: [] as number[] };
       const call: OpenCall = this.open('LeaseKeepAlive', this.token, {
         response: (data) => {
-          // Responses may overtake each other, so only the oldest request is certain.
           const sentAt = stream.sentAt.shift() ?? 0;
           const { TTL: seconds } = decode(LeaseKeepAliveResponse, data);
           if (seconds > 0) this.terms.alive(attempt.lease, seconds * 1_000, sentAt);
@@ -135,8 +134,11 @@ export class Contender extends ApiClient {
         ended: () => (stream.isOpen = false),
       });
       do {
-        stream.sentAt.push(this.world.now);
-        call.send(encoded('LeaseKeepAlive', { ID: attempt.lease }));
+        // Several at once become a batch.
+        for (let left = this.random.integer(1, 3); left > 0; left--) {
+          stream.sentAt.push(this.world.now);
+          call.send(encoded('LeaseKeepAlive', { ID: attempt.lease }));
+        }
         yield* this.pause(KEEP_ALIVE_EVERY_MS);
       } while (isKept(attempt) && stream.isOpen);
       call.endRequests();

@@ -9,7 +9,7 @@ import {
   WatchUpdates,
   type CallMachine,
   type CallPorts,
-  type WatchDependencies,
+  type MachineDependencies,
 } from '../../../services/proxy/core/api/index.js';
 import { ProcedureCall } from '../../../services/proxy/core/api/procedure.js';
 import type { RouterView } from '../../../services/proxy/core/types.js';
@@ -37,7 +37,7 @@ export class ApiServer {
   private readonly calls = new Map<number, ServedCall>();
   private readonly tasks: (() => void)[] = [];
   private readonly logins: LoginTurns;
-  private readonly shared: WatchDependencies;
+  private readonly shared: MachineDependencies;
   private loginsAt = Infinity;
   private unreadBytes = 0;
   /** The newest revision in a header that this proxy has made. */
@@ -57,7 +57,7 @@ export class ApiServer {
       },
       wrongPassword: () => world.count('etcd login: wrong password'),
     });
-    this.shared = this.watchDependencies();
+    this.shared = this.machineDependencies();
   }
 
   deadline(): number {
@@ -112,10 +112,11 @@ export class ApiServer {
     });
   }
 
-  private watchDependencies(): WatchDependencies {
+  private machineDependencies(): MachineDependencies {
     const newest = (): number =>
       Math.max(this.answered, ...this.host.nodes().map(({ state }) => state?.revision ?? 0));
     return {
+      hasExtensions: true,
       config: WATCH_CONFIG,
       headers: {
         header: (revision) => {

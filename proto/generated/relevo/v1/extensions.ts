@@ -23,6 +23,8 @@ import {
   AlarmMember,
   AlarmRequest,
   AlarmResponse,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
   RangeRequest,
   RangeResponse,
   ResponseHeader,
@@ -64,6 +66,16 @@ export interface ListLeaseKeysResponse {
   keys: Uint8Array[];
   /** There are more. Ask again, with the last of these as `after`. */
   more: boolean;
+}
+
+export interface RenewLeasesRequest {
+  leases: LeaseKeepAliveRequest[];
+}
+
+export interface RenewLeasesResponse {
+  header?: ResponseHeader | undefined;
+  /** In the order of the request, and without headers. */
+  leases: LeaseKeepAliveResponse[];
 }
 
 export interface LeaseDescription {
@@ -497,6 +509,109 @@ export const ListLeaseKeysResponse: MessageFns<ListLeaseKeysResponse> = {
             }
 
             message.more = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRenewLeasesRequest(): RenewLeasesRequest {
+  return { leases: [] };
+}
+
+export const RenewLeasesRequest: MessageFns<RenewLeasesRequest> = {
+  encode(message: RenewLeasesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.leases) {
+      LeaseKeepAliveRequest.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenewLeasesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenewLeasesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.leases.push(LeaseKeepAliveRequest.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRenewLeasesResponse(): RenewLeasesResponse {
+  return { header: undefined, leases: [] };
+}
+
+export const RenewLeasesResponse: MessageFns<RenewLeasesResponse> = {
+  encode(message: RenewLeasesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.header !== undefined) {
+      ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.leases) {
+      LeaseKeepAliveResponse.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenewLeasesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenewLeasesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.header = ResponseHeader.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.leases.push(LeaseKeepAliveResponse.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -1436,6 +1551,18 @@ export const ExtensionsService = {
     responseDeserialize: (value: Buffer): ListLeaseKeysResponse =>
       ListLeaseKeysResponse.decode(value),
   },
+  /** Does what LeaseKeepAlive does, for up to 500 leases. If the caller may not keep one of them alive, none is renewed. */
+  renewLeases: {
+    path: '/relevo.v1.Extensions/RenewLeases' as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RenewLeasesRequest): Buffer =>
+      Buffer.from(RenewLeasesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RenewLeasesRequest => RenewLeasesRequest.decode(value),
+    responseSerialize: (value: RenewLeasesResponse): Buffer =>
+      Buffer.from(RenewLeasesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RenewLeasesResponse => RenewLeasesResponse.decode(value),
+  },
   /**
    * Like Range, but it also reads a revision that was compacted a moment ago, if the node still holds it. It reads the pairs that
    * a response has left out (session.proto, Reply.read_gone).
@@ -1527,6 +1654,8 @@ export interface ExtensionsServer extends UntypedServiceImplementation {
   listLeases: handleUnaryCall<ListLeasesRequest, ListLeasesResponse>;
   /** Lists the keys of a lease in order, some thousand at a time. A lease that does not exist has none. */
   listLeaseKeys: handleUnaryCall<ListLeaseKeysRequest, ListLeaseKeysResponse>;
+  /** Does what LeaseKeepAlive does, for up to 500 leases. If the caller may not keep one of them alive, none is renewed. */
+  renewLeases: handleUnaryCall<RenewLeasesRequest, RenewLeasesResponse>;
   /**
    * Like Range, but it also reads a revision that was compacted a moment ago, if the node still holds it. It reads the pairs that
    * a response has left out (session.proto, Reply.read_gone).
@@ -1596,6 +1725,22 @@ export interface ExtensionsClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListLeaseKeysResponse) => void,
+  ): ClientUnaryCall;
+  /** Does what LeaseKeepAlive does, for up to 500 leases. If the caller may not keep one of them alive, none is renewed. */
+  renewLeases(
+    request: RenewLeasesRequest,
+    callback: (error: ServiceError | null, response: RenewLeasesResponse) => void,
+  ): ClientUnaryCall;
+  renewLeases(
+    request: RenewLeasesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RenewLeasesResponse) => void,
+  ): ClientUnaryCall;
+  renewLeases(
+    request: RenewLeasesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RenewLeasesResponse) => void,
   ): ClientUnaryCall;
   /**
    * Like Range, but it also reads a revision that was compacted a moment ago, if the node still holds it. It reads the pairs that

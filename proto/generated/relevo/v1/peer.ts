@@ -211,7 +211,7 @@ export interface LeadershipRequest {}
  */
 export interface StateHashes {
   indexes: number[];
-  /** For each index: the CRC-32C in the footer of that snapshot. */
+  /** For each index: the CRC-32 in the footer of that snapshot. */
   hashes: number[];
 }
 

@@ -9,7 +9,7 @@ export { CallTurns } from './call-turns.js';
 export { LoginCall, LoginTurns, type Login } from './logins.js';
 export type * from './machine.js';
 export type { UnreadLimit } from './watch-backlog.js';
-export type { WatchConfig, WatchDependencies } from './watch-stream.js';
+export type { WatchConfig } from './watch-stream.js';
 export { WatchUpdates } from './watch-updates.js';
 
 export type MachineMethodName = 'Watch' | 'LeaseKeepAlive' | keyof typeof OWNERSHIP;
@@ -18,15 +18,20 @@ export function isMachineMethod(name: string): name is MachineMethodName {
   return name === 'Watch' || name === 'LeaseKeepAlive' || Object.hasOwn(OWNERSHIP, name);
 }
 
+export interface MachineDependencies extends WatchDependencies {
+  /** The back end knows the methods of extensions.proto. */
+  readonly hasExtensions: boolean;
+}
+
 /** `address`: of the client. */
 export function machineFor(
   method: MachineMethodName,
   ports: CallPorts,
-  dependencies: WatchDependencies,
+  dependencies: MachineDependencies,
   address: string,
 ): CallMachine {
   if (method === 'Watch') return new WatchStream(ports, dependencies, address);
-  if (method === 'LeaseKeepAlive') return new KeepAliveStream(ports);
+  if (method === 'LeaseKeepAlive') return new KeepAliveStream(ports, dependencies.hasExtensions);
   return new ProcedureCall(ports, (request) => OWNERSHIP[method](request));
 }
 export { Claim, ResponseMemory, SMALL_BYTES_MAX } from './response-memory.js';

@@ -1,46 +1,128 @@
-/** One stream of LeaseKeepAlive. Each request goes to the back end by itself. While there is no leader, it waits like any other. */
+/**
+ * One stream of LeaseKeepAlive. Requests that come while one is on its way to Relevo's leader follow in one batch. etcd has no
+ * batches, so it gets several requests at the same time. While there is no leader, they wait like any other.
+ */
 import { METHODS } from '../../../../core/api/methods.js';
-import { failureWith, type CallEvent, type CallMachine, type CallPorts } from './machine.js';
+import { RENEWED_LEASES_MAX } from '../../../../core/api/sizes.js';
+import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
+import {
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+  RenewLeasesRequest,
+  RenewLeasesResponse,
+} from '../../../../proto/generated/messages.js';
+import {
+  failureWith,
+  type CallEvent,
+  type CallMachine,
+  type CallPorts,
+  type Failure,
+  type Result,
+} from './machine.js';
 
-/** How many leases of one stream are kept alive at the same time. */
-const IN_FLIGHT_MAX = 64;
+/** How many requests of one stream are on their way to etcd at the same time. */
+const UNBATCHED_MAX = 64;
 
 export class KeepAliveStream implements CallMachine {
   readonly #ports: CallPorts;
+  readonly #inFlightMax: number;
+  readonly #batchMax: number;
+  /** How many of the waiting leases go one by one, because their batch was refused. */
+  #singles = 0;
+  /** The error of a request that can't be read. It follows the responses to earlier ones. */
+  #malformed: Error | null = null;
+  /** The requests to the back end by their id, the oldest first. */
+  readonly #inFlight = new Map<number, { readonly ids: readonly Int64[]; result?: Result }>();
+  readonly #waiting: Int64[] = [];
   #lastId = 0;
-  #inFlight = 0;
   #isFull = false;
   #hasAllRequests = false;
   #isOver = false;
 
-  constructor(ports: CallPorts) {
+  /** `hasBatches`: the back end knows RenewLeases. */
+  constructor(ports: CallPorts, hasBatches: boolean) {
     this.#ports = ports;
+    this.#inFlightMax = hasBatches ? 1 : UNBATCHED_MAX;
+    this.#batchMax = hasBatches ? RENEWED_LEASES_MAX : 1;
   }
 
   get takesRequests(): boolean {
-    return this.#inFlight < IN_FLIGHT_MAX && !this.#isFull;
+    return this.#waiting.length < this.#batchMax && !this.#isFull && this.#malformed === null;
   }
 
   handle(event: CallEvent): void {
     if (this.#isOver) return;
-    if (event.type === 'request') {
-      this.#inFlight += 1;
-      this.#ports.send(++this.#lastId, METHODS.LeaseKeepAlive, event.message, false);
-    } else if (event.type === 'result') {
-      const { result } = event;
-      this.#inFlight -= 1;
-      if (result.outcome !== 'ok') {
-        this.#isOver = true;
-        // In etcd, only this call says so when it has waited in vain for a leader.
-        this.#ports.end(
-          result.code === 'no-leader' ? failureWith('leader-required', result.message) : result,
-        );
-        return;
-      }
-      if (!this.#ports.write([result.payload])) this.#isFull = true;
-    } else if (event.type === 'drained') this.#isFull = false;
+    if (event.type === 'request') this.#takeRequest(event.message);
+    else if (event.type === 'result') this.#takeResult(event.id, event.result);
+    else if (event.type === 'drained') this.#isFull = false;
     else if (event.type === 'requests-ended') this.#hasAllRequests = true;
-    this.#isOver = event.type === 'cancelled' || (this.#hasAllRequests && this.#inFlight === 0);
-    if (this.#isOver) this.#ports.end(null);
+    else if (event.type === 'cancelled') this.#end(null);
+    this.#goOn();
+  }
+
+  #takeRequest(message: Uint8Array): void {
+    try {
+      this.#waiting.push(decode(LeaseKeepAliveRequest, message).ID);
+    } catch (error) {
+      this.#malformed = error as Error;
+    }
+  }
+
+  #goOn(): void {
+    if (this.#isOver) return;
+    if (this.#waiting.length > 0 && this.#inFlight.size < this.#inFlightMax) this.#send();
+    if (this.#inFlight.size > 0) return;
+    if (this.#malformed !== null) throw this.#malformed;
+    if (this.#hasAllRequests) this.#end(null);
+  }
+
+  #send(): void {
+    const ids = this.#waiting.splice(0, this.#singles > 0 ? 1 : this.#batchMax);
+    this.#singles = Math.max(0, this.#singles - 1);
+    const leases = ids.map((ID) => ({ ID }));
+    const [method, request] =
+      leases.length === 1
+        ? [METHODS.LeaseKeepAlive, encode(LeaseKeepAliveRequest, leases[0] ?? {})]
+        : [METHODS.RenewLeases, encode(RenewLeasesRequest, { leases })];
+    this.#inFlight.set(++this.#lastId, { ids });
+    this.#ports.send(this.#lastId, method, request, false);
+  }
+
+  /** As in etcd, responses have the order of their requests. */
+  #takeResult(id: number, given: Result): void {
+    const request = this.#inFlight.get(id);
+    if (request !== undefined) request.result = given;
+    for (const [oldest, { ids, result }] of this.#inFlight) {
+      if (result === undefined || this.#isOver) return;
+      this.#inFlight.delete(oldest);
+      this.#answer(ids, result);
+    }
+  }
+
+  #answer(ids: readonly Int64[], result: Result): void {
+    if (result.outcome === 'ok' && ids.length === 1) this.#write(result.payload);
+    else if (result.outcome === 'ok') {
+      const { header, leases } = decode(RenewLeasesResponse, result.payload);
+      const front = encode(LeaseKeepAliveResponse, { header });
+      for (const lease of leases) this.#write(front, encode(LeaseKeepAliveResponse, lease));
+    } else if (result.outcome === 'refused' && ids.length > 1) {
+      // As in etcd, the leases before the one that is refused are renewed.
+      this.#singles = ids.length;
+      this.#waiting.unshift(...ids);
+    } else {
+      // In etcd, only this call says so when it has waited in vain for a leader.
+      this.#end(
+        result.code === 'no-leader' ? failureWith('leader-required', result.message) : result,
+      );
+    }
+  }
+
+  #write(...parts: Uint8Array[]): void {
+    if (!this.#ports.write(parts)) this.#isFull = true;
+  }
+
+  #end(failure: Failure | null): void {
+    this.#isOver = true;
+    this.#ports.end(failure);
   }
 }

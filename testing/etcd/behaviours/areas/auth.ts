@@ -149,6 +149,20 @@ export const AUTH: Area = {
       },
     },
     {
+      name: 'keep-alives in a row are answered in order, up to a lease that the user may not keep',
+      async run(subject) {
+        const root = await enable(subject);
+        const ada = await addAda(subject, root);
+        for (const ID of [1, 2, 3]) await subject.call('Lease/LeaseGrant', { ID, TTL: 600 }, ada);
+        await subject.call('KV/Put', { key: 'x', lease: 3 }, root);
+        const stream = subject.stream('Lease/LeaseKeepAlive', ada);
+        for (const ID of [1, 2, 9, 1, 3, 2]) stream.send({ ID });
+        const seen: Json[] = [];
+        while (seen.length < 5) seen.push(await stream.next());
+        return seen;
+      },
+    },
+    {
       name: 'what a user may do, until the login ends',
       async run(subject) {
         const root = await enable(subject);

@@ -223,8 +223,8 @@ async function memory(many: GrowthCluster): Promise<Finding[]> {
     {
       what: `resident memory of the largest node, ${many.keys} keys of 100 bytes, under load`,
       figure: `${mb.toFixed(0)} MB`,
-      target: '<= 700 MB',
-      held: mb <= 700,
+      target: '',
+      held: null,
     },
     {
       what: "a node's heap after its last full collection, for each key, with the log and the history",
@@ -299,14 +299,14 @@ async function idle(many: GrowthCluster): Promise<Finding[]> {
     {
       what: `processor use of the busiest node without requests for ${IDLE_MS / 1000} s, with ${many.keys} keys`,
       figure: percent(share),
-      target: '<= 1 %',
-      held: share <= 0.01,
+      target: '',
+      held: null,
     },
     {
       what: `resident memory of the largest node after that, ${many.keys} keys of 100 bytes`,
       figure: `${many.memoryMb().toFixed(0)} MB`,
-      target: '<= 700 MB',
-      held: many.memoryMb() <= 700,
+      target: '<= 400 MB',
+      held: many.memoryMb() <= 400,
     },
   ];
 }

@@ -1,5 +1,5 @@
 /** `npm run bench -- size`: memory, restarts and pauses with much data. Each part has new clusters, and runs once. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -106,7 +106,7 @@ function watches({ root, set }: SizeOptions): Promise<Finding[]> {
 
 function large({ root, set }: SizeOptions): Promise<Finding[]> {
   const load = { kind: 'pages', keys: 65_536, valueBytes: 65_536, callers: 1 };
-  const settings = { MAX_DATA_BYTES: '5GiB', QUIET_SNAPSHOT: '2s', ...set };
+  const settings = { MAX_DATA_BYTES: '6GiB', ...set };
   let began = performance.now();
   return withLoad(startRelevo(root, settings, 1), load, async (relevo, callers) => {
     const findings: Finding[] = [];
@@ -122,16 +122,21 @@ function large({ root, set }: SizeOptions): Promise<Finding[]> {
       began = performance.now();
     };
     await note('load');
-    await callers.loop(0, 1);
+    await callers.loop(0, 100);
     await note('list in pages');
-    const names = (): string[] =>
-      readdirSync(join(relevo.cluster.nodes[0]?.dataDirectory ?? '', 'data'));
-    const isWriting = (): boolean => names().some((name) => name.endsWith('.tmp'));
-    await until('a snapshot begins', isWriting, LONG_MS);
-    await loopDelay(relevo.cluster.nodes);
-    began = performance.now();
-    await until('the snapshot is written', () => !isWriting(), LONG_MS);
-    await note('snapshot');
+    const data = join(relevo.cluster.nodes[0]?.dataDirectory ?? '', 'data');
+    const hasWholeSnapshot = (): boolean =>
+      readdirSync(data).some(
+        (name) =>
+          !name.endsWith('.tmp') &&
+          (statSync(join(data, name), { throwIfNoEntry: false })?.size ?? 0) >
+            (load.keys * load.valueBytes * 4) / 3,
+      );
+    // The log grows by more than half of the last snapshot, so the next one begins.
+    const writers = new GoCallers(relevo.endpoints, load);
+    await writers.prepare().finally(() => writers.close());
+    await until('a snapshot has all keys', hasWholeSnapshot, LONG_MS);
+    await note('all keys written again, beside a snapshot');
     await restartSeconds(relevo, processesOf(relevo), 1);
     await note('restart');
     return findings;

@@ -15,7 +15,7 @@ import {
 import { memberTextsOf } from './members.js';
 import type { WriteOperation } from './operations/index.js';
 import { WRITES } from './operations/table.js';
-import { COUNT, numberOf, POSITIVE, TEXT, VALUE, valueOf } from './plain-form.js';
+import { COUNT, numberOf, plainForm, POSITIVE, TEXT } from './plain-form.js';
 import type { Put } from './types.js';
 
 /** The text is not a valid command. The message says why. */
@@ -38,36 +38,36 @@ export function decodeAnyCommand(text: string): Command {
   }
 }
 
-const PUT = new RegExp(
-  `^"put":{"key":${TEXT},${VALUE}(?:,"lease":${COUNT})?(,"previous":true)?}` +
-    `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT}(?:,"sum":${COUNT})?)?(?:,"user":${TEXT})?$`,
+const parsePut = plainForm(
+  '"put":{',
+  `(?:,"lease":${COUNT})?(,"previous":true)?}` +
+    `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT}(?:,"sum":${COUNT})?)?(?:,"user":${TEXT})?`,
 );
 
 /** A fast path for a put with a plain key and value. Returns null for any other text. */
 function plainPut(text: string): Command | null {
-  const found = PUT.exec(text);
-  if (found === null) return null;
-  const lease = numberOf(found[4]);
-  const session = numberOf(found[6]);
-  const sequence = numberOf(found[7]);
-  const lowestAwaited = numberOf(found[8]);
-  const sum = numberOf(found[9]);
+  const put = parsePut(text);
+  if (put === null) return null;
+  const { key, value, after } = put;
+  const lease = numberOf(after[1]);
+  const session = numberOf(after[3]);
+  const sequence = numberOf(after[4]);
+  const lowestAwaited = numberOf(after[5]);
+  const sum = numberOf(after[6]);
   if (lease < 0 || session < 0 || sequence < 0 || lowestAwaited < 0 || sum < 0) return null;
-  const value = valueOf(found[2], found[3]);
-  if (value === null) return null;
   const operation: Put = {
     kind: 'put',
     // A search compares the key often.
-    key: flattened(found[1] as string),
+    key: flattened(key),
     value,
     lease,
-    prevKv: found[5] !== undefined,
+    prevKv: after[2] !== undefined,
   };
   const command: Write =
-    found[9] === undefined
+    after[6] === undefined
       ? { kind: 'write', session, sequence, lowestAwaited, operation }
       : { kind: 'write', session, sequence, lowestAwaited, operation, sum };
-  return found[10] === undefined ? command : Object.assign(command, { user: found[10] });
+  return after[7] === undefined ? command : Object.assign(command, { user: after[7] });
 }
 
 function commandOf(members: Members): Command {

@@ -11,12 +11,33 @@ export const TEXT = String.raw`"([ !#-[\]-~]*)"`;
 export const COUNT = String.raw`(0|[1-9]\d{0,15})`;
 export const POSITIVE = String.raw`([1-9]\d{0,15})`;
 
-/** The member of a value, with two groups, of which `valueOf` takes one. */
-export const VALUE = String.raw`"value(?:":${TEXT}|64":"([^"]*)")`;
+export interface PlainPair {
+  readonly key: ByteString;
+  readonly value: ByteString;
+  /** The groups of what follows the value, from 1. */
+  readonly after: RegExpExecArray;
+}
 
-/** Null if the base64 is not valid. */
-export function valueOf(text: string | undefined, base64: string | undefined): ByteString | null {
-  return text ?? fromBase64(base64 as string);
+/**
+ * Makes a parser for whole texts with a key and a value, between two regular expressions. `before` has no groups. The parser
+ * returns null for any other text.
+ */
+export function plainForm(before: string, after: string): (text: string) => PlainPair | null {
+  const head = new RegExp(`^${before}"key":${TEXT},"value(?:":${TEXT}|64":")`);
+  const tail = new RegExp(`${after}$`, 'y');
+  return (text) => {
+    const found = head.exec(text);
+    if (found === null) return null;
+    const start = found[0].length;
+    // A regular expression would take three times as long to find the end of base64 as its decoding takes.
+    const end = found[2] === undefined ? text.indexOf('"', start) : start - 1;
+    if (end < 0) return null;
+    tail.lastIndex = end + 1;
+    const rest = tail.exec(text);
+    if (rest === null) return null;
+    const value = found[2] ?? fromBase64(text.slice(start, end));
+    return value === null ? null : { key: found[1] as string, value, after: rest };
+  };
 }
 
 /** The number in a group; 0 if the group is missing, -1 if the number is above 2^53 - 1. */

@@ -27,7 +27,7 @@ import {
 } from './json-members.js';
 import type { Lease } from './lease-table.js';
 import type { Member } from './members.js';
-import { COUNT, numberOf, POSITIVE, TEXT, VALUE, valueOf } from './plain-form.js';
+import { COUNT, numberOf, plainForm, POSITIVE } from './plain-form.js';
 import type { Answer, StoredAnswer } from './cached-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from './session-table.js';
 import { type Pair, type RefusalCode } from './types.js';
@@ -168,31 +168,23 @@ export function parseAnyLine(text: string): StateLine {
   return { kind: 'member', node: countMember(members, 'member'), member };
 }
 
-const PAIR = new RegExp(
-  `^{"key":${TEXT},${VALUE},"create":${COUNT},"mod":${COUNT},"version":${POSITIVE}` +
-    `(?:,"lease":${COUNT})?(?:,"sub":${COUNT})?}$`,
+const parsePair = plainForm(
+  '{',
+  `,"create":${COUNT},"mod":${COUNT},"version":${POSITIVE}(?:,"lease":${COUNT})?(?:,"sub":${COUNT})?}`,
 );
 
 /** A fast path for a pair with an ASCII key, and a lease id from 0 to 2^53 - 1. Returns null for any other line. */
 function fastKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | null {
-  const found = PAIR.exec(text);
+  const found = parsePair(text);
   if (found === null) return null;
-  const createRevision = numberOf(found[4]);
-  const modRevision = numberOf(found[5]);
-  const version = numberOf(found[6]);
-  const lease = numberOf(found[7]);
-  const sub = numberOf(found[8]);
+  const { key, value, after } = found;
+  const createRevision = numberOf(after[1]);
+  const modRevision = numberOf(after[2]);
+  const version = numberOf(after[3]);
+  const lease = numberOf(after[4]);
+  const sub = numberOf(after[5]);
   if (createRevision < 0 || modRevision < 0 || version < 0 || lease < 0 || sub < 0) return null;
-  const value = valueOf(found[2], found[3]);
-  if (value === null) return null;
-  const pair = {
-    key: found[1] as string,
-    value,
-    createRevision,
-    modRevision,
-    version,
-    lease,
-  };
+  const pair = { key, value, createRevision, modRevision, version, lease };
   return { kind: 'key', pair, sub };
 }
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { LINE_BYTES_MAX } from './line-file.js';
 import { backupReader, backupWriter, type BackupHeader } from './backup.js';
 import { snapshotHeader } from './snapshot-file.js';
-import { crc32c } from './crc32c.js';
+import { crc32 } from './crc32.js';
 import { footerOf } from './line-file.js';
 
 const LINES = [
@@ -69,7 +69,7 @@ test("a node's own data file is a backup too", () => {
     membership: { voters: [], learners: [] },
   });
   const body = Buffer.concat([header, ...LINES.map((line) => Buffer.from(`${line}\n`))]);
-  const footer = footerOf(LINES.length, crc32c(body, 0, body.length, 0));
+  const footer = footerOf(LINES.length, crc32(body, 0, body.length, 0));
   const expected: Backup = { clusterId: 'c0ffee', takenAt: null, stateLines: LINES };
   expect(readBackup(Buffer.concat([body, footer]))).toEqual(expected);
 });

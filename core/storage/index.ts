@@ -16,4 +16,5 @@ export {
   type NamedInspection,
   type EntryStatus as Standing,
 } from './inspect.js';
-export { crc32c } from './crc32c.js';
+export { crc32, useNativeCrc32 } from './crc32.js';
+export type { LineReader } from './old-lines.js';

@@ -1,7 +1,7 @@
 /** Describes a data directory without changing it, and compares several directories. All results are plain data. */
 import { nodeId, type Membership } from '../raft/index.js';
 import { SnapshotReader, NO_READER } from './snapshot-file.js';
-import { crc32c, hex } from './crc32c.js';
+import { crc32, hex } from './crc32.js';
 import { readCut, readIdentity, readVote } from './identity.js';
 import type { ChainPosition, Note } from './log-state.js';
 import { readNote } from './note.js';
@@ -49,7 +49,7 @@ export interface InspectedSnapshot {
   readonly path: string;
   readonly index: number;
   readonly size: number;
-  /** CRC-32C of the whole file. */
+  /** CRC-32 of the whole file. */
   readonly checksum: string;
   /** The cluster in its header. This and the next three members are null if the file is damaged. */
   readonly clusterId: string | null;
@@ -106,7 +106,7 @@ export function* inspect(): Steps<Inspection> {
     segments: files.map(({ first, bytes }) => ({
       path: segmentPath(first),
       size: bytes.length,
-      checksum: hex(crc32c(bytes)),
+      checksum: hex(crc32(bytes)),
       owner: headerOf(bytes)?.owner ?? null,
     })),
     base: scan?.base.index ?? 0,
@@ -160,7 +160,7 @@ function* inspectSnapshots(names: readonly string[]): Steps<InspectedSnapshot[]>
     let size = 0;
     yield* readParts(snapshotPath(index), (part) => {
       reader.feed(part);
-      crc = crc32c(part, 0, part.length, crc);
+      crc = crc32(part, 0, part.length, crc);
       size += part.length;
     });
     found.push(inspectedSnapshot(index, size, hex(crc), reader));

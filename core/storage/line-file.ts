@@ -2,7 +2,7 @@
  * The file format of snapshots and backups: a sealed header, lines, and a footer with the number of lines and the
  * checksum of everything before it. Files are written and read in parts, so they may have any size.
  */
-import { crc32c, fromHex, hex } from './crc32c.js';
+import { crc32, fromHex, hex } from './crc32.js';
 import { concatenate } from './log-cache.js';
 import { LINE_FEED, textOf, bytesOfLines } from './sealed.js';
 import type { StateReader } from './types.js';
@@ -34,7 +34,7 @@ export class LineFileWriter {
 
   constructor(header: Uint8Array) {
     this.#header = header;
-    this.#crc = crc32c(header);
+    this.#crc = crc32(header);
   }
 
   /** Adds a line. Returns the next part of the file if it is full. Throws `LineTooLong`. */
@@ -66,7 +66,7 @@ export class LineFileWriter {
   #part(): Uint8Array {
     const lines = bytesOfLines(this.#text);
     const header = this.#header;
-    this.#crc = crc32c(lines, 0, lines.length, this.#crc);
+    this.#crc = crc32(lines, 0, lines.length, this.#crc);
     this.#header = null;
     this.#text = '';
     return header === null ? lines : concatenate([header, lines]);
@@ -165,7 +165,7 @@ export class LineFileReader<Header> {
   #take(bytes: Uint8Array): void {
     const state = this.#state;
     if (bytes.length === 0) return;
-    state.crc = crc32c(bytes, 0, bytes.length, state.crc);
+    state.crc = crc32(bytes, 0, bytes.length, state.crc);
     let from = 0;
     if (this.#header === null) {
       from = bytes.indexOf(LINE_FEED) + 1;

@@ -3,7 +3,7 @@
  * bytes. Entries that have no line yet are encoded here. Older lines are read from the files when they are needed.
  */
 import { InvariantBroken, type Entry, type EntrySource } from '../raft/index.js';
-import { readHex } from './crc32c.js';
+import { readHex } from './crc32.js';
 import type { ChainPosition, LogLines, Piece } from './log-state.js';
 import { chained, commandIn, draft, finish, StoredEntry, type LineRun } from './record.js';
 import { TAIL_BYTES, bytesOfLines } from './sealed.js';

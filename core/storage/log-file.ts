@@ -171,8 +171,9 @@ export class LogFile {
       operations.push({ op: 'remove', path: segmentPath(old.first) });
     }
     if (operations.length > 0) operations.push(...syncDirectory(LOG, this.#rules));
-    submitAll(this.#requests, 'log', operations);
+    // First, because it may read a line.
     this.cache.evict(upTo);
+    submitAll(this.#requests, 'log', operations);
   }
 
   /** Keeps at most `bytesMax` bytes of lines in memory, or more if they are after `applied` or not durable. */

@@ -5,6 +5,7 @@ import { StorageHarness } from '../../simulator/cluster/index.js';
 import { LogCache } from './log-cache.js';
 import { segmentPath } from './paths.js';
 import { decodeLines } from './record.js';
+import { Storage } from './storage.js';
 
 const valueOf = (index: number, size: number): string =>
   `"put":{"key":"k${index}","value":"${'x'.repeat(size)}"}`;
@@ -172,6 +173,27 @@ describe('lines that are no longer in memory', () => {
       }),
       { numRuns: 30 },
     );
+  });
+
+  test('include the committed ones after a start, which are read when they are used', () => {
+    const sizes = [300_000, 200, 200_000, 262_000, 200_000, 200_000, 200_000, 200_000];
+    const bench = written(sizes);
+    bench.storage.noteCommit(logIndex(6));
+    bench.settle();
+    bench.kill();
+    let reads = 0;
+    const readNow = (...place: [string, number, number]) => (reads++, bench.disk.readNow(...place));
+    const { identity } = bench.start();
+    const found = bench.disk.runStart(Storage.recover(identity, undefined, undefined, { readNow }));
+    if ('code' in found) throw new Error(found.message);
+    const commands = found.entries.flatMap(({ body }) => (body.kind === 'command' ? [body] : []));
+    const texts = sizes.map((size, at) => valueOf(at + 1, size));
+    expect(commands.some((body) => body.startsWith?.('"format":'))).toBe(false);
+    expect(commands.slice(5).map(({ text }) => text)).toEqual(texts.slice(5));
+    expect(reads).toBe(0);
+    expect(commands.map(({ text }) => text)).toEqual(texts);
+    expect(reads).toBeGreaterThan(1);
+    expect(reads).toBeLessThanOrEqual(5);
   });
 
   test('are never sent if the disk has changed them', () => {

@@ -1,5 +1,5 @@
 /** The lines of a log that are not entries: the header of a segment, and the notes of the node. */
-import { fromHex, hex } from './crc32c.js';
+import { fromHex, hex } from './crc32.js';
 import type { ChainPosition, Note } from './log-state.js';
 import { seal, unseal } from './sealed.js';
 import type { Owner } from './types.js';

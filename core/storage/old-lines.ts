@@ -3,12 +3,14 @@
  * follower that is far behind needs its older part. docs/decisions/slabs.md says why this read blocks.
  */
 import { copies } from '../protobuf/index.js';
-import { readHex } from './crc32c.js';
+import { readHex } from './crc32.js';
 import type { Piece, Segment } from './log-state.js';
 import { segmentPath } from './paths.js';
 import { chained } from './record.js';
 import { checksumAt, LINE_FEED, TAIL_BYTES } from './sealed.js';
 import type { Disk } from './types.js';
+
+export type LineReader = Pick<Required<Disk>, 'readNow'>;
 
 /** One read has this many bytes, or one line. */
 const READ_BYTES = 256 * 1024;
@@ -18,17 +20,18 @@ const READ_BYTES = 256 * 1024;
  * be read, or if a checksum does not hold.
  */
 export function readPiece(
-  disk: Required<Disk>,
+  disk: LineReader,
   segment: Segment,
   first: number,
   last: number,
+  bytesMax = READ_BYTES,
 ): Piece {
   const { positions } = segment;
   const from = first - segment.first;
   const startOf = (line: number): number => positions[line] ?? segment.size;
   let end = from + 1;
   const endMax = Math.min(positions.length, last + 1 - segment.first);
-  while (end < endMax && startOf(end + 1) - startOf(from) <= READ_BYTES) end++;
+  while (end < endMax && startOf(end + 1) - startOf(from) <= bytesMax) end++;
   // The line before has the checksum that the first one is based on.
   const offset = startOf(Math.max(0, from - 1));
   const path = segmentPath(segment.first);
@@ -52,4 +55,47 @@ export function readPiece(
     starts.push((filled += feed + 1 - start));
   }
   return { first, bytes, starts };
+}
+
+/** Reads the lines of pieces again. It keeps the last ones, because entries are used in order. */
+export class PieceReader {
+  readonly #disk: LineReader;
+  #last: Piece | null = null;
+
+  constructor(disk: LineReader) {
+    this.#disk = disk;
+  }
+
+  bytesOf(segment: Segment, { first, starts }: Piece): Uint8Array {
+    if (this.#last?.first !== first)
+      this.#last = readPiece(this.#disk, segment, first, first + starts.length - 2, Infinity);
+    return this.#last.bytes;
+  }
+}
+
+/** Lines that recovery has read. The log may be larger than the free memory, so committed ones are read again when they are applied. */
+export class RecoveredPiece implements Piece {
+  readonly starts = [0];
+  readonly #segment: Segment;
+  #source: Uint8Array | PieceReader;
+
+  /** `length`: the most bytes that the lines have. */
+  constructor(
+    segment: Segment,
+    readonly first: number,
+    length: number,
+  ) {
+    this.#segment = segment;
+    this.#source = new Uint8Array(length);
+  }
+
+  /** After `evict` it may throw, like `readPiece`. */
+  get bytes(): Uint8Array {
+    const source = this.#source;
+    return source instanceof PieceReader ? source.bytesOf(this.#segment, this) : source;
+  }
+
+  evict(reader: PieceReader): void {
+    this.#source = reader;
+  }
 }

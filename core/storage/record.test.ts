@@ -43,10 +43,10 @@ test('the lines of every kind of entry (golden)', () => {
   );
 
   expect(decoder.decode(bytes)).toMatchInlineSnapshot(`
-   "{"index":1,"term":2,"empty":{},"crc":"f802469b"}
-   {"index":2,"term":2,"put":{"key":"k","value":"é\\n"},"crc":"757a0ee8"}
-   {"index":3,"term":2,"membership":{"voters":[1,2],"learners":[3]},"crc":"cd82b652"}
-   {"index":4,"term":2,"snapshot":{},"crc":"7214bcf8"}
+   "{"index":1,"term":2,"empty":{},"crc":"89de2db3"}
+   {"index":2,"term":2,"put":{"key":"k","value":"é\\n"},"crc":"94ff2f45"}
+   {"index":3,"term":2,"membership":{"voters":[1,2],"learners":[3]},"crc":"e5dd1a95"}
+   {"index":4,"term":2,"snapshot":{},"crc":"df061cce"}
    "
   `);
 });
@@ -192,7 +192,7 @@ function sealedAs(start: string): string {
   let crc = 0xffffffff;
   for (const byte of bytes) {
     crc ^= byte;
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
+    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0xedb88320 : crc >>> 1;
   }
   const digits = (~crc >>> 0).toString(16).padStart(8, '0');
   return start + line.slice(-19, -1).replace(/[0-9a-f]{8}/, digits);

@@ -12,7 +12,7 @@ import {
   type EntryBody,
   type Membership,
 } from '../raft/index.js';
-import { crc32c, fromHex, hex, writeHex } from './crc32c.js';
+import { crc32, fromHex, hex, writeHex } from './crc32.js';
 import { checksumAt, LINE_FEED, TAIL_BYTES, textOf } from './sealed.js';
 
 /** The lines of consecutive entries, without notes. Line `n` has the bytes [starts[n], starts[n + 1]). */
@@ -88,6 +88,8 @@ class StoredCommand {
   readonly kind = 'command';
   readonly #run: LineRun;
   readonly #at: number;
+  /** The first letter of its name. With it, a search for rare commands need not read old lines again. */
+  readonly #initial: number | undefined;
 
   constructor(
     /** The length of the text, or of its UTF-8. */
@@ -97,6 +99,7 @@ class StoredCommand {
   ) {
     this.#run = run;
     this.#at = at;
+    this.#initial = run.bytes[textStart(run, at) + 1];
   }
 
   get text(): string {
@@ -114,6 +117,7 @@ class StoredCommand {
   }
 
   startsWith(ascii: string): boolean {
+    if (ascii.length > 1 && ascii.charCodeAt(1) !== this.#initial) return false;
     const { bytes } = this.#run;
     const start = textStart(this.#run, this.#at);
     for (let at = 0; at < ascii.length; at++) {
@@ -258,7 +262,7 @@ export function chained(
   tail: number,
 ): number {
   writeHex(previousDigits, 0, previousChain);
-  return crc32c(bytes, start, tail, crc32c(previousDigits));
+  return crc32(bytes, start, tail, crc32(previousDigits));
 }
 
 /** Encodes entries that follow an entry with the checksum `previousChain`. */

@@ -22,6 +22,7 @@ import {
 } from './paths.js';
 import { moveAside } from './quarantine.js';
 import { RULES, type StorageRules } from './rules.js';
+import { PieceReader, type LineReader } from './old-lines.js';
 import { validateLog, repairLog, readSegments, settleLog } from './recovery-log.js';
 import { LogScanner, type Scan } from './scan.js';
 import { LINE_FEED } from './sealed.js';
@@ -50,13 +51,15 @@ import type {
 const OPENING_BRACE = 0x7b;
 const QUOTE = 0x22;
 
+/** With `disk`, the older lines of the log are read from it when they are needed, instead of staying in memory. */
 export function* recover(
   expect: ExpectedIdentity,
   rules: StorageRules = RULES,
   reader: StateReader = NO_READER,
+  disk?: LineReader,
 ): Steps<Recovered | Refusal | Blank> {
   try {
-    return yield* recoverOrThrow(expect, rules, reader);
+    return yield* recoverOrThrow(expect, rules, reader, disk);
   } catch (error) {
     if (error instanceof Refused) return error.refusal;
     throw error;
@@ -67,6 +70,7 @@ function* recoverOrThrow(
   expect: ExpectedIdentity,
   rules: StorageRules,
   reader: StateReader,
+  disk: LineReader | undefined,
 ): Steps<Recovered | Blank> {
   const names = {
     root: yield* listDirectory('.'),
@@ -83,6 +87,7 @@ function* recoverOrThrow(
   const scanner = new LogScanner(
     found.newest?.header.at ?? null,
     (cutBytes === null ? null : readCut(cutBytes))?.from ?? null,
+    disk === undefined ? null : new PieceReader(disk),
   );
   // A file that another directory wrote is not damage, and must not be truncated. The operator must replace it.
   const files = yield* readSegments(names.log, scanner, (first, header) => {

@@ -2,8 +2,9 @@
  * Reads the segments of a log. Finds the valid entries, the first invalid line, and how far the notes confirm the log.
  */
 import { logIndex, term, type Entry } from '../raft/index.js';
-import type { ChainPosition, Piece, Segment } from './log-state.js';
+import type { ChainPosition, Segment } from './log-state.js';
 import { BEGINNING, isOtherFormat, readHeader, readNote, type SegmentHeader } from './note.js';
+import { RecoveredPiece, type PieceReader } from './old-lines.js';
 import { segmentPath } from './paths.js';
 import { readEntry, skipLine, StoredEntry, withoutText, type LineCursor } from './record.js';
 import { LINE_FEED, TAIL_BYTES } from './sealed.js';
@@ -38,7 +39,7 @@ export class Scan {
   last = BEGINNING;
   /** The valid segments. The last one ends before the invalid line. */
   segments: Segment[] = [];
-  pieces: Piece[] = [];
+  pieces: RecoveredPiece[] = [];
   entries: Entry[] = [];
   bad: BadLine | null = null;
   /** Valid notes and headers, anywhere in the files, confirm that entries up to here were synced. */
@@ -63,13 +64,21 @@ export class LogScanner {
   readonly #snapshot: ChainPosition | null;
   readonly #cutFrom: number | null;
   readonly scan = new Scan();
+  readonly #reader: PieceReader | null;
   #files = 0;
+  /** How many pieces, from the first on, are not in memory. */
+  #evicted = 0;
 
   /**
    * `snapshot` is the position of the newest valid snapshot. `cutFrom` is the start of an interrupted truncation, or
-   * null.
+   * null. With a `reader`, most committed lines do not stay in memory.
    */
-  constructor(snapshot: ChainPosition | null, cutFrom: number | null) {
+  constructor(
+    snapshot: ChainPosition | null,
+    cutFrom: number | null,
+    reader: PieceReader | null = null,
+  ) {
+    this.#reader = reader;
     this.#snapshot = snapshot;
     this.#cutFrom = cutFrom;
   }
@@ -146,6 +155,7 @@ export class LogScanner {
     this.scan.superseded = number;
     this.scan.segments = [];
     this.scan.pieces = [];
+    this.#evicted = 0;
     this.scan.entries = [];
   }
 
@@ -173,8 +183,7 @@ export class LogScanner {
     const block = bytes.subarray(from, endOfBlock(bytes, from));
     const text = decoder.decode(block);
     const cursor = { bytes: block, text, at: 0, textAt: 0, chain: this.scan.last.chain };
-    const run = { bytes: new Uint8Array(block.length), starts: [0] };
-    const firstEntry = this.scan.last.index + 1;
+    const run = new RecoveredPiece(segment, this.scan.last.index + 1, block.length);
     let filled = 0;
     let line = first;
     for (; cursor.at < block.length; line++) {
@@ -212,17 +221,23 @@ export class LogScanner {
       }
       segment.size = from + cursor.at;
     }
-    if (run.starts.length > 1) this.#addPiece({ first: firstEntry, ...run });
+    if (run.starts.length > 1) this.#addPiece(run);
     return line - first;
   }
 
-  #addPiece(piece: Piece): void {
+  #addPiece(piece: RecoveredPiece): void {
     const { entries, pieces } = this.scan;
     pieces.push(piece);
     for (let at = entries.length - piece.starts.length + 1; at < entries.length; at++) {
       const entry = entries[at];
       if (entry !== undefined) entries[at] = withoutText(entry, piece);
     }
+    // Committed lines are never cut, so their files keep them. The newest piece stays, because its file is being written.
+    while (
+      this.#reader !== null &&
+      (pieces[this.#evicted + 1]?.first ?? Infinity) <= this.scan.committed
+    )
+      pieces[this.#evicted++]?.evict(this.#reader);
   }
 
   /**

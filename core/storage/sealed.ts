@@ -2,7 +2,7 @@
  * Lines with their own checksum: `{"note":{…},"crc":"0a1b2c3d"}`. The checksum covers the bytes before `,"crc":"`. The
  * rest of the line has a fixed width, so it can be removed without parsing.
  */
-import { crc32c, readHex, writeHex } from './crc32c.js';
+import { crc32, readHex, writeHex } from './crc32.js';
 
 export const LINE_FEED = 10;
 /** The length of `,"crc":"0a1b2c3d"}`, in bytes. */
@@ -18,7 +18,7 @@ export function seal(name: string, value: object): Uint8Array {
   const body = encoder.encode(`{"${name}":${JSON.stringify(value)}`);
   const line = new Uint8Array(body.length + TAIL_BYTES + 1);
   line.set(body);
-  writeTail(line, body.length, crc32c(body));
+  writeTail(line, body.length, crc32(body));
   line[line.length - 1] = LINE_FEED;
   return line;
 }
@@ -45,7 +45,7 @@ export function checksumAt(bytes: Uint8Array, start: number, end: number): numbe
 export function unseal(name: string, bytes: Uint8Array, start: number, end: number): unknown {
   const expected = checksumAt(bytes, start, end);
   const body = end - TAIL_BYTES;
-  if (expected < 0 || crc32c(bytes, start, body) !== expected) return null;
+  if (expected < 0 || crc32(bytes, start, body) !== expected) return null;
   const value = parse(bytes.subarray(start, body));
   if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return null;
   const members = Object.entries(value);

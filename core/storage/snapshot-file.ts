@@ -1,6 +1,6 @@
 /** The header of a snapshot, and the reader of the whole file. */
 import { logIndex, term, type SnapshotMeta, type Membership } from '../raft/index.js';
-import { hex } from './crc32c.js';
+import { hex } from './crc32.js';
 import { LineFileReader, type HeaderForm } from './line-file.js';
 import type { ChainPosition } from './log-state.js';
 import { FORMAT, isCount, members, readPosition } from './note.js';

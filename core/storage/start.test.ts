@@ -3,7 +3,7 @@ import { nodeId, term } from '../raft/index.js';
 import { BENCH_EXPECTATION, StorageHarness } from '../../simulator/cluster/index.js';
 import { snapshotHeader } from './snapshot-file.js';
 import { footerOf } from './line-file.js';
-import { crc32c } from './crc32c.js';
+import { crc32 } from './crc32.js';
 import { concatenate } from './log-cache.js';
 import { snapshotPath, segmentPath } from './paths.js';
 import { Storage } from './storage.js';
@@ -114,5 +114,5 @@ function snapshotOf(clusterId: string, index: number): Uint8Array {
     at: { index, term: 1, chain: 1 },
     membership: MEMBERSHIP,
   });
-  return concatenate([header, footerOf(0, crc32c(header))]);
+  return concatenate([header, footerOf(0, crc32(header))]);
 }

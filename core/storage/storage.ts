@@ -10,7 +10,7 @@ import {
 } from '../raft/index.js';
 import { NO_READER, type SnapshotContents } from './snapshot-file.js';
 import { Snapshots, type SnapshotSource, type Marker } from './snapshots.js';
-import { hex } from './crc32c.js';
+import { hex } from './crc32.js';
 import { identityFile, voteFile } from './identity.js';
 import { forget, initialise } from './initialise.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';

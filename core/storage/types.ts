@@ -91,7 +91,7 @@ export interface StateReader {
 /** Identifies the content of a snapshot. It is the same on all nodes whose states are equal at that index. */
 export interface SnapshotHash {
   readonly index: number;
-  /** The CRC-32C in the footer of the file. */
+  /** The CRC-32 in the footer of the file. */
   readonly hash: number;
 }
 

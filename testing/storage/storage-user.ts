@@ -16,7 +16,7 @@ import {
 } from '../../core/storage/index.js';
 import { snapshotHeader } from '../../core/storage/snapshot-file.js';
 import { footerOf } from '../../core/storage/line-file.js';
-import { crc32c, fromHex } from '../../core/storage/crc32c.js';
+import { crc32, fromHex } from '../../core/storage/crc32.js';
 import { concatenate } from '../../core/storage/log-cache.js';
 import type { Promises } from './promises.js';
 import type { Outcome } from './recoveries.js';
@@ -230,7 +230,7 @@ export class StorageUser {
       membership: MEMBERSHIP,
     });
     const body = concatenate([header, new TextEncoder().encode(`${state}\n`)]);
-    const file = concatenate([body, footerOf(2, crc32c(body))]);
+    const file = concatenate([body, footerOf(2, crc32(body))]);
     const meta = { index: logIndex(index), term: term(this.#term), membership: MEMBERSHIP };
     return { meta: { ...meta, size: file.length }, file, state, sent: 0, isAhead };
   }

@@ -12,6 +12,7 @@ import {
   type Blank,
   type ExpectedIdentity,
   type Identity,
+  type LineReader,
   type Refusal,
   type Steps,
   type StorageEvent,
@@ -131,13 +132,14 @@ export class Replica {
     ports.report({ type: 'recovered', last, applied, remarks: recovered.remarks });
   }
 
-  /** Reads the data directory. The state is restored from the lines of the snapshot while they are read. */
+  /** Reads the data directory. The state is restored from the lines of the snapshot while they are read. `disk`: see `Storage.recover`. */
   static *recover(
     expect: ExpectedIdentity,
     rules?: StorageRules,
+    disk?: LineReader,
   ): Steps<RecoveredReplica | Refusal | Blank> {
     const state = new SnapshotRestorer();
-    const found = yield* Storage.recover(expect, rules, state);
+    const found = yield* Storage.recover(expect, rules, state, disk);
     return 'code' in found ? found : { ...found, state };
   }
 

@@ -18,7 +18,7 @@ import {
 } from '../../../core/kv/index.js';
 import type { Request } from '../../../core/call/frames.js';
 import { SECRET_SESSIONS_FROM } from '../../../core/call/request-log.js';
-import { crc32c } from '../../../core/storage/index.js';
+import { crc32 } from '../../../core/storage/index.js';
 import type { Ports } from './ports.js';
 
 type Secrets = Pick<Ports, 'secret'>;
@@ -72,9 +72,9 @@ export function openingFor(owner: string | undefined, { auth }: Store, ports: Se
  */
 export function sumOf(operation: WriteOperation, { method, payload }: Request): number {
   // Requests of two methods can have the same bytes.
-  if (operation.kind !== 'auth') return (crc32c(payload) >>> 2) ^ method;
+  if (operation.kind !== 'auth') return (crc32(payload) >>> 2) ^ method;
   // The sum goes into the log, so it must not depend on a password.
   const { change, user, role, permission } = operation;
   const text = JSON.stringify([change, user, role, permission]);
-  return crc32c(new TextEncoder().encode(text)) >>> 2;
+  return crc32(new TextEncoder().encode(text)) >>> 2;
 }

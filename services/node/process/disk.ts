@@ -8,6 +8,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
+import zlib from 'node:zlib';
 import { DIRECTORY_MODE, FILE_MODE } from '../../../runtime/config/index.js';
 import { addDuration, noDurations } from '../../../core/call/durations.js';
 import {
@@ -16,16 +17,19 @@ import {
   UNDISPUTED,
   type DirectoryLease,
 } from '../../../runtime/lifecycle/index.js';
-import type {
-  Disk,
-  DiskCompletion,
-  DiskErrorCode,
-  DiskLane,
-  DiskOperation,
-  DiskRequest,
-  DiskResult,
-  Steps,
+import {
+  useNativeCrc32,
+  type Disk,
+  type DiskCompletion,
+  type DiskErrorCode,
+  type DiskLane,
+  type DiskOperation,
+  type DiskRequest,
+  type DiskResult,
+  type Steps,
 } from '../../../core/storage/index.js';
+
+useNativeCrc32(zlib.crc32);
 
 type Failure = DiskResult & { readonly ok: false };
 

@@ -347,12 +347,12 @@ async function recoverDirectory(
   const { clusterName, name } = config;
   const id = nodeId(config.nodeId);
   const expect = { clusterId: clusterName, nodeId: id, name };
-  let found = await disk.runStart(Replica.recover(expect));
+  let found = await disk.runStart(Replica.recover(expect, undefined, disk));
   if (hasNoData(found) && (await isElsewhere(config, client, found.identity))) {
     const message = 'the nodes in NODES formed a cluster without this one, which joins it now';
     log('warn', 'leaves its own cluster', { message });
     await disk.runStart(Storage.forget(found.identity));
-    found = await disk.runStart(Replica.recover(expect));
+    found = await disk.runStart(Replica.recover(expect, undefined, disk));
   }
   if ('code' in found && found.code === 'blank') {
     const storeId = randomBytes(8).toString('hex');
@@ -360,7 +360,7 @@ async function recoverDirectory(
     const identity = { ...cluster, format: 1, nodeId: id, name, storeId, askedToLead: false };
     const vote = { term: 0, votedFor: null } as RecoveredReplica['vote'];
     await disk.runStart(Storage.initialise(identity, vote));
-    found = await disk.runStart(Replica.recover(expect));
+    found = await disk.runStart(Replica.recover(expect, undefined, disk));
   }
   if ('code' in found) throw found.code === 'blank' ? new Error(found.message) : new Refused(found);
   const problem = formatProblem({ who: name, versions: program }, formatOfDirectory(found));

@@ -36,7 +36,7 @@ export class NodeStart {
     private readonly rules: StorageRules | undefined,
     private readonly outcome: StartOutcome,
   ) {
-    this.steps = Replica.recover(expectation, rules);
+    this.steps = Replica.recover(expectation, rules, disk);
   }
 
   begin(): void {
@@ -60,7 +60,7 @@ export class NodeStart {
       this.request += 1;
       this.disk.submit({ id: this.request, lane: 'start', ...step.value });
     } else if (step.value === undefined) {
-      this.steps = Replica.recover(this.expectation, this.rules);
+      this.steps = Replica.recover(this.expectation, this.rules, this.disk);
       this.begin();
     } else if (!('code' in step.value)) {
       this.outcome.begun(step.value);

@@ -3,7 +3,7 @@ import { logIndex, nodeId, term, type Entry, type EntryBody } from '../../../cor
 import { encodeEntries, type Identity } from '../../../core/storage/index.js';
 import { snapshotHeader } from '../../../core/storage/snapshot-file.js';
 import { footerOf } from '../../../core/storage/line-file.js';
-import { crc32c, hex } from '../../../core/storage/crc32c.js';
+import { crc32, hex } from '../../../core/storage/crc32.js';
 import { cutFile, identityFile, voteFile } from '../../../core/storage/identity.js';
 import { headerLine, noteLine } from '../../../core/storage/note.js';
 import { TAIL_BYTES } from '../../../core/storage/sealed.js';
@@ -87,7 +87,7 @@ export function snapshotOf(random: Random, stateLines: readonly string[]): Uint8
   const membership = { voters: [1, 2, 3].map(nodeId), learners: [] };
   const header = snapshotHeader({ clusterId: OWNER.clusterId, at, membership });
   const body = joined(header, bytesOf(stateLines.map((line) => `${line}\n`).join('')));
-  return joined(body, footerOf(stateLines.length, crc32c(body)));
+  return joined(body, footerOf(stateLines.length, crc32(body)));
 }
 
 /** Changes the content of a sealed line (with its line feed), and corrects its checksum. */
@@ -96,7 +96,7 @@ export function resealed(random: Random, line: Uint8Array): Uint8Array {
   const json = mutateJson(random, `${body}}`);
   const changed = json.endsWith('}') ? json.slice(0, -1) : json;
   const head = bytesOf(changed.replaceAll('\n', ' '));
-  return joined(head, bytesOf(`,"crc":"${hex(crc32c(head))}"}\n`));
+  return joined(head, bytesOf(`,"crc":"${hex(crc32(head))}"}\n`));
 }
 
 /** Changes the content of entry lines, and corrects their checksum chain. */
@@ -108,7 +108,7 @@ export function rechained(random: Random, chain: string, lines: Uint8Array): Uin
     const body = text.slice(0, -TAIL_BYTES);
     const changed = (at === victim ? mutateText(random, body) : body).replaceAll('\n', ' ');
     const head = bytesOf(changed);
-    previous = hex(crc32c(head, 0, head.length, crc32c(bytesOf(previous))));
+    previous = hex(crc32(head, 0, head.length, crc32(bytesOf(previous))));
     return joined(head, bytesOf(`,"crc":"${previous}"}\n`));
   });
   return joined(...again);

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { logIndex, term, type Entry } from '../../../core/raft/index.js';
-import { crc32c, fromHex, writeHex } from '../../../core/storage/crc32c.js';
+import { crc32, fromHex, writeHex } from '../../../core/storage/crc32.js';
 
 const LINE = /^\{"index":(\d+),"term":(\d+),(.*),"crc":"([0-9a-f]{8})"\}$/;
 const NO_CHAIN = '00000000';
@@ -85,7 +85,7 @@ function continues(chain: string, line: Line): boolean {
   const digits = new Uint8Array(8);
   writeHex(digits, 0, fromHex(chain));
   const bytes = new TextEncoder().encode(line.covered);
-  return crc32c(bytes, 0, bytes.length, crc32c(digits)) === fromHex(line.chain);
+  return crc32(bytes, 0, bytes.length, crc32(digits)) === fromHex(line.chain);
 }
 
 /** Only commands matter here. Other entries become empty ones. */

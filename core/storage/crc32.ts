@@ -1,11 +1,19 @@
 /**
- * CRC-32C (Castagnoli, reflected polynomial 0x82f63b78), with eight bytes per step ("slicing-by-8", Kounavis and Berry
- * 2005). It detects accidental changes, not attacks.
+ * CRC-32 as in gzip (RFC 1952, section 8), with eight bytes per step ("slicing-by-8", Kounavis and Berry 2005). It detects
+ * accidental changes, not attacks.
  */
-const POLYNOMIAL = 0x82f63b78;
+const POLYNOMIAL = 0xedb88320;
 const TABLES = makeTables();
-/** From this length on, reading whole words saves more than a DataView costs. */
-const LONG_BYTES = 1_024;
+/** From this length on, a native function saves more than its call costs. */
+const LONG_BYTES = 256;
+
+type Checksum = (bytes: Uint8Array, before: number) => number;
+let native: Checksum | undefined;
+
+/** For `crc32` of zlib, which is four times as fast. A browser has none, nor has Node before 20.15. */
+export function useNativeCrc32(checksum: Checksum | undefined): void {
+  native = checksum;
+}
 
 function makeTables(): Int32Array {
   const tables = new Int32Array(8 * 256);
@@ -22,14 +30,12 @@ function makeTables(): Int32Array {
 }
 
 /** The checksum of the bytes [start, end). `crc` is the checksum of the bytes before them. */
-export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0): number {
+export function crc32(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0): number {
+  if (native !== undefined && end - start >= LONG_BYTES)
+    return native(bytes.subarray(start, end), crc);
   const tables = TABLES;
   let state = ~crc;
   let at = start;
-  if (end - start >= LONG_BYTES) {
-    at = end - ((end - start) % 8);
-    state = addWords(state, new DataView(bytes.buffer, bytes.byteOffset + start, at - start));
-  }
   for (const last = end - 8; at <= last; at += 8) {
     state ^=
       (bytes[at] ?? 0) |
@@ -48,25 +54,6 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0
   }
   for (; at < end; at++) state = (state >>> 8) ^ (tables[(state ^ (bytes[at] ?? 0)) & 255] ?? 0);
   return ~state >>> 0;
-}
-
-function addWords(before: number, words: DataView): number {
-  const tables = TABLES;
-  let state = before;
-  for (let at = 0, end = words.byteLength; at < end; at += 8) {
-    const low = state ^ words.getInt32(at, true);
-    const high = words.getInt32(at + 4, true);
-    state =
-      (tables[1792 + (low & 255)] ?? 0) ^
-      (tables[1536 + ((low >>> 8) & 255)] ?? 0) ^
-      (tables[1280 + ((low >>> 16) & 255)] ?? 0) ^
-      (tables[1024 + (low >>> 24)] ?? 0) ^
-      (tables[768 + (high & 255)] ?? 0) ^
-      (tables[512 + ((high >>> 8) & 255)] ?? 0) ^
-      (tables[256 + ((high >>> 16) & 255)] ?? 0) ^
-      (tables[high >>> 24] ?? 0);
-  }
-  return state;
 }
 
 const DIGITS = new TextEncoder().encode('0123456789abcdef');

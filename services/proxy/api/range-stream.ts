@@ -1,5 +1,5 @@
-/** What etcd refuses in a RangeStream. */
-import { decodeViews } from '../../../core/protobuf/index.js';
+/** What etcd refuses in a RangeStream, and how it splits the response. */
+import { decodeViews, fieldsOf } from '../../../core/protobuf/index.js';
 import { RangeRequest, SortOrder, SortTarget } from '../../../proto/generated/messages.js';
 import { apiError } from './errors.js';
 
@@ -23,4 +23,25 @@ export function checkRangeStream(request: Uint8Array): void {
   ) {
     throw apiError('unimplemented', 'RangeStream does not support revision filters');
   }
+}
+
+/** Of RangeResponse. */
+const PAIRS_FIELD = 2;
+/** As in etcd, a RangeStream with more pairs has more than one message. */
+const FIRST_PAIRS = 10;
+
+/** A RangeResponse with only the pairs of this one. */
+export function pairsOf(response: Uint8Array): Uint8Array {
+  const pairs = fieldsOf(response).filter(({ number }) => number === PAIRS_FIELD);
+  return Buffer.concat(pairs.map(({ whole }) => whole));
+}
+
+/** A RangeResponse with more than ten pairs becomes two: one with only the first ten, and one with the rest. */
+export function splitPairs(response: Uint8Array): Uint8Array[] {
+  const fields = fieldsOf(response);
+  const pairs = fields.filter(({ number }) => number === PAIRS_FIELD);
+  if (pairs.length <= FIRST_PAIRS) return [response];
+  const first = pairs.slice(0, FIRST_PAIRS);
+  const rest = fields.filter((field) => !first.includes(field));
+  return [first, rest].map((some) => Buffer.concat(some.map(({ whole }) => whole)));
 }

@@ -11,7 +11,7 @@ import {
 import { apiError } from '../api/errors.js';
 import type { Cluster, Handlers, ServerStreamHandler, UnaryHandler } from '../api/handler.js';
 import { loginHandler } from '../api/machines.js';
-import { checkRangeStream } from '../api/range-stream.js';
+import { checkRangeStream, splitPairs } from '../api/range-stream.js';
 import type { MachineMethodName } from '../core/api/index.js';
 import type { OUR_PACKAGE } from './cluster.js';
 import { errorForClient } from './failures.js';
@@ -38,8 +38,9 @@ export function etcdHandlers(
   return {
     RangeStream: async (request, call, responses) => {
       checkRangeStream(request);
-      const rangeResponse = await cluster.send(METHODS.Range, request, call);
-      responses.write(encode(RangeStreamResponse, { rangeResponse }));
+      const response = await cluster.send(METHODS.Range, request, call);
+      for (const rangeResponse of splitPairs(response))
+        responses.write(encode(RangeStreamResponse, { rangeResponse }));
     },
     LeaseLeases: async (request, call) => {
       const response = await cluster.send(METHODS.LeaseLeases, request, call);

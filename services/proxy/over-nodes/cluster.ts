@@ -4,7 +4,7 @@ import { mayOmitPairs } from '../../../core/api/omitted-pairs.js';
 import type { Purpose } from '../../../core/api/purposes.js';
 import { NO_BYTES } from '../../../core/call/frames.js';
 import { alarmName } from '../../../core/kv/index.js';
-import { decode, encode, fieldsOf } from '../../../core/protobuf/index.js';
+import { decode, encode } from '../../../core/protobuf/index.js';
 import {
   AlarmResponse,
   CheckRightsRequest,
@@ -23,14 +23,13 @@ import {
 import { RelevoError, type Done, type EncodedRequest } from '../../client/index.js';
 import { apiError, LoginBeforeRepeat } from '../api/errors.js';
 import type { ApiCall, Cluster } from '../api/handler.js';
+import { pairsOf } from '../api/range-stream.js';
 import { beganAgain, envelopeOf, routeOf, type TakePart, type Upstream } from '../api/upstream.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import { LargeResponses } from './large-responses.js';
 
 /** Field 1, with a length. */
 const HEADER_TAG = 0x0a;
-/** Of RangeResponse. */
-const PAIRS_FIELD = 2;
 
 /** A stream holds the messages that are on their way to it: eight of 256 KiB, or more with large values. */
 const STREAM_BYTES = 8 * 1024 * 1024;
@@ -177,22 +176,6 @@ export class NodeCluster implements Cluster {
 }
 
 const NO_PARTS: readonly Uint8Array[] = [];
-
-/** A RangeResponse with only the pairs of this one. */
-export function pairsOf(response: Uint8Array): Uint8Array {
-  const pairs = fieldsOf(response).filter(({ number }) => number === PAIRS_FIELD);
-  return Buffer.concat(pairs.map(({ whole }) => whole));
-}
-
-/** A RangeResponse with more than `count` pairs becomes two: one with only that many pairs, and one with the rest. */
-export function splitPairs(response: Uint8Array, count: number): Uint8Array[] {
-  const fields = fieldsOf(response);
-  const pairs = fields.filter(({ number }) => number === PAIRS_FIELD);
-  if (pairs.length <= count) return [response];
-  const first = pairs.slice(0, count);
-  const rest = fields.filter((field) => !first.includes(field));
-  return [first, rest].map((some) => Buffer.concat(some.map(({ whole }) => whole)));
-}
 
 /** The header of a node is the first field and has only the revision, so its length takes one byte. */
 function endOfHeader(response: Uint8Array): number {

@@ -11,18 +11,15 @@ import { decoding } from '../api/dispatch.js';
 import { apiError } from '../api/errors.js';
 import type { Handlers, ServerStreamHandler, UnaryHandler } from '../api/handler.js';
 import { timeoutOf } from '../api/open-call.js';
-import { checkRangeStream } from '../api/range-stream.js';
+import { checkRangeStream, splitPairs } from '../api/range-stream.js';
 import type { Upstream } from '../api/upstream.js';
 import type { AskLeader } from '../ask-leader.js';
 import type { MachineMethodName } from '../core/api/index.js';
 import type { ClientSessions } from './client-sessions.js';
-import { splitPairs, type NodeCluster } from './cluster.js';
+import type { NodeCluster } from './cluster.js';
 import { maintenanceHandlers } from './maintenance.js';
 import { memberHandlers, type Addresses } from './members.js';
 import { snapshotHandler } from './snapshot.js';
-
-/** As in etcd, a RangeStream with more pairs has more than one message. */
-const FIRST_PAIRS = 10;
 
 export interface HandlerDependencies extends Addresses {
   readonly askLeader: AskLeader;
@@ -64,7 +61,7 @@ function rangeStream(cluster: NodeCluster): ServerStreamHandler {
       responses.write(encode(RangeStreamResponse, { rangeResponse: pairs }));
       return responses.drained();
     });
-    for (const rangeResponse of splitPairs(last, FIRST_PAIRS)) {
+    for (const rangeResponse of splitPairs(last)) {
       responses.write(encode(RangeStreamResponse, { rangeResponse }));
     }
   };

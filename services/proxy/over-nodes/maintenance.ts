@@ -23,7 +23,8 @@ import { decoding } from '../api/dispatch.js';
 import { apiError } from '../api/errors.js';
 import type { ApiCall } from '../api/handler.js';
 import type { AskLeader } from '../ask-leader.js';
-import { pairsOf, type NodeCluster } from './cluster.js';
+import { pairsOf } from '../api/range-stream.js';
+import type { NodeCluster } from './cluster.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import { isNodeId } from './members.js';
 

@@ -14,6 +14,7 @@ import { METHODS } from '../../core/api/methods.js';
 import { IdMap } from '../../core/call/id-map.js';
 import { RelevoError } from './error.js';
 import { requestIdText, type Done } from './results.js';
+import { Inbox } from './core/inbox.js';
 import { ClientSession } from './core/session.js';
 import {
   ONCE,
@@ -48,15 +49,10 @@ interface Waiter {
 }
 
 /** A caller that gets the messages of a long answer one at a time. */
-class Reader {
-  /** Messages that `onMessage` has not got yet. */
-  readonly arrived: Parameters<MessageReader>[] = [];
-  /** `onMessage` is running. */
-  isReading = false;
-  /** The result, while messages before it are still being read. */
-  settlement: Settlement | null = null;
-
-  constructor(readonly onMessage: MessageReader) {}
+class Reader extends Inbox<Parameters<MessageReader>> {
+  constructor(readonly onMessage: MessageReader) {
+    super();
+  }
 }
 
 /**
@@ -167,8 +163,8 @@ export class Calls {
       },
       message: (callId, number, payload, position) => {
         const waiter = this.#waiters.get(callId);
-        waiter?.reader?.arrived.push([payload, number === 0, position]);
-        if (waiter?.reader?.isReading === false) void this.#read(callId, waiter, waiter.reader);
+        if (waiter?.reader?.add([payload, number === 0, position]) !== true) return;
+        void this.#read(callId, waiter, waiter.reader);
       },
       settle: (callId, settlement) => this.#settle(callId, settlement),
       closed: () => this.#closed(),
@@ -350,12 +346,10 @@ export class Calls {
 
   /** Gives the caller its messages, one after the other. An error that it throws ends the call. */
   async #read(callId: number, waiter: Waiter, reader: Reader): Promise<void> {
-    reader.isReading = true;
     // The session is still handling the event that brought the message.
     await Promise.resolve();
-    const { arrived } = reader;
     try {
-      for (let message = arrived.shift(); message !== undefined; message = arrived.shift()) {
+      for (let message = reader.next(); message !== undefined; message = reader.next()) {
         await reader.onMessage(...message);
         this.#handle({ type: 'taken', callId });
       }
@@ -364,20 +358,12 @@ export class Calls {
       waiter.reject(error);
       this.#handle({ type: 'cancel', callId });
     }
-    // This frees the room of the array, which an idle watch would keep.
-    arrived.length = 0;
-    reader.isReading = false;
-    if (reader.settlement !== null) this.#settle(callId, reader.settlement);
+    if (reader.success !== null) this.#settle(callId, reader.success);
   }
 
   #settle(callId: number, settlement: Settlement): void {
     const waiter = this.#waiters.get(callId);
-    if (waiter === undefined) return;
-    const { reader } = waiter;
-    if (reader?.isReading === true && settlement.outcome === 'ok') {
-      reader.settlement = settlement;
-      return;
-    }
+    if (waiter === undefined || waiter.reader?.holds(settlement) === true) return;
     this.#forget(callId, waiter);
     if (settlement.outcome !== 'ok') {
       const { code, outcome, message, requestId } = settlement;
@@ -395,7 +381,7 @@ export class Calls {
   /** The caller gets no further message, and its promise settles now. */
   #forget(callId: number, { reader, signal, onAbort }: Waiter): void {
     this.#waiters.delete(callId);
-    if (reader !== null) reader.arrived.length = 0;
+    reader?.clear();
     if (onAbort !== null) signal?.removeEventListener('abort', onAbort);
   }
 

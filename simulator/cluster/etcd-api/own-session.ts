@@ -3,6 +3,7 @@ import { errorRule } from '../../../core/api/errors.js';
 import type { Method } from '../../../core/api/methods.js';
 import { RequestKind, type Caller, type Welcome } from '../../../core/call/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
+import { Inbox } from '../../../services/client/core/inbox.js';
 import type { SessionEvent, Settlement } from '../../../services/client/core/session-types.js';
 import type { Result } from '../../../services/proxy/core/api/index.js';
 import type { RouterEvent } from '../../../services/proxy/core/types.js';
@@ -25,7 +26,7 @@ interface Listener {
 
 export class OwnSession {
   private readonly session: ClientSession;
-  private readonly listeners = new Map<number, Listener>();
+  private readonly calls = new Map<number, Listener & { readonly inbox: Inbox<Uint8Array> }>();
   private lastCallId = 0;
 
   /** `connection`: negative, because the ids of streams are positive. `writes`: it writes for all clients of the proxy. */
@@ -41,6 +42,7 @@ export class OwnSession {
       timeoutMs: plan.callTimeoutMs,
       sessionTimeoutMs: plan.sessionTimeoutMs,
       isProxy: writes,
+      callsMax: writes ? SESSION_DEFAULTS.callsMax : Infinity,
     };
     const route = (event: RouterEvent): void => host.soon(() => host.route(event));
     this.session = new ClientSession(
@@ -52,13 +54,10 @@ export class OwnSession {
         },
         hangUp: () => route({ type: 'client-closed', connection }),
         send: (requests) => route({ type: 'client-requests', connection, requests }),
-        message: (callId, _number, payload) =>
-          host.soon(() => this.listeners.get(callId)?.message?.(payload)),
-        settle: (callId, settlement) =>
-          host.soon(() => {
-            this.listeners.get(callId)?.result(resultOf(settlement));
-            this.listeners.delete(callId);
-          }),
+        message: (callId, _number, payload) => {
+          if (this.calls.get(callId)?.inbox.add(payload)) host.soon(() => this.deliver(callId));
+        },
+        settle: (callId, settlement) => this.settle(callId, settlement),
         closed: () => undefined,
       },
       rules.session,
@@ -74,12 +73,12 @@ export class OwnSession {
   }
 
   /** Returns the id of the call. */
-  call(method: Method, payload: Uint8Array, caller: Caller, listener: Listener): number {
+  call(method: Method, payload: Uint8Array, caller: Caller, listener: Listener, minRevision = 0): number {
     const { route: rule } = method;
     const route = typeof rule === 'string' ? rule : rule(decode(method.request, payload) as never);
     if (route === 'proxy') throw new Error(`the simulated proxy does not have ${method.name}`);
     const callId = ++this.lastCallId;
-    this.listeners.set(callId, listener);
+    this.calls.set(callId, { ...listener, inbox: new Inbox() });
     const call = {
       callId,
       kind: RequestKind[route],
@@ -87,12 +86,33 @@ export class OwnSession {
       payload,
       caller,
       timeoutMs: 0,
-      minRevision: 0,
+      minRevision,
       requestId: null,
       streams: route === 'watch',
     };
     this.handle({ type: 'calls', calls: [call] });
     return callId;
+  }
+
+  /** The listener is ready for the next message. */
+  taken(callId: number): void {
+    this.handle({ type: 'taken', callId });
+    this.host.soon(() => this.deliver(callId));
+  }
+
+  private deliver(callId: number): void {
+    const call = this.calls.get(callId);
+    if (call === undefined) return;
+    const payload = call.inbox.next();
+    if (payload !== undefined) call.message?.(payload);
+    else if (call.inbox.success !== null) this.settle(callId, call.inbox.success);
+  }
+
+  private settle(callId: number, settlement: Settlement): void {
+    const call = this.calls.get(callId);
+    if (call === undefined || call.inbox.holds(settlement)) return;
+    this.calls.delete(callId);
+    this.host.soon(() => call.result(resultOf(settlement)));
   }
 }
 

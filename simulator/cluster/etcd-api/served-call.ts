@@ -19,6 +19,8 @@ interface Server {
   readonly requests: OwnSession;
   readonly watches: OwnSession;
   readonly loginPauses: LoginPauses;
+  /** The newest revision that the proxy knows. */
+  readonly revision: number;
   machineFor(method: MethodName, ports: CallPorts, caller: Caller): CallMachine;
 }
 
@@ -32,6 +34,8 @@ export class ServedCall implements CallPorts {
   /** By the machine's id: the id in the session. Steady requests are not here. */
   private readonly requests = new Map<number, number>();
   private readonly watches = new Map<number, number>();
+  /** The watches whose last message the machine has not taken. */
+  private readonly untaken = new Set<number>();
   private firstRequest: Uint8Array = NO_BYTES;
   private unread = 0;
   private isFull = false;
@@ -61,7 +65,7 @@ export class ServedCall implements CallPorts {
   }
 
   get deadline(): number {
-    return this.machine.deadline ?? Infinity;
+    return this.isOver ? Infinity : (this.machine.deadline ?? Infinity);
   }
 
   tick(): void {
@@ -102,26 +106,27 @@ export class ServedCall implements CallPorts {
       if (isLogin) loginPauses.ended(this.caller, request, given, host.clock());
       this.hasFailedTxn ||= method === METHODS.Txn && given.outcome !== 'ok';
       this.handle({ type: 'result', id, result: given });
-      this.passRequests();
     };
     const callId = requests.call(method, request, this.caller, { result });
     if (!isSteady) this.requests.set(id, callId);
   }
 
   watch(id: number, request: Uint8Array): void {
-    const take = (event: CallEvent): void => {
-      this.handle(event);
-      this.passRequests();
+    const { watches, revision } = this.server;
+    const listener = {
+      message: (payload: Uint8Array) => {
+        this.untaken.add(id);
+        this.handle({ type: 'message', id, payload });
+      },
+      result: (result: Result) => this.handle({ type: 'result', id, result }),
     };
-    const callId = this.server.watches.call(METHODS.Watch, request, this.caller, {
-      message: (payload) => take({ type: 'message', id, payload }),
-      result: (result) => take({ type: 'result', id, result }),
-    });
-    this.watches.set(id, callId);
+    const minRevision = Math.max(1, revision);
+    this.watches.set(id, watches.call(METHODS.Watch, request, this.caller, listener, minRevision));
   }
 
   taken(id: number): void {
-    this.tellWatch('taken', id);
+    const callId = this.watches.get(id);
+    if (this.untaken.delete(id) && callId !== undefined) this.server.watches.taken(callId);
   }
 
   askProgress(id: number): void {
@@ -130,10 +135,11 @@ export class ServedCall implements CallPorts {
 
   cancel(id: number): void {
     this.tellWatch('cancel', id);
+    this.taken(id);
     this.watches.delete(id);
   }
 
-  private tellWatch(type: 'taken' | 'ask-progress' | 'cancel', id: number): void {
+  private tellWatch(type: 'ask-progress' | 'cancel', id: number): void {
     const callId = this.watches.get(id);
     if (callId !== undefined) this.server.watches.handle({ type, callId });
   }
@@ -142,12 +148,13 @@ export class ServedCall implements CallPorts {
     while (!this.isOver && this.machine.takesRequests) {
       const event = this.waiting.shift();
       if (event === undefined) return;
-      this.handle(event);
+      this.machine.handle(event, this.server.host.clock());
     }
   }
 
   private handle(event: CallEvent): void {
     this.machine.handle(event, this.server.host.clock());
+    this.passRequests();
   }
 
   private toClient(message: WireMessage): void {

@@ -60,6 +60,10 @@ export class ApiServer {
     this.shared = this.machineDependencies();
   }
 
+  get revision(): number {
+    return this.shared.headers.revision;
+  }
+
   deadline(): number {
     const calls = [...this.calls.values()].map(({ deadline }) => deadline);
     return Math.min(this.requests.deadline(), this.watches.deadline(), this.loginsAt, ...calls);

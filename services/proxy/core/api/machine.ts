@@ -29,7 +29,7 @@ export type CallEvent =
   | { readonly type: 'stopping' }
   /** The client is gone, or its deadline has passed. The results of steady requests still follow. */
   | { readonly type: 'cancelled' }
-  /** A message of a watch at the back end. The port `taken` must follow, unless the watch is cancelled. */
+  /** A message of a watch at the back end. Its next message, or its successful result, comes only after the port `taken`. */
   | { readonly type: 'message'; readonly id: number; readonly payload: Uint8Array }
   | { readonly type: 'result'; readonly id: number; readonly result: Result };
 

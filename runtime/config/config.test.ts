@@ -6,6 +6,7 @@ import {
   ConfigError,
   envExample,
   loadClientConfig,
+  loadNodeChoices,
   loadNodeConfig,
   loadProxyConfig,
   nodeUsage,
@@ -387,9 +388,24 @@ test('R11 .env.example matches the tables, and using it as .env changes nothing'
   expect(node()).toEqual(plain);
 });
 
-test('--help lists every flag, and is not an unknown flag', () => {
-  for (const each of Object.values(NODE_SETTINGS)) expect(nodeUsage('x')).toContain(each.flag);
-  for (const each of Object.values(PROXY_SETTINGS)) expect(proxyUsage('x')).toContain(each.flag);
+test.each<[string[], Record<string, string>, string[]]>([
+  [[], {}, ['ada', 'bob', 'cy']],
+  [[], { PORT: '3000' }, ['ada', 'bob', 'cy']],
+  [['--nodes', '127.0.0.1:7001,127.0.0.1:7002'], {}, ['ada', 'bob']],
+  [['--node-id', '6789'], {}, ['cy']],
+  [['--port', '7000'], {}, ['ada']],
+  [[], { DATA_DIR: 'mine' }, ['ada']],
+])(
+  'R2 a node with the flags %j and the environment %j may be one of %j',
+  (argv, environment, names) => {
+    const choices = loadNodeChoices(argv, environment, import.meta.dirname);
+    expect(choices.map(({ name }) => name)).toEqual(names);
+  },
+);
+
+test('--help says where all settings are, and is not an unknown flag', () => {
+  expect(nodeUsage('x')).toContain('.env.example');
+  expect(proxyUsage('x')).toContain('.env.example');
   expect(asksForHelp(['--node-id', '1', '--help'])).toBe(true);
   expect(asksForHelp([])).toBe(false);
   expect(node(['--help']).nodeId).toBe(6787);

@@ -12,6 +12,7 @@ import {
 type Settings = readonly Setting<unknown>[];
 
 const WIDTH = 98;
+const TERMINAL_WIDTH = 80;
 
 const HEAD = `# Settings of Relevo. On one machine you need none. On several hosts, each needs a short file .env:
 #
@@ -75,16 +76,76 @@ export function envExample(): string {
   ].join('\n');
 }
 
-export const nodeUsage = (program: string): string => usage(program, NODE_SETTINGS);
-export const proxyUsage = (program: string): string => usage(program, PROXY_SETTINGS);
+/** The text of --help. `program`: the command, as the user types it. */
+export function nodeUsage(program: string): string {
+  const { nodes, nodeId, name, dataDirectory, electionTimeout, tlsDirectory, plaintext, logLevel } =
+    NODE_SETTINGS;
+  const about =
+    'Runs one node of a Relevo cluster. On one machine it needs no flag: the leader becomes ada, ' +
+    'and two followers become bob and cy. A leader asks for that role on its first start only.';
+  return usage(program, about, [
+    [nodes, 'LIST', 'the addresses of all nodes, in the same order everywhere'],
+    [nodeId, 'ID', 'which of them this node is (default: found by its address)'],
+    [name, 'NAME', 'its name in logs and tables'],
+    [dataDirectory, 'DIR', 'the folder of its text files (default: data/NAME)'],
+    [electionTimeout, 'TIME', 'auto (default), 10s, or a range such as 300-600ms'],
+    [tlsDirectory, 'DIR', 'its certificates, made by relevo certs'],
+    [plaintext, 'all', 'allow connections from other hosts without TLS'],
+    [logLevel, 'LEVEL', 'error, warn, info (default) or debug'],
+  ]);
+}
 
-function usage(program: string, table: SettingTable): string {
-  const lines = Object.values(table).map(
-    ({ flag, name, unit, defaultText, reason }) =>
-      `  ${flag} <${unit}>\n` +
-      wrapped(`${reason} Variable: ${name}. Default: ${defaultText}.`, '      '),
+/** See `nodeUsage`. */
+export function proxyUsage(program: string): string {
+  const {
+    nodes,
+    host,
+    port,
+    httpPort,
+    backend,
+    queueTimeoutMs,
+    tlsDirectory,
+    plaintext,
+    logLevel,
+  } = PROXY_SETTINGS;
+  const about =
+    'Runs the proxy of a Relevo cluster. It sends writes to the leader, spreads reads over the healthy followers, and ' +
+    'holds requests during an election. On one machine it needs no flag.';
+  return usage(program, about, [
+    [nodes, 'LIST', 'the addresses of all nodes, in the same order everywhere'],
+    [host, 'ADDRESS', `where it listens (default: ${host.defaultText})`],
+    [port, 'PORT', `for clients (default: ${port.defaultText})`],
+    [httpPort, 'PORT', `for the dashboard and metrics (default: ${httpPort.defaultText})`],
+    [backend, 'etcd://LIST', 'the members of an etcd cluster, instead of --nodes'],
+    [
+      queueTimeoutMs,
+      'TIME',
+      `how long a request waits for a leader (default: ${queueTimeoutMs.defaultText})`,
+    ],
+    [tlsDirectory, 'DIR', 'its certificates, made by relevo certs'],
+    [plaintext, 'all', 'allow connections from other hosts without TLS'],
+    [logLevel, 'LEVEL', 'error, warn, info (default) or debug'],
+  ]);
+}
+
+type UsageRow = readonly [setting: Setting<unknown>, value: string, text: string];
+
+function usage(program: string, about: string, rows: readonly UsageRow[]): string {
+  const indent = ' '.repeat(27);
+  const lines = rows.map(
+    ([{ flag }, value, text]) =>
+      `  ${flag} ${value}`.padEnd(indent.length) +
+      wrapped(text, indent, TERMINAL_WIDTH).trimStart(),
   );
-  return `Usage: ${program} [flags]\n\n${lines.join('\n')}\n`;
+  const rest =
+    'The file .env.example explains all settings. Each can be a flag (--log-level), an environment ' +
+    'variable (LOG_LEVEL), or a line in the file .env.';
+  return [
+    `Usage: ${program} [flags]`,
+    wrapped(about, '', TERMINAL_WIDTH),
+    lines.join('\n'),
+    wrapped(rest, '', TERMINAL_WIDTH),
+  ].join('\n\n');
 }
 
 function section(title: string, settings: Settings): string {
@@ -101,11 +162,11 @@ function without(table: SettingTable, others: Settings): Settings {
   return Object.values(table).filter((each) => !others.includes(each));
 }
 
-function wrapped(text: string, indent: string): string {
+function wrapped(text: string, indent: string, width = WIDTH): string {
   const lines: string[] = [];
   let line = indent;
   for (const word of text.split(' ')) {
-    if (line.length + word.length > WIDTH && line.trim() !== indent.trim()) {
+    if (line.length + word.length > width && line.trim() !== indent.trim()) {
       lines.push(line.trimEnd());
       line = indent;
     }

@@ -90,7 +90,7 @@ export function withFolderCluster(
 ): Sources {
   const dataFolder = join(directory, DATA_FOLDER);
   const isNamed = others.some((name) => sources.given(name) !== undefined);
-  const saved = isNamed ? null : savedCluster(dataFolder);
+  const saved = isNamed ? null : savedCluster(dataFolder, sources.given('NODE_ID')?.text);
   if (saved === null) return sources;
   const from = join(dataFolder, CLUSTER_FILE);
   return {
@@ -102,8 +102,11 @@ export function withFolderCluster(
   };
 }
 
-/** The saved settings by name; null if there is no valid file. */
-function savedCluster(dataFolder: string): ReadonlyMap<string, string> | null {
+/** The saved settings by name; null if there is no valid file. `nodeId`: the node whose name is wanted. */
+function savedCluster(
+  dataFolder: string,
+  nodeId?: string,
+): ReadonlyMap<string, string | undefined> | null {
   const saved = contentOf(join(dataFolder, CLUSTER_FILE)) as Partial<SavedCluster> | null;
   if (typeof saved?.clusterName !== 'string' || typeof saved.host !== 'string') return null;
   const { host, nodes: list = [] } = saved;
@@ -117,6 +120,7 @@ function savedCluster(dataFolder: string): ReadonlyMap<string, string> | null {
   return new Map([
     ['NODES', nodeListText(nodes)],
     ['CLUSTER_NAME', saved.clusterName],
+    ['NODE_NAME', list.find(({ id }) => String(id) === nodeId)?.name],
   ]);
 }
 
@@ -130,6 +134,7 @@ interface SavedCluster {
   readonly host: string;
   readonly nodes: readonly {
     readonly id: number;
+    readonly name?: string;
     readonly port: number;
     readonly peerPort?: number;
   }[];

@@ -7,7 +7,7 @@ export { envExample, nodeUsage, proxyUsage } from './env-example.js';
 export { DIRECTORY_MODE, FILE_MODE } from './file-modes.js';
 export { capacityOfHost, memoryFor } from './capacity.js';
 export { hostRole, type HostRole } from './host-role.js';
-export { loadNodeConfig, type NodeConfig } from './node.js';
+export { loadNodeChoices, loadNodeConfig, type NodeConfig } from './node.js';
 export {
   clusterIdOf,
   HTTP_PORT_OFFSET,

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { isLoopback } from '../tls/index.js';
 import { freeze } from './freeze.js';
-import { thisMachine, type Machine } from './machine.js';
+import { isOn, thisMachine, type Machine } from './machine.js';
 import {
   foreignEntryText,
   listeningHost,
@@ -22,7 +22,7 @@ import {
 import { withFolderCluster } from './folder-cluster.js';
 import type { MsRange } from './parsers.js';
 import { Reader } from './reader.js';
-import { NODE_SETTINGS } from './settings/index.js';
+import { CLUSTER_SETTINGS, NODE_SETTINGS } from './settings/index.js';
 import type { ValuesOf } from './setting.js';
 import type { Environment } from './environment.js';
 import { openSources, type Sources } from './sources.js';
@@ -30,6 +30,8 @@ import { checkNodeTls, tlsPaths } from './tls-check.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the folder. */
 const NAMING = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
+/** Each of these belongs to one node, so a process that has one does not choose its node. */
+const OF_ONE_NODE = ['NODE_ID', 'NODE_NAME', 'DATA_DIR', 'PEER_PORT', 'HTTP_PORT'];
 /** With ELECTION_TIMEOUT=auto: for a node that knows no leader. */
 const TIMEOUT_WITHOUT_LEADER: MsRange = { min: 1_000, max: 2_000 };
 const HEARTBEAT_MS = 100;
@@ -100,6 +102,30 @@ export function loadNodeConfig(
   reader.finish();
   const config = nodeConfig(values, derived, directory);
   return freeze({ ...config, remarks: [...reader.remarks, ...remarks, ...aboutTls] });
+}
+
+/**
+ * The nodes that a process with these settings may be, ascending by id. There are several if NODES has several on this
+ * machine, as its default does, and no setting names one. Otherwise as `loadNodeConfig`.
+ */
+export function loadNodeChoices(
+  argv: readonly string[],
+  environment: Environment,
+  directory: string,
+  machine: Machine = thisMachine(),
+): NodeConfig[] {
+  const load = (...flags: string[]): NodeConfig =>
+    loadNodeConfig([...flags, ...argv], environment, directory, machine);
+  const sources = openSources(NODE_SETTINGS, argv, environment, directory);
+  const { nodes } = new Reader(withFolderCluster(sources, directory, NAMING)).read(
+    CLUSTER_SETTINGS,
+  );
+  const here = nodes.filter(({ host }) => isOn(machine, host)).map(({ id }) => id);
+  // PORT in the environment is meant for another program: see `portOf`.
+  const hasPort = (sources.given('PORT')?.from ?? 'environment') !== 'environment';
+  const isNamed = hasPort || OF_ONE_NODE.some((name) => sources.given(name) !== undefined);
+  if (isNamed || here.length < 2) return [load()];
+  return here.sort((one, other) => one - other).map((id) => load(`--node-id=${id}`));
 }
 
 function nodeConfig(

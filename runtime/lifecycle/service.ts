@@ -1,5 +1,5 @@
 /** Runs a node or a proxy as a program: help, settings, log, systemd, and a clean stop on a signal. */
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import process from 'node:process';
 import { asksForHelp, ConfigError } from '../config/index.js';
 import { requestErrors } from '../rpc/request-errors.js';
@@ -7,6 +7,7 @@ import { Logger, type LoggerOptions } from '../telemetry/logger.js';
 import { TlsProblem } from '../tls/index.js';
 import { optimiseEarlier } from './compiler.js';
 import { EXIT, StartRefused } from './exit.js';
+import { DirectoryHeld } from './lock/take.js';
 import { followReadiness } from './readiness.js';
 import { ServiceManager } from './service-manager.js';
 
@@ -37,28 +38,47 @@ export interface ServiceTools {
 }
 
 /**
- * `argv`: the arguments without the name of the program. `usage`: gets that name. A wrong setting, or a port or directory that can't be used,
- * ends the process with status 2 and a message that names the remedy.
+ * `argv`: the arguments without the name of the program. `usage`: gets that name. `load`: returns at least one configuration, and the
+ * first whose data directory is free runs. A wrong setting, or a port or directory that can't be used, ends the process with status 2
+ * and a message that names the remedy.
  */
 export async function runService<Config extends ServiceConfig>(
   argv: readonly string[],
   usage: (program: string) => string,
-  load: () => Config,
-  start: (config: Config, tools: ServiceTools) => Promise<RunningService>,
+  load: () => readonly Config[],
+  start: Start<Config>,
 ): Promise<void> {
   if (asksForHelp(argv)) {
     console.log(usage(programName()));
     return;
   }
-  let config: Config;
+  let choices: readonly Config[];
   try {
-    config = load();
+    choices = load();
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     console.error(error.message);
     process.exitCode = EXIT.wrongSettings;
     return;
   }
+  for (const config of choices) {
+    if (await tryStart(config, start, choices.length > 1)) return;
+  }
+  const names = choices.map(({ name }) => name).sort();
+  console.error(
+    `All nodes of this machine are running already: ${names.join(', ')}. Stop one of them, or npm start, with Ctrl+C in its terminal.`,
+  );
+  process.exit(EXIT.wrongSettings);
+}
+
+type Start<Config> = (config: Config, tools: ServiceTools) => Promise<RunningService>;
+
+/** Returns false if another process has the data directory, and `hasOthers` says that this is no error. */
+async function tryStart<Config extends ServiceConfig>(
+  config: Config,
+  start: Start<Config>,
+  hasOthers: boolean,
+): Promise<boolean> {
   const { name, logLevel: level, logFormat: format } = config;
   const logger = new Logger({ name, level, format });
   for (const why of config.remarks) logger.warn('check a setting', { why });
@@ -85,7 +105,12 @@ export async function runService<Config extends ServiceConfig>(
       manager.stopping();
       return service.stop();
     });
+    return true;
   } catch (error) {
+    if (hasOthers && error instanceof DirectoryHeld) {
+      process.off('uncaughtException', fatal);
+      return false;
+    }
     const isRefused = error instanceof StartRefused || error instanceof TlsProblem;
     // A refusal is no bug, so a stack trace would only hide its message.
     logger.error('cannot start', isRefused ? { message: error.message } : { error });
@@ -96,9 +121,8 @@ export async function runService<Config extends ServiceConfig>(
 
 /** As the user has started it: `relevo-node`, or `npm run follower --` in a clone. */
 function programName(): string {
-  const file = basename(process.argv[1] ?? '');
-  const script = process.env['npm_lifecycle_event'];
-  return file === 'main.js' && script !== undefined ? `npm run ${script} --` : file;
+  const path = process.argv[1] ?? '';
+  return basename(path) === 'main.js' ? `npm run ${basename(dirname(path))} --` : basename(path);
 }
 
 /** The first signal, or the end of the parent's pipe, stops the process cleanly. A second one ends it at once. */

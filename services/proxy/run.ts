@@ -24,7 +24,7 @@ export function runProxy(argv: readonly string[], decorate?: Decorate): Promise<
   return runService(
     argv,
     proxyUsage,
-    () => loadProxyConfig(argv, process.env, directory),
+    () => [loadProxyConfig(argv, process.env, directory)],
     async (config, { logger }) => {
       const log: Log = (level, event, data) => logger.log(level, event, data);
       const proxy = await startProxy(config, log, decorate);

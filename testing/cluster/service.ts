@@ -59,14 +59,14 @@ export interface Running {
   readonly stop: () => Promise<number | null>;
 }
 
-/** `launcher`: a prefix for the command, such as `ip netns exec ada`. */
+/** `dotEnv` null: the directory has its file already. `launcher`: a prefix for the command, such as `ip netns exec ada`. */
 export function startService(
   service: 'leader' | 'follower' | 'proxy',
   directory: string,
-  dotEnv: Environment,
+  dotEnv: Environment | null,
   launcher: readonly string[] = [],
 ): Running {
-  writeDotEnv(directory, dotEnv);
+  if (dotEnv !== null) writeDotEnv(directory, dotEnv);
   const [program, ...words] = [...launcher, process.execPath, join(PROGRAMS, service, 'main.js')];
   const child = spawn(program, words, {
     cwd: directory,

@@ -7,7 +7,8 @@ import { GIB, KIB, MANY, MIB } from './units.js';
 export const NODE_SETTINGS = {
   nodeId: derived('NODE_ID', {
     unit: 'number',
-    default: 'the node in NODES that has an address of this machine; 6787 with the default NODES',
+    default:
+      'the node in NODES that has an address of this machine; if there are several, one that is not running',
     reason:
       'The id of this node. The cluster accepts it only with the data directory that it had first; ' +
       'after a disk was lost, run `relevo member replace`.',

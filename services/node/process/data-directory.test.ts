@@ -29,12 +29,18 @@ test('rule 32: the parent of a directory that is there is synced: who made it ma
   expect(await makeDataDirectory(directory)).toEqual([root]);
 });
 
+test('nodes that start together may all make the same parent', async () => {
+  const names = ['ada', 'bob', 'cy'];
+  await Promise.all(names.map((name) => makeDataDirectory(path.join(root, 'data', name))));
+  expect(await readdir(path.join(root, 'data'))).toEqual(names);
+});
+
 test('what can not be made is refused with the setting, the path and the reason', async () => {
   const file = path.join(root, 'file');
   await writeFile(file, '');
 
   await expect(makeDataDirectory(path.join(file, 'a'))).rejects.toThrow(
-    /^DATA_DIR: can't make the data directory .*file\/a: .*ENOTDIR/,
+    /^DATA_DIR: can't make the data directory .*file.a: .*ENOTDIR/,
   );
 });
 

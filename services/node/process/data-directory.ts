@@ -73,7 +73,10 @@ async function makeWithParents(directory: string): Promise<string[]> {
   if (existsSync(directory)) return [];
   const parent = dirname(directory);
   const synced = parent === directory ? [] : await makeWithParents(parent);
-  await mkdir(directory, DIRECTORY_MODE);
+  await mkdir(directory, DIRECTORY_MODE).catch((error: unknown) => {
+    // Another node that starts at the same time may have made it.
+    if (!existsSync(directory)) throw error;
+  });
   await syncDirectory(parent);
   return [...synced, parent];
 }

@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import {
   listenError,
-  loadNodeConfig,
+  loadNodeChoices,
   nodeUsage,
   settingsDirectory,
   type NodeConfig,
@@ -48,7 +48,15 @@ export function runNode(
   return runService(
     argv,
     nodeUsage,
-    () => loadNodeConfig(argv, process.env, settingsDirectory(process.env, process.cwd())),
+    () => {
+      const nodes = loadNodeChoices(
+        argv,
+        process.env,
+        settingsDirectory(process.env, process.cwd()),
+      );
+      // Followers leave the first node to the leader, so that each command gets the same node again after a stop.
+      return asksToLead ? nodes : [...nodes.slice(1), ...nodes.slice(0, 1)];
+    },
     (config, tools) =>
       serveAgain(config, environment, tools, () => serve(config, asksToLead, environment, tools)),
   );
@@ -115,6 +123,10 @@ async function serve(
   const { auditLog } = config;
   const audit = auditLog === null ? null : await AuditLog.open(auditLog, config.name, log);
   const identities = identitiesOf(nodeProfiles(config), log);
+  const closeFiles = async (): Promise<void> => {
+    await audit?.close();
+    for (const identity of Object.values(identities)) identity?.close();
+  };
   const node = await startNode(config, {
     asksToLead,
     environment,
@@ -126,6 +138,9 @@ async function serve(
       setServing = addHealth(server, SERVICES);
       if (config.reflection) addReflection(server, SERVICES);
     },
+  }).catch(async (error: unknown) => {
+    await closeFiles();
+    throw error;
   });
   addNodeMetrics(metrics, node, config, identities);
   const { host, httpPort: port } = config;
@@ -147,8 +162,7 @@ async function serve(
       setServing(false);
       await node.stop();
       await http.close();
-      await audit?.close();
-      for (const identity of Object.values(identities)) identity?.close();
+      await closeFiles();
     },
   };
 }

@@ -100,13 +100,13 @@ const STOP_LOOK_MS = 5;
 
 export async function startNode(config: NodeConfig, options: StartOptions): Promise<RunningNode> {
   const { log } = options;
-  log('info', 'starts as follower', { id: config.nodeId, dataDirectory: config.dataDirectory });
   await prepareDirectory(config, options.identities ?? PLAIN, log);
   const lock = await lockDirectory(config.dataDirectory, {
     lost: options.fatal,
     takenFromSilence: detachLog,
     waits: (message) => log('warn', 'waits for its data directory', { message }),
   });
+  log('info', 'starts as follower', { id: config.nodeId, dataDirectory: config.dataDirectory });
   try {
     return await startLocked(config, options, lock);
   } catch (error) {
@@ -179,6 +179,10 @@ async function startLocked(
   options.extend?.(servers.clients);
   await listen(config, servers);
   log('info', 'listening', { ...addressesOf(config), incarnation, processId: process.pid });
+  if (options.asksToLead && identity.askedToLead) {
+    const message = `a node asks to lead only on its first start; the client's command "transfer ${config.name}" makes it the leader`;
+    log('info', 'rejoins as follower', { message });
+  }
   eventLoop.run(withKeysFile(replica, keysFile));
   eventLoop.handle({ type: 'tick' });
   peers.connect();

@@ -3,10 +3,17 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
+import { program } from 'commander';
 
-const { values } = parseArgs({ options: { out: { type: 'string' } } });
-const out = resolve(values.out ?? fileURLToPath(new URL('../dist/playground', import.meta.url)));
+const options = program
+  .name('npm run playground --')
+  .description(
+    'Writes the playground and the lessons as one HTML file. See docs/getting-started.md.',
+  )
+  .option('--out <folder>', 'where to write it (default: dist/playground)')
+  .parse()
+  .opts();
+const out = resolve(options.out ?? fileURLToPath(new URL('../dist/playground', import.meta.url)));
 const site = fileURLToPath(new URL('../dist/site', import.meta.url));
 const read = (name) => readFileSync(join(site, name), 'utf8');
 

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
+import { program } from 'commander';
 import { countCalls } from './cost/calls.js';
 import { DIST, takeReports, withCountedCluster } from './cost/cluster.js';
 
@@ -18,7 +18,14 @@ const SETTLE_MS = 26;
 const KEYS_FILE_MS = 3_000;
 const NOT_RUN = 77;
 
-const { values: options } = parseArgs({ options: { note: { type: 'boolean' } } });
+const options = program
+  .name('npm run cost --')
+  .description(
+    'Counts the work for each operation in a real cluster, and fails if it has grown. See docs/testing.md.',
+  )
+  .option('--note', 'write the counts to scripts/cost/baseline.json')
+  .parse()
+  .opts();
 if (!existsSync('/proc/self/io')) {
   console.error('NOT RUN: this system has no /proc/self/io');
   process.exit(NOT_RUN);

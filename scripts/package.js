@@ -7,13 +7,18 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
+import { program } from 'commander';
 import { bundledClient } from './artefact/bundle.js';
 import { writeArchive } from './artefact/tar.js';
 
-const { values } = parseArgs({ options: { out: { type: 'string' } } });
+const options = program
+  .name('npm run package --')
+  .description('Packs the client for other projects. docs/clients.md shows how to install it.')
+  .option('--out <folder>', 'where to write it (default: dist/packages)')
+  .parse()
+  .opts();
 const root = fileURLToPath(new URL('..', import.meta.url));
-const out = resolve(values.out ?? join(root, 'dist/packages'));
+const out = resolve(options.out ?? join(root, 'dist/packages'));
 process.chdir(root);
 
 const { version, license, engines, dependencies } = JSON.parse(

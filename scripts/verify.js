@@ -76,6 +76,12 @@ report();
 
 function chosen(names) {
   const known = checks.map(({ name }) => name);
+  if (names.includes('--help')) {
+    console.log(
+      `Usage: npm run verify -- [checks...]\n\nRuns these checks, or the named ones. See CONTRIBUTING.md.\n  ${known.join('\n  ')}`,
+    );
+    process.exit(0);
+  }
   const wrong = names.filter((name) => !known.includes(name));
   if (wrong.length > 0) {
     console.error(`Unknown check ${wrong.join(', ')}; the checks are ${known.join(', ')}.`);

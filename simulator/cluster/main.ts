@@ -81,6 +81,10 @@ async function runMany(options: Options): Promise<number> {
 }
 
 async function main(): Promise<number> {
+  if (process.argv.includes('--help') || process.argv.includes('-h')) {
+    console.log(USAGE);
+    return 0;
+  }
   let options: Options;
   try {
     options = readOptions(process.argv.slice(2));

@@ -42,8 +42,10 @@ const WRONG_USAGE = 2;
 const NOT_RUN = 77;
 const KINDS = Object.keys(TITLES);
 
-const command = new Command('bench')
-  .description('Measures rates, latencies and processor time. Lists are separated by commas.')
+const command = new Command('npm run bench --')
+  .description(
+    'Measures rates, latencies and processor time. Lists are separated by commas. docs/performance.md has the method.',
+  )
   .exitOverride(({ exitCode }) => process.exit(exitCode === 1 ? WRONG_USAGE : exitCode))
   .addOption(
     new Option('--compare <what>', 'also measure this system in the same run').choices(['etcd']),

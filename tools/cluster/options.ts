@@ -36,7 +36,11 @@ export function parseStartOptions(
     .description('Starts a cluster and a proxy on this machine, and opens a prompt.')
     .allowExcessArguments(false)
     .exitOverride()
-    .configureOutput({ writeOut: write, writeErr: write })
+    .configureOutput({ writeErr: write })
+    .addHelpText(
+      'after',
+      '\ndocs/getting-started.md explains the prompt, and .env.example all settings.',
+    )
     .showHelpAfterError()
     .addOption(
       new Option('--nodes <count>', 'number of nodes: 1, 3 or 5 (default: 3)').argParser(nodeCount),

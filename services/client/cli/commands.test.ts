@@ -241,8 +241,8 @@ describe('exit codes and messages', () => {
     expect(err).toContain(`Request id: ${world.node.lastRequestId}`);
   });
 
-  test('help is 0, names every verb and the exit codes', async () => {
-    const { exit, out } = await world.run('help');
+  test('help all is 0, names every verb and the exit codes', async () => {
+    const { exit, out } = await world.run('help', 'all');
 
     expect(exit).toBe(0);
     for (const verb of [
@@ -283,7 +283,7 @@ describe('help and version', () => {
 
   test('wraps on a narrow terminal', async () => {
     world.columns = 60;
-    const { out } = await world.run('help');
+    const { out } = await world.run('help', 'all');
     expect(out.split('\n').filter((line) => line.length > 60)).toEqual([]);
   });
 });

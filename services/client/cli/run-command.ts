@@ -1,5 +1,5 @@
 /** Runs one command: parses the arguments, runs the verb, and explains errors. */
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, Help } from 'commander';
 import { RelevoError } from '../index.js';
 import { printable } from './escapes.js';
 import { Invocation } from './invocation.js';
@@ -8,7 +8,7 @@ import { ExitCode, exitCodeOf, Interrupted, PreconditionFailed, UsageError } fro
 import { OutageWatch } from './outage-watch.js';
 import { addGlobalOptions, settingsOf, type Form } from './settings.js';
 import { quoted } from './shell-words.js';
-import { verbNamed, type Verb } from './verb.js';
+import { examplesOf, verbNamed, type Verb } from './verb.js';
 import type { CliEnvironment } from './environment.js';
 
 export interface CommandContext {
@@ -44,6 +44,10 @@ export async function runCommand(
   words: readonly string[],
   context: CommandContext,
 ): Promise<ExitCode> {
+  if (words.length === 1 && ['help', '--help', '-h'].includes(words[0] ?? '')) {
+    context.cli.stdout.write(overview(context));
+    return ExitCode.ok;
+  }
   const result: { exit: ExitCode } = { exit: ExitCode.ok };
   const program = buildProgram(context, (exit) => {
     result.exit = exit;
@@ -56,10 +60,27 @@ export async function runCommand(
   }
 }
 
+/** One screen for a newcomer. `help all` has the rest. */
+function overview({ cli, verbs, summary }: CommandContext): string {
+  const wrap = (text: string): string => new Help().boxWrap(text, Math.min(cli.stdout.columns, 80));
+  return [
+    `Usage: ${cli.command} [options] [command]\n`,
+    `${wrap(summary)}\n`,
+    `Examples:\n${examplesOf(verbs)}`,
+    `${wrap(`Commands: ${verbs.map(({ name }) => name).join(', ')}`)}\n`,
+    'Common options:',
+    '  --endpoints HOST:PORT   the proxy, if it is on another host',
+    '  --user NAME:PASSWORD    log in as this user',
+    '  -o json                 print the answer as JSON\n',
+    `${wrap('help COMMAND explains one command. help all lists all commands, options and exit codes.')}\n`,
+  ].join('\n');
+}
+
 /** For `help` with an unknown command, commander would print the whole help and exit with 0. */
 function helpOf(words: readonly string[], verbs: readonly Verb[]): readonly string[] {
   const [first, name] = words;
   if (first !== 'help' || name === undefined || name === 'help') return words;
+  if (name === 'all') return ['help'];
   return verbNamed(verbs, name) === undefined ? [name] : words;
 }
 

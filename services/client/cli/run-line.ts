@@ -5,7 +5,7 @@ import { ExitCode, UsageError } from './exit-code.js';
 import { runCommand, type CommandContext } from './run-command.js';
 import type { Settings } from './settings.js';
 import { splitWords } from './shell-words.js';
-import type { Verb } from './verb.js';
+import { examplesOf, type Verb } from './verb.js';
 import type { CliEnvironment } from './environment.js';
 
 export interface LineContext extends Pick<
@@ -33,8 +33,7 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
       cli.stdout.write(firstSteps(verbs));
       return ExitCode.ok;
     }
-    const isHelpAll = own.length === 2 && own[0] === 'help' && own[1] === 'all';
-    return await runCommand(isHelpAll ? ['help'] : own, {
+    return await runCommand(own, {
       cli,
       connections,
       verbs,
@@ -57,11 +56,8 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
 
 /** Examples for the first hour. `help all` shows everything. */
 function firstSteps(verbs: readonly Verb[]): string {
-  const examples = verbs.flatMap(({ example }) => (example === undefined ? [] : [example]));
-  const width = Math.max(...examples.map(([line]) => line.length));
-  const lines = examples.map(([line, does]) => `  ${line.padEnd(width)}   ${does}\n`);
   return (
-    `Type one of these lines, and press Enter:\n${lines.join('')}` +
+    `Type one of these lines, and press Enter:\n${examplesOf(verbs)}` +
     'help all shows all commands and options, and help COMMAND explains one. To leave, type exit.\n'
   );
 }

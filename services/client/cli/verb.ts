@@ -64,6 +64,13 @@ export function refuseExisting(file: string, { force }: Options): void {
   throw new UsageError(`${file} already exists; choose another name, or replace it with --force`);
 }
 
+/** One line for each command that has an example. */
+export function examplesOf(verbs: readonly Verb[]): string {
+  const examples = verbs.flatMap(({ example }) => (example === undefined ? [] : [example]));
+  const width = Math.max(...examples.map(([line]) => line.length));
+  return examples.map(([line, does]) => `  ${line.padEnd(width)}   ${does}\n`).join('');
+}
+
 export function verbNamed(verbs: readonly Verb[], name = ''): Verb | undefined {
   return verbs.find((verb) => verb.name === name || verb.aliases?.includes(name));
 }

@@ -2,7 +2,11 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 
-export const USAGE = `npm run simulate -- [options]
+export const USAGE = `Usage: npm run simulate -- [options]
+
+Runs whole clusters with random faults, in simulated time.
+simulator/cluster/README.md explains it.
+
   --seeds N     the number of seeds (default 200)
   --start S     the first of them (default 1)
   --hours H     the simulated hours to run, instead of a number of seeds

@@ -7,13 +7,20 @@ import { copyFileSync, existsSync, readFileSync, readdirSync, statSync } from 'n
 import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
+import { program } from 'commander';
 import { BUNDLED_PROTOS, bundledPrograms } from './artefact/bundle.js';
 import { writeArchive } from './artefact/tar.js';
 
-const { values } = parseArgs({ options: { out: { type: 'string' } } });
+const options = program
+  .name('npm run artefact --')
+  .description(
+    'Packs everything that a host needs besides Node. docs/ec2.md shows how to install it.',
+  )
+  .option('--out <folder>', 'where to write it (default: dist/artefact)')
+  .parse()
+  .opts();
 const root = fileURLToPath(new URL('..', import.meta.url));
-const out = resolve(values.out ?? join(root, 'dist/artefact'));
+const out = resolve(options.out ?? join(root, 'dist/artefact'));
 process.chdir(root);
 
 const { version, license, engines } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -47,11 +54,7 @@ writeArchive(out, `relevo-${version}`, `relevo-${version}`, [
 copyFileSync('deploy/aws/instance/install.sh', join(out, 'install.sh'));
 
 function file(path, named = path) {
-  return {
-    name: named,
-    data: readFileSync(path),
-    isExecutable: (statSync(path).mode & 0o100) !== 0,
-  };
+  return { name: named, data: readFileSync(path) };
 }
 
 /** All files below `from` whose names end in `ending`, moved to `to`. */

@@ -1,8 +1,8 @@
 // Updates docs/requirements.md: lists for each requirement the tests that have its number in their names. With --check,
 // writes nothing, and exits with 1 if the page is out of date.
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
+import { repositoryFiles } from '../dist/testing/harness/repository.js';
 
 const PAGE = new URL('../docs/requirements.md', import.meta.url);
 const NONE = '-';
@@ -13,6 +13,10 @@ const fresh = page
   .split('\n')
   .map((line) => withTests(line))
   .join('\n');
+for (const [, number] of fresh.matchAll(/^\| \*\*(R\d+)\*\* .*\| - \|$/gm)) {
+  console.error(`No test has ${number} in its name. Each requirement needs one.`);
+  process.exitCode = 1;
+}
 if (!process.argv.includes('--check')) writeFileSync(PAGE, fresh);
 else if (fresh !== page) {
   console.error('docs/requirements.md names other tests than there are: npm run fix');
@@ -29,21 +33,12 @@ function withTests(line) {
 
 function testsByRequirement() {
   const found = new Map();
-  for (const path of testFiles()) {
+  for (const path of repositoryFiles().filter((file) => file.endsWith('.test.ts'))) {
     for (const number of numbersIn(readFileSync(new URL(`../${path}`, import.meta.url), 'utf8'))) {
       found.set(number, [...(found.get(number) ?? []), `\`${path}\``]);
     }
   }
   return found;
-}
-
-function testFiles() {
-  const listed = execFileSync('git', ['ls-files', '-co', '--exclude-standard', '*.test.ts'], {
-    cwd: new URL('..', import.meta.url),
-    encoding: 'utf8',
-  });
-  const files = listed.split('\n').filter((name) => name !== '');
-  return files.filter((name) => existsSync(new URL(`../${name}`, import.meta.url))).sort();
 }
 
 /** The requirement numbers in the names of a file's tests and describe blocks. */

@@ -9,65 +9,75 @@ import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-const NODE_MAJOR_MIN = 20;
+const INSTALLED = 'node_modules/.relevo-lock';
+const BUILT = 'dist/.stamp';
 
 process.chdir(join(dirname(fileURLToPath(import.meta.url)), '..'));
+refuseOldNode();
+setUp(process.argv.includes('--dev')).catch((error) => {
+  console.error(`relevo: ${error.message}`);
+  process.exit(1);
+});
 
-const major = Number(process.versions.node.split('.')[0]);
-if (major < NODE_MAJOR_MIN) {
+function refuseOldNode() {
+  const oldest = JSON.parse(textOf('package.json')).engines.node.replace('>=', '');
+  const rank = (version) => Number(version.split('.')[0]) * 1000 + Number(version.split('.')[1]);
+  if (rank(process.versions.node) >= rank(oldest)) return;
   console.error(
-    `Relevo needs Node.js ${NODE_MAJOR_MIN} or later; this is ${process.versions.node} (${process.execPath}).\n` +
-      'The package of your Linux distribution may be too old. Install a current one from ' +
-      'https://nodejs.org/en/download, and run the command again.',
+    `Relevo needs Node.js ${oldest} or later, but this is ${process.versions.node}: get a newer one from https://nodejs.org/en/download`,
   );
   process.exit(2);
 }
-installIfNeeded(process.argv.includes('--dev'));
-// Code that uses a new message can't be built before that message is generated.
-if (!process.argv.includes('--no-build')) void buildIfStale();
 
-function installIfNeeded(needsDev) {
-  const lock = createHash('sha256').update(readFileSync('package-lock.json')).digest('hex');
-  const stamp = 'node_modules/.relevo-lock';
-  const installed = existsSync(stamp) ? readFileSync(stamp, 'utf8') : null;
-  // Packages for tests stay where they were installed before.
-  const hasDev = existsSync('node_modules/jest');
-  if (installed === lock && (hasDev || !needsDev)) return;
-  const withDev = needsDev || hasDev;
+async function setUp(needsDev) {
+  const { stampOfSources } = await import('./sources.js');
+  const { alone } = await import('./setup-lock.js');
+  const hash = createHash('sha256').update(readFileSync('package-lock.json')).digest('hex');
+  const stampOf = (withDev) =>
+    `${hash} ${process.platform} ${process.arch} ${withDev ? 'dev' : 'production'}`;
+  const isInstalled = () => [stampOf(true), stampOf(needsDev)].includes(textOf(INSTALLED));
+  // Code that uses a new message can't be built before that message is generated.
+  const isBuilt = () => process.argv.includes('--no-build') || textOf(BUILT) === stampOfSources();
+  if (isInstalled() && isBuilt()) return;
+  await alone(async () => {
+    if (!isInstalled()) {
+      // Packages for tests stay where they were installed before.
+      const withDev = needsDev || existsSync('node_modules/jest');
+      install(withDev);
+      writeFileSync(INSTALLED, stampOf(withDev));
+    }
+    if (!isBuilt()) await import('./build.js');
+  });
+}
+
+function install(withDev) {
   const what = withDev ? 'with those for tests, 350 MB' : '50 MB';
   console.error(`relevo: installing packages (${what}; only once) ...`);
   const begun = Date.now();
   // `npm ci` is stricter: it requires the packages of all platforms in the lock file, but a registry may offer only
-  // some. `--no-save` also respects the lock file, and does not change it.
+  // some. `--no-save` also respects the lock file, and does not change it. No package needs its install script, and only the
+  // linters need a newer Node than Relevo does.
+  const words = [
+    'install',
+    withDev ? '--include=dev' : '--omit=dev',
+    '--no-save',
+    '--ignore-scripts',
+    '--no-engine-strict',
+    '--no-audit',
+    '--no-fund',
+    '--loglevel=error',
+  ];
   // On Windows, npm is a script that only a shell can start.
-  const result = spawnSync(
-    'npm',
-    [
-      'install',
-      withDev ? '--include=dev' : '--omit=dev',
-      '--no-save',
-      '--no-audit',
-      '--no-fund',
-      '--loglevel=error',
-    ],
-    {
-      stdio: ['ignore', 'ignore', 'inherit'],
-      shell: process.platform === 'win32',
-    },
-  );
-  if (result.status !== 0) {
-    console.error(
-      'relevo: npm install failed (above); correct the problem, and run the command again.',
-    );
-    process.exit(1);
+  const { status } = spawnSync(`npm ${words.join(' ')}`, {
+    stdio: ['ignore', 'ignore', 'inherit'],
+    shell: true,
+  });
+  if (status !== 0) {
+    throw new Error('npm install failed (above); correct the problem, and run the command again.');
   }
   console.error(`relevo: installed in ${((Date.now() - begun) / 1000).toFixed(1)} s`);
-  writeFileSync(stamp, lock);
 }
 
-async function buildIfStale() {
-  const { stampOfSources } = await import('./sources.js');
-  const stamp = 'dist/.stamp';
-  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === stampOfSources()) return;
-  await import('./build.js');
+function textOf(file) {
+  return existsSync(file) ? readFileSync(file, 'utf8') : '';
 }

@@ -1,6 +1,7 @@
 // Bundles the four programs with all their imports. Shared code goes into separate chunks.
 import { spawnSync } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
+import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
@@ -97,9 +98,8 @@ function commit() {
 
 function filesOf({ outputFiles }, folder) {
   return outputFiles.map(({ path, contents }) => ({
-    name: `${folder}/${path.slice(path.lastIndexOf('/') + 1)}`,
+    name: `${folder}/${basename(path)}`,
     data: Buffer.from(contents),
-    isExecutable: contents[0] === '#'.charCodeAt(0),
   }));
 }
 

@@ -26,13 +26,13 @@ export function writeArchive(out, name, folder, files) {
 }
 
 /**
- * Returns the bytes of a .tar.gz. `files` are { name, data, isExecutable }: `name` is a path with forward slashes and
- * at most 100 bytes, `data` is a Buffer.
+ * Returns the bytes of a .tar.gz. `files` are { name, data }: `name` is a path with forward slashes and
+ * at most 100 bytes, `data` is a Buffer. A file that begins with `#!` is executable: a ZIP, and Windows, keep no modes.
  */
 function tarball(files) {
   const sorted = [...files].sort((a, b) => (a.name < b.name ? -1 : 1));
-  const parts = sorted.flatMap(({ name, data, isExecutable }) => [
-    header(name, data.length, isExecutable ? 0o755 : 0o644),
+  const parts = sorted.flatMap(({ name, data }) => [
+    header(name, data.length, data.toString('latin1', 0, 2) === '#!' ? 0o755 : 0o644),
     data,
     Buffer.alloc((BLOCK - (data.length % BLOCK)) % BLOCK),
   ]);

@@ -1,13 +1,21 @@
 /** Private keys get into neither a commit nor an image. */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import ignore from 'ignore';
 import { CertificateFolder } from '../../runtime/tls/authority/index.js';
 import { ROOT, textOf } from './tree.js';
 
-const isIgnored = (repository: string, path: string): boolean =>
-  spawnSync('git', ['check-ignore', '--quiet', path], { cwd: repository }).status === 0;
+/** Whether a `.gitignore` in one of the folders above the file excludes it. */
+function isIgnored(repository: string, path: string): boolean {
+  return path.split('/').some((_, depth, names) => {
+    const rules = join(repository, ...names.slice(0, depth), '.gitignore');
+    return (
+      existsSync(rules) &&
+      ignore().add(readFileSync(rules, 'utf8')).ignores(names.slice(depth).join('/'))
+    );
+  });
+}
 
 test.each(['certs', 'relevo-certificates', 'deploy/aws/relevo-certificates', 'data/tls'])(
   'git ignores %s, where commands of the documents put keys',
@@ -20,7 +28,6 @@ test.each(['certs', 'relevo-certificates', 'deploy/aws/relevo-certificates', 'da
 test('git ignores the keys of authorities in any folder of any repository', async () => {
   const repository = mkdtempSync(join(tmpdir(), 'relevo-repository-'));
   try {
-    execFileSync('git', ['init', '--quiet'], { cwd: repository });
     const terms = { days: 1, renewDays: 0, authorityDays: 1, now: Date.now() };
     const folder = new CertificateFolder(join(repository, 'mine'), terms);
     await folder.ensure([{ kind: 'client', name: 'me', hosts: [] }]);

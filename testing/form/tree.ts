@@ -1,8 +1,7 @@
 /** Lists the repository's files, and makes temporary projects with its rules, in which tests plant mistakes. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import {
   copyFileSync,
-  lstatSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -16,15 +15,7 @@ import { fileURLToPath } from 'node:url';
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-/** Every file that git has, or would add, with forward slashes, relative to the root. */
-export function repositoryFiles(): string[] {
-  const listed = execFileSync('git', ['ls-files', '-z', '-co', '--exclude-standard'], {
-    cwd: ROOT,
-    encoding: 'utf8',
-  });
-  const files = listed.split('\0').filter((file) => file !== '');
-  return files.filter((file) => lstatSync(join(ROOT, file), { throwIfNoEntry: false })?.isFile());
-}
+export { repositoryFiles } from '../harness/repository.js';
 
 export function textOf(file: string): string {
   return readFileSync(join(ROOT, file), 'utf8');

@@ -5,15 +5,11 @@ import { cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } 
 import { join } from 'node:path';
 import { plant, type NamedTest, type SourceBug } from './bug.js';
 import type { Report } from './outcome.js';
+import { repositoryFiles } from '../../harness/repository.js';
 
 /** Copies the sources with their uncommitted changes, and the build. The packages are shared. */
 export function copyRepository(root: string, copy: string): void {
-  const listed = execFileSync('git', ['ls-files', '-z', '-co', '--exclude-standard'], {
-    cwd: root,
-    encoding: 'utf8',
-  });
-  const files = listed.split('\0').filter((file) => file !== '' && existsSync(join(root, file)));
-  for (const file of [...files, 'dist']) {
+  for (const file of [...repositoryFiles(), 'dist']) {
     cpSync(join(root, file), join(copy, file), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'), 'junction');

@@ -37,7 +37,11 @@ export class ReportLog {
         return;
       case 'cut-off':
         if (report.reason === null) this.line('info', 'no longer cut off', {});
-        else this.line('warn', 'cut off', { reason: report.reason });
+        // A proxy may start before its nodes. If they can't be reached for another reason, that has its own warning.
+        else
+          this.line(this.#term === 0 && report.reason === 'no-node' ? 'info' : 'warn', 'cut off', {
+            reason: report.reason,
+          });
         return;
       case 'readers':
         this.line('info', 'nodes for reads', {

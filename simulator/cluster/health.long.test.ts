@@ -13,8 +13,8 @@ interface Trio {
 }
 
 /** Under load, with a leader. */
-function trio(): Trio {
-  const world = new World(quietPlan(4), new Trace(null), null);
+function trio(adaptive = true): Trio {
+  const world = new World(quietPlan(4, { adaptive }), new Trace(null), null);
   world.begin();
   world.run(3_500);
   const leader = world.nodes.find(({ replica }) => replica?.raft.role === 'leader');
@@ -53,18 +53,25 @@ test('a follower whose messages do not reach its leader reports it', () => {
   expect(problems(all)).toEqual(['', '', '']);
 });
 
-test('a leader without a majority reports it, and so do the nodes that lost it', () => {
-  const all = trio();
-  const { world, leader, follower, other } = all;
-  for (const node of [follower, other]) {
-    oneWay(world, leader, node);
-    oneWay(world, node, leader);
-  }
-  world.run(world.now + 450);
-  expect(problems(all)).toEqual(['no-quorum', 'leader-silent', 'leader-silent']);
-  world.run(world.now + 3_500);
-  expect(problems(all)).toEqual(['no-leader', '', '']);
-});
+test.each([
+  { adaptive: false, others: 'report it too', problem: 'leader-silent' },
+  { adaptive: true, others: 'have a new leader by then', problem: '' },
+])(
+  'a leader without a majority reports it; with adaptive timers $adaptive, the others $others',
+  ({ adaptive, problem }) => {
+    const all = trio(adaptive);
+    const { world, leader, follower, other } = all;
+    for (const node of [follower, other]) {
+      oneWay(world, leader, node);
+      oneWay(world, node, leader);
+    }
+    world.run(world.now + 450);
+    expect(problems(all)).toEqual(['no-quorum', problem, problem]);
+    expect([follower, other].some(({ replica }) => replica?.raft.role === 'leader')).toBe(adaptive);
+    world.run(world.now + 3_500);
+    expect(problems(all)).toEqual(['no-leader', '', '']);
+  },
+);
 
 test('a follower of a new leader with a hanging disk cannot confirm reads', () => {
   const all = trio();

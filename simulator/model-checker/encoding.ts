@@ -170,6 +170,7 @@ function encodePeer(to: Hasher, peer: Peer, order: Permutation): void {
   to.put(peer.matchIndex).put(peer.nextIndex).put(peer.commitSent);
   to.put(bit(peer.probedAt !== null))
     .put(bit(peer.gone))
+    .put(bit(peer.awaitsCommit))
     .put(peer.inflight.length);
   for (const last of peer.inflight) to.put(last);
 }
@@ -187,7 +188,10 @@ function refuseOthers(core: RaftState): void {
     (leadership === null ||
       (leadership.announceDue === null &&
         leadership.transfer === null &&
-        leadership.peers.every(({ sending }) => sending === null)));
+        leadership.peers.every(
+          ({ sending, excusedMs, roundTripMs }) =>
+            sending === null && excusedMs === 0 && roundTripMs === 0,
+        )));
   if (!off) throw new Error('a node has state that small worlds lack: encode it, or switch it off');
 }
 
@@ -219,7 +223,10 @@ export function encodeMessage(
       to.put(bit(message.confirmed === true));
       break;
     case 'append-reply':
-      if (message.success) to.put(6).put(message.matchIndex);
+      if (message.success)
+        to.put(6)
+          .put(message.matchIndex)
+          .put(bit(message.awaitsCommit === true));
       else {
         to.put(7).put(message.refusedIndex).put(message.hint.index).put(message.hint.term);
         to.put(bit(message.lost === true));

@@ -1,48 +1,56 @@
 /** Which node answers a request, through the proxy and directly. */
-import { followersOf, leaderOf, sharedCluster, until, withCluster } from './temporary.js';
+import { followersOf, sharedCluster, until, withCluster } from './temporary.js';
 import type { Cluster } from '../../tools/cluster/index.js';
+import { loadProxyConfig } from '../../runtime/config/index.js';
+import { startProxy } from '../../services/proxy/process.js';
 
-describe('routing', () => {
-  // With a timeout that adapts, a follower on a busy machine leaves the rotation for a part of a burst.
-  const temporary = sharedCluster({ environment: { NODE_SILENCE: '3s' } });
-
-  test('R47 R48 300 reads over two followers are 150 and 150, the leader none', async () => {
-    const { cluster, connect } = temporary();
-    // The client knows only the proxy's address.
-    const client = await connect();
-    await client.put('1', '1');
-    const burst = async () => {
-      const leader = await leaderOf(cluster);
+test('R47 R48 300 reads over two followers are 150 and 150, the leader none', async () => {
+  // A follower that pauses leaves the rotation by design. On a busy machine any process may pause, so all those times are long here.
+  const patient = {
+    electionTimeout: '60s',
+    environment: { HEARTBEAT: '10s', NODE_SILENCE: '60s' },
+  };
+  await withCluster(patient, async ({ cluster, connect }) => {
+    const followers = await followersOf(cluster);
+    const { environment = {} } = cluster.proxies[0]?.process.settings ?? {};
+    const config = {
+      ...loadProxyConfig([], environment, cluster.logDirectory),
+      readPatienceMs: 60_000,
+    };
+    // That last time is not a setting, so a proxy in this process replaces that of the cluster.
+    await cluster.kill('proxy');
+    const proxy = await startProxy(config, () => undefined);
+    try {
+      // The client knows only the proxy's address.
+      const client = await connect();
+      await client.put('1', '1');
+      for (const name of followers) {
+        const { id } = cluster.node(name);
+        await until(
+          `${name} answers reads`,
+          async () => (await client.getWithMeta('1')).servedBy === id,
+        );
+      }
       const before = await readsByNode(cluster);
       const answers = await Promise.all(Array.from({ length: 300 }, () => client.getWithMeta('1')));
       const after = await readsByNode(cluster);
-      const read = cluster.nodes.map(({ name }) => ({
-        name,
-        reads: (after.get(name) ?? 0) - (before.get(name) ?? 0),
-      }));
-      return { leader, answers, read };
-    };
-    // On a busy machine a slow follower leaves the rotation, or its reads are sent again. Such a burst says nothing
-    // about the shares.
-    let seen = await burst();
-    await until('a burst that reaches several nodes, with each read sent once', async () => {
-      const counts = seen.read.map(({ reads }) => reads);
-      if (Math.max(...counts) < 300 && counts.reduce((sum, n) => sum + n) === 300) return true;
-      seen = await burst();
-      return false;
-    });
-    const { leader, answers, read } = seen;
-    expect(read).toEqual(
-      cluster.nodes.map(({ name }) => ({ name, reads: name === leader ? 0 : 150 })),
-    );
-    expect(answers.every(({ pair, linearizable }) => pair?.text === '1' && linearizable)).toBe(
-      true,
-    );
-    const servers = new Set(answers.map(({ servedBy }) => servedBy));
-    expect(servers).toEqual(
-      new Set((await followersOf(cluster)).map((name) => cluster.node(name).id)),
-    );
+      for (const { name, id } of cluster.nodes) {
+        const share = followers.includes(name) ? 150 : 0;
+        expect((after.get(name) ?? 0) - (before.get(name) ?? 0)).toBe(share);
+        expect(answers.filter(({ servedBy }) => servedBy === id)).toHaveLength(share);
+      }
+      expect(answers.every(({ pair, linearizable }) => pair?.text === '1' && linearizable)).toBe(
+        true,
+      );
+      await client.close();
+    } finally {
+      await proxy.stop();
+    }
   });
+});
+
+describe('routing', () => {
+  const temporary = sharedCluster({});
 
   test('R33 R46 R55 each node can be asked directly, and a follower forwards writes', async () => {
     const { cluster, connect } = temporary();

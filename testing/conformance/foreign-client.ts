@@ -51,15 +51,19 @@ export const goClient: ForeignClient = {
 
 async function curl(address: string, { method, request, requestId }: ForeignCall): Promise<Answer> {
   const options = ['--schema', 'proto', '--protocol', 'grpc', '--http2-prior-knowledge', '-v'];
-  const { failed, stdout, stderr } = await run(process.execPath, [
-    BUF,
-    'curl',
-    ...options,
-    ...(requestId === undefined ? [] : ['-H', `relevo-request-id: ${requestId}`]),
-    '-d',
+  const { failed, stdout, stderr } = await run(
+    process.execPath,
+    [
+      BUF,
+      'curl',
+      ...options,
+      ...(requestId === undefined ? [] : ['-H', `relevo-request-id: ${requestId}`]),
+      // From standard input, because Linux limits an argument to 128 KiB.
+      '--data=@-',
+      `http://${address}/${method}`,
+    ],
     JSON.stringify(request),
-    `http://${address}/${method}`,
-  ]);
+  );
   if (!failed) return { response: JSON.parse(stdout) as Record<string, unknown> };
   const status = /\{\s*"code"[^]*\}\s*$/.exec(stderr)?.[0] ?? '{"code": "?", "message": "?"}';
   const { code, message } = JSON.parse(status) as { code: string; message: string };

@@ -75,7 +75,7 @@ describe('verbs that observe', () => {
   test('dashboard prints the address and opens a tunnel; AWS never sees the token', async () => {
     const token = 'the-token_0123456789';
     const outputs: string[] = [];
-    writeFileSync(join(folder, '.env'), `PLAINTEXT=all\nPAGE_TOKEN=${token}\n`);
+    writeFileSync(join(folder, '.env'), `PLAINTEXT=all\nDASHBOARD_TOKEN=${token}\n`);
     amazon.shell = (line) => {
       outputs.push(sh(line.replaceAll(PROXY_SETTINGS, join(folder, '.env'))));
       return outputs.at(-1) ?? '';

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { IdMap } from './id-map.js';
+import { sized } from '../../testing/jest/size.js';
 
 /** Neighbours, ids far apart, and the largest there are. */
 const id = fc.oneof(
@@ -41,7 +42,7 @@ test('does what a Map does, and goes through its ids in order', () => {
       expect([...map.values()]).toEqual(inOrder.map(([, value]) => value));
       for (const [id, value] of model) expect(map.get(id)).toBe(value);
     }),
-    { numRuns: 500 },
+    { numRuns: sized(500) },
   );
 });
 

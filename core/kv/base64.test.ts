@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { fromBase64, toBase64 } from './base64.js';
+import { sized } from '../../testing/jest/size.js';
 
 test.each([
   ['', ''],
@@ -54,7 +55,7 @@ test('each text stands for one byte-string, and each byte-string has one text', 
       const bytes = fromBase64(text);
       if (bytes !== null) expect(toBase64(bytes)).toBe(text);
     }),
-    { numRuns: 5_000 },
+    { numRuns: sized(5_000) },
   );
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (codes) => {

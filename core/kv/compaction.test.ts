@@ -4,6 +4,7 @@ import { Keyspace } from './keyspace.js';
 import { Driver, EVERYTHING, put, range, remove, txn } from './testing/driver.js';
 import type { Change, Pair, HistoryPosition } from './types.js';
 import { finish } from './work.js';
+import { sized } from '../../testing/jest/size.js';
 
 /** All versions that are in memory, visible or not. */
 function versionsIn(keyspace: Keyspace): Pair[] {
@@ -53,7 +54,7 @@ describe('compaction', () => {
           expect(versionsIn(keyspace)).toEqual(visible);
         },
       ),
-      { numRuns: 300 },
+      { numRuns: sized(300) },
     );
   });
 

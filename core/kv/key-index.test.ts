@@ -2,9 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { KeyIndex } from './key-index.js';
-
-/** `npm run proof` tries three times as much. */
-const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
+import { sized } from '../../testing/jest/size.js';
 
 /** The simplest ordered map: it is sorted for each read. */
 class SortedOnDemand extends Map<string, number> {
@@ -91,23 +89,25 @@ describe.each([0, 127, 200])('KeyIndex, for keys with a common start of %i bytes
         expect([...dumb].every(([key, value]) => map.get(key) === value)).toBe(true);
         expect(map.get('nowhere')).toBeUndefined();
       }),
-      { numRuns: 60 },
+      { numRuns: sized(60) },
     );
   });
 
   test('nodes are well filled, by keys in order as by others, and merge as keys go', () => {
-    const count = 64 * 1000;
+    // Keys have two bytes.
+    const leaves = Math.min(1000, sized(1000, 256));
+    const count = 64 * leaves;
     for (const [stride, nodesMax] of [
-      [1, 1050],
-      [40_503, 1700],
+      [1, 1.05 * leaves],
+      [40_503, 1.7 * leaves],
     ] as const) {
       const map = new NamedIndex();
       for (let i = 0; i < count; i++) map.set(keyOf((i * stride) % count), i);
       expect(map.size).toBe(count);
       expect(map.nodeCount).toBeLessThan(nodesMax);
       for (let i = 0; i < count; i++) if (i % 64 !== 0) map.delete(keyOf(i));
-      expect(map.size).toBe(1000);
-      expect(map.nodeCount).toBeLessThan(80);
+      expect(map.size).toBe(leaves);
+      expect(map.nodeCount).toBeLessThan(0.08 * leaves);
     }
   });
 
@@ -150,7 +150,7 @@ describe.each([0, 127, 200])('KeyIndex, for keys with a common start of %i bytes
         expect(map.count(keyOf(99), keyOf(433))).toBe(dumb.between(keyOf(99), keyOf(433)).length);
         expect([...dumb].every(([key, value]) => map.get(key) === value)).toBe(true);
       }),
-      { numRuns: 40 * LONGER },
+      { numRuns: sized(40) },
     );
   });
 

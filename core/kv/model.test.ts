@@ -8,9 +8,7 @@ import { put, remove, storeFrom, txn } from './testing/driver.js';
 import type { Applied, Command } from './command.js';
 import type { Operation } from './types.js';
 import { isReadOnly } from './validation.js';
-
-/** `npm run proof` tries three times as much. */
-const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
+import { sized } from '../../testing/jest/size.js';
 
 /** Refusals are compared by code: their words are for people. */
 function plain(applied: Applied): Outcome {
@@ -97,7 +95,7 @@ describe('the store, compared with a dumb one', () => {
         const copy = storeFrom(store.lines(), dumb.index);
         expect([copy.hash(), copy.memory]).toEqual([store.hash(), store.memory]);
       }),
-      { numRuns: 270 * LONGER },
+      { numRuns: sized(270, 270) },
     );
     // The commands came into every corner, or the comparison says little. One is rare; session-table.test.ts has it.
     seen.delete('gone');
@@ -157,7 +155,7 @@ describe('the store, compared with a dumb one', () => {
         expect(copy.hash()).toBe(store.hash());
         expect(copy.historyBytes).toEqual(store.historyBytes);
       }),
-      { numRuns: 100 },
+      { numRuns: sized(100) },
     );
   });
 
@@ -180,7 +178,7 @@ describe('the store, compared with a dumb one', () => {
         expect(encodeCommand(decoded)).toBe(text);
         expect(text).not.toContain('\n');
       }),
-      { numRuns: 700 * LONGER },
+      { numRuns: sized(700) },
     );
   });
 });

@@ -7,6 +7,7 @@ import { encodeResponse, parseRequest } from './operations/index.js';
 import { outlineOf, withoutPairs } from './outline.js';
 import { Driver, put } from './testing/driver.js';
 import type { Range, RangeResult, Txn, TxnResult } from './types.js';
+import { sized } from '../../testing/jest/size.js';
 
 type Step = NonNullable<NewRequest<'Txn'>['success']>[number];
 
@@ -77,7 +78,7 @@ test('for any transaction, also between two changes of a range', () => {
     expect(withoutEncodedPairs('Txn', whole)).toEqual(outline);
     expect(completed(driver, request, outline)).toEqual(whole);
   };
-  fc.assert(fc.property(steps, check), { numRuns: 300, examples: [[between]] });
+  fc.assert(fc.property(steps, check), { numRuns: sized(300), examples: [[between]] });
 });
 
 test('for a transaction whose ranges the node has not read', () => {

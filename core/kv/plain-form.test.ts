@@ -5,6 +5,7 @@ import { encodeCommand } from './command-encoding.js';
 import { Malformed } from './json-members.js';
 import { COUNT, numberOf, TEXT } from './plain-form.js';
 import { keyLine, oldLine, parseAnyLine, parseStateLine } from './state-lines.js';
+import { sized } from '../../testing/jest/size.js';
 
 /** What a reader makes of a text: a value, or that it is refused, and why. */
 function outcome(read: (text: string) => unknown, text: string): unknown {
@@ -53,7 +54,7 @@ describe('the plain form', () => {
       fc.property(spoilt(command), (text) => {
         expect(outcome(decodeCommand, text)).toEqual(outcome(decodeAnyCommand, text));
       }),
-      { numRuns: 3000 },
+      { numRuns: sized(3000) },
     );
   });
 
@@ -78,7 +79,7 @@ describe('the plain form', () => {
           expect(outcome(parseStateLine, text)).toEqual(outcome(parseAnyLine, text));
         },
       ),
-      { numRuns: 3000 },
+      { numRuns: sized(3000) },
     );
   });
 

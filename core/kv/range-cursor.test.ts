@@ -5,9 +5,7 @@ import { Store } from './store.js';
 import { Choices, someCommand } from './testing/commands.js';
 import { Driver, put, range, remove, txn } from './testing/driver.js';
 import type { Pair, Range, RangeResult } from './types.js';
-
-/** `npm run proof` tries three times as many. */
-const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
+import { sized } from '../../testing/jest/size.js';
 
 const scripts = fc.array(fc.array(fc.nat(1 << 20), { minLength: 3, maxLength: 30 }), {
   minLength: 4,
@@ -70,7 +68,7 @@ describe('RangeCursor', () => {
         });
         expect(found).toEqual(expected);
       }),
-      { numRuns: 500 * LONGER },
+      { numRuns: sized(500) },
     );
   });
 
@@ -112,7 +110,7 @@ describe('RangeCursor', () => {
           apply(script[marker + messages]);
         }
       }),
-      { numRuns: 500 * LONGER },
+      { numRuns: sized(500) },
     );
   });
 

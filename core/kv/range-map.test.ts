@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { inRange } from './keyspace.js';
 import { RangeMap } from './range-map.js';
 import type { KeyRange } from './types.js';
+import { sized } from '../../testing/jest/size.js';
 
 const byteString = fc
   .array(fc.constantFrom(0, 1, 97, 98, 254, 255), { maxLength: 3 })
@@ -21,7 +22,7 @@ test('finds exactly the ranges that contain a key, also after others were remove
       expect(new Set(found)).toEqual(new Set(stay.filter((each) => inRange(key, each))));
       expect(found).toHaveLength(new Set(found).size);
     }),
-    { numRuns: 2_000 },
+    { numRuns: sized(2_000) },
   );
 });
 

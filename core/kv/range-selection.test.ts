@@ -7,9 +7,7 @@ import { Choices, withSelection } from './testing/commands.js';
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';
 import { ModelStore } from './testing/model-store.js';
 import type { Operation, Pair, Range, RangeResult } from './types.js';
-
-/** `npm run proof` tries three times as many. */
-const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
+import { sized } from '../../testing/jest/size.js';
 
 const keyOf = (at: number): string => `k${String(at).padStart(6, '0')}`;
 const all = (more: Partial<Range>): Range => range('\0', '\0', more);
@@ -125,7 +123,7 @@ describe('compared with the simple model', () => {
         for (const each of later) driver.do(each);
         expect(driver.apply(command)).toEqual(expected);
       }),
-      { numRuns: 200 * LONGER },
+      { numRuns: sized(200) },
     );
   });
 
@@ -159,7 +157,7 @@ describe('compared with the simple model', () => {
           }
         }
       }),
-      { numRuns: 200 * LONGER },
+      { numRuns: sized(200, 200) },
     );
     expect(Math.min(seen.emptyParts, seen.moves)).toBeGreaterThan(50);
   });

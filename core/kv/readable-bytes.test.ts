@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { fromBytes, fromText } from './byte-string.js';
 import { readableKey, readableValue } from './readable-bytes.js';
+import { sized } from '../../testing/jest/size.js';
 
 /** What `printf %b` does. */
 function unescaped(text: string): string {
@@ -60,6 +61,6 @@ test('any key and value can be read back from their line, which has no control c
       expect([unescaped(line.slice(0, at)), unescaped(line.slice(at + 3))]).toEqual([key, value]);
       expect(line).not.toMatch(/[\p{Cc}\u2028\u2029]/u);
     }),
-    { numRuns: 200 },
+    { numRuns: sized(200) },
   );
 });

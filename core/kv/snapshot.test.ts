@@ -8,9 +8,7 @@ import { Choices, someCommand } from './testing/commands.js';
 import { Driver, put, remove, storeFrom, txn } from './testing/driver.js';
 import type { Applied, Command } from './command.js';
 import { WorkCounter } from './work.js';
-
-/** `npm run proof` tries three times as many. */
-const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
+import { sized } from '../../testing/jest/size.js';
 
 /** Commands and, for each, the choices of what else happens; made with a store as the surroundings. */
 function story(script: readonly (readonly number[])[]): { texts: string[]; extras: number[] } {
@@ -93,7 +91,7 @@ describe('snapshots', () => {
         expect([...other.lines()]).toEqual([...store.lines()]);
         expect(other.historyBytes).toEqual(store.historyBytes);
       }),
-      { numRuns: 135 * LONGER },
+      { numRuns: sized(135) },
     );
   });
 
@@ -116,7 +114,7 @@ describe('snapshots', () => {
         while (original.work(1));
         expect(restored.hash()).toBe(original.hash());
       }),
-      { numRuns: 135 * LONGER },
+      { numRuns: sized(135) },
     );
   });
 

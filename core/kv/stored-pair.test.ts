@@ -4,6 +4,7 @@ import { encode, int64Of } from '../protobuf/index.js';
 import { fromBytes } from './byte-string.js';
 import { compareKeyAt, encodedBytesOf, plainPair, StoredPair, writePair } from './stored-pair.js';
 import type { Pair } from './types.js';
+import { sized } from '../../testing/jest/size.js';
 
 const count = fc.oneof(fc.nat(200), fc.maxSafeNat());
 /** Many have a long common start. */
@@ -45,6 +46,6 @@ test('stored keys are compared like byte-strings', () => {
       expect(Math.sign(found.compareKey(stored(other)[0]))).toBe(expected);
       expect(compareKeyAt(bytes, 3, one.key)).toBe(0);
     }),
-    { numRuns: 500 },
+    { numRuns: sized(500) },
   );
 });

@@ -4,6 +4,7 @@ import { RaftLog, entryBytes, type LogState } from './log.js';
 import { isQuorum, quorumValue } from './quorum.js';
 import { draw } from './random.js';
 import { at, command, entriesOf, members } from './testing/solo.js';
+import { sized } from '../../testing/jest/size.js';
 
 const logOf = (state: LogState): RaftLog =>
   new RaftLog(state, [{ index: state.base.index, membership: members([1]) }]);
@@ -62,7 +63,7 @@ test('rule 24: the log against a dumb one, on random appends, cuts, syncs and dr
         compare(log, dumb, now);
       }
     }),
-    { numRuns: 500 },
+    { numRuns: sized(500) },
   );
 });
 

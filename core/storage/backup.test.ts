@@ -1,8 +1,9 @@
+import zlib from 'node:zlib';
 import fc from 'fast-check';
 import { LINE_BYTES_MAX } from './line-file.js';
 import { backupReader, backupWriter, type BackupHeader } from './backup.js';
 import { snapshotHeader } from './snapshot-file.js';
-import { crc32 } from './crc32.js';
+import { crc32, useNativeCrc32 } from './crc32.js';
 import { footerOf } from './line-file.js';
 
 const LINES = [
@@ -115,6 +116,7 @@ test('the reader keeps only the last line, so a file may be larger than any stri
 });
 
 test('the longest lines that the writer takes can be read, and a longer one is refused', () => {
+  useNativeCrc32(zlib.crc32);
   const longest = 'x'.repeat(LINE_BYTES_MAX - 1);
   const bytes = file([longest, longest]);
   const reader = backupReader({ add: () => undefined });

@@ -9,9 +9,7 @@ import {
 } from '../../simulator/cluster/index.js';
 import { RULES } from './rules.js';
 import type { StorageEvent } from './types.js';
-
-/** `npm run proof` tries three times as much. */
-const LONGER = process.env['LONG_FORM'] === undefined ? 1 : 3;
+import { sized } from '../../testing/jest/size.js';
 
 type Action =
   | { readonly do: 'append'; readonly count: number }
@@ -247,7 +245,7 @@ test('rules 20, 32, 35, R32: any appends, cuts, snapshots, votes and crashes', (
     fc.property(fc.nat(), scripts, (seed, script) => {
       play(seed, script);
     }),
-    { numRuns: 150 * LONGER },
+    { numRuns: sized(150) },
   );
 });
 

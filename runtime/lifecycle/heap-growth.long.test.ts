@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { needs } from '../../testing/jest/needs.js';
 
 const MODULE = new URL('../../dist/runtime/lifecycle/heap-growth.js', import.meta.url);
 
@@ -30,16 +31,12 @@ async function markingTrace(setUp: string): Promise<string> {
 }
 
 // Later releases of V8 use other words.
-const onNode20 = process.versions.node.startsWith('20.') ? test : test.skip;
-
-onNode20(
-  'a large heap is marked at the pace of allocation, and not by the clock',
-  async () => {
+needs('Node 20', process.versions.node.startsWith('20.'))('the trace of V8', () => {
+  test('a large heap is marked at the pace of allocation, and not by the clock', async () => {
     const usual = await markingTrace("setFlagsFromString('--heap-growing-percent=30')");
     expect(usual.includes('based on time')).toBe(true);
     const ours = await markingTrace('limitHeapGrowth()');
     expect(ours.includes('based on allocation')).toBe(true);
     expect(ours.includes('based on time')).toBe(false);
-  },
-  120_000,
-);
+  }, 120_000);
+});

@@ -18,6 +18,7 @@ import { encodeRequest, Relevo, RelevoError, type Compare, type Txn } from './in
 import { endOfPrefix, keysOf, leaseIdOf, putRequest, txnRequest } from './requests.js';
 import { parseRequestId } from './results.js';
 import { AgreeingServer } from './testing/library-methods.js';
+import { sized } from '../../testing/jest/size.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const header = { revision: 7 };
@@ -68,7 +69,7 @@ test('text is sent as UTF-8, and bytes as they are', () => {
       [key, value].map((each) => Buffer.from(each)),
     );
   });
-  fc.assert(property, { numRuns: 300 });
+  fc.assert(property, { numRuns: sized(300) });
 });
 
 test('a range has the pairs of all its responses, in order', async () => {
@@ -88,7 +89,7 @@ test('a range has the pairs of all its responses, in order', async () => {
       pairs.map((pair) => ({ ...pair, key: latin1(pair.key), value: latin1(pair.value) })),
     ).toEqual(all.flat());
   });
-  await fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: sized(50) });
 });
 
 test('a repeated write whose response is compacted is done, and says what is left out', async () => {

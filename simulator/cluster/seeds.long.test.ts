@@ -27,7 +27,10 @@ const SEEDS: readonly (readonly [number, string])[] = [
     78550,
     'the longest log was that of a node whose removal was not committed, and it did not campaign',
   ],
-  [13672014, 'the simulator gave a watch stream several messages at once, which production never does'],
+  [
+    13672014,
+    'the simulator gave a watch stream several messages at once, which production never does',
+  ],
   [48211131, 'the same'],
   [48211194, 'the same'],
   [15578169, 'a node whose disk had failed answered a long range in one event'],

@@ -1,8 +1,9 @@
 import { etcdWire } from './wire.js';
 import { EVENTS, runOverEtcd, type WorldEvent } from './world.js';
+import { sized } from '../../testing/jest/size.js';
 
 /** `npm run simulate -- --over-etcd --seeds N` runs more. */
-const SEEDS = 150;
+const SEEDS = sized(150);
 
 test('no write in front of etcd is applied twice, lost, or answered wrongly', () => {
   const seen = new Set<WorldEvent>();

@@ -1,7 +1,8 @@
 import { elected, leaderOf, until } from './testing/played.js';
 import type { Playground } from './index.js';
+import { sized } from '../../testing/jest/size.js';
 
-const KILLS = 50;
+const KILLS = sized(50);
 
 test('after the death of a leader, more than one node rarely campaigns', () => {
   let repeated = 0;

@@ -25,7 +25,7 @@ let proxyPort: number;
 let proxyHttpPort: number;
 const services: ChildProcess[] = [];
 
-const script = new URL('../../scripts/artefact.js', import.meta.url).pathname;
+const script = join(import.meta.dirname, '../../scripts/artefact.js');
 
 function build(name: string): { readonly file: string; readonly sum: string } {
   const out = join(root, name);

@@ -9,6 +9,7 @@ import { ClusterProcess, readReplica, type Cluster } from '../../tools/cluster/i
 import { elsewhereMissing, launcher, type Elsewhere } from './elsewhere.js';
 import { runRelevo } from './service.js';
 import { until, withCluster } from './temporary.js';
+import { needs } from '../jest/needs.js';
 
 const MISSING = elsewhereMissing();
 /** Listens on the same ports as the first, so that it needs no other settings. */
@@ -19,14 +20,8 @@ const WRITER = join(import.meta.dirname, '../../dist/testing/cluster/writer.js')
 /** Longer than it takes until the process counts as dead, and is replaced. */
 const TAKEOVER_MS_MAX = 40_000;
 
-/** Without namespaces this test proves nothing. If proofs are required, that is a failure. */
-async function withTwoPlaces(body: (cluster: Cluster) => Promise<void>): Promise<void> {
-  if (MISSING === null) {
-    await withCluster({ nodes: 1, environment: PATIENT }, ({ cluster }) => body(cluster));
-    return;
-  }
-  console.warn(`NOT RUN: a data directory that two containers or hosts see. ${MISSING}`);
-  expect(process.env['CI'] === 'true' ? MISSING : null).toBeNull();
+function withTwoPlaces(body: (cluster: Cluster) => Promise<void>): Promise<void> {
+  return withCluster({ nodes: 1, environment: PATIENT }, ({ cluster }) => body(cluster));
 }
 
 /** Starts the same node a second time, in another container or on another host. */
@@ -72,7 +67,7 @@ async function keysAt(address: string): Promise<ReadonlySet<string>> {
 const missing = (keys: readonly string[], found: ReadonlySet<string>): string[] =>
   keys.filter((key) => !found.has(key));
 
-describe('a data directory', () => {
+needs(`namespaces: ${MISSING}`, MISSING === null)('a data directory', () => {
   test('is mounted at another path in another container: the second process is refused', async () => {
     await withTwoPlaces(async (cluster) => {
       const { process: ada, dataDirectory, address } = cluster.node('ada');

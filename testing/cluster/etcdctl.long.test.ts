@@ -1,9 +1,9 @@
 /** Debian's `etcdctl` (3.4) works with a cluster as with etcd, also while the leader dies. */
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { leaderOf, sharedCluster, until } from './temporary.js';
+import { needs } from '../jest/needs.js';
 
 const isInstalled = spawnSync('etcdctl', ['version']).status === 0;
-const title = isInstalled ? 'etcdctl' : 'etcdctl is not installed: apt-get install etcd-client';
 
 interface Ended {
   readonly status: number | null;
@@ -20,7 +20,7 @@ interface Json {
   readonly members?: readonly { readonly ID: number; readonly clientURLs: readonly string[] }[];
 }
 
-(isInstalled ? describe : describe.skip)(title, () => {
+needs('etcd-client', isInstalled)('etcdctl', () => {
   const shared = sharedCluster({});
 
   function start(words: readonly string[]): ChildProcessWithoutNullStreams {

@@ -8,6 +8,7 @@ import process from 'node:process';
 import { cluster as makeCertificates } from '../../runtime/tls/testing/certificates.js';
 import { runRelevo, startService, writeDotEnv, type Environment, type Running } from './service.js';
 import { until } from './temporary.js';
+import { needs } from '../jest/needs.js';
 
 const HOSTS = ['ada', 'bob', 'cy', 'proxy', 'client', 'outsider'] as const;
 type Host = (typeof HOSTS)[number];
@@ -84,13 +85,7 @@ async function causesInStatus(): Promise<string> {
   return (await relevo('client', 'doctor')).out;
 }
 
-if (!canRun) {
-  test('the usual mistakes on five hosts', () => {
-    const missing = 'It needs root on Linux, with ip and nft.';
-    console.warn(`NOT RUN: the usual mistakes on five hosts. ${missing}`);
-    expect(process.env['CI'] === 'true' ? missing : null).toBeNull();
-  });
-} else {
+needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five hosts', () => {
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'relevo-mistakes-'));
     writeDotEnv(folder, { RELEVO_ENDPOINTS: '172.31.0.14:2379', PLAINTEXT: 'all' });
@@ -243,4 +238,4 @@ if (!canRun) {
     },
     TEST_MS,
   );
-}
+});

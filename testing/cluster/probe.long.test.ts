@@ -13,6 +13,7 @@ import { EtcdConnection } from '../../tools/bench/etcd-connection.js';
 import { choosePort } from '../../tools/cluster/ports.js';
 import { definitionOf } from '../etcd/connection.js';
 import { leaderOf, until, withCluster } from './temporary.js';
+import { needs } from '../jest/needs.js';
 
 const COMMAND = fileURLToPath(new URL('../../dist/services/client/main.js', import.meta.url));
 
@@ -92,10 +93,9 @@ test('a user with few keys needs --prefix, with TLS too', async () => {
 
 const etcdVersion = EtcdCluster.installed();
 
-// Only a real etcd has ids above 2^53 in its responses.
-(etcdVersion === null ? test.skip : test)(
-  'it works through a proxy in front of etcd, with and without a login',
-  async () => {
+needs('etcd-server', etcdVersion !== null)('with a real etcd', () => {
+  // Only a real etcd has ids above 2^53 in its responses.
+  test('it works through a proxy in front of etcd, with and without a login', async () => {
     const etcd = await EtcdCluster.start(tmpdir(), etcdVersion ?? '');
     const port = await choosePort(0, 'random', new Set());
     const environment = {
@@ -125,6 +125,5 @@ const etcdVersion = EtcdCluster.installed();
       await proxy.stop();
       await etcd.stop();
     }
-  },
-  120_000,
-);
+  }, 120_000);
+});

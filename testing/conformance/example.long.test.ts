@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { leaderOf, until, withCluster } from '../cluster/temporary.js';
+import { needs } from '../jest/needs.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 /** Debian's packages are installed for this interpreter. */
@@ -22,44 +23,39 @@ afterAll(() => {
 });
 
 /** Why the program can't run here; null: it can. */
-function missing(): string | null {
+function hasGrpcTools(): boolean {
   try {
     execFileSync(PYTHON, ['-c', 'import grpc_tools'], { stdio: 'ignore' });
-    return null;
+    return true;
   } catch {
-    return 'apt install python3-grpc-tools';
+    return false;
   }
 }
 
-test('each write of the example happens once, whichever process dies', async () => {
-  const remedy = missing();
-  if (remedy !== null) {
-    console.warn(`NOT RUN: the example in Python. ${remedy}`);
-    // If proofs are required, a test that could not run is a failure.
-    expect(process.env['CI'] === 'true' ? remedy : null).toBeNull();
-    return;
-  }
-  const text = readFileSync(join(ROOT, 'docs/clients.md'), 'utf8');
-  const program = /```python\n([^]*?)```/.exec(text)?.[1] ?? '';
-  const compile = /^# {3}python3 (-m grpc_tools.*)$/m.exec(program)?.[1] ?? 'no such line';
-  execFileSync(PYTHON, compile.replaceAll('=.', `=${folder}`).split(' '), { cwd: ROOT });
-  writeFileSync(join(folder, 'counter.py'), program);
-  await withCluster({ proxies: 2 }, async ({ cluster, connect }) => {
-    const child = spawn(PYTHON, ['counter.py', ...cluster.endpoints], { cwd: folder });
-    let output = '';
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.on('data', (data: Buffer) => (output += data.toString()));
-    }
-    const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
-    const relevo = await connect();
-    const atLeast = (count: number) => async (): Promise<boolean> =>
-      ((await relevo.get('counter'))?.version ?? 0) >= count;
-    await until('the counter runs', atLeast(50));
-    const [proxy] = cluster.proxies;
-    await proxy?.process.kill();
-    await until('it runs on', atLeast(150));
-    await cluster.kill(await leaderOf(cluster));
-    expect(await ended).toBe(0);
-    expect(output).toBe('500\n');
-  });
-}, 60_000);
+needs('python3-grpc-tools', hasGrpcTools())('in Python', () => {
+  test('each write of the example happens once, whichever process dies', async () => {
+    const text = readFileSync(join(ROOT, 'docs/clients.md'), 'utf8');
+    const program = /```python\n([^]*?)```/.exec(text)?.[1] ?? '';
+    const compile = /^# {3}python3 (-m grpc_tools.*)$/m.exec(program)?.[1] ?? 'no such line';
+    execFileSync(PYTHON, compile.replaceAll('=.', `=${folder}`).split(' '), { cwd: ROOT });
+    writeFileSync(join(folder, 'counter.py'), program);
+    await withCluster({ proxies: 2 }, async ({ cluster, connect }) => {
+      const child = spawn(PYTHON, ['counter.py', ...cluster.endpoints], { cwd: folder });
+      let output = '';
+      for (const stream of [child.stdout, child.stderr]) {
+        stream.on('data', (data: Buffer) => (output += data.toString()));
+      }
+      const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
+      const relevo = await connect();
+      const atLeast = (count: number) => async (): Promise<boolean> =>
+        ((await relevo.get('counter'))?.version ?? 0) >= count;
+      await until('the counter runs', atLeast(50));
+      const [proxy] = cluster.proxies;
+      await proxy?.process.kill();
+      await until('it runs on', atLeast(150));
+      await cluster.kill(await leaderOf(cluster));
+      expect(await ended).toBe(0);
+      expect(output).toBe('500\n');
+    });
+  }, 60_000);
+});

@@ -2,6 +2,7 @@
 import process from 'node:process';
 import { withCluster } from '../cluster/temporary.js';
 import { goClient, pythonClient, type Answer, type ForeignCall } from './foreign-client.js';
+import { needs } from '../jest/needs.js';
 
 const bytes = (text: string): string => Buffer.from(text).toString('base64');
 const CLIENTS = [
@@ -44,36 +45,27 @@ function callsOf(session: string): Record<string, ForeignCall> {
   };
 }
 
-describe('keys over gRPC', () => {
-  test.each(CLIENTS)(
-    'R6 R57 a client in $language',
-    async ({ language, client }) => {
-      if (client.missing !== null) {
-        console.warn(`NOT RUN: the conformance test in ${language}. ${client.missing}`);
-        // If proofs are required, a test that could not run is a failure.
-        expect({ language, missing: process.env['CI'] === 'true' ? client.missing : null }).toEqual(
-          {
-            language,
-            missing: null,
-          },
-        );
-        return;
-      }
-      await withCluster({}, async ({ cluster }) => {
-        const [address = ''] = cluster.endpoints;
-        const open = { method: 'relevo.v1.Extensions/OpenSession', request: {} };
-        const [opened] = await client.call(address, [open]);
-        const calls = callsOf(opened?.response?.['session'] as string);
-        const names = Object.keys(calls);
-        const answers = await client.call(address, Object.values(calls));
-        expect(answers.length).toBe(names.length);
-        check(Object.fromEntries(names.map((name, position) => [name, answers[position] ?? {}])));
-      });
-    },
-    // The client in Go starts a large program for each call.
-    300_000,
-  );
-});
+for (const { language, client } of CLIENTS) {
+  needs(client.missing ?? '', client.missing === null)('keys over gRPC', () => {
+    test(
+      `R6 R57 a client in ${language}`,
+      async () => {
+        await withCluster({}, async ({ cluster }) => {
+          const [address = ''] = cluster.endpoints;
+          const open = { method: 'relevo.v1.Extensions/OpenSession', request: {} };
+          const [opened] = await client.call(address, [open]);
+          const calls = callsOf(opened?.response?.['session'] as string);
+          const names = Object.keys(calls);
+          const answers = await client.call(address, Object.values(calls));
+          expect(answers.length).toBe(names.length);
+          check(Object.fromEntries(names.map((name, position) => [name, answers[position] ?? {}])));
+        });
+      },
+      // The client in Go starts a large program for each call.
+      300_000,
+    );
+  });
+}
 
 type Answers = Readonly<Record<string, Answer>>;
 

@@ -12,12 +12,10 @@ import { choosePort } from '../../tools/cluster/ports.js';
 import { until } from '../cluster/temporary.js';
 import { REPOSITORY } from '../harness/repository.js';
 import { EtcdMember } from './etcd-member.js';
+import { needs } from '../jest/needs.js';
 
 const version = EtcdCluster.installed();
 const isInstalled = version !== null && spawnSync('etcdctl', ['version']).status === 0;
-const title = isInstalled
-  ? 'docs/over-etcd.md'
-  : 'NOT RUN: etcd is not installed: apt-get install etcd-server etcd-client';
 
 const PAGE = readFileSync(join(REPOSITORY, 'docs', 'over-etcd.md'), 'utf8');
 const RECORDS = String.raw`$'\xff\xff\xff\xffrelevo/'`;
@@ -33,7 +31,7 @@ function commandsOf(heading: string): string[] {
   return commands;
 }
 
-(isInstalled ? describe : describe.skip)(title, () => {
+needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
   const folder = mkdtempSync(join(tmpdir(), 'relevo-over-etcd-'));
   const certificates = join(folder, 'tls', 'proxies', 'p1');
   let etcd: EtcdCluster;

@@ -23,13 +23,10 @@ import { choosePort } from '../../tools/cluster/ports.js';
 import { until } from '../cluster/temporary.js';
 import { definitionOf } from './connection.js';
 import { Relay } from './relay.js';
+import { needs } from '../jest/needs.js';
 
 const program = process.env['ETCD'] ?? 'etcd';
 const version = EtcdCluster.installed(program) ?? '';
-const title =
-  version === ''
-    ? 'NOT RUN: etcd is not installed: apt-get install etcd-server'
-    : `in front of etcd ${version}`;
 const TEST_MS_MAX = 60_000;
 
 const endings: (() => unknown)[] = [];
@@ -151,7 +148,7 @@ async function withSlowElections(settings: Record<string, string>) {
   return { etcd, relays, client, survivor, leadership, questions, before: await leadership() };
 }
 
-(version === '' ? describe.skip : describe)(title, () => {
+needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
   test(
     'without NUDGE, the members wait for their election timeout',
     async () => {

@@ -20,3 +20,16 @@ test('each file that a document names exists', () => {
   expect(namedFiles('see `core/gone.ts` and `x.js`')).toEqual(['core/gone.ts']);
   expect(exists('core/gone.ts')).toBe(false);
 });
+
+test.each([
+  ['what is achieved', '## Measurements'],
+  ['what is not', '## Limits'],
+  ['the architecture', '](docs/architecture.md)'],
+  ['how to build and launch', 'npm start'],
+  ['the parameters', '](.env.example)'],
+  ['the set-up in the cloud', '](docs/ec2.md)'],
+  ["a user's guide", '](docs/getting-started.md)'],
+  ['references', '](https://raft.github.io/raft.pdf)'],
+])('R66 the README has %s', (_topic, text) => {
+  expect(textOf('README.md')).toContain(text);
+});

@@ -6,12 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Load, type Cluster } from '../../tools/cluster/index.js';
 import { portsOfCluster, until, withCluster } from '../cluster/temporary.js';
+import { needs } from '../jest/needs.js';
 
 const FILE = join(import.meta.dirname, '../../deploy/monitoring/grafana/relevo.json');
 const isInstalled = spawnSync('prometheus', ['--version']).status === 0;
-const title = isInstalled
-  ? 'Prometheus'
-  : 'Prometheus is not installed: apt-get install prometheus';
 
 interface Series {
   readonly metric: Readonly<Record<string, string>>;
@@ -74,7 +72,7 @@ async function withPrometheus(
   }
 }
 
-(isInstalled ? describe : describe.skip)(title, () => {
+needs('prometheus', isInstalled)('Prometheus', () => {
   test('has data for each panel of the dashboard, and for the mark of a failover', async () => {
     const text = readFileSync(FILE, 'utf8').replaceAll('$job', 'relevo');
     const { panels, annotations } = JSON.parse(text) as Dashboard;

@@ -10,7 +10,7 @@ import { dialSecurity } from '../../runtime/rpc/transport/security.js';
 import { openClient } from '../../runtime/rpc/transport/target.js';
 import { clientProfile, type TlsIdentity } from '../../runtime/tls/index.js';
 import { fixedIdentity } from '../../runtime/tls/testing/handshake.js';
-import { LOOPBACK, OpensslFolder } from '../../runtime/tls/testing/openssl.js';
+import { hasOpenssl, LOOPBACK, OpensslFolder } from '../../runtime/tls/testing/openssl.js';
 import { until } from '../../tools/cluster/index.js';
 import {
   runRelevo,
@@ -20,6 +20,7 @@ import {
   type Running,
 } from '../cluster/service.js';
 import { portsOfCluster } from '../cluster/temporary.js';
+import { needs } from '../jest/needs.js';
 
 const NAMES = ['ada', 'bob', 'cy'];
 const START_MS = 120_000;
@@ -131,90 +132,96 @@ function askAsRoot(identity: TlsIdentity): Promise<string> {
   });
 }
 
-test(
-  'a node with one authority for all does not start without the names',
-  async () => {
-    const names = { PEER_CERT_ALLOWED_CN: '', PROXY_CERT_ALLOWED_CN: '' };
-    const { status, output } = await runService(
-      'follower',
-      { ...settingsOf('ada'), ...names, NODE_ID: '1' },
-      START_MS,
-    );
-    expect(status).toBeGreaterThan(0);
-    expect(output).toMatch(/a client could act as a node.*PEER_CERT_ALLOWED_CN/);
-  },
-  START_MS,
-);
-
-test(
-  'the certificate or a login names the user',
-  async () => {
-    expect((await relevo('root', 'get', 'a')).out).toContain('secret');
-    expect((await relevo(null, '--user', 'root:pw', 'get', 'a')).out).toContain('secret');
-    for (const name of ['app', 'proxy', null]) {
-      expect(await relevo(name, 'get', 'a')).toMatchObject({
-        out: '',
-        err: expect.stringMatching(/user|log in/) as string,
-      });
-    }
-  },
-  START_MS,
-);
-
-test(
-  'a listed proxy may name any user',
-  async () => {
-    expect(await greet(NODE, identityOf('proxy', true))).toBe('accepted');
-    expect(await askAsRoot(identityOf('proxy', true))).toBe('done');
-  },
-  START_MS,
-);
-
-test.each(['app', null])(
-  'the client %s is no proxy, and passes no gate of the cluster',
-  async (name) => {
-    expect(await greet(NODE, identityOf(name, false))).toMatch(/cannot be a proxy/);
-    for (const port of [NODE, PEER]) {
-      expect(await greet(port, identityOf(name, true))).toMatch(
-        /not that of a proxy or node|has no certificate/,
+needs('OpenSSL 3', hasOpenssl())("a cluster with an operator's certificates", () => {
+  test(
+    'a node with one authority for all does not start without the names',
+    async () => {
+      const names = { PEER_CERT_ALLOWED_CN: '', PROXY_CERT_ALLOWED_CN: '' };
+      const { status, output } = await runService(
+        'follower',
+        { ...settingsOf('ada'), ...names, NODE_ID: '1' },
+        START_MS,
       );
-    }
-    for (const asService of [false, true])
-      expect(await askAsRoot(identityOf(name, asService))).toBe('refused');
-  },
-  START_MS,
-);
+      expect(status).toBeGreaterThan(0);
+      expect(output).toMatch(/a client could act as a node.*PEER_CERT_ALLOWED_CN/);
+    },
+    START_MS,
+  );
 
-test(
-  'curl works in HTTP/2, as the user of its certificate',
-  async () => {
-    const curl = async (name: string | null, path: string, ...more: string[]): Promise<string> => {
-      const all = [
-        '-sS',
-        '-w',
-        ' %{http_version} %{http_code}',
-        ...flagsOf(name),
-        ...more,
-        `https://${PROXY}${path}`,
-      ];
-      return (await promisify(execFile)('curl', all)).stdout;
-    };
-    expect(await curl(null, '/health')).toMatch(/"health":"true".* 2 200$/s);
-    expect(await curl(null, '/health', '--tls-max', '1.2')).toMatch(/ 2 200$/);
-    expect(await curl('root', '/v3/kv/range', '-d', '{"key":"YQ=="}')).toMatch(
-      /c2VjcmV0.* 2 200$/s,
-    );
-    expect(await curl(null, '/v3/kv/range', '-d', '{"key":"YQ=="}')).toMatch(/ 2 400$/);
-  },
-  START_MS,
-);
+  test(
+    'the certificate or a login names the user',
+    async () => {
+      expect((await relevo('root', 'get', 'a')).out).toContain('secret');
+      expect((await relevo(null, '--user', 'root:pw', 'get', 'a')).out).toContain('secret');
+      for (const name of ['app', 'proxy', null]) {
+        expect(await relevo(name, 'get', 'a')).toMatchObject({
+          out: '',
+          err: expect.stringMatching(/user|log in/) as string,
+        });
+      }
+    },
+    START_MS,
+  );
 
-test(
-  'doctor reads the same settings',
-  async () => {
-    const { out } = await runRelevo(['doctor', '--as', 'proxy'], files.path('proxy')).answered;
-    expect(out).toMatch(/server certificate.*valid for/);
-    expect(out).toMatch(/3 of 3 voters/);
-  },
-  START_MS,
-);
+  test(
+    'a listed proxy may name any user',
+    async () => {
+      expect(await greet(NODE, identityOf('proxy', true))).toBe('accepted');
+      expect(await askAsRoot(identityOf('proxy', true))).toBe('done');
+    },
+    START_MS,
+  );
+
+  test.each(['app', null])(
+    'the client %s is no proxy, and passes no gate of the cluster',
+    async (name) => {
+      expect(await greet(NODE, identityOf(name, false))).toMatch(/cannot be a proxy/);
+      for (const port of [NODE, PEER]) {
+        expect(await greet(port, identityOf(name, true))).toMatch(
+          /not that of a proxy or node|has no certificate/,
+        );
+      }
+      for (const asService of [false, true])
+        expect(await askAsRoot(identityOf(name, asService))).toBe('refused');
+    },
+    START_MS,
+  );
+
+  test(
+    'curl works in HTTP/2, as the user of its certificate',
+    async () => {
+      const curl = async (
+        name: string | null,
+        path: string,
+        ...more: string[]
+      ): Promise<string> => {
+        const all = [
+          '-sS',
+          '-w',
+          ' %{http_version} %{http_code}',
+          ...flagsOf(name),
+          ...more,
+          `https://${PROXY}${path}`,
+        ];
+        return (await promisify(execFile)('curl', all)).stdout;
+      };
+      expect(await curl(null, '/health')).toMatch(/"health":"true".* 2 200$/s);
+      expect(await curl(null, '/health', '--tls-max', '1.2')).toMatch(/ 2 200$/);
+      expect(await curl('root', '/v3/kv/range', '-d', '{"key":"YQ=="}')).toMatch(
+        /c2VjcmV0.* 2 200$/s,
+      );
+      expect(await curl(null, '/v3/kv/range', '-d', '{"key":"YQ=="}')).toMatch(/ 2 400$/);
+    },
+    START_MS,
+  );
+
+  test(
+    'doctor reads the same settings',
+    async () => {
+      const { out } = await runRelevo(['doctor', '--as', 'proxy'], files.path('proxy')).answered;
+      expect(out).toMatch(/server certificate.*valid for/);
+      expect(out).toMatch(/3 of 3 voters/);
+    },
+    START_MS,
+  );
+});

@@ -6,13 +6,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { serveEcho } from './testing/echo.js';
 import { prefixed } from './testing/memory-socket.js';
+import { needs } from '../../../testing/jest/needs.js';
 
 const isInstalled = ['nghttp', 'h2load'].every(
   (name) => spawnSync(name, ['--version']).status === 0,
 );
-const title = isInstalled
-  ? 'nghttp2'
-  : 'nghttp and h2load are not installed: apt-get install nghttp2-client';
 
 async function run(command: string, body: Buffer): Promise<Buffer> {
   const [program = '', ...words] = command.split(' ');
@@ -29,7 +27,7 @@ async function run(command: string, body: Buffer): Promise<Buffer> {
   }
 }
 
-(isInstalled ? describe : describe.skip)(title, () => {
+needs('nghttp2-client', isInstalled)('nghttp2', () => {
   test.each([
     'nghttp',
     'nghttp --padding=200',

@@ -25,6 +25,7 @@ import {
   RequestKind,
 } from '../../../core/call/frames.js';
 import { asBuffer, LongMessage, type EncodedMessage } from '../transport/long-message.js';
+import { sized } from '../../../testing/jest/size.js';
 
 const wide = fc.oneof(
   fc.nat(300),
@@ -137,7 +138,7 @@ describe('against the generated codec', () => {
           }
         }
       }),
-      { numRuns: 2_000 },
+      { numRuns: sized(2_000) },
     );
   });
 

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { PutResponse } from '../../../proto/generated/etcd/rpc.js';
 import { bufferOf, decode, encode } from './generated-codecs.js';
+import { sized } from '../../../testing/jest/size.js';
 
 const edge = fc.tuple(fc.nat(52), fc.nat(2)).map(([bits, more]) => 2 ** bits - 1 + more);
 const unsigned = fc.oneof(edge, fc.maxSafeNat());
@@ -54,6 +55,6 @@ test('valid, changed and short bytes are decoded as by the generated codec', () 
           outcomeOf(() => PutResponse.decode(input)),
         );
     }),
-    { numRuns: 300 },
+    { numRuns: sized(300) },
   );
 });

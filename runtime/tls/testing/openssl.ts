@@ -1,5 +1,5 @@
 /** Certificates as an operator has them: made by openssl, with nothing of Relevo in them. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,6 +20,12 @@ export interface Request {
 }
 
 export const LOOPBACK = 'DNS:localhost,IP:127.0.0.1';
+
+/** `req -CA` needs OpenSSL 3. macOS has LibreSSL under the same name. */
+export function hasOpenssl(): boolean {
+  const { status, stdout } = spawnSync('openssl', ['version'], { encoding: 'utf8' });
+  return status === 0 && Number(/^OpenSSL (\d+)/.exec(stdout)?.[1]) >= 3;
+}
 
 /** A temporary folder with `NAME.crt` and `NAME.key` for each certificate. */
 export class OpensslFolder {

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +7,7 @@ import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
 import { AdminRefused } from './status-client.js';
 import { TestWorld, type HeardCluster } from './testing/test-world.js';
 import { clusterVerb } from './verbs/cluster.js';
+import { needs } from '../../../testing/jest/needs.js';
 
 let world: TestWorld;
 
@@ -436,7 +437,7 @@ describe('files', () => {
   });
 });
 
-describe('completion', () => {
+needs('bash', spawnSync('bash', ['-c', 'true']).status === 0)('completion', () => {
   test('is a script that bash accepts, with every verb', async () => {
     const { exit, out } = await world.run('completion', 'bash');
 

@@ -5,6 +5,7 @@ import { Driver, put, remove, txn } from '../../../core/kv/testing/driver.js';
 import { NODE_RULES } from './rules.js';
 import type { WatchMessage, WatchRead } from './watch-feed.js';
 import { PROGRESS_EVERY_MS, Watches } from './watches.js';
+import { sized } from '../../../testing/jest/size.js';
 
 const CREDIT = 2;
 
@@ -191,7 +192,7 @@ test('each watch gets each change once and in order, over slow clients, full con
         expect(seen).toEqual(expected(store, wants, first[id] as HistoryPosition));
       });
     }),
-    { numRuns: 150 },
+    { numRuns: sized(150, 50) },
   );
   expect(resumed).toBeGreaterThan(100);
 });

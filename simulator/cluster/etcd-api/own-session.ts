@@ -73,7 +73,13 @@ export class OwnSession {
   }
 
   /** Returns the id of the call. */
-  call(method: Method, payload: Uint8Array, caller: Caller, listener: Listener, minRevision = 0): number {
+  call(
+    method: Method,
+    payload: Uint8Array,
+    caller: Caller,
+    listener: Listener,
+    minRevision = 0,
+  ): number {
     const { route: rule } = method;
     const route = typeof rule === 'string' ? rule : rule(decode(method.request, payload) as never);
     if (route === 'proxy') throw new Error(`the simulated proxy does not have ${method.name}`);

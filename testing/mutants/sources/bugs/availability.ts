@@ -41,7 +41,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
     file: 'services/proxy/ask-leader.ts',
     edits: [{ text: 'waiting >= WAITING_MAX', replacement: 'true' }],
     test: {
-      file: 'testing/cluster/interruptions.test.ts',
+      file: 'testing/cluster/interruptions.long.test.ts',
       name: 'calls of operators wait for the next leader',
     },
   },
@@ -58,7 +58,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'testing/cluster/interruptions.test.ts',
+      file: 'testing/cluster/interruptions.long.test.ts',
       name: 'a proxy that stops ends the stream of an etcd watch, and does not cancel the watch',
     },
   },

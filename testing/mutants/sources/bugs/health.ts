@@ -101,7 +101,7 @@ export const HEALTH: readonly SourceBug[] = [
       { text: 'key_file:', replacement: '# key_file:' },
     ],
     test: {
-      file: 'testing/ops/scrape.test.ts',
+      file: 'testing/ops/scrape.long.test.ts',
       name: 'scrape-tls.yml reads the metrics of a cluster that is with certificates',
     },
   },

@@ -7,14 +7,12 @@ import { EtcdMember } from './etcd-member.js';
 import type { Program } from './program.js';
 import { randomProgram } from './random-program.js';
 import { Server, type Answer, type System } from './system.js';
+import { needs } from '../jest/needs.js';
 
 const PROGRAMS = 12;
 const isInstalled = EtcdMember.version('etcd') !== null;
-const title = isInstalled
-  ? 'two members of etcd'
-  : 'etcd is not installed: apt-get install etcd-server';
 
-(isInstalled ? describe : describe.skip)(title, () => {
+needs('etcd-server', isInstalled)('two members of etcd', () => {
   const folder = mkdtempSync(join(tmpdir(), 'relevo-etcd-'));
   const members: EtcdMember[] = [];
   const servers: Server[] = [];

@@ -24,6 +24,7 @@ import { behindProxy } from '../etcd/behind-proxy.js';
 import { Connection } from '../etcd/connection.js';
 import { EtcdMember } from '../etcd/etcd-member.js';
 import { sharedCluster, until } from './temporary.js';
+import { needs } from '../jest/needs.js';
 
 const LARGEST_LEASE = String(2n ** 63n - 1n);
 const LOADED = loadSync([...ETCD_FILES], { includeDirs: [protoDirectory()], longs: String });
@@ -34,11 +35,8 @@ describe("in front of Relevo's nodes", () => {
 });
 
 const isInstalled = EtcdMember.version('etcd') !== null;
-const title = isInstalled
-  ? 'in front of an etcd cluster'
-  : 'NOT RUN in front of an etcd cluster: etcd is not installed (apt-get install etcd-server)';
 
-(isInstalled ? describe : describe.skip)(title, () => {
+needs('etcd-server', isInstalled)('in front of an etcd cluster', () => {
   const folder = mkdtempSync(join(tmpdir(), 'relevo-etcd-'));
   let proxy: Awaited<ReturnType<typeof behindProxy>> | undefined;
   beforeAll(async () => {

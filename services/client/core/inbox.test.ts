@@ -1,0 +1,19 @@
+import { Inbox } from './inbox.js';
+import type { Settlement } from './session-types.js';
+
+const SUCCESS = { outcome: 'ok' } as Settlement;
+const FAILURE = { outcome: 'not-done' } as Settlement;
+
+test('only the first message wakes the reader, until it has taken all', () => {
+  const inbox = new Inbox<string>();
+  expect([inbox.add('a'), inbox.next(), inbox.add('b')]).toEqual([true, 'a', false]);
+  expect([inbox.next(), inbox.next(), inbox.add('c')]).toEqual(['b', undefined, true]);
+});
+
+test('a success waits until the last message is taken, and a failure does not', () => {
+  const inbox = new Inbox<string>();
+  inbox.add('a');
+  inbox.next();
+  expect([inbox.holds(FAILURE), inbox.holds(SUCCESS)]).toEqual([false, true]);
+  expect([inbox.next(), inbox.success, inbox.holds(SUCCESS)]).toEqual([undefined, SUCCESS, false]);
+});

@@ -1,6 +1,7 @@
 /**
  * Runs the stages of `stages.ts`, also those after one that failed. The last line is
- * `N passed, N failed`. Exit status 1 if a stage failed, and 77 if this machine could run none.
+ * `N passed, N failed`. Exit status 1 if a stage failed, and 77 if this machine could run none. With `CI=true`, a
+ * stage that did not run has failed.
  */
 import { randomInt } from 'node:crypto';
 import { mkdirSync, mkdtempSync } from 'node:fs';
@@ -19,7 +20,8 @@ import { countsOf, summaryOf, verdictText } from './summary.js';
  * These limits end what hangs, and leave room for a machine that is three times as slow as usual. Idle stages have only
  * the limit of the whole run, because they may wait long for a processor.
  */
-const MINUTES_MAX = { short: { stage: 20, run: 75 }, long: { stage: 60, run: 360 } };
+const MINUTES_MAX = { short: { stage: 35, run: 85 }, long: { stage: 60, run: 360 } };
+const IS_CI = process.env['CI'] === 'true';
 const MINUTE_MS = 60_000;
 const SEED_MAX = 1_000_000_000;
 
@@ -29,9 +31,11 @@ interface Options {
   readonly seed?: number;
 }
 
-const program = new Command('proof')
-  .description('Every kind of test, in its long form or in the short form of .ci/run.')
-  .usage('[options] [stages...]\n       proof <program> [its options]')
+const program = new Command('npm run proof --')
+  .description(
+    'Every kind of test, in its long form or in the short form of .ci/run. See docs/testing.md.',
+  )
+  .usage('[options] [stages...]\n       npm run proof -- <program> [its options]')
   .argument('[stages...]', 'only these stages; they must follow an option', addStage)
   .option('--long', 'the long forms (default)')
   .option('--short', 'the short forms', false)
@@ -61,7 +65,7 @@ async function prove(form: Form): Promise<number> {
     if (command === null || signal.aborted) return;
     const limitMs = limitMsOf(stage, form);
     console.log(`--- ${stage.name} starts`);
-    const result = await execute(stage, command, { folder, seed, limitMs, signal });
+    const result = await execute(stage, command, { folder, seed, limitMs, signal, mustRun: IS_CI });
     results.push(result);
     console.log(`\n=== ${stage.name}: ${command}\n${result.output.trimEnd()}`);
     console.log(`=== ${stage.name}: ${verdictText(result)}, ${result.seconds.toFixed(0)} s\n`);

@@ -10,6 +10,8 @@ export interface Conditions {
   readonly folder: string;
   readonly seed: number;
   readonly limitMs: number;
+  /** For CI: a stage fails if it, or a part of it, did not run. */
+  readonly mustRun: boolean;
   /** Ends the stage early. */
   readonly signal: AbortSignal;
 }
@@ -51,10 +53,12 @@ export async function execute(stage: Stage, command: string, given: Conditions):
   const output = textOf(file('log'));
   if (status === NOT_RUN) reason = output.trim().split('\n').at(-1)?.trim() ?? '';
   else if (status !== 0) reason ||= `exit status ${status}`;
+  else if (given.mustRun) reason ||= /^.*\bNOT RUN\b.*/m.exec(output)?.[0] ?? '';
+  const isExcused = status === NOT_RUN && !given.mustRun;
   return {
     stage,
     command,
-    verdict: status === NOT_RUN ? 'NOT RUN' : reason === '' ? 'ok' : 'FAILED',
+    verdict: isExcused ? 'NOT RUN' : status === 0 && reason === '' ? 'ok' : 'FAILED',
     reason: reason.replace(/^NOT RUN: /, ''),
     output,
     startSeconds,

@@ -5,7 +5,7 @@ export type Form = 'short' | 'long';
 /**
  * What may run beside a stage.
  * - `first`: nothing. It needs all processors.
- * - `alone`: only `idle` stages. It checks latency or a rate.
+ * - `alone`: only `idle` stages. It checks latency or a rate, or runs several clusters itself.
  * - `paired`: one more of its kind, and `idle` stages. It mostly waits, and its time limits are wide.
  * - `idle`: anything. It computes, checks no time, and gets a processor only when no other stage wants it.
  */
@@ -19,7 +19,7 @@ export type Lane = 'first' | 'alone' | 'paired' | 'idle';
 export interface Stage {
   readonly name: string;
   readonly lane: Lane;
-  /** For `.ci/run`. Null: the stage has no useful short form. */
+  /** For `.ci/run`. Null: there is none, and docs/testing.md gives the reason. */
   readonly short: string | null;
   readonly long: string;
   /** Programs that must be on the PATH, unless the command looks for them itself. */

@@ -1,4 +1,4 @@
-import { packageJson, repositoryFiles, textOf } from '../form/tree.js';
+import { packageJson, textOf } from '../form/tree.js';
 import { PROGRAMS } from './programs.js';
 import { STAGES } from './stages.js';
 
@@ -13,13 +13,11 @@ test('the names of the stages differ', () => {
   expect(new Set(STAGES.map(({ name }) => name)).size).toBe(STAGES.length);
 });
 
-test('the scripts and the test files that the stages name exist', () => {
+test('the scripts that the stages name exist', () => {
   const { scripts } = packageJson();
   const commands = `${shortForms}\n${longForms}`;
   const known = [...Object.keys(scripts), ...PROGRAMS.map(({ name }) => name)];
   expect(known).toEqual(expect.arrayContaining(scriptsIn(commands)));
-  const files = commands.match(/\S+\.test\.ts/g) ?? ['some test file'];
-  expect(repositoryFiles()).toEqual(expect.arrayContaining(files));
 });
 
 test('each test program of the documents has a stage, and nearly all have a short form', () => {
@@ -28,16 +26,20 @@ test('each test program of the documents has a stage, and nearly all have a shor
   const missingIn = (commands: string): string[] =>
     [...programs].filter((name) => !scriptsIn(commands).includes(name)).sort();
   expect(missingIn(longForms)).toEqual([]);
-  // The short form of the long tests names their files.
-  expect(missingIn(shortForms)).toEqual([
-    'etcd-applications',
-    'etcd-behaviours',
-    'etcd-calls',
-    'etcd-crowd',
-    'etcd-large',
-    'kubernetes',
-    'test:long',
-  ]);
+  expect(missingIn(shortForms)).toEqual(['kubernetes']);
+});
+
+test('each stage that CI leaves out is in the list of docs/testing.md', () => {
+  const [, list = ''] = textOf('docs/testing.md').split('### What CI leaves out');
+  const listed = [...list.matchAll(/^\| `([\w-]+)` \| \w/gm)].map(([, name]) => name);
+  expect(listed).toEqual(STAGES.filter(({ short }) => short === null).map(({ name }) => name));
+});
+
+test('the smoke runs from a ZIP on the oldest release of Node that package.json allows', () => {
+  const [, oldest] = /"node": ">=(.*)"/.exec(textOf('package.json')) ?? [];
+  expect(shortForms).toMatch(
+    new RegExp(`on-node.sh ${oldest}.0 .*from-zip.sh npm start -- --smoke`),
+  );
 });
 
 test('the long form of the simulator has new seeds in each run, and no short form has', () => {
@@ -47,6 +49,6 @@ test('the long form of the simulator has new seeds in each run, and no short for
 
 test('the image has the release of Node on which the smoke and a fault series run', () => {
   const [, major] = /^FROM node:(\d+)/m.exec(textOf('deploy/docker/Dockerfile')) ?? [];
-  expect(shortForms).toMatch(new RegExp(`on-node-${major}.sh .* --smoke`));
-  expect(shortForms).toMatch(new RegExp(`on-node-${major}.sh .* series`));
+  expect(shortForms).toMatch(new RegExp(`on-node.sh ${major} .* --smoke`));
+  expect(shortForms).toMatch(new RegExp(`on-node.sh ${major} .* series`));
 });

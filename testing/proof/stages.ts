@@ -7,22 +7,17 @@
 import { PROGRAMS } from './programs.js';
 import type { Lane, Stage } from './stage.js';
 
-const ON_NODE_24 = 'testing/proof/on-node-24.sh';
+const ON_NODE_24 = 'bash testing/proof/on-node.sh 24 11';
+/** The oldest release that package.json allows, with the npm that it ships. */
+const ON_OLDEST_NODE = 'bash testing/proof/on-node.sh 20.11.0 10.2.4';
 const REPORT = '--json --outputFile="$REPORT"';
-/** Runs only the test files that follow, also long ones. */
-const JEST =
-  'node --experimental-vm-modules node_modules/jest/bin/jest.js ' +
-  `--testPathIgnorePatterns /node_modules/ /dist/ ${REPORT}`;
-/** The long form of `etcd-clients` builds it. */
+/** The stage `etcd-clients` builds it. */
 const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';
 /** The stage `kubernetes` builds it. */
 const API_SERVER = 'results/kubernetes/kube-apiserver';
 
-const SOME_LONG_TESTS = [
-  'runtime/rpc/http2/nghttp2',
-  'testing/cluster/artefact',
-  'testing/cluster/grpc-js',
-].map((name) => `${name}.long.test.ts`);
+/** The long tests in these folders only compute. */
+const COMPUTING = `'/(simulator|testing/(mutants|storage))/'`;
 
 /** The command for a test program or an npm script. */
 function run(called: string, options = ''): string {
@@ -39,9 +34,9 @@ function script(name: string, lane: Lane, called: string, short: string | null, 
 }
 
 /** A stage that is one case of the harness. */
-function fault(name: string, lane: Lane, short: string | null, long = ''): Stage {
+function fault(name: string, lane: Lane, short: string, long = ''): Stage {
   const options = (own: string): string => `${name} ${own}`.trim();
-  return script(name, lane, 'faults', short === null ? null : options(short), options(long));
+  return script(name, lane, 'faults', options(short), options(long));
 }
 
 /** A stage that is always short. */
@@ -49,21 +44,55 @@ function quick(name: string, lane: Lane, command: string): Stage {
   return { name, lane, short: command, long: command };
 }
 
+/** A stage that runs Jest. See testing/jest/size.ts for the sizes. */
+function tests(name: string, lane: Lane, command: string): Stage {
+  const ofSize = (size: number): string => `TEST_SIZE=${size} ${command} ${REPORT}`;
+  return { name, lane, short: ofSize(1), long: ofSize(3) };
+}
+
 const FIRST: readonly Stage[] = [
+  tests('test', 'first', 'npm test -s --'),
+  // It compiles the newest etcd and the programs in Go, which later stages use.
+  script(
+    'etcd-clients',
+    'first',
+    'etcd-clients',
+    '--only etcdctl,etcdctl-installed,go,python,gateway,java,javascript --kills 2',
+  ),
   {
-    name: 'test',
+    name: 'busy',
     lane: 'first',
-    short: `npm test -s -- ${REPORT}`,
-    long: `LONG_FORM=1 npm test -s -- ${REPORT}`,
+    short: run('faults', 'busy --seconds 10 --busy 4 --warm-up 3'),
+    long: all(run('faults', 'busy'), run('faults', 'busy --keys 1000000')),
   },
-  // The long form compiles etcd and the clients for Go and Rust, which takes minutes. Later stages use that etcd.
-  script('etcd-clients', 'first', 'etcd-clients', '--only etcdctl-installed,javascript --kills 2'),
-  fault('busy', 'first', null),
-  script('busy-large', 'first', 'faults', null, 'busy --keys 1000000'),
 ];
 
 const ALONE: readonly Stage[] = [
+  // Two runs of Jest at the same time would use the same ports.
+  tests('long-tests', 'alone', run('test:long', `--testPathIgnorePatterns=${COMPUTING}`)),
+  // Pure code needs no second release of Node.
+  quick(
+    'test-24',
+    'alone',
+    `${ON_NODE_24} npm test -s -- --roots runtime services tools --testPathIgnorePatterns /core/ long.test ${REPORT}`,
+  ),
+  {
+    ...quick(
+      'newest-etcd',
+      'alone',
+      `ETCD=${NEWEST_ETCD} ${run('test:long', `etcd/over-etcd.long -t 'idle watch|dashboard' ${REPORT}`)}`,
+    ),
+    needs: [NEWEST_ETCD],
+  },
   quick('smoke', 'alone', run('start', '--smoke')),
+  {
+    ...quick(
+      'smoke-zip',
+      'alone',
+      `${ON_OLDEST_NODE} bash testing/proof/from-zip.sh npm start -- --smoke`,
+    ),
+    needs: ['git', 'unzip'],
+  },
   quick('smoke-24', 'alone', `${ON_NODE_24} ${run('start', '--smoke --tls')}`),
   {
     name: 'series-24',
@@ -90,10 +119,28 @@ const ALONE: readonly Stage[] = [
     long: run('page-check'),
   },
   fault('vanish', 'alone', '--runs 1 --clients relevo --rate 360 --warm-up 1'),
-  script('vanish-idle', 'alone', 'faults', null, 'vanish --runs 5 --rest 60'),
-  script('vanish-over-etcd', 'alone', 'faults', null, 'vanish --runs 10 --system over-etcd'),
-  fault('proxy-cut-off', 'alone', null),
-  script('cut-off-over-etcd', 'alone', 'faults', null, 'proxy-cut-off --system over-etcd'),
+  script(
+    'vanish-idle',
+    'alone',
+    'faults',
+    'vanish --runs 1 --rest 3 --faults vanish-leader --rate 360 --warm-up 1',
+    'vanish --runs 5 --rest 60',
+  ),
+  script(
+    'vanish-over-etcd',
+    'alone',
+    'faults',
+    'vanish --runs 1 --system over-etcd --faults vanish-leader --rate 360 --warm-up 1',
+    'vanish --runs 10 --system over-etcd',
+  ),
+  fault('proxy-cut-off', 'alone', '--seconds 12'),
+  script(
+    'cut-off-over-etcd',
+    'alone',
+    'faults',
+    'proxy-cut-off --system over-etcd --seconds 12',
+    'proxy-cut-off --system over-etcd',
+  ),
   fault('locks', 'paired', '--seconds 5'),
   fault('deletion', 'alone', '--keys 30000'),
   fault('members', 'alone', ''),
@@ -113,10 +160,11 @@ const ALONE: readonly Stage[] = [
     '--seconds 1 --warm-up 1 --rounds 1 --callers 100 --kinds put --compare etcd',
     '--seconds 1 --warm-up 1 --rounds 1 --callers 100 --kinds put,get,txn,watched --compare etcd',
   ),
+  { ...script('etcd-large', 'alone', 'etcd-large', ''), needs: [NEWEST_ETCD] },
   script('fairness', 'alone', 'bench', null, 'fairness'),
-  script('crowd', 'alone', 'etcd-crowd', null),
-  script('calls', 'alone', 'etcd-calls', null),
-  script('etcd-applications', 'alone', 'etcd-applications', null),
+  script('crowd', 'alone', 'etcd-crowd', '--watches 500 --leases 1000'),
+  script('calls', 'alone', 'etcd-calls', '--calls 300 --clients 20 --users 10'),
+  script('etcd-applications', 'alone', 'etcd-applications', ''),
   script('kubernetes', 'alone', 'kubernetes', null),
   {
     name: 'etcd-move-large',
@@ -132,14 +180,8 @@ const PAIRED: readonly Stage[] = [
   {
     name: 'aws',
     lane: 'paired',
-    short: all(run('aws-check', 'documents install volume'), run('lab', '--page --ci')),
+    short: all(run('aws-check'), run('lab', '--page --ci')),
     long: all(run('aws-check'), run('lab'), run('lab', '--page')),
-  },
-  {
-    name: 'long-tests',
-    lane: 'paired',
-    short: `${JEST} --runInBand ${SOME_LONG_TESTS.join(' ')}`,
-    long: run('test:long', `--runInBand ${REPORT}`),
   },
   script('patroni', 'paired', 'patroni', '--short'),
   // One client of each kind, so the short form checks etcd's API too.
@@ -149,8 +191,13 @@ const PAIRED: readonly Stage[] = [
     '--seconds 18 --seed 33 --clients relevo,etcd-api --rate 320',
     '--seconds 360 --seed $SEED --rate 1300',
   ),
-  fault('nemesis-etcd-api', 'paired', null, '--seconds 180 --seed $SEED --rate 600'),
-  fault('calibration', 'paired', null, '--seed $SEED'),
+  fault(
+    'nemesis-etcd-api',
+    'paired',
+    '--seconds 18 --seed 33 --clients etcd-api --rate 200',
+    '--seconds 180 --seed $SEED --rate 600',
+  ),
+  fault('calibration', 'paired', '--seconds 30 --rate 400', '--seed $SEED'),
   script(
     'scenarios',
     'paired',
@@ -189,35 +236,23 @@ const PAIRED: readonly Stage[] = [
     ),
   },
   // The installed etcd is too old for most behaviours.
-  { ...script('etcd-behaviours', 'paired', 'etcd-behaviours', null), needs: [NEWEST_ETCD] },
+  { ...script('etcd-behaviours', 'paired', 'etcd-behaviours', ''), needs: [NEWEST_ETCD] },
   fault('etcd-resets', 'paired', '--seconds 6 --rate 700', '--seed $SEED'),
   script('etcd-move', 'paired', 'etcd-move', ''),
   script('backups', 'paired', 'backup-check', '--cluster 8 --file 32'),
   script('power-cuts', 'paired', 'storage-proof', 'cuts --cycles 10', 'cuts --seed $SEED'),
-  {
-    name: 'etcd-large',
-    lane: 'paired',
-    short: null,
-    long: run('etcd-large', ''),
-    needs: [NEWEST_ETCD],
-  },
-  {
-    name: 'newest-etcd',
-    lane: 'paired',
-    short: null,
-    long: `ETCD=${NEWEST_ETCD} ${JEST} etcd/over-etcd.long -t 'idle watch|dashboard'`,
-    needs: [NEWEST_ETCD],
-  },
-  // Pure code needs no second release of Node.
-  {
-    name: 'test-24',
-    lane: 'paired',
-    short: null,
-    long: `${ON_NODE_24} ${JEST} --runInBand --testPathIgnorePatterns /testing/ /simulator/ /core/ long.test`,
-  },
 ];
 
 const IDLE: readonly Stage[] = [
+  tests('computing-tests', 'idle', run('test:long', `--maxWorkers=1 ${COMPUTING}`)),
+  {
+    ...quick(
+      'kubernetes-checks',
+      'idle',
+      'cd testing/etcd/kubernetes/go/client && go test -vet=off tally.go tally_test.go',
+    ),
+    needs: ['go'],
+  },
   quick('verify', 'idle', run('verify')),
   script(
     'simulate-over-etcd',

@@ -16,7 +16,14 @@ function run(
 ): Promise<Result> {
   const stage: Stage = { name, lane: 'paired', short: command, long: command, ...own };
   const { signal } = new AbortController();
-  return execute(stage, command, { folder, seed: 7, limitMs: 60_000, signal, ...own });
+  return execute(stage, command, {
+    folder,
+    seed: 7,
+    limitMs: 60_000,
+    signal,
+    mustRun: false,
+    ...own,
+  });
 }
 
 function writesReport(passed: number, failed: number, unloaded: number): string {
@@ -54,6 +61,15 @@ test('a stage without its tools says that it did not run, and counts as neither 
   expect(summary).toMatch(/says +NOT RUN: no browser\n/);
   expect(summary).toMatch(/NOT RUN on this machine: needs says\n0 passed, 0 failed$/);
 });
+
+test.each(['exit 77', 'echo "NOT RUN: no browser"; exit 77', 'echo "java: NOT RUN: no mvn"'])(
+  'in CI, a stage that did not run completely has failed: %s',
+  async (command) => {
+    expect(lastLineOf([await run('required', command, { mustRun: true })])).toBe(
+      '0 passed, 1 failed',
+    );
+  },
+);
 
 test('the summary counts tests and other stages, and repeats the end of what failed', async () => {
   const results = [

@@ -1,0 +1,30 @@
+import { execSync } from 'node:child_process';
+import { relative } from 'node:path';
+import { repositoryFiles, ROOT, textOf } from '../form/tree.js';
+import { STAGES } from './stages.js';
+
+const shortFormOf = (stage: string): string =>
+  STAGES.find(({ name }) => name === stage)?.short ?? '';
+
+/** Asks Jest which files the stage runs. */
+function filesOf(stage: string): string[] {
+  const command = shortFormOf(stage).replace(/--outputFile=\S+/, '--listTests');
+  const paths = JSON.parse(execSync(command, { cwd: ROOT, encoding: 'utf8' })) as string[];
+  return paths.map((path) => relative(ROOT, path));
+}
+
+test('CI runs every test file of the repository', () => {
+  const all = repositoryFiles().filter((file) => /[._](test|spec)\.\w+$/.test(file));
+  // Without names, aws-check runs `npm test` of that package.
+  expect(shortFormOf('aws')).toContain('aws-check &&');
+  expect(textOf('deploy/aws/package.json')).toContain(' test/*.test.ts"');
+  expect(shortFormOf('alerts')).toContain('alerts_test.yml');
+  expect(shortFormOf('kubernetes-checks')).toContain('tally_test.go');
+  const inCi = [
+    ...['test', 'long-tests', 'computing-tests'].flatMap(filesOf),
+    ...all.filter((file) => /^deploy\/aws\/test\/[^/]+\.test\.ts$/.test(file)),
+    'deploy/monitoring/prometheus/alerts_test.yml',
+    'testing/etcd/kubernetes/go/client/tally_test.go',
+  ];
+  expect(inCi.sort()).toEqual(all);
+});

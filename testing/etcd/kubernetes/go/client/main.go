@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log"
 	"os"
 	"sync"
 	"time"
@@ -135,7 +134,7 @@ func write(client typed.ConfigMapInterface, tally *tally, name string, isKept bo
 	}
 	tally.wrote(changeTo(object))
 	if isKept {
-		tally.keep(object)
+		tally.keep(object.Name, stateOf(object))
 		return nil
 	}
 	if err := client.Delete(ctx, name, metav1.DeleteOptions{}); err != nil {
@@ -184,8 +183,6 @@ func stateOf(object *corev1.ConfigMap) string {
 	return fmt.Sprintf("%s at revision %s", object.Data["text"], object.ResourceVersion)
 }
 
-func check(err error) {
-	if err != nil {
-		log.Fatal(err)
-	}
+func changeTo(object *corev1.ConfigMap) string {
+	return object.Name + ": " + stateOf(object)
 }

@@ -1,15 +1,16 @@
+// This file imports nothing of Kubernetes, so that its test builds in seconds.
+
 package main
 
 import (
 	"encoding/json"
 	"fmt"
+	"log"
 	"maps"
 	"net/http"
 	"os"
 	"sync"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
 )
 
 // tally is what the client did and was told. Its JSON is the report to the runner.
@@ -32,10 +33,6 @@ type tally struct {
 
 func newTally() *tally {
 	return &tally{Errors: []string{}, unseen: map[string]int{}, kept: map[string]string{}}
-}
-
-func changeTo(object *corev1.ConfigMap) string {
-	return object.Name + ": " + stateOf(object)
 }
 
 func deletionOf(name string) string {
@@ -63,11 +60,11 @@ func (t *tally) note(change string, count int) {
 	}
 }
 
-func (t *tally) keep(object *corev1.ConfigMap) {
+func (t *tally) keep(name, state string) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
 	t.Kept++
-	t.kept[object.Name] = stateOf(object)
+	t.kept[name] = state
 }
 
 func (t *tally) keptObjects() map[string]string {
@@ -148,4 +145,10 @@ type roundTrip func(*http.Request) (*http.Response, error)
 
 func (r roundTrip) RoundTrip(request *http.Request) (*http.Response, error) {
 	return r(request)
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
 }

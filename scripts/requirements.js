@@ -43,6 +43,8 @@ function testsByRequirement() {
 
 /** The requirement numbers in the names of a file's tests and describe blocks. */
 function numbersIn(source) {
-  const names = source.matchAll(/\b(?:test|it|describe)(?:\.each\([^]*?\))?\(\s*(['"`])(.*?)\1/g);
+  const names = source.matchAll(
+    /\b(?:test|posixTest|it|describe)(?:\.each\([^]*?\))?\(\s*(['"`])(.*?)\1/g,
+  );
   return new Set([...names].flatMap(([, , name]) => name.match(/\bR\d+\b/g) ?? []));
 }

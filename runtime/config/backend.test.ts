@@ -1,4 +1,5 @@
 /** The settings of a proxy in front of an etcd cluster. */
+import { resolve } from 'node:path';
 import { ConfigError, loadProxyConfig, type Problem } from './index.js';
 
 const OUTSIDE = 'etcd://10.0.0.1:2379,10.0.0.2:2379';
@@ -33,7 +34,7 @@ test.each([
 test('with TLS or PLAINTEXT=all it may be on other machines', () => {
   const secure = backend({ BACKEND: 'etcds://a:1,b:2', BACKEND_CACERT: 'ca.pem' });
   expect(secure?.tls?.files).toEqual({
-    authority: '/nowhere/ca.pem',
+    authority: resolve('/nowhere/ca.pem'),
     certificate: null,
     key: null,
   });

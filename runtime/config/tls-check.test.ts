@@ -1,4 +1,5 @@
 /** Which combinations of the settings for TLS are allowed. */
+import { resolve } from 'node:path';
 import { ConfigError, loadClientConfig, loadNodeConfig, loadProxyConfig } from './index.js';
 
 type Given = Readonly<Record<string, string>>;
@@ -50,10 +51,10 @@ test.each<[Given, RegExp]>([
 test('a proxy may have TLS on only one side', () => {
   expect(proxy({ ...PEERS, NODES })).toMatchObject({
     certFile: null,
-    peerCertFile: '/nowhere/p.pem',
+    peerCertFile: resolve('/nowhere/p.pem'),
   });
   const outside = { ...CLIENTS, NODES, PROXY_HOST: '0.0.0.0', PLAINTEXT: 'all' };
-  expect(proxy(outside)).toMatchObject({ certFile: '/nowhere/c.pem', remarks: [] });
+  expect(proxy(outside)).toMatchObject({ certFile: resolve('/nowhere/c.pem'), remarks: [] });
   const { remarks } = proxy({ ...outside, TRUSTED_CA_FILE: 'ca.pem', CLIENT_CERT_AUTH: 'true' });
   expect(remarks).toEqual([expect.stringMatching(/are no users/)]);
 });
@@ -67,5 +68,9 @@ test('a node leaves CERT_FILE to the proxies only with PLAINTEXT=all', () => {
 
 test('a client needs only the authority', () => {
   const { tls } = loadClientConfig(['--endpoints=ada:1', '--cacert=ca.pem'], {}, DIRECTORY);
-  expect(tls?.files).toEqual({ authority: '/nowhere/ca.pem', certificate: null, key: null });
+  expect(tls?.files).toEqual({
+    authority: resolve('/nowhere/ca.pem'),
+    certificate: null,
+    key: null,
+  });
 });

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ServiceManager } from './service-manager.js';
+import { posixTest } from '../../testing/jest/needs.js';
 
 let directory = '';
 const path = process.env['PATH'];
@@ -32,7 +33,7 @@ async function until(wanted: () => boolean): Promise<void> {
 
 const PID = `--pid=${process.pid}`;
 
-test('says that it serves, that it lives and that it stops', async () => {
+posixTest('says that it serves, that it lives and that it stops', async () => {
   const manager = new ServiceManager({ NOTIFY_SOCKET: '/run/x', WATCHDOG_USEC: '40000' });
   manager.ready('follower');
   await until(() => told().length >= 3);
@@ -55,7 +56,7 @@ test.each([[{}], [{ NOTIFY_SOCKET: '', WATCHDOG_USEC: '40000' }]])(
   },
 );
 
-test.each([
+posixTest.each([
   [{ WATCHDOG_USEC: '0' }],
   [{ WATCHDOG_USEC: 'x' }],
   [{ WATCHDOG_USEC: '40000', WATCHDOG_PID: '1' }],

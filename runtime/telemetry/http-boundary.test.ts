@@ -29,7 +29,10 @@ let port = 0;
 beforeAll(async () => {
   port = await listen(server, { host: '127.0.0.1', port: 0 });
 });
-afterAll(() => server.close().closeAllConnections());
+afterAll(() => {
+  server.close();
+  server.closeAllConnections();
+});
 
 async function post(path: string): Promise<string> {
   const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body: 'a' });
@@ -67,7 +70,8 @@ test.each([
     'chunks of one byte',
     `transfer-encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(1_000)}0\r\n\r\n`,
   ],
-  ['many headers', `${'a: b\r\n'.repeat(1_000)}\r\n`],
+  // Newer releases of Node refuse more than 1,000 themselves.
+  ['many headers', `${'a: b\r\n'.repeat(900)}\r\n`],
 ])('pipelined requests with %s can hold only so much memory', async (_, rest) => {
   const socket = connect(port, '127.0.0.1').on('error', () => undefined);
   socket.resume().write(`POST /holds HTTP/1.1\r\nhost: a\r\n${rest}`.repeat(1_000));

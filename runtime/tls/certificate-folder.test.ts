@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { DAY_MS, issuedIn, TERMS } from './testing/certificates.js';
 import { CertificateFolder, type Process } from './authority/index.js';
 import { commonNameOf, isMarked } from './names.js';
+import { IS_POSIX } from '../../testing/jest/needs.js';
 
 let directory = '';
 const now = Date.now();
@@ -28,7 +29,7 @@ const ME: Process = { kind: 'client', name: 'me', hosts: [] };
 
 async function ensure(processes: readonly Process[], at = now): Promise<Record<string, string>> {
   const done = await new CertificateFolder(directory, { ...TERMS, now: at }).ensure(processes);
-  return Object.fromEntries(done.map((each) => [each.path, each.done]));
+  return Object.fromEntries(done.map((each) => [each.path.replaceAll('\\', '/'), each.done]));
 }
 
 const own = (path: string): X509Certificate =>
@@ -58,7 +59,9 @@ test('each process gets exactly the files that it needs, and keys are for their 
     'client.key',
     'client.pem',
   ]);
-  expect(statSync(join(directory, 'clients/me/client.key')).mode & 0o077).toBe(0);
+  expect(statSync(join(directory, 'clients/me/client.key')).mode & 0o077).toBe(
+    IS_POSIX ? 0 : 0o066,
+  );
 });
 
 test('server certificates contain the host names, and peer certificates the node id', async () => {

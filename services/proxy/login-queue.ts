@@ -39,6 +39,6 @@ export class LoginQueue {
     clearTimeout(this.#timer);
     if (time === Infinity) return;
     const tick = (): void => this.turns.tick(performance.now());
-    this.#timer = setTimeout(tick, time - performance.now()).unref();
+    this.#timer = setTimeout(tick, Math.max(0, time - performance.now())).unref();
   }
 }

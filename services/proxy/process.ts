@@ -295,7 +295,9 @@ export class RunningProxy {
     this.#clientSessions.close();
     await Promise.all([this.#ownCalls, this.#longReads].map((calls) => calls.close(STOP_LOOK_MS)));
     this.#streams.close();
-    this.#gateway?.close().closeAllConnections();
+    // In Node 20.11 and 21.0, `close` returns nothing.
+    this.#gateway?.close();
+    this.#gateway?.closeAllConnections();
     await shutDown(this.#server);
     this.#nodes.close();
     this.#events.close();

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { leaderOf, withCluster } from './temporary.js';
 import { comeBack } from '../../tools/cluster/comeback.js';
 import { describeEnd, endNode, type EndReport } from '../../tools/cluster/failover.js';
+import { IS_POSIX } from '../jest/needs.js';
 
 const NEVER = new AbortController().signal;
 
@@ -50,6 +51,7 @@ describe('a takeover', () => {
     await withCluster({ electionTimeout: '1000-2000ms' }, async ({ cluster, connect }) => {
       const client = await connect();
       for (const how of ['SIGKILL', 'SIGSTOP'] as const) {
+        if (how === 'SIGSTOP' && !IS_POSIX) continue;
         await cluster.waitUntilReady();
         const leader = await leaderOf(cluster);
         const begunMs = Date.now();

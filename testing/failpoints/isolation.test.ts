@@ -1,6 +1,6 @@
 /** No program that is shipped reaches a failpoint: not one of its modules is loaded, nor its variable read. */
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join } from 'node:path/posix';
 import { fileURLToPath } from 'node:url';
 import { FOLDER_VARIABLE } from './order.js';
 

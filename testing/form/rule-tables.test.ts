@@ -3,7 +3,7 @@
  * one in, and the production tables are frozen.
  */
 import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
+import { dirname, join } from 'node:path/posix';
 import { SESSION_RULES } from '../../services/client/core/session.js';
 import { productionRules } from '../../core/kv/index.js';
 import { NODE_RULES } from '../../services/node/core/replica.js';

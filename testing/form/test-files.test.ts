@@ -25,7 +25,8 @@ function withoutAssertion(file: string, text: string): string[] {
 /** `test(name, body)`, `it(name, body)` and `test.each(table)(name, body)`. */
 function isTest(call: ts.CallExpression): boolean {
   return (
-    /^(?:test|it)(?:\.each\b[^]*)?$/.test(call.expression.getText()) && call.arguments.length > 1
+    /^(?:test|posixTest|it)(?:\.each\b[^]*)?$/.test(call.expression.getText()) &&
+    call.arguments.length > 1
   );
 }
 

@@ -8,3 +8,9 @@ export function needs(what: string, isThere: boolean): (title: string, body: () 
   const block = isThere ? describe : describe.skip;
   return (title, body) => block(isThere ? title : `${title} (needs ${what})`, body);
 }
+
+/** Windows has no file modes, no SIGSTOP and no `sh`, and does not replace a file that is open. */
+export const IS_POSIX = process.platform !== 'win32';
+
+/** Like `test`, but not on Windows. */
+export const posixTest = IS_POSIX ? test : test.skip;

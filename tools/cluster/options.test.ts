@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 import { CommanderError } from 'commander';
 import { parseStartOptions } from './options.js';
 
@@ -8,7 +8,7 @@ describe('the options of npm start', () => {
   test('without any: the defaults', () => {
     expect(parse()).toEqual({
       proxies: 1,
-      dataDirectory: join('/here', 'data'),
+      dataDirectory: resolve('/here', 'data'),
       fresh: false,
       smoke: false,
       tls: false,
@@ -37,7 +37,7 @@ describe('the options of npm start', () => {
     expect(parse('--nodes', '5', '--proxies', '2', '--data', 'there', '--fresh')).toEqual({
       nodes: 5,
       proxies: 2,
-      dataDirectory: join('/here', 'there'),
+      dataDirectory: resolve('/here', 'there'),
       fresh: true,
       smoke: false,
       tls: false,
@@ -46,7 +46,7 @@ describe('the options of npm start', () => {
 
   test('--smoke uses its own folder by default', () => {
     expect(parse('--smoke').dataDirectory).toBeNull();
-    expect(parse('--smoke', '--data', '/there').dataDirectory).toBe('/there');
+    expect(parse('--smoke', '--data', '/there').dataDirectory).toBe(resolve('/there'));
   });
 
   test.each([

@@ -13,7 +13,7 @@ beforeEach(() => {
 });
 
 afterEach(() => {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(folder, { recursive: true, maxRetries: 10, force: true });
 });
 
 /** Exits when its parent is gone, as the nodes and the proxy do, and writes a file as proof. */

@@ -187,7 +187,7 @@ export class ClusterProcess {
         cwd: workingDirectory,
         env: { ...inheritedEnvironment(), ...environment, [PARENT_PIPE]: '1' },
         stdio: ['pipe', log, log],
-        detached: process.platform !== 'win32',
+        detached: true,
         windowsHide: true,
       });
     } finally {

@@ -91,7 +91,9 @@ export function answers(address: string): Promise<boolean | null> {
       resolve(true);
     });
     socket.once('error', (error: NodeJS.ErrnoException) => {
-      resolve(error.code === 'ECONNREFUSED' ? false : null);
+      // A pipe of Windows disappears with its process.
+      const gone = process.platform === 'win32' ? 'ENOENT' : 'ECONNREFUSED';
+      resolve(error.code === gone ? false : null);
     });
   });
 }

@@ -8,6 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { DirectoryLost, type DirectoryLock, type LockTimes } from './directory-lock.js';
 import { isOnLocalDisk } from './liveness.js';
 import { DirectoryHeld, lockDirectory, type LockOptions } from './take.js';
+import { IS_POSIX, posixTest } from '../../../testing/jest/needs.js';
 
 /** As in production, but quicker. */
 const TIMES: LockTimes = { signMs: 100, sureMs: 400, silentMs: 500, settleMs: 500 };
@@ -69,7 +70,7 @@ test('a second process on the directory fails at once, and the error names the f
 
 test('any process can take a released directory, and only lock.json stays', async () => {
   const first = await lock();
-  expect(await readdir(directory)).toHaveLength(2);
+  expect(await readdir(directory)).toHaveLength(IS_POSIX ? 2 : 1);
   await first.release();
   expect(await readdir(directory)).toEqual(['lock.json']);
 
@@ -182,21 +183,24 @@ test('the directory of a dead host is taken after a wait, and takenFromSilence i
   await next.release();
 });
 
-test('a paused holder must check its lock again, and notices that it lost the directory', async () => {
-  const paused = await lock({ times: PAUSED });
-  const next = await lock({ kernel: 'another' });
+posixTest(
+  'a paused holder must check its lock again, and notices that it lost the directory',
+  async () => {
+    const paused = await lock({ times: PAUSED });
+    const next = await lock({ kernel: 'another' });
 
-  expect(paused.isSure()).toBe(false);
-  await expect(paused.sure()).rejects.toBeInstanceOf(DirectoryLost);
+    expect(paused.isSure()).toBe(false);
+    await expect(paused.sure()).rejects.toBeInstanceOf(DirectoryLost);
 
-  expect(lost.map(({ message }) => message)).toEqual([
-    expect.stringContaining(`process ${process.pid} on `),
-  ]);
-  expect(next.isSure()).toBe(true);
-  await paused.release();
-  await expect(lock()).rejects.toBeInstanceOf(DirectoryHeld);
-  await next.release();
-});
+    expect(lost.map(({ message }) => message)).toEqual([
+      expect.stringContaining(`process ${process.pid} on `),
+    ]);
+    expect(next.isSure()).toBe(true);
+    await paused.release();
+    await expect(lock()).rejects.toBeInstanceOf(DirectoryHeld);
+    await next.release();
+  },
+);
 
 test('a paused holder continues if no other process has taken the directory', async () => {
   const paused = await lock({ times: PAUSED });
@@ -209,14 +213,17 @@ test('a paused holder continues if no other process has taken the directory', as
   await paused.release();
 });
 
-test('if lock.json was removed, the directory is taken only after its holder must have noticed', async () => {
-  await writeFile(path.join(directory, 'identity.json'), '');
-  const first = await lock();
-  await rm(path.join(directory, 'lock.json'));
+posixTest(
+  'if lock.json was removed, the directory is taken only after its holder must have noticed',
+  async () => {
+    await writeFile(path.join(directory, 'identity.json'), '');
+    const first = await lock();
+    await rm(path.join(directory, 'lock.json'));
 
-  const next = await lock();
+    const next = await lock();
 
-  expect(first.isSure()).toBe(false);
-  expect(lost[0]?.message).toContain('lock.json was removed');
-  await next.release();
-});
+    expect(first.isSure()).toBe(false);
+    expect(lost[0]?.message).toContain('lock.json was removed');
+    await next.release();
+  },
+);

@@ -5,7 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { open, rename, rm, stat } from 'node:fs/promises';
+import { open, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
@@ -14,6 +14,7 @@ import { StartRefused } from '../exit.js';
 import { DirectoryLock, DirectoryLost, type LockTimes, type Place } from './directory-lock.js';
 import { answers, isOnLocalDisk, socketAddress, thisKernel } from './liveness.js';
 import { holderOf, LOCK_FILE, readLock, type FoundLock } from './record.js';
+import { replaceFile } from '../replace-file.js';
 
 export interface LockOptions {
   /** Called if another process took the directory: this process must end. Default: the caller checks the lock. */
@@ -137,7 +138,10 @@ async function replace(
   try {
     const looked = performance.now();
     const isUnchanged = (await readLock(directory)).text === found.text;
-    if (isUnchanged && (await rename(draft, path.join(directory, LOCK_FILE)).then(yes, isGone))) {
+    if (
+      isUnchanged &&
+      (await replaceFile(draft, path.join(directory, LOCK_FILE)).then(yes, isGone))
+    ) {
       // If this process was paused between the check and the rename, it may have replaced the record of a newer owner.
       const isLate = performance.now() - looked >= times.settleMs;
       if (owner === 'silent' || isLate) {

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import type { ConnectOptions } from '../index.js';
 import { Connections } from './connections.js';
 import { runLine } from './run-line.js';
@@ -23,7 +24,7 @@ test('a line uses the endpoints and the certificate of the prompt, unless it nam
   await connections.close();
   await world.close();
   expect(asked).toMatchObject([
-    [['127.0.0.1:7'], { tls: { certificate: '/etc/relevo/tls/client.pem' } }],
-    [['127.0.0.1:7'], { tls: { certificate: '/etc/other/client.pem' } }],
+    [['127.0.0.1:7'], { tls: { certificate: resolve('/etc/relevo/tls/client.pem') } }],
+    [['127.0.0.1:7'], { tls: { certificate: resolve('/etc/other/client.pem') } }],
   ]);
 });

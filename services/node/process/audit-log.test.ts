@@ -2,6 +2,7 @@ import { mkdtemp, readFile, rename, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AuditLog } from './audit-log.js';
+import { IS_POSIX } from '../../../testing/jest/needs.js';
 
 let directory: string;
 beforeEach(async () => {
@@ -37,7 +38,7 @@ test('writes a JSON object for each record, also after the file was moved away',
       code: 'not-authenticated',
     },
   ]);
-  expect((await stat(path)).mode & 0o777).toBe(0o600);
+  expect((await stat(path)).mode & 0o777).toBe(IS_POSIX ? 0o600 : 0o666);
   await rename(path, `${path}.1`);
   log.add(RECORD);
   await log.close();

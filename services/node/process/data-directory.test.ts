@@ -40,7 +40,7 @@ test('what can not be made is refused with the setting, the path and the reason'
   await writeFile(file, '');
 
   await expect(makeDataDirectory(path.join(file, 'a'))).rejects.toThrow(
-    /^DATA_DIR: can't make the data directory .*file.a: .*ENOTDIR/,
+    /^DATA_DIR: can't make the data directory .*file.a: .*(ENOTDIR|ENOENT)/,
   );
 });
 

@@ -11,6 +11,7 @@ import { Storage, type DiskCompletion, type StorageEvent } from '../../../core/s
 import { recoverWithLines, type RecoveredWithLines } from '../../../simulator/cluster/index.js';
 import { detachLog } from './detach-log.js';
 import { FileDisk } from './disk.js';
+import { posixTest } from '../../../testing/jest/needs.js';
 
 const EXPECT = { clusterId: 'a1b2', nodeId: nodeId(1), name: 'ada' };
 const IDENTITY = { ...EXPECT, format: 1, storeId: '77', voters: [], askedToLead: false };
@@ -235,7 +236,7 @@ describe('a directory that another process may have taken', () => {
     expect(await readFile(path.join(directory, 'log'), 'utf8')).toBe('a line\n');
   });
 
-  test('keeps its log, whatever the process before still writes', async () => {
+  posixTest('keeps its log, whatever the process before still writes', async () => {
     await mkdir(path.join(directory, 'log'));
     const name = path.join(directory, 'log', '00000000000000000001.jsonl');
     await writeFile(name, 'acknowledged\n');
@@ -250,20 +251,24 @@ describe('a directory that another process may have taken', () => {
   });
 });
 
-test('without a file descriptor an operation waits until there is one, and fails nothing', async () => {
-  const program = new URL(
-    '../../../dist/services/node/process/testing/short-of-files.js',
-    import.meta.url,
-  );
-  const words = ['-c', 'ulimit -n 64; exec "$0" "$@"', process.execPath, fileURLToPath(program)];
-  const { stdout } = await promisify(execFile)('/bin/sh', [...words, directory]);
-  const { waited, whileShort, after } = JSON.parse(stdout) as Record<string, unknown>;
-  expect(waited).toEqual([
-    expect.stringMatching(/^write-file of later.txt: EMFILE/),
-    expect.stringMatching(/^sync-directory of .: EMFILE/),
-    expect.stringMatching(/^list of .: EMFILE/),
-  ]);
-  // What was open already is written to, and synced.
-  expect(whileShort).toEqual([1, 2, 3]);
-  expect(after).toEqual({ appended: true, written: true, synced: true, listed: true });
-});
+posixTest(
+  'without a file descriptor an operation waits until there is one, and fails nothing',
+  async () => {
+    const program = new URL(
+      '../../../dist/services/node/process/testing/short-of-files.js',
+      import.meta.url,
+    );
+    // Node opens many modules at once while it loads the program.
+    const words = ['-c', 'ulimit -n 256; exec "$0" "$@"', process.execPath, fileURLToPath(program)];
+    const { stdout } = await promisify(execFile)('/bin/sh', [...words, directory]);
+    const { waited, whileShort, after } = JSON.parse(stdout) as Record<string, unknown>;
+    expect(waited).toEqual([
+      expect.stringMatching(/^write-file of later.txt: EMFILE/),
+      expect.stringMatching(/^sync-directory of .: EMFILE/),
+      expect.stringMatching(/^list of .: EMFILE/),
+    ]);
+    // What was open already is written to, and synced.
+    expect(whileShort).toEqual([1, 2, 3]);
+    expect(after).toEqual({ appended: true, written: true, synced: true, listed: true });
+  },
+);

@@ -3,7 +3,7 @@
  * Files stay open after they were written to. Completions are delivered in batches.
  */
 import { constants, fdatasync, readSync, write } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
+import { mkdir, open, readdir, rm, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { performance } from 'node:perf_hooks';
@@ -28,6 +28,7 @@ import {
   type DiskResult,
   type Steps,
 } from '../../../core/storage/index.js';
+import { replaceFile } from '../../../runtime/lifecycle/replace-file.js';
 
 useNativeCrc32(zlib.crc32);
 
@@ -171,7 +172,7 @@ export class FileDisk implements Disk {
         await this.#forget(operation.from);
         await this.#forget(operation.to);
         if (!this.#lease.isSure()) await this.#lease.sure();
-        await rename(this.#at(operation.from), this.#at(operation.to));
+        await replaceFile(this.#at(operation.from), this.#at(operation.to));
         return DONE;
       case 'remove':
         await this.#forget(operation.path);

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { TestWorld } from '../testing/test-world.js';
+import { posixTest } from '../../../../testing/jest/needs.js';
 
 const NOBODY = 65_534;
 
-test.each([['inspect'], ['inspect', '--follow'], ['files'], ['recover']])(
+posixTest.each([['inspect'], ['inspect', '--follow'], ['files'], ['recover']])(
   '%s asks for sudo if the directory, or one above it, is closed to this user',
   async (...words) => {
     const folder = mkdtempSync(join(tmpdir(), 'relevo-closed-'));

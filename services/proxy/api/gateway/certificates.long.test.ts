@@ -60,7 +60,8 @@ needs('OpenSSL 3', hasOpenssl())('the gateway with certificates', () => {
       expect(await ask({ origin: 'https://listed' })).toEqual({ token: 'root' });
       expect(await ask({ origin: 'https://other' })).toEqual({});
     } finally {
-      gateway.close().closeAllConnections();
+      gateway.close();
+      gateway.closeAllConnections();
       server.forceShutdown();
     }
   });

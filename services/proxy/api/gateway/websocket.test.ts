@@ -43,7 +43,8 @@ beforeAll(async () => {
 });
 afterAll(() => {
   server.close();
-  gateway.close().closeAllConnections();
+  gateway.close();
+  gateway.closeAllConnections();
 });
 
 /** All messages until the server closes the connection. */

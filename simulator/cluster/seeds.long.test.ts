@@ -34,6 +34,8 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [48211131, 'the same'],
   [48211194, 'the same'],
   [15578169, 'a node whose disk had failed answered a long range in one event'],
+  [112610768, 'a single node with a slow disk retried a keep-alive without a pause'],
+  [112610789, 'a checker read the log of a dead node from a disk that had been replaced'],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

@@ -1,5 +1,4 @@
 /** R6: the API, called by clients in other languages that know only the .proto files. */
-import process from 'node:process';
 import { withCluster } from '../cluster/temporary.js';
 import { goClient, pythonClient, type Answer, type ForeignCall } from './foreign-client.js';
 import { needs } from '../jest/needs.js';

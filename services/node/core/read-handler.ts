@@ -271,6 +271,8 @@ export class ReadHandler {
 
   tick(now: number): void {
     if (now < this.#resumeAt) return;
+    // A read may be postponed again in this same event, and then needs a new pause.
+    this.#resumeAt = Infinity;
     for (const read of this.#postponed.splice(0)) {
       this.shares.leave(read);
       this.#reads.collect(read);

@@ -348,6 +348,19 @@ describe('leases', () => {
     expect([bench.replies, bench.desk.waiting]).toEqual([[], 1]);
   });
 
+  test('a keep-alive that is postponed again in the event of its retry gets a new pause', () => {
+    const answering = { store: new Store(), duties: new LeaderDuties(LEADER, 0), caughtUp: false };
+    const bench = new Bench({}, { role: 'leader', ...answering });
+    const { reads } = bench.desk;
+    bench.ask(RequestKind.leaderRead, 1, messageOf('LeaseKeepAlive', { ID: 7 }));
+    for (const now of [0, 20, 40]) {
+      reads.tick(now);
+      reads.confirmed(reads.question() ?? 0, 0);
+      reads.answer(answering, now);
+      expect(reads.deadline).toBe(now + 20);
+    }
+  });
+
   test('a node that leads no more sends its callers on', () => {
     const bench = leader(new Store());
     const message = messageOf('ListLeases', {});

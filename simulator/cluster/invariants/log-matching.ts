@@ -10,7 +10,9 @@ import type { NodeView, Property } from './view.js';
 
 export class LogMatching implements Property {
   examined(nodes: readonly NodeView[]): void {
-    const logs = nodes.map((node) => ({ name: node.name, entries: logOf(node) }));
+    // A replica reads its older entries from the disk, which faults may change while the node is down.
+    const running = nodes.filter(({ up }) => up);
+    const logs = running.map((node) => ({ name: node.name, entries: logOf(node) }));
     logs.forEach((a, i) => {
       for (const b of logs.slice(i + 1)) compare(a, b);
     });

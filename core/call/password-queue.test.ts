@@ -147,3 +147,11 @@ describe('the real user at the address of a guesser', () => {
     expect(queue.next(PAUSE_MS_MAX)).toBe(real);
   });
 });
+
+test('a guess that is sent twice at once still causes its pause', () => {
+  const queue = new PasswordQueue(2);
+  for (const password of ['a', 'a', 'b'])
+    queue.add({ address: '10.0.0.1', user: 'root', password });
+  for (const turn of [queue.next(0), queue.next(0)]) if (turn !== null) queue.done(turn, true, 10);
+  expect([queue.next(10), queue.resumeAt]).toEqual([null, 60]);
+});

@@ -120,7 +120,9 @@ export class PasswordQueue<Item extends Attempt> {
     const last = this.#pauseOf(keyOf(item), now);
     const isRepeat = password !== undefined && password === last?.password;
     const ms = isRepeat ? last.ms : Math.min(PAUSE_MS_MAX, 2 * (last?.ms ?? PAUSE_MS_MIN / 2));
-    this.#pause(keyOf(item), { ms, until: isRepeat ? now : now + ms, password }, now);
+    // A repeat that was checked beside the guess must not end its pause.
+    const until = isRepeat ? Math.max(now, last.until) : now + ms;
+    this.#pause(keyOf(item), { ms, until, password }, now);
     this.#pause(sourceOf(item), { ms: 0, until: now, password: undefined }, now);
     for (const oldest of this.#pauses.keys()) {
       if (this.#pauses.size <= REMEMBERED_MAX) break;

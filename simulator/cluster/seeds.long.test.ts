@@ -36,6 +36,7 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [15578169, 'a node whose disk had failed answered a long range in one event'],
   [112610768, 'a single node with a slow disk retried a keep-alive without a pause'],
   [112610789, 'a checker read the log of a dead node from a disk that had been replaced'],
+  [112611620, 'a wrong password that was sent twice at once ended its own pause'],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

@@ -82,7 +82,7 @@ export function nodeUsage(program: string): string {
     NODE_SETTINGS;
   const about =
     'Runs one node of a Relevo cluster. On one machine it needs no flag: the leader becomes ada, ' +
-    'and two followers become bob and cy. A leader asks for that role on its first start only.';
+    'and two followers become bob and cy. A leader that returns to a running cluster is a follower.';
   return usage(program, about, [
     [nodes, 'LIST', 'the addresses of all nodes, in the same order everywhere'],
     [nodeId, 'ID', 'which of them this node is (default: found by its address)'],

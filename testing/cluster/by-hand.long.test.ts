@@ -9,7 +9,7 @@ import { portsOfCluster, until } from './temporary.js';
 let folder = '';
 const running: Running[] = [];
 
-// Only the ports differ from the defaults, because `npm start` may be running.
+// The ports differ from the defaults, because `npm start` may be running.
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'relevo by hand '));
   const [proxy, ...nodes] = await chooseNodePorts(4, portsOfCluster());
@@ -18,6 +18,8 @@ beforeEach(async () => {
     PROXY_PORT: String(proxy?.port),
     PROXY_HTTP_PORT: String(proxy?.httpPort),
     ELECTION_TIMEOUT: '2000-3000ms',
+    // A new node then mostly reaches the others before it hears their leader, and its first campaign is refused.
+    HEARTBEAT: '300ms',
   });
 });
 
@@ -56,6 +58,18 @@ test('R2 R3 follower, follower, leader, proxy, client: the leader leads, and eac
     const again = await (node === ada ? start('leader', 'transfer ada') : start('follower'));
     expect([again.name, identity()]).toEqual([node.name, before]);
     expect(await relevo('get', 'greeting')).toBe('hello\n');
+  }
+});
+
+test('after all nodes were stopped, the one that is started as leader leads again', async () => {
+  for (let round = 1; round <= 2; round++) {
+    const followers = [await start('follower'), await start('follower')];
+    await until('a follower is elected', () =>
+      followers.some(({ output }) => output().includes('"role":"leader"')),
+    );
+    const ada = await start('leader', '"role":"leader"');
+    expect(ada.output()).not.toContain('rejoins as follower');
+    for (const node of [ada, ...followers]) await node.stop();
   }
 });
 

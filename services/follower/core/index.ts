@@ -1,2 +1,2 @@
-export { isTimeToLead } from './first-leadership.js';
+export { isTimeToLead, LeadershipRetries } from './first-leadership.js';
 export { Forwarding } from './forwarding.js';

@@ -18,7 +18,7 @@ import {
   type StorageEvent,
   type StorageRules,
 } from '../../../core/storage/index.js';
-import { isTimeToLead } from '../../follower/core/index.js';
+import { isTimeToLead, LeadershipRetries } from '../../follower/core/index.js';
 import { Applier } from './applier.js';
 import { ApplyLoop } from './apply-loop.js';
 import { Backlog, unitsToRead } from './backlog.js';
@@ -88,6 +88,7 @@ export class Replica {
   readonly #divergenceGuard: DivergenceGuard;
   /** The identity of a node that has yet to ask for its first leadership; null for all others. */
   #askingToLead: Identity | null;
+  #leadershipRetries: LeadershipRetries | null = null;
   #now = 0;
   #moreWork = false;
 
@@ -450,7 +451,7 @@ export class Replica {
       this.#requests.propose({ kind: 'empty' });
   }
 
-  /** The node saves that it has asked for the leadership before it asks, so that it asks only once in its life. */
+  /** The node saves that it has asked for the leadership before it asks, so that it does not ask after a restart. */
   #prepareToLead(identity: Identity): void {
     const { appliedIndex } = this.store;
     if (!isTimeToLead(this.raft, this.#config.nodeId, appliedIndex, this.#members.greeted)) return;
@@ -460,7 +461,7 @@ export class Replica {
 
   #askToLead(): void {
     const { role, leader } = this.raft;
-    if (role === 'leader') return;
+    if (role === 'leader' || this.#health.isStopping) return;
     if (leader === null) this.#step({ type: 'campaign' });
     else this.#ports.network.send(leader, { type: 'leadership-request' });
   }
@@ -491,6 +492,7 @@ export class Replica {
         this.#driver.sendChunk(event, this.#now);
         return;
       case 'identity-saved':
+        this.#leadershipRetries = new LeadershipRetries(this.#now);
         this.#askToLead();
         return;
       case 'failed':
@@ -512,6 +514,7 @@ export class Replica {
 
   /** Completes the work that the event caused: proposes, applies, and answers reads. */
   #settle(): void {
+    if (this.#leadershipRetries?.isDue(this.raft, this.#now) === true) this.#askToLead();
     if (this.#requests.proposals.bodies.length > 0) this.#driver.propose(this.#now);
     const failure = this.#applyLoop.run(this.#leadership.duties);
     if (failure !== null) this.#fail(failure);

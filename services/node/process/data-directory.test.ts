@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { makeDataDirectory } from './data-directory.js';
+import { IS_POSIX } from '../../../testing/jest/needs.js';
 
 let root = '';
 
@@ -40,7 +41,9 @@ test('what can not be made is refused with the setting, the path and the reason'
   await writeFile(file, '');
 
   await expect(makeDataDirectory(path.join(file, 'a'))).rejects.toThrow(
-    /^DATA_DIR: can't make the data directory .*file.a: .*(ENOTDIR|ENOENT)/,
+    new RegExp(
+      `^DATA_DIR: can't make the data directory .*file.a: .*${IS_POSIX ? 'ENOTDIR' : 'ENOENT'}`,
+    ),
   );
 });
 

@@ -30,8 +30,9 @@ import { nodeProfiles } from '../../../runtime/tls/index.js';
 import { AuditLog } from './audit-log.js';
 import { hasRoom } from './disk-room.js';
 import { connectionLimits } from './grpc-servers.js';
+import { inOrderOfChoice, isClusterRestart } from './local-nodes.js';
 import { addNodeMetrics } from './node-metrics.js';
-import { startNode, type RunningNode } from './start.js';
+import { startNode, type RunningNode, type StartOptions } from './start.js';
 import { PRODUCTION, type Environment } from './environment.js';
 
 const SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
@@ -45,20 +46,17 @@ export function runNode(
   argv: readonly string[],
   environment: Environment = PRODUCTION,
 ): Promise<void> {
+  const directory = settingsDirectory(process.env, process.cwd());
+  let choices: readonly NodeConfig[] = [];
   return runService(
     argv,
     nodeUsage,
-    () => {
-      const nodes = loadNodeChoices(
-        argv,
-        process.env,
-        settingsDirectory(process.env, process.cwd()),
-      );
-      // Followers leave the first node to the leader, so that each command gets the same node again after a stop.
-      return asksToLead ? nodes : [...nodes.slice(1), ...nodes.slice(0, 1)];
-    },
+    () => (choices = inOrderOfChoice(loadNodeChoices(argv, process.env, directory), asksToLead)),
     (config, tools) =>
-      serveAgain(config, environment, tools, () => serve(config, asksToLead, environment, tools)),
+      serveAgain(config, environment, tools, async () => {
+        const asksAgain = asksToLead && (await isClusterRestart(config, choices));
+        return serve(config, { asksToLead, asksAgain, environment }, tools);
+      }),
   );
 }
 
@@ -113,8 +111,7 @@ async function serveAgain(
 
 async function serve(
   config: NodeConfig,
-  asksToLead: boolean,
-  environment: Environment,
+  options: Pick<StartOptions, 'asksToLead' | 'asksAgain' | 'environment'>,
   { logger, fatal }: ServiceTools,
 ): Promise<ServingNode> {
   const metrics = new Metrics({ node: config.name });
@@ -128,8 +125,7 @@ async function serve(
     for (const identity of Object.values(identities)) identity?.close();
   };
   const node = await startNode(config, {
-    asksToLead,
-    environment,
+    ...options,
     identities,
     log,
     fatal,

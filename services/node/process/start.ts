@@ -58,6 +58,8 @@ import type { Log } from '../../../runtime/telemetry/index.js';
 
 export interface StartOptions {
   readonly asksToLead: boolean;
+  /** It asks although it has done so on an earlier start. */
+  readonly asksAgain?: boolean;
   readonly log: Log;
   /** The TLS identities. Default: connections without TLS. */
   readonly identities?: Identities;
@@ -130,7 +132,8 @@ async function startLocked(
   const { program = PROGRAM, faultInjector = null } = environment;
   const recovered = await recoverDirectory(given, disk, program, identities.client, options.log);
   // No function below may use `recovered`: it would keep the log in memory.
-  const { identity, vote } = recovered;
+  const { vote } = recovered;
+  const identity = { ...recovered.identity, ...(options.asksAgain && { askedToLead: false }) };
   const { clusterId, storeId } = identity;
   const config = { ...given, clusterId, capacity: given.dataBytesMax ?? capacityOfHost() };
   let transfers: LeadershipTransfers | null = null;
@@ -164,7 +167,11 @@ async function startLocked(
     },
   };
   const unsent = (peer: number): number => peers.pendingBytes(peer);
-  const replica: Replica = new Replica(settings, recovered, environment.ports(ports, unsent));
+  const replica: Replica = new Replica(
+    settings,
+    { ...recovered, identity },
+    environment.ports(ports, unsent),
+  );
   term = () => replica.raft.term;
   names = { get: (node) => replica.store.memberOf(node)?.name };
   const keysFile = new KeysFile(config.dataDirectory, replica, lock, log);
@@ -180,7 +187,7 @@ async function startLocked(
   await listen(config, servers);
   log('info', 'listening', { ...addressesOf(config), incarnation, processId: process.pid });
   if (options.asksToLead && identity.askedToLead) {
-    const message = `a node asks to lead only on its first start; the client's command "transfer ${config.name}" makes it the leader`;
+    const message = `a node that returns does not take the leadership back; the client's command "transfer ${config.name}" makes it the leader`;
     log('info', 'rejoins as follower', { message });
   }
   eventLoop.run(withKeysFile(replica, keysFile));

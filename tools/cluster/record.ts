@@ -13,8 +13,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { DIRECTORY_MODE, FILE_MODE, portHolder } from '../../runtime/config/index.js';
-import { isPortFree, type NodePorts } from './ports.js';
+import { IDENTITY } from '../../core/storage/index.js';
+import { clusterIdOf, DIRECTORY_MODE, FILE_MODE, portHolder } from '../../runtime/config/index.js';
+import { FIRST_NODE_PORT, isPortFree, portsFrom, type NodePorts } from './ports.js';
 import { ClusterError } from './error.js';
 
 export const RECORD_FILE = 'cluster.json';
@@ -42,8 +43,9 @@ export interface ClusterRecord {
 export function readRecord(dataDirectory: string): ClusterRecord | null {
   const file = join(dataDirectory, RECORD_FILE);
   if (!existsSync(file)) {
-    refuseForeignFolder(dataDirectory);
-    return null;
+    const record = recordOfDefaults(dataDirectory);
+    if (record === null) refuseForeignFolder(dataDirectory);
+    return record;
   }
   try {
     return checkedRecord(JSON.parse(readFileSync(file, 'utf8')));
@@ -54,6 +56,27 @@ export function readRecord(dataDirectory: string): ClusterRecord | null {
         'restore the file, or use another folder with --data DIR.',
     );
   }
+}
+
+/** `npm run leader` and `npm run follower` write no record. Null unless they have made a cluster here with the default settings. */
+function recordOfDefaults(dataDirectory: string): ClusterRecord | null {
+  const host = '127.0.0.1';
+  const nodes = ['ada', 'bob', 'cy'].map((name, at) => ({
+    id: FIRST_NODE_PORT + at,
+    name,
+    ...portsFrom(FIRST_NODE_PORT + at),
+  }));
+  const clusterId = clusterIdOf(
+    'relevo',
+    nodes.map((node) => ({ ...node, host })),
+  );
+  const identities = nodes
+    .map(({ name }) => join(dataDirectory, name, IDENTITY))
+    .filter(existsSync);
+  const isDefault = identities.every((file) =>
+    readFileSync(file, 'utf8').includes(`"${clusterId}"`),
+  );
+  return identities.length > 0 && isDefault ? newRecord('relevo', host, nodes) : null;
 }
 
 /** Replaces the file atomically: after a crash, either the old or the new version exists. */
@@ -105,7 +128,7 @@ function refuseForeignFolder(dataDirectory: string): void {
   if (found === undefined) return;
   throw new ClusterError(
     'foreign-folder',
-    `${dataDirectory} contains "${found}" but no ${RECORD_FILE}, so it is not the folder of a cluster; ` +
+    `${dataDirectory} contains "${found}" but no ${RECORD_FILE}, so npm start did not make it; ` +
       'choose an empty folder with --data DIR.',
   );
 }

@@ -2,7 +2,7 @@
 // relevo-VERSION.tgz, and puts its SHA-256 and install.sh beside it. Leader, follower, proxy and client use the same
 // file; only their .env differs.
 // `npm install --global FILE` also works, and gives the commands `relevo-node`, `relevo-proxy` and
-// `relevo`. The build is reproducible: the same sources and the same Node give the same bytes.
+// `relevo`. The build is reproducible: the same commit and the same Node give the same bytes. A ZIP lacks the commit's id.
 import { copyFileSync, existsSync, readFileSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import process from 'node:process';

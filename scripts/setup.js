@@ -4,16 +4,23 @@
 // Node 12, which Ubuntu 22.04 has, must be able to parse this file: it may use no `await` at the top level, `?.` or `??`.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 const INSTALLED = 'node_modules/.relevo-lock';
+const UNFINISHED = 'unfinished';
 const BUILT = 'dist/.stamp';
 
 process.chdir(join(dirname(fileURLToPath(import.meta.url)), '..'));
 refuseOldNode();
+if (process.argv.includes('--help')) {
+  console.log(
+    'Usage: npm run build\n\nInstalls packages and builds dist/, if necessary. See CONTRIBUTING.md.',
+  );
+  process.exit(0);
+}
 setUp(process.argv.includes('--dev')).catch((error) => {
   console.error(`relevo: ${error.message}`);
   process.exit(1);
@@ -54,6 +61,12 @@ function install(withDev) {
   const what = withDev ? 'with those for tests, 350 MB' : '50 MB';
   console.error(`relevo: installing packages (${what}; only once) ...`);
   const begun = Date.now();
+  const before = textOf(INSTALLED) || UNFINISHED;
+  // npm would take a package that is half unpacked for complete.
+  if (textOf(INSTALLED) === UNFINISHED) removePackages();
+  writeFileSync(INSTALLED, UNFINISHED);
+  // After Ctrl+C, npm undoes its changes. This process must keep the lock until then.
+  for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => process.exit(1));
   // `npm ci` is stricter: it requires the packages of all platforms in the lock file, but a registry may offer only
   // some. `--no-save` also respects the lock file, and does not change it. No package needs its install script, and only the
   // linters need a newer Node than Relevo does.
@@ -73,9 +86,20 @@ function install(withDev) {
     shell: true,
   });
   if (status !== 0) {
-    throw new Error('npm install failed (above); correct the problem, and run the command again.');
+    // Without a network, the packages that were there remain usable.
+    if (status === 1) writeFileSync(INSTALLED, before);
+    throw new Error(
+      'npm install did not finish; correct any problem above, and run the command again.',
+    );
   }
   console.error(`relevo: installed in ${((Date.now() - begun) / 1000).toFixed(1)} s`);
+}
+
+function removePackages() {
+  for (const name of readdirSync('node_modules')) {
+    if (!name.startsWith('.relevo'))
+      rmSync(join('node_modules', name), { recursive: true, force: true });
+  }
 }
 
 function textOf(file) {

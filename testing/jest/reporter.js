@@ -36,7 +36,8 @@ export default class Reporter {
     }
   }
 
-  onRunComplete(_contexts, { snapshot }) {
+  onRunComplete(_contexts, { snapshot, numPassedTests, numFailedTests }) {
+    if (numPassedTests + numFailedTests === 0) this.#notRun.add('no test was selected');
     for (const what of this.#notRun) write(`NOT RUN: ${what}\n`);
     const obsolete = snapshot.didUpdate ? 0 : snapshot.unchecked + snapshot.filesRemoved;
     if (process.env.CI !== 'true' || this.#notRun.size + obsolete === 0) return;

@@ -9,13 +9,13 @@ const SKIPS = `${PASSES} describe['skip']('etcd', () => { ${PASSES} });`;
 const SNAPSHOT =
   '// Jest Snapshot v1, https://jestjs.io/docs/snapshot-testing\nexports[`old 1`] = `1`;';
 
-function runJest(files: Record<string, string>, isCi: boolean) {
+function runJest(files: Record<string, string>, isCi: boolean, ...flags: string[]) {
   const cwd = plantedTree(files);
   const reporters = [join(import.meta.dirname, 'reporter.js'), 'summary'];
   const config = JSON.stringify({ reporters, transform: {} });
   const words = /node_modules.*/.exec(packageJson().scripts['test'] ?? '')?.[0].split(' ') ?? [];
   const env = { ...process.env, CI: String(isCi) };
-  const result = spawnSync(process.execPath, [...words, '--config', config], {
+  const result = spawnSync(process.execPath, [...words, ...flags, '--config', config], {
     cwd,
     env,
     encoding: 'utf8',
@@ -44,6 +44,10 @@ test.each<[string, Record<string, string>, string, number]>([
   const { status, stderr } = runJest({ 'a.test.cjs': PASSES, ...files }, true);
   expect(stderr).toContain(text);
   expect(status).toBe(exit);
+});
+
+test('in CI, a pattern that selects no test is a failure', () => {
+  expect(runJest({ 'a.test.cjs': PASSES }, true, '-t', 'renamed').status).toBe(1);
 });
 
 test('outside CI, a skipped test is named, and is no failure', () => {

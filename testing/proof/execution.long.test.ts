@@ -62,14 +62,16 @@ test('a stage without its tools says that it did not run, and counts as neither 
   expect(summary).toMatch(/NOT RUN on this machine: needs says\n0 passed, 0 failed$/);
 });
 
-test.each(['exit 77', 'echo "NOT RUN: no browser"; exit 77', 'echo "java: NOT RUN: no mvn"'])(
-  'in CI, a stage that did not run completely has failed: %s',
-  async (command) => {
-    expect(lastLineOf([await run('required', command, { mustRun: true })])).toBe(
-      '0 passed, 1 failed',
-    );
-  },
-);
+test.each([
+  'exit 77',
+  'echo "NOT RUN: no browser"; exit 77',
+  'echo "java: NOT RUN: no mvn"',
+  `echo "require('node:test')('a', { skip: true })" | node --test-reporter=spec`,
+])('in CI, a stage that did not run completely has failed: %s', async (command) => {
+  expect(lastLineOf([await run('required', command, { mustRun: true })])).toBe(
+    '0 passed, 1 failed',
+  );
+});
 
 test('the summary counts tests and other stages, and repeats the end of what failed', async () => {
   const results = [

@@ -17,6 +17,8 @@ export interface Conditions {
 }
 
 const NOT_RUN = 77;
+/** A line of our own programs, or of the summary of `node --test`, which deploy/aws uses. */
+const PART_NOT_RUN = /^.*(\bNOT RUN\b|ℹ (skipped|todo) [1-9]).*/m;
 /** How long a stage may clean up after SIGTERM. */
 const GRACE_MS = 10_000;
 
@@ -53,7 +55,7 @@ export async function execute(stage: Stage, command: string, given: Conditions):
   const output = textOf(file('log'));
   if (status === NOT_RUN) reason = output.trim().split('\n').at(-1)?.trim() ?? '';
   else if (status !== 0) reason ||= `exit status ${status}`;
-  else if (given.mustRun) reason ||= /^.*\bNOT RUN\b.*/m.exec(output)?.[0] ?? '';
+  else if (given.mustRun) reason ||= PART_NOT_RUN.exec(output)?.[0] ?? '';
   const isExcused = status === NOT_RUN && !given.mustRun;
   return {
     stage,

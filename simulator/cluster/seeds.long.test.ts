@@ -37,6 +37,7 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [112610768, 'a single node with a slow disk retried a keep-alive without a pause'],
   [112610789, 'a checker read the log of a dead node from a disk that had been replaced'],
   [112611620, 'a wrong password that was sent twice at once ended its own pause'],
+  [112612770, 'a fault put files of a lost disk on its replacement'],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

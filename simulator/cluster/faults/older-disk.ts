@@ -26,6 +26,8 @@ export function giveOlderDisk(
   const { targets, world, add } = context;
   const node = targets.nodes.find(({ number }) => number === process);
   if (node === undefined || node.wiped || node.spoiled || node.lost > 0) return;
+  // The disk was replaced since the copy. The node would rightly refuse a mix of two directories.
+  if (identityIn(files) !== identityIn(node.disk.files())) return;
   if (!targets.losses.mayLose(node) || !isHeldByOthers(context, node)) return;
   const held = node.replica?.raft.lastIndex ?? 0;
   node.losePower();
@@ -34,6 +36,10 @@ export function giveOlderDisk(
   world.count('older disk put back');
   add(LOOK_MS, { type: 'restart', process });
   add(LOOK_MS, { type: 'regained', process });
+}
+
+function identityIn(files: readonly (readonly [string, Uint8Array])[]): string | undefined {
+  return files.find(([path]) => path === 'identity.json')?.[1].join();
 }
 
 /** Checks whether the node has all entries again. If so, it no longer counts as lost. */

@@ -80,11 +80,12 @@ function install(withDev) {
     '--no-fund',
     '--loglevel=error',
   ];
+  const stdio = ['ignore', 'ignore', 'inherit'];
   // On Windows, npm is a script that only a shell can start.
-  const { status } = spawnSync(`npm ${words.join(' ')}`, {
-    stdio: ['ignore', 'ignore', 'inherit'],
-    shell: true,
-  });
+  const { status } =
+    process.platform === 'win32'
+      ? spawnSync(`npm ${words.join(' ')}`, { stdio, shell: true })
+      : spawnSync('npm', words, { stdio });
   if (status !== 0) {
     // Without a network, the packages that were there remain usable.
     if (status === 1) writeFileSync(INSTALLED, before);

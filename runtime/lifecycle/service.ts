@@ -10,6 +10,7 @@ import { EXIT, StartRefused } from './exit.js';
 import { DirectoryHeld } from './lock/take.js';
 import { followReadiness } from './readiness.js';
 import { ServiceManager } from './service-manager.js';
+import { onSignals } from './signals.js';
 
 interface ServiceConfig {
   readonly name: string;
@@ -140,7 +141,7 @@ function stopOnSignal(logger: Logger, stop: () => Promise<void>): void {
       },
     );
   };
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => ask(signal));
+  onSignals(['SIGTERM', 'SIGINT'], ask);
   if (process.env['RELEVO_PARENT_PIPE'] === '1') {
     process.stdin.on('end', () => {
       if (!isStopping) ask('the parent process has ended');

@@ -20,6 +20,7 @@ import { promptVerbs } from './prompt-verbs.js';
 import { smoke } from './smoke.js';
 import { smokeLines } from './smoke-report.js';
 import { wrapped } from './wrap.js';
+import { onSignals } from '../../runtime/lifecycle/signals.js';
 
 // npm runs this in the package's folder, but paths are relative to the user's folder.
 const workingDirectory = settingsDirectory(process.env, process.cwd());
@@ -152,12 +153,10 @@ interface Ending {
 function endingSignal(): Ending {
   const controller = new AbortController();
   const { signal } = controller;
-  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(name, () => {
-      if (signal.aborted) process.exit(130);
-      controller.abort();
-    });
-  }
+  onSignals(['SIGINT', 'SIGTERM', 'SIGHUP'], () => {
+    if (signal.aborted) process.exit(130);
+    controller.abort();
+  });
   const fired = new Promise<undefined>((resolve) => {
     signal.addEventListener('abort', () => {
       resolve(undefined);

@@ -5,10 +5,11 @@ import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
 import type { Verb } from './verb.js';
 import { invocationDirectory } from '../../../runtime/config/index.js';
+import { onSignals } from '../../../runtime/lifecycle/signals.js';
 
 export async function runProgram(verbs: readonly Verb[]): Promise<void> {
   const interrupt = new AbortController();
-  process.on('SIGINT', () => {
+  onSignals(['SIGINT'], () => {
     if (interrupt.signal.aborted) process.exit(ExitCode.interrupted);
     interrupt.abort();
   });

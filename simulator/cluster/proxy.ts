@@ -23,8 +23,8 @@ const REDIAL_MS_MAX = 250;
 
 export class SimulatedProxy extends Process {
   router: Router | null = null;
-  /** As the router has reported last. */
-  isCutOff = false;
+  /** The time of the world at which it was last cut off; Infinity: it still is. */
+  cutOffUntil = -Infinity;
   /** Null: the process is down, or no client speaks etcd's API. */
   private api: ApiServer | null = null;
   private readonly sessions: NodeSession[] = [];
@@ -42,6 +42,11 @@ export class SimulatedProxy extends Process {
   ) {
     super(world, number, name, clockRate);
     for (const node of nodes) this.meet(node);
+  }
+
+  /** As the router has reported last. */
+  get isCutOff(): boolean {
+    return this.cutOffUntil === Infinity;
   }
 
   /** Starts to dial this node. */
@@ -124,7 +129,7 @@ export class SimulatedProxy extends Process {
 
   protected die(): void {
     this.router = null;
-    this.isCutOff = false;
+    this.cutOffUntil = Math.min(this.cutOffUntil, this.world.now);
     this.api = null;
     this.clients.clear();
     for (const session of this.sessions) {
@@ -266,7 +271,7 @@ export class SimulatedProxy extends Process {
         this.say(`has no leader after ${String(report.previous)}`);
         return;
       case 'cut-off':
-        this.isCutOff = report.reason !== null;
+        this.cutOffUntil = report.reason === null ? this.world.now : Infinity;
         this.say(report.reason === null ? 'is no longer cut off' : `is cut off: ${report.reason}`);
         return;
       case 'readers':

@@ -38,6 +38,10 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [112610789, 'a checker read the log of a dead node from a disk that had been replaced'],
   [112611620, 'a wrong password that was sent twice at once ended its own pause'],
   [112612770, 'a fault put files of a lost disk on its replacement'],
+  [
+    112612833,
+    'a checker did not know that a watch may begin earlier in a cluster without a leader',
+  ],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

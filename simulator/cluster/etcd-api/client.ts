@@ -39,7 +39,7 @@ export interface ClientSetup {
   readonly world: Environment;
   readonly number: number;
   readonly name: string;
-  readonly proxies: readonly Process[];
+  readonly proxies: readonly (Process & { readonly cutOffUntil: number })[];
   readonly random: Random;
 }
 
@@ -63,7 +63,7 @@ export abstract class ApiClient extends Process {
   busy = true;
   /** Of its last request; empty: none. */
   protected token = '';
-  private readonly proxies: readonly Process[];
+  protected readonly proxies: ClientSetup['proxies'];
   /** By the id of their stream. */
   private readonly calls = new Map<number, CallState>();
   /** The production code with which a proxy logs in at etcd. */

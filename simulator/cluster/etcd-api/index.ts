@@ -2,7 +2,7 @@
 import type { LeaseTerms } from '../invariants/lease-terms.js';
 import type { History, ReferenceStore } from '../oracle/index.js';
 import { ownRandom } from '../plan.js';
-import type { Environment, Process } from '../process.js';
+import type { Environment } from '../process.js';
 import type { Workload } from '../workload.js';
 import { Administrator } from './administrator.js';
 import { ApiCaller } from './caller.js';
@@ -17,7 +17,7 @@ export type { ApiClient } from './client.js';
 export { StreamWatcher } from './stream-watcher.js';
 
 interface ApiWorld extends Environment {
-  readonly proxies: readonly Process[];
+  readonly proxies: ClientSetup['proxies'];
   readonly workload: Workload;
   readonly history: History;
   readonly reference: ReferenceStore;

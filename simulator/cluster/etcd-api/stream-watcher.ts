@@ -154,6 +154,7 @@ export class StreamWatcher extends ApiClient {
     for (const watch of [...this.watches].filter((each) => !known.has(each))) {
       stream.creating.push(watch);
       watch.startRevision = watch.next;
+      watch.askedAt = this.world.now;
       const watchId = this.random.chance(0.3) ? ++this.lastId : 0;
       const createRequest = { ...watch.wanted, startRevision: watch.next, watchId };
       stream.call.send(encoded('Watch', { createRequest }));
@@ -213,7 +214,8 @@ export class StreamWatcher extends ApiClient {
     else if (stream.created.has(watchId)) this.broken(`got the id ${watchId} twice`);
     else {
       stream.created.set(watchId, watch);
-      watch.created(header?.revision ?? 0);
+      const wasCutOff = this.proxies.some(({ cutOffUntil }) => cutOffUntil >= watch.askedAt);
+      watch.created(header?.revision ?? 0, wasCutOff);
     }
   }
 

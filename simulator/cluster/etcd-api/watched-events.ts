@@ -19,6 +19,8 @@ export class WatchedEvents {
   next: number;
   /** In its last create request. */
   startRevision = 0;
+  /** The time of that request, ms. */
+  askedAt = 0;
   /** A watch of the next changes must begin after this revision, because it was committed before the request. */
   private readonly committed: number;
 
@@ -36,9 +38,10 @@ export class WatchedEvents {
     return this.next === 0 || this.due(Infinity).length > 0;
   }
 
-  created(revision: number): void {
+  /** A proxy that `wasCutOff` begins a watch without a leader. As in etcd, it may then begin earlier (docs/etcd.md). */
+  created(revision: number, wasCutOff: boolean): void {
     if (this.next !== 0) return;
-    if (revision < this.committed)
+    if (revision < this.committed && !wasCutOff)
       this.broken(`had to begin after ${this.committed}, and begins after ${revision}`);
     this.next = revision + 1;
   }

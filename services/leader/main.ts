@@ -1,4 +1,4 @@
-/** `npm run leader`: starts a node that asks for the leadership once, on its first start. */
+/** `npm run leader`: starts a node that asks for the leadership on its first start. */
 import process from 'node:process';
 import { runNode } from '../node/index.js';
 

@@ -13,7 +13,7 @@ export type PeerMessage =
   | { readonly type: 'raft'; readonly message: Message }
   | { readonly type: 'forward-request'; readonly id: number; readonly request: Request }
   | { readonly type: 'forward-reply'; readonly id: number; readonly reply: Reply }
-  /** Asks the leader to hand over. A node with `asksToLead` sends it once, on its first start. */
+  /** Asks the leader to hand over. A node with `asksToLead` sends it on its first start. */
   | { readonly type: 'leadership-request' }
   /** Those of the sender's newest snapshots, the newest first (`state-check.ts`). */
   | { readonly type: 'state-hashes'; readonly hashes: readonly SnapshotHash[] };

@@ -11,16 +11,21 @@ import { must, run } from '../machine/commands.js';
 export const BUCKET = 'https://bucket.example';
 export const SITES = ['nodejs.org', new URL(BUCKET).hostname];
 
-const ON_NODE_24 = fileURLToPath(
-  new URL('../../../../testing/proof/on-node-24.sh', import.meta.url),
-);
+const ON_NODE = fileURLToPath(new URL('../../../../testing/proof/on-node.sh', import.meta.url));
 
 /**
  * Packs Node.js into `folder`, with the same file names and list of checksums as the real site. Uses Node.js 24 if this
  * machine can download it, and otherwise the one that runs the lab. Needs the machine's own network.
  */
 export async function packNode(folder: string): Promise<void> {
-  const { status, output } = await run(ON_NODE_24, ['node', '--print', 'process.execPath']);
+  const { status, output } = await run('bash', [
+    ON_NODE,
+    '24',
+    '11',
+    'node',
+    '--print',
+    'process.execPath',
+  ]);
   const node = status === 0 ? (output.trim().split('\n').at(-1) ?? '') : process.execPath;
   const name = `node-${await must(node, ['--version'])}-linux-${process.arch}`;
   const releases = join(folder, 'dist/latest-v24.x');

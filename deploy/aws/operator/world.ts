@@ -53,13 +53,12 @@ export function realWorld(): World {
       new Promise((resolve, reject) => {
         const child = spawn('aws', [...words], { stdio: 'inherit' });
         // Ctrl-C reaches both processes. In a shell it is meant for the host, so this process must stay.
-        const ignore = (): void => undefined;
-        process.on('SIGINT', ignore);
+        // The handler stays too: the signal may arrive after the end of the child, and the command ends then anyway.
+        process.on('SIGINT', () => undefined);
         child.on('error', (error) => {
           reject(new Complaint(`cannot start aws: ${error.message}`));
         });
         child.on('close', (status) => {
-          process.off('SIGINT', ignore);
           resolve(status ?? 1);
         });
       }),

@@ -63,6 +63,8 @@ export const ERRORS = {
   /** The JSON gateway has no such path. */
   'path-not-found': refused('notFound'),
   'wrong-cluster': refused('failedPrecondition'),
+  /** A watch or a long range can't continue, because the cluster no longer has the history that it began in. */
+  'cluster-replaced': refused('failedPrecondition'),
 
   // Limits.
   overloaded: notDone('resourceExhausted', 'too many requests'),
@@ -108,6 +110,8 @@ export const ERRORS = {
   'watch-interrupted': notDone('unavailable'),
   /** The key of a waiting candidate is gone, usually with its lease. */
   'candidate-expired': refused('unknown'),
+  /** The key of a new candidate exists, and belongs to somebody else. */
+  'key-in-use': refused('unknown'),
   'not-elected': refused('unknown'),
   'nobody-elected': refused('unknown'),
   'leader-not-given': refused('unknown'),
@@ -157,6 +161,14 @@ export const ERRORS = {
   'permission-not-given': refused('invalidArgument', 'permission not given'),
   'permission-not-granted': refused('failedPrecondition', 'permission is not granted to the role'),
 } as const satisfies Record<string, ErrorRule>;
+
+/** The message of `cluster-replaced`. */
+export const CLUSTER_REPLACED =
+  'the cluster was wiped or restored, and no longer has the history that this request began in; read the keys again';
+
+/** The message of `key-in-use`. */
+export const KEY_IN_USE =
+  'the key NAME/LEASE of this candidate exists already; give the lock or the election a name that no other key begins with';
 
 export type ErrorCode = keyof typeof ERRORS;
 

@@ -141,6 +141,8 @@ export interface NodeState {
   stateDifference?: string | undefined;
   /** Present while the node cannot connect to some of its peers. The process adds it, not the replica. */
   connectionProblems?: ConnectionProblems | undefined;
+  /** The first epoch of its data; 0: it has none yet. */
+  origin?: number | undefined;
   /** How long an election may take. */
   electionTimeoutMs?: number | undefined;
   /** Absent for members of etcd. */

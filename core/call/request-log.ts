@@ -37,7 +37,7 @@ export class RequestLog<Report> {
   }
 }
 
-/** The ids of sessions are secret from here on. Lower ones are the epoch plus the index of an entry, in a cluster without users. */
+/** The ids of sessions are secret from here on. Lower ones follow from the epoch and the index of an entry, in a cluster without users. */
 export const SECRET_SESSIONS_FROM = 2 ** 52;
 
 /** `session:sequence` for a log; undefined if the request has no id. Of a secret session it has only the last digits. */

@@ -76,7 +76,7 @@ test('of a whole state, history, sessions and members stay behind', () => {
   expect(lines.length).toBeGreaterThan(4);
   const state = restoredState(lines);
   expect(state.lines).toEqual([
-    '{"state":{"revision":3,"compacted":3,"keys":1,"sessions":0,"members":0,"epoch":null}}',
+    '{"state":{"revision":3,"compacted":3,"keys":1,"sessions":0,"members":0,"source":"restored"}}',
     '{"key":"a","value":"2","create":2,"mod":3,"version":2}',
   ]);
 });
@@ -99,13 +99,14 @@ test('a revision at the end of numbers is refused', () => {
 describe('the epoch of a restored cluster', () => {
   const NOW_US = 1_800_000_000_000_000;
   const SECOND_US = 1_000_000;
+  let lastEpoch = 0;
   const apply = (store: Store, command: Command) =>
     store.apply(store.appliedIndex + 1, encodeCommand(command));
 
   function life(backup: readonly string[], clockUs: number): Store {
     const store = storeFrom(restoredState(backup).lines, 1);
-    expect(store.awaitsEpoch).toBe(true);
-    apply(store, { kind: 'begin-epoch', clockUs });
+    expect(store.epochs.source).toBe('restored');
+    apply(store, { kind: 'begin-epoch', id: ++lastEpoch, clockUs });
     return store;
   }
 
@@ -119,13 +120,14 @@ describe('the epoch of a restored cluster', () => {
     return [opened.session, Number(granted.lease), store.revision];
   }
 
-  test('makes all ids and revisions higher than those of earlier lives, also of the same backup', () => {
+  test('has other ids and higher revisions than earlier lives, also of the same backup', () => {
     const first = new Store();
     const earlier = numbersOf(first);
     const backup = [...first.lines()];
     const expectNew = (store: Store): void => {
       const numbers = numbersOf(store);
-      expect(Math.min(...numbers)).toBeGreaterThan(Math.max(...earlier));
+      expect(numbers.filter((each) => earlier.includes(each))).toEqual([]);
+      expect(store.revision).toBeGreaterThan(Math.max(...earlier));
       earlier.push(...numbers);
     };
     const second = life(backup, NOW_US);
@@ -145,14 +147,15 @@ describe('the epoch of a restored cluster', () => {
     }
   });
 
-  test('begins once, and is part of a snapshot', () => {
+  test('raises the revision once, and is part of a snapshot', () => {
     const waiting = storeFrom(restoredState(backupLines(6, PAIRS)).lines, 1);
-    expect(storeFrom([...waiting.lines()], 1).awaitsEpoch).toBe(true);
+    expect(storeFrom([...waiting.lines()], 1).epochs.source).toBe('restored');
     const store = life(backupLines(6, PAIRS), NOW_US);
     const copy = storeFrom([...store.lines()], store.appliedIndex);
-    for (const each of [store, copy]) apply(each, { kind: 'begin-epoch', clockUs: NOW_US + 5 });
-    expect(numbersOf(store)).toEqual([NOW_US + 4, NOW_US + 5, NOW_US + 1]);
-    expect(numbersOf(copy)).toEqual([NOW_US + 4, NOW_US + 5, NOW_US + 1]);
+    for (const each of [store, copy])
+      apply(each, { kind: 'begin-epoch', id: 77, clockUs: NOW_US + 5 });
+    expect(numbersOf(store)).toEqual([77_000_004, 77_000_005, NOW_US + 1]);
+    expect(numbersOf(copy)).toEqual([77_000_004, 77_000_005, NOW_US + 1]);
   });
 
   test.each([0, 5, Number.MAX_SAFE_INTEGER])('does not trust a clock that shows %i', (clockUs) => {

@@ -2,7 +2,7 @@
 import { Auth } from './auth.js';
 import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
 import { SnapshotMalformed } from './snapshot-restore.js';
-import { EPOCH_MAX } from './epoch.js';
+import { NO_EPOCHS, RESTORED_REVISION_MAX } from './epoch.js';
 import { FIRST_FORMAT, FIRST_RELEASE_FORMAT } from './format-level.js';
 import { Malformed } from './json-members.js';
 import {
@@ -31,12 +31,18 @@ const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
  * read after the keys.
  */
 export function backupHead(revision: number, keys: number, tables = NO_TABLES): string {
-  return headLine({ ...headOf(revision, keys, tables), epoch: 0 });
+  return headLine({ ...headOf(revision, keys, tables), epochs: NO_EPOCHS });
 }
 
-/** The same for the first state of a new cluster, whose leader then begins an epoch (`epoch.ts`). */
-export function restoredHead(revision: number, keys: number, tables: BackupTables): string {
-  return headLine({ ...headOf(revision, keys, tables), epoch: null });
+/** The same for the first state of a new cluster, whose leader then begins an epoch (`epoch.ts`). `highestMember`: see `Store`. */
+export function restoredHead(
+  revision: number,
+  keys: number,
+  tables: BackupTables,
+  highestMember = 0,
+): string {
+  const epochs = { ...NO_EPOCHS, source: 'restored' } as const;
+  return headLine({ ...headOf(revision, keys, tables), epochs, highestMember });
 }
 
 /** The same for a new cluster that goes on at the revision of a stopped one, with its history. */
@@ -44,13 +50,14 @@ export function movedHead(
   { revision, compacted, keys }: Pick<StateHead, 'revision' | 'compacted' | 'keys'>,
   tables: BackupTables,
 ): string {
-  return headLine({ ...headOf(revision, keys, tables), compacted, epoch: 'moved' });
+  const epochs = { ...NO_EPOCHS, source: 'moved' } as const;
+  return headLine({ ...headOf(revision, keys, tables), compacted, epochs });
 }
 
-function headOf(revision: number, keys: number, tables: BackupTables): Omit<StateHead, 'epoch'> {
+function headOf(revision: number, keys: number, tables: BackupTables): Omit<StateHead, 'epochs'> {
   const [leases, auth] = [tables.leases.size, authLineCount(tables.auth.withoutLogins())];
   const formatLevel = leases + auth === 0 ? FIRST_FORMAT : FIRST_RELEASE_FORMAT;
-  const others = { sessions: 0, members: 0, leases, auth, formatLevel };
+  const others = { sessions: 0, members: 0, highestMember: 0, leases, auth, formatLevel };
   return { revision, compacted: revision, keys, ...others };
 }
 
@@ -114,8 +121,8 @@ export class BackupCheck {
       throw new SnapshotMalformed(this.#lines + 1, problem);
     }
     const { revision } = head;
-    if (revision > EPOCH_MAX) {
-      const problem = `has revision ${revision}; a cluster can't go on from one above ${EPOCH_MAX}`;
+    if (revision > RESTORED_REVISION_MAX) {
+      const problem = `has revision ${revision}; a cluster can't go on from one above ${RESTORED_REVISION_MAX}`;
       throw new SnapshotMalformed(1, problem);
     }
     if (head.leases !== 0 && head.leases !== this.#leases.size) {

@@ -81,7 +81,7 @@ function commandOf(members: Members): Command {
   const format = bodyOf(members, 'format');
   if (format !== null) return { kind: 'raise-format', level: countMember(format, 'level') };
   const epoch = bodyOf(members, 'begin-epoch');
-  if (epoch !== null) return { kind: 'begin-epoch', clockUs: countMember(epoch, 'clock') };
+  if (epoch !== null) return epochOf(epoch);
   const close = bodyOf(members, 'close-session');
   if (close !== null) return { kind: 'close-session', session: countMember(close, 'session') };
   const lease = bodyOf(members, 'expire-lease');
@@ -100,6 +100,10 @@ function commandOf(members: Members): Command {
   if (expire === null) throw new Malformed('is of no kind that is known here');
   const session = countMember(expire, 'session');
   return { kind: 'expire-session', session, lastActivity: countMember(expire, 'last') };
+}
+
+function epochOf(body: Members): Command {
+  return { kind: 'begin-epoch', id: countMember(body, 'id'), clockUs: countMember(body, 'clock') };
 }
 
 function openingOf(body: Members): Command {

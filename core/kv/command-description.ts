@@ -27,7 +27,7 @@ export function describeCommand(command: Command): string {
       return `member ${command.node} is${name}${command.address === '' ? '' : ` at ${command.address}`}`;
     }
     case 'begin-epoch':
-      return 'begin a new epoch after a restore';
+      return `begin epoch ${command.id}`;
     case 'raise-format':
       return `raise the format level to ${command.level}`;
   }

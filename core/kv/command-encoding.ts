@@ -35,7 +35,7 @@ export function encodeCommand(command: Command): string {
       return `"member":{"node":${command.node},${memberTexts(command)}}`;
     }
     case 'begin-epoch':
-      return `"begin-epoch":{"clock":${command.clockUs}}`;
+      return `"begin-epoch":{"id":${command.id},"clock":${command.clockUs}}`;
     case 'raise-format':
       return `"format":{"level":${command.level}}`;
   }

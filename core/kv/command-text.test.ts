@@ -76,7 +76,7 @@ const GOLDEN: readonly (readonly [Command, string])[] = [
     { kind: 'member', node: 6787, storeId: '', name: '', address: 'a:6787/1', capacity: 9 },
     '"member":{"node":6787,"store":"","name":"","address":"a:6787/1","capacity":9}',
   ],
-  [{ kind: 'begin-epoch', clockUs: 17 }, '"begin-epoch":{"clock":17}'],
+  [{ kind: 'begin-epoch', id: 5, clockUs: 17 }, '"begin-epoch":{"id":5,"clock":17}'],
   [{ kind: 'raise-format', level: 2 }, '"format":{"level":2}'],
 ];
 

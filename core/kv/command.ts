@@ -15,7 +15,7 @@ export type Command =
       /** The user who sent it; absent: no user was logged in. */
       readonly user?: string;
     }
-  /** `session`: the id of the session; absent: the epoch plus the index of this log entry. `owner`: as in `SessionView`. */
+  /** `session`: the id of the session; absent: made from the epoch and the index of this entry. `owner`: as in `SessionView`. */
   | { readonly kind: 'open-session'; readonly session?: number; readonly owner?: string }
   | { readonly kind: 'close-session'; readonly session: number }
   /** Ignored if the session was active after the entry `lastActivity`. */
@@ -27,8 +27,8 @@ export type Command =
   | { readonly kind: 'expire-login'; readonly login: number }
   /** Records what is known of a member, so that an empty disk under a known id is noticed, and others find the node. */
   | ({ readonly kind: 'member'; readonly node: number } & Member)
-  /** The first command of a restored cluster (`epoch.ts`); ignored anywhere else. `clockUs`: microseconds since 1970. */
-  | { readonly kind: 'begin-epoch'; readonly clockUs: number }
+  /** The first command of each leader (`epoch.ts`). `clockUs`: microseconds since 1970. */
+  | { readonly kind: 'begin-epoch'; readonly id: number; readonly clockUs: number }
   /** After this entry, the log and the state may use the forms of this format level. The level never decreases. */
   | { readonly kind: 'raise-format'; readonly level: number };
 

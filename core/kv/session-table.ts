@@ -68,7 +68,7 @@ const ENDED_MAX = 1_024;
 
 /**
  * All sessions, in the order in which they were opened. Their number in this order is the index of the entry that opened
- * them. It is also their id, unless that must be secret.
+ * them.
  */
 export class SessionTable {
   /** By `opened`. */

@@ -5,7 +5,7 @@
 import type { Alarm } from './alarms.js';
 import type { AuthContents } from './auth.js';
 import { authLineCount, authLines } from './auth-lines.js';
-import type { Epoch } from './epoch.js';
+import type { Epochs } from './epoch.js';
 import { isTombstone, type Item } from './item.js';
 import { Malformed } from './json-members.js';
 import type { Keyspace } from './keyspace.js';
@@ -60,7 +60,8 @@ export interface MarkedState {
   /** Ordered by id. */
   readonly members: readonly (readonly [number, Member])[];
   readonly formatLevel: number;
-  readonly epoch: Epoch;
+  readonly epochs: Epochs;
+  readonly highestMember: number;
 }
 
 function* tableLines({ sessions, leases, auth, members }: MarkedState): Generator<string, void> {

@@ -2,7 +2,7 @@
 import type { Alarm } from './alarms.js';
 import type { Auth } from './auth.js';
 import { AuthReader } from './auth-lines.js';
-import type { Epoch } from './epoch.js';
+import type { Epochs } from './epoch.js';
 import { FIRST_FORMAT } from './format-level.js';
 import { isTombstone, Items } from './item.js';
 import { Malformed } from './json-members.js';
@@ -37,7 +37,8 @@ export interface Restored {
   readonly members: Members;
   readonly alarms: readonly Alarm[];
   readonly formatLevel: number;
-  readonly epoch: Epoch;
+  readonly epochs: Epochs;
+  readonly highestMember: number;
   readonly nextCompact: number;
 }
 
@@ -199,7 +200,12 @@ export class SnapshotRestorer {
         throw new Malformed(`is missing: that of lease ${lease}`);
     }
     const keyspace = yield* Keyspace.restored(items, live, dead, { ...head, bytes }, this.work);
-    const { formatLevel, epoch, nextCompact = nextCompactAfter(head.compacted) } = head;
+    const {
+      formatLevel,
+      epochs,
+      highestMember,
+      nextCompact = nextCompactAfter(head.compacted),
+    } = head;
     return {
       keyspace,
       leases,
@@ -208,7 +214,8 @@ export class SnapshotRestorer {
       members,
       alarms: head.alarms ?? [],
       formatLevel,
-      epoch,
+      epochs,
+      highestMember,
       nextCompact,
     };
   }

@@ -5,7 +5,7 @@
  */
 import { ALARMS_TEXT, type Alarm } from './alarms.js';
 import { authLineOf, type AuthLine } from './auth-lines.js';
-import type { Epoch } from './epoch.js';
+import { epochsOf, epochsText, type Epochs } from './epoch.js';
 import { isRefusalCode } from '../api/errors.js';
 import { bytesMember } from './log-text.js';
 import { memberTexts, memberTextsOf } from './members.js';
@@ -48,8 +48,9 @@ export interface StateHead {
   readonly alarms?: readonly Alarm[];
   /** Left out if it is 1, so that older releases, which know no format level, can read the text. */
   readonly formatLevel: number;
-  /** See `epoch.ts`. Left out if it is 0. */
-  readonly epoch: Epoch;
+  readonly epochs: Epochs;
+  /** See `Store.highestMember`. Left out if it is 0. */
+  readonly highestMember: number;
 }
 
 /** A lease as in a snapshot. */
@@ -73,13 +74,13 @@ export function headLine(head: StateHead): string {
   const leasesText = leases === 0 ? '' : `,"leases":${leases}`;
   const authText = auth === 0 ? '' : `,"auth":${auth}`;
   const format = formatLevel === 1 ? '' : `,"format":${formatLevel}`;
-  const epoch = head.epoch === 0 ? '' : `,"epoch":${JSON.stringify(head.epoch)}`;
+  const highest = head.highestMember === 0 ? '' : `,"highestMember":${head.highestMember}`;
   const alarms = head.alarms?.length ? `,${ALARMS_TEXT.write(head.alarms)}` : '';
   const isUsual = (head.nextCompact ?? nextCompactAfter(compacted)) === nextCompactAfter(compacted);
   const next = isUsual ? '' : `"nextCompact":${String(head.nextCompact)},`;
   return (
     `{"state":{"revision":${revision},"compacted":${compacted},${next}` +
-    `"keys":${keys},"sessions":${sessions},"members":${members}${leasesText}${authText}${format}${epoch}${alarms}}}`
+    `"keys":${keys},"sessions":${sessions},"members":${members}${leasesText}${authText}${format}${highest}${epochsText(head.epochs)}${alarms}}}`
   );
 }
 
@@ -189,7 +190,6 @@ function fastKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | null {
 }
 
 function headOf(members: JsonMembers): StateHead {
-  const { epoch } = members;
   const head: StateHead = {
     revision: countMember(members, 'revision'),
     compacted: countMember(members, 'compacted'),
@@ -201,7 +201,8 @@ function headOf(members: JsonMembers): StateHead {
     leases: optionalCount(members, 'leases', 0),
     auth: optionalCount(members, 'auth', 0),
     formatLevel: optionalCount(members, 'format', 1),
-    epoch: epoch === null || epoch === 'moved' ? epoch : optionalCount(members, 'epoch', 0),
+    epochs: epochsOf(members),
+    highestMember: optionalCount(members, 'highestMember', 0),
     ...(members['alarms'] !== undefined && { alarms: ALARMS_TEXT.read(members, 0) }),
   };
   if (head.revision < 1) throw new Malformed('has "revision" 0; revisions begin at 1');

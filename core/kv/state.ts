@@ -1,6 +1,6 @@
 import type { Alarm } from './alarms.js';
 import type { Auth } from './auth.js';
-import type { Epoch } from './epoch.js';
+import type { Epochs } from './epoch.js';
 import type { Keyspace } from './keyspace.js';
 import { MEMORY_OF_LEASE, type LeaseTable } from './lease-table.js';
 import { noSpace, noSpaceForObjects } from './refusal.js';
@@ -19,7 +19,7 @@ export interface State {
   auth: Auth;
   /** In the order of their activation. A change replaces the list. */
   alarms: readonly Alarm[];
-  epoch: Epoch;
+  epochs: Epochs;
   /**
    * The lowest revision that a client may compact. Only compactions by clients raise it, so that a client gets no error because the
    * cluster has compacted by itself.

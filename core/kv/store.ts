@@ -18,7 +18,7 @@ import {
   stepsOf,
   type Simple,
 } from './execution.js';
-import { epochAfter, idAt } from './epoch.js';
+import { idAt, NO_EPOCHS, revisionAfterRestore, withEpoch, type Epochs } from './epoch.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';
 import { FIRST_FORMAT } from './format-level.js';
 import { Keyspace } from './keyspace.js';
@@ -80,6 +80,7 @@ export class Store {
   readonly #cursors = new Set<Cursor>();
   #appliedIndex: number;
   #formatLevel: number;
+  #highestMember: number;
   #underway: EntryInProgress | null = null;
   /** See `holdChanges`. */
   #heldFrom = Infinity;
@@ -100,12 +101,13 @@ export class Store {
     const sessions = restored?.sessions ?? new SessionTable();
     const leases = restored?.leases ?? new LeaseTable(keyspace.all);
     const auth = restored?.auth ?? new Auth();
-    const epoch = restored === undefined ? 0 : restored.epoch;
+    const epochs = restored?.epochs ?? NO_EPOCHS;
     const quota = quotaOf(this.#members);
     const nextCompact = restored?.nextCompact ?? 0;
     const alarms = restored?.alarms ?? [];
-    this.#state = { rules, keyspace, leases, sessions, auth, alarms, epoch, quota, nextCompact };
+    this.#state = { rules, keyspace, leases, sessions, auth, alarms, epochs, quota, nextCompact };
     this.#formatLevel = restored?.formatLevel ?? FIRST_FORMAT;
+    this.#highestMember = restored?.highestMember ?? 0;
     this.#appliedIndex = appliedIndex;
   }
 
@@ -140,9 +142,13 @@ export class Store {
     return this.#formatLevel;
   }
 
-  /** The state was restored from a backup, and a `begin-epoch` must come before any other command. */
-  get awaitsEpoch(): boolean {
-    return typeof this.#state.epoch !== 'number';
+  get epochs(): Epochs {
+    return this.#state.epochs;
+  }
+
+  /** The highest node id in any change of the members, so that a new member gets another one; 0: they never changed. */
+  get highestMember(): number {
+    return this.#highestMember;
   }
 
   /** Users and roles. */
@@ -277,6 +283,7 @@ export class Store {
   /** Entry `index` sets the members of the cluster. Forgets the others. */
   keepMembers(index: number, nodes: readonly number[]): void {
     this.skip(index);
+    this.#highestMember = Math.max(this.#highestMember, ...nodes);
     if (!this.#state.rules.forgetsRemovedMembers()) return;
     for (const node of this.#members.keys()) if (!nodes.includes(node)) this.#members.delete(node);
     this.#state.quota = quotaOf(this.#members);
@@ -295,7 +302,7 @@ export class Store {
           kind: 'session-opened',
           session: this.#state.sessions.open(
             index,
-            command.session ?? idAt(this.#state.epoch, index),
+            command.session ?? idAt(this.#state.epochs, index),
             command.owner,
           ),
         };
@@ -312,7 +319,7 @@ export class Store {
       case 'member':
         return this.#record(command.node, command);
       case 'begin-epoch':
-        if (this.awaitsEpoch) this.#beginEpoch(epochAfter(this.revision, command.clockUs));
+        this.#beginEpoch(command.id, command.clockUs);
         return DONE;
       case 'raise-format':
         this.#formatLevel = Math.max(this.#formatLevel, command.level);
@@ -320,9 +327,10 @@ export class Store {
     }
   }
 
-  #beginEpoch(epoch: number): void {
-    if (this.#state.epoch !== 'moved') this.#state.keyspace.skipTo(epoch);
-    this.#state.epoch = epoch;
+  #beginEpoch(id: number, clockUs: number): void {
+    const { epochs, keyspace } = this.#state;
+    if (epochs.source === 'restored') keyspace.skipTo(revisionAfterRestore(this.revision, clockUs));
+    this.#state.epochs = withEpoch(epochs, id, this.revision);
   }
 
   #expire(id: number, judgedBy: number): Applied {
@@ -577,10 +585,11 @@ export class Store {
 
   /** Starts to read the present state in slices, while writes continue. Close the cursor when you stop early. */
   beginSnapshot(): SnapshotCursor {
-    const { keyspace, leases, sessions, auth, alarms, epoch, nextCompact } = this.#state;
+    const { keyspace, leases, sessions, auth, alarms, epochs, nextCompact } = this.#state;
     const { revision, compacted, size: keys } = keyspace;
     const marked = {
-      epoch,
+      epochs,
+      highestMember: this.#highestMember,
       revision,
       compacted,
       nextCompact,

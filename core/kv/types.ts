@@ -1,5 +1,6 @@
 import type { RefusalCode } from '../api/errors.js';
 import type { Int64 } from '../protobuf/index.js';
+import type { SeenRevision } from './epoch.js';
 
 /**
  * The types of the replicated state. A byte-string has one character for each byte, with codes 0 to 255. So `<`
@@ -63,6 +64,8 @@ export type Range = KeyRange & {
   readonly isHeld?: true;
   /** Set if another node has sent the first part of the answer: what it sent. */
   readonly progress?: RangeProgress;
+  /** The state must have this in its history. */
+  readonly seen?: SeenRevision | undefined;
 };
 /** How far a long range was sent. Any node that still has the revision can continue from here. */
 export interface RangeProgress {
@@ -226,6 +229,8 @@ export type Watch = KeyRange & {
   readonly from: HistoryPosition | null;
   /** Another node has begun the watch, and served it up to `from`. */
   readonly isResumed: boolean;
+  /** The state must have this in its history. */
+  readonly seen?: SeenRevision | undefined;
   readonly puts: boolean;
   readonly deletes: boolean;
   /** Send the pairs before the changes as well. */

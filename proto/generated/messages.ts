@@ -1779,6 +1779,8 @@ export interface Position<Bytes = string> {
   sent: number;
   counted: number;
   count?: number | undefined;
+  seenRevision: number;
+  seenEpoch: number;
 }
 export const Position: MessageType<Position, Position<Uint8Array>> = messageType(
   'relevo.v1.Position',
@@ -1789,6 +1791,8 @@ export const Position: MessageType<Position, Position<Uint8Array>> = messageType
     sent: 0,
     counted: 0,
     count: undefined,
+    seenRevision: 0,
+    seenEpoch: 0,
   }),
   [
     [1, 'revision', 'uint64'],
@@ -1797,6 +1801,8 @@ export const Position: MessageType<Position, Position<Uint8Array>> = messageType
     [4, 'sent', 'uint64'],
     [5, 'counted', 'uint64'],
     [6, 'count', 'uint64', { oneof: 'total' }],
+    [7, 'seen_revision', 'uint64'],
+    [8, 'seen_epoch', 'uint64'],
   ],
 );
 

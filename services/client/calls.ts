@@ -244,12 +244,12 @@ export class Calls {
     payload: Uint8Array,
     signal: CancelSignal,
     onMessage: MessageReader,
-    caller?: Caller,
-    minRevision = 0,
+    start: Partial<Pick<CallSettings, 'caller' | 'minRevision' | 'position'>> = {},
   ): OpenWatch {
+    const { caller, minRevision = 0 } = start;
     const login = caller === undefined ? this.login : null;
     let callId = 0;
-    let position: Uint8Array | undefined;
+    let { position } = start;
     const take: MessageReader = (message, isFirst, after) => {
       position = after;
       return onMessage(message, isFirst, after);

@@ -3,6 +3,7 @@
  * the keys of etcd's recipes (client/v3/concurrency), so the clients of both exclude each other.
  */
 import { inspect } from 'node:util';
+import { KEY_IN_USE } from '../../core/api/errors.js';
 import { checkTimeout } from './calls.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
@@ -38,7 +39,7 @@ export interface Ownership extends AsyncDisposable {
 
 /** What a candidate needs of a client. */
 export interface Candidacy {
-  readonly keys: Pick<Keys, 'put' | 'range' | 'watch'>;
+  readonly keys: Pick<Keys, 'txn' | 'range' | 'watch'>;
   readonly leases: Leases;
   readonly name: string;
   readonly value: Data;
@@ -119,8 +120,16 @@ export class Candidate implements Ownership {
     const leftMs = askedAt + 1_000 * ttl - performance.now();
     const candidate = new Candidate(candidacy, wait, lease, leftMs);
     await candidate.#orWithdraw(async () => {
-      const put = await keys.put(candidate.key, value, { ...wait.options(), lease });
-      candidate.#revision = put.revision;
+      const { key } = candidate;
+      const { succeeded, revision } = await keys.txn(
+        {
+          compares: [{ key, target: 'create', result: 'equal', number: 0 }],
+          success: [{ kind: 'put', key, value, lease }],
+        },
+        wait.options(),
+      );
+      if (!succeeded) throw new RelevoError('key-in-use', 'refused', KEY_IN_USE);
+      candidate.#revision = revision;
     });
     return candidate;
   }

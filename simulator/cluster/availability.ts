@@ -29,6 +29,7 @@ const QUIET: Partial<Parameters> = {
   electionTimeoutMsMax: 2_000,
   heartbeatMs: 100,
   adaptive: true,
+  hasEpochs: true,
   fixedElectionTimeouts: false,
   conditions: { delayMin: 0.1, delayMean: 0.2, spikeChance: 0, spikeMs: 0, keepAliveMs: 5_000 },
   lossChance: 0,

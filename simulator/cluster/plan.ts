@@ -36,6 +36,8 @@ export interface Plan {
   readonly heartbeatMs: number;
   /** Nodes and proxies adapt their timeouts to the delays, as by default in production. Absent: no. */
   readonly adaptive?: boolean;
+  /** Leaders begin epochs, as in production. Absent: ids are log indexes, which keeps lessons and traces short. */
+  readonly hasEpochs?: boolean;
   /** See `RaftConfig`. */
   readonly hintPauses?: number;
   readonly conditions: NetworkConditions;
@@ -181,6 +183,7 @@ export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
     // A caller that chooses the faults looks for something else, unless it asks for these clients.
     ...(overrides.kinds === undefined && drawEtcdClients(seed, fixed.capacity ?? capacity)),
     ...(overrides.kinds === undefined && { adaptive: ownRandom(seed, 'timers').chance(0.6) }),
+    ...(overrides.kinds === undefined && { hasEpochs: true }),
     ...fixed,
   };
 }

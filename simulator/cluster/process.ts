@@ -42,6 +42,7 @@ export type WireMessage =
       readonly hasHistory: boolean;
       readonly recordedAt: number;
       readonly recordedStores: string[];
+      readonly origin: number;
       readonly versions: Versions & { readonly formatLevel: number };
     }
   | { readonly type: 'greeting'; readonly from: 'client' | 'proxy'; readonly name: string }

@@ -221,6 +221,7 @@ export class SimulatedProxy extends Process {
     if (session.open) {
       session.open = false;
       this.handle({ type: 'node-lost', node: session.node.id });
+      if (this.sessions.every(({ open }) => !open)) this.api?.answered.reset();
       this.dial(session);
       return;
     }

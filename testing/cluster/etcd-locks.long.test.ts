@@ -104,6 +104,21 @@ function testServices(address: () => string): void {
     return response.json();
   }
 
+  test.each(['lock/lock', 'election/campaign'])(
+    '%s does not overwrite a key that has the name of its own',
+    async (path) => {
+      const lease = await grant();
+      const pair = { key: btoa(`orders/${hexOf(lease)}`), value: btoa('data') };
+      await post('kv/put', pair);
+      const response = await post(path, { name: btoa('orders'), lease });
+      expect(JSON.stringify(response)).toContain('exists already');
+      await post('lease/revoke', { ID: lease });
+      expect(await post('kv/range', { key: pair.key })).toMatchObject({
+        kvs: [{ ...pair, version: '1' }],
+      });
+    },
+  );
+
   test('a lock has one owner; the others wait in order, and a cancelled call leaves nothing', async () => {
     const locks = open('v3lockpb.Lock') as LockClient;
     const name = Buffer.from('mutex');

@@ -1,5 +1,7 @@
 /** A proxy in front of three real members of etcd. The variable ETCD names another program than the installed `etcd`. */
+import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import process from 'node:process';
 import { Client, credentials } from '@grpc/grpc-js';
 import { NO_BYTES, RequestKind } from '../../core/call/frames.js';
@@ -328,6 +330,29 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
 
       await etcd.stop();
       expect(await statusOf('state')).toBe(expected);
+    },
+    TEST_MS_MAX,
+  );
+
+  test.each(['wiped', 'restarted'])(
+    'old and new watches after etcd was %s',
+    async (how) => {
+      const etcd = await startEtcd();
+      const { address, client } = await proxyBefore(etcd.addresses);
+      let revision = 0;
+      for (let n = 0; n < 20; n++) revision = await client.put('old');
+      await Promise.all(etcd.members.map((member) => member.kill()));
+      for (const name of how === 'wiped' ? ['m0', 'm1', 'm2'] : [])
+        rmSync(join(etcd.directory, name), { recursive: true });
+      await Promise.all(etcd.members.map((member) => member.start()));
+      await until('the proxy answers', () => answers(address));
+
+      const key = Buffer.from('new');
+      const continued = await watch(address, { key, startRevision: revision + 1 });
+      const fresh = await watch(address, { key });
+      await client.put('new');
+      await until('both watches have a response', () => continued.length > 0 && fresh.length > 0);
+      expect([continued, fresh]).toEqual([[how === 'wiped' ? 'ended' : 'new'], ['new']]);
     },
     TEST_MS_MAX,
   );

@@ -145,6 +145,7 @@ function greetingOf(nodeId: number, toNodeId: number): PeerGreeting {
     incarnation: 'i',
     hasHistory: false,
     recordedAt: 0,
+    origin: 0,
     recordedStores: [],
     toNodeId,
     nodeList: '',

@@ -230,9 +230,9 @@ export class Cluster {
   }
 
   /** Chooses id, name and ports of a further node. It does not run yet, and is not a member yet. */
-  async addNode(): Promise<ClusterNode> {
+  async addNode(idMin = 0): Promise<ClusterNode> {
     const { nodes } = this.#layout.record;
-    const id = Math.max(...nodes.map((node) => node.id)) + 1;
+    const id = Math.max(idMin, ...nodes.map((node) => node.id + 1));
     const node = this.#nodeOf({ id, name: nameOfNode(id, nodes), ...(await this.#freePorts()) });
     this.#keep([...this.nodes, node]);
     if (this.#layout.options.tls === true) await ensureCertificates(this.#layout);

@@ -19,7 +19,8 @@ const PATIENCE_MS = 120_000;
  * Call `promote` next.
  */
 export async function addMember(cluster: Cluster): Promise<string> {
-  const node = await cluster.addNode();
+  const { nextId } = await cluster.admin.members(RETRY_MS);
+  const node = await cluster.addNode(nextId);
   try {
     await change(cluster, ADD, node, RETRY_MS, (member) => member !== undefined);
   } catch (error) {

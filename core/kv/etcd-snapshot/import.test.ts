@@ -110,8 +110,8 @@ describe.each(['3.4', '3.7'])('a snapshot of etcd %s', (version) => {
 
   test('goes on at its revision after a move, but with new ids', () => {
     const node = new Driver(movedStore(database));
-    expect(node.store.awaitsEpoch).toBe(true);
-    node.apply({ kind: 'begin-epoch', clockUs: CLOCK_US });
+    expect(node.store.epochs.source).toBe('moved');
+    node.apply({ kind: 'begin-epoch', id: 7, clockUs: CLOCK_US });
     const write = {
       kind: 'write',
       session: 0,
@@ -122,12 +122,12 @@ describe.each(['3.4', '3.7'])('a snapshot of etcd %s', (version) => {
     expect(node.apply({ ...write, operation: put('a', '3') })).toMatchObject({ revision: 14 });
     expect(node.store.compactedRevision).toBe(8);
     const grant = { kind: 'grant', lease: 0, ttl: 5 } as const;
-    expect(node.apply({ ...write, operation: grant })).toMatchObject({ lease: CLOCK_US + 4 });
+    expect(node.apply({ ...write, operation: grant })).toMatchObject({ lease: 7_000_004 });
   });
 
   test('goes on at a much higher revision after an ordinary restore', () => {
     const node = new Driver(storeFrom(state.lines(false), 1));
-    node.apply({ kind: 'begin-epoch', clockUs: CLOCK_US });
+    node.apply({ kind: 'begin-epoch', id: 7, clockUs: CLOCK_US });
     expect([node.store.revision, node.store.compactedRevision]).toEqual([CLOCK_US, CLOCK_US]);
     expect(node.pairs()).toEqual(new Driver(store).pairs());
   });

@@ -3,7 +3,7 @@ import { KeyValue } from '../../../proto/generated/messages.js';
 import { RECORDS_PREFIX } from '../../api/reserved.js';
 import { DatabaseDamaged, type FileBytes, type StoredEntry } from '../../bbolt/index.js';
 import { copies, decodeViews, MalformedMessage, type MessageType } from '../../protobuf/index.js';
-import { EPOCH_MAX } from '../epoch.js';
+import { RESTORED_REVISION_MAX } from '../epoch.js';
 import type { ByteString, Pair } from '../types.js';
 import { merged } from './merge.js';
 import { decodeRevision, type RevisionKey } from './schema.js';
@@ -117,8 +117,11 @@ export function pairOf({ key, revision, isDeletion, fields }: StoredVersion): Pa
 export function revisionIn(bytes: Uint8Array, entry: StoredEntry): RevisionKey {
   const found = decodeRevision(bytes);
   if (found === null || !Number.isSafeInteger(found.sub)) throw damaged(entry, 'has no revision');
-  if (found.revision <= EPOCH_MAX) return found;
-  throw damaged(entry, `has a revision above ${EPOCH_MAX}, from which a cluster can't go on`);
+  if (found.revision <= RESTORED_REVISION_MAX) return found;
+  throw damaged(
+    entry,
+    `has a revision above ${RESTORED_REVISION_MAX}, from which a cluster can't go on`,
+  );
 }
 
 /** A valid value has far fewer parts, and each costs memory. */

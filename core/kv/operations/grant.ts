@@ -41,11 +41,11 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
   describe: ({ lease, ttl }) => `grant ${lease === 0 ? 'a lease' : `lease ${lease}`} for ${ttl} s`,
 
   *execute({ lease: wanted, ttl }, state, { index }) {
-    const { leases, keyspace, epoch } = state;
+    const { leases, keyspace, epochs } = state;
     if (leases.get(wanted) !== undefined) return refusal.leaseExists(wanted);
     const full = objectQuotaProblem(state);
     if (full !== null) return full;
-    const lease = wanted === 0 ? leases.freeId(idAt(epoch, index)) : wanted;
+    const lease = wanted === 0 ? leases.freeId(idAt(epochs, index)) : wanted;
     leases.add({ lease, ttl, granted: index });
     return { kind: 'grant', revision: keyspace.revision, lease, ttl };
   },

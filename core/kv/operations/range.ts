@@ -41,6 +41,7 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
     // Only a read has these.
     isHeld: { write: () => '', read: () => undefined },
     progress: { write: () => '', read: () => undefined },
+    seen: { write: () => '', read: () => undefined },
   }),
   describe: (keys) => `get ${describeKeys(keys)}`,
 

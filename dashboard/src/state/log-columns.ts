@@ -9,7 +9,7 @@ export interface Column {
 
 /** Commands by which the cluster keeps its own records. */
 const HOUSEKEEPING =
-  /^(?:open-session|close-session|expire-session|expire-lease|compact|member|format) /;
+  /^(?:open-session|close-session|expire-session|expire-lease|compact|member|format|begin-epoch) /;
 
 export const isHousekeeping = ({ kind, text }: LogCell): boolean =>
   kind === 'empty' || kind === 'snapshot' || (kind === 'command' && HOUSEKEEPING.test(text));

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # restore.sh URL CLUSTER_NAME: makes this node a member of a new cluster that starts with the data of a backup.
 # Run it on every node and proxy with the same arguments, while none of them runs. The old data is kept beside the new
-# data. The new name gives a new cluster id, so a forgotten node cannot bring in old data.
+# data. The cluster gets a new id, so a forgotten node cannot bring in old data.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)

@@ -16,7 +16,7 @@ export function greetingMismatch(given: PeerGreeting, ours: PeerGreeting): strin
   if (theirs.clusterId !== ours.clusterId) {
     return (
       `${who} belongs to cluster ${theirs.clusterId}, but ${ours.name} to cluster ${ours.clusterId}; ` +
-      `${listsText(theirs, ours) ?? 'check CLUSTER_NAME, and whose data directory it is'}. If one of them has no data ` +
+      `${listsText(theirs, ours) ?? 'check CLUSTER_NAME, and whose data directory it is. A restore needs the same backup on all hosts'}. If one of them has no data ` +
       'yet, correct its settings and restart it: it then joins the other'
     );
   }

@@ -74,6 +74,7 @@ const list = (): MemberList => ({
   members,
   lastIndex: LAST_INDEX,
   firstVoters: [1, 2, 3],
+  nextId: Math.max(3, ...members.map(({ id }) => id)) + 1,
 });
 
 function changed({ type, id, address, name = '' }: MemberChange): Member[] {

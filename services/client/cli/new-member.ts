@@ -41,7 +41,7 @@ export function newMember(list: MemberList, first: string, second: string): NewM
   );
 }
 
-function parse({ members, firstVoters }: MemberList, first: string, second: string): NewMember {
+function parse({ nextId }: MemberList, first: string, second: string): NewMember {
   const [, id, address] = /^(\d{1,10})(?:=(.+))?$/.exec(first) ?? [];
   if (id !== undefined && (address === undefined || second === '')) {
     const given = address ?? second;
@@ -52,9 +52,7 @@ function parse({ members, firstVoters }: MemberList, first: string, second: stri
   if (nodeName.parse(first) === null || /^[\d.]+$/.test(first)) {
     throw new UsageError(`"${first}" is not a name; ${example}`);
   }
-  // Hosts that still have the first list in NODES connect the ids in it with the old addresses.
-  const next = Math.max(...members.map((each) => each.id), ...firstVoters) + 1;
-  return { id: next, name: first, address: withPort(second) };
+  return { id: nextId, name: first, address: withPort(second) };
 }
 
 function withPort(text: string): string {

@@ -36,14 +36,14 @@ test('each node gets the same state, also from the file of a stopped member', as
   expect(first.out).toMatch(
     /123 keys of revision 13; the revisions go on.*\n.*2 leases and 3 users/,
   );
-  expect(stateOf(1)).toContain('"epoch":"moved"');
+  expect(stateOf(1)).toContain('"source":"moved"');
   expect(stateOf(2)).toBe(stateOf(1));
 });
 
 test('an ordinary restore raises the revisions, and says that it leaves out the history', async () => {
   const { err } = await restore(SNAPSHOT, 1);
   expect(err).toMatch(/6 old versions are left out.*--keep-revisions/);
-  expect(stateOf(1)).toContain('"epoch":null');
+  expect(stateOf(1)).toContain('"source":"restored"');
 });
 
 test('a history that the leader will shorten is reported', async () => {

@@ -67,7 +67,7 @@ export function survivorIn(directory: string, progress: Progress): Survivor {
 
 /** These commands change no key, and neither does a compaction. */
 const WITHOUT_KEYS: ReadonlySet<Command['kind']> = new Set([
-  ...(['open-session', 'close-session', 'member', 'raise-format'] as const),
+  ...(['open-session', 'close-session', 'member', 'raise-format', 'begin-epoch'] as const),
 ]);
 
 /** Whether the data file has all keys, because the entries after it changed none. */

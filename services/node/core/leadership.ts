@@ -1,5 +1,5 @@
 /** Connects the duties of a leader (`services/leader/`) to the node: it gives them the facts, and proposes their entries. */
-import { encodeCommand, ROOT } from '../../../core/kv/index.js';
+import { encodeCommand, epochIdFrom, ROOT } from '../../../core/kv/index.js';
 import type { Raft } from '../../../core/raft/index.js';
 import type { Storage } from '../../../core/storage/index.js';
 import { LeaderDuties, type LeaderView } from '../../leader/core/index.js';
@@ -12,7 +12,7 @@ import { NODE_RULES } from './rules.js';
 
 export interface LeadershipDependencies {
   readonly config: ReplicaConfig;
-  readonly ports: Pick<Ports, 'wallClockMs'>;
+  readonly ports: Pick<Ports, 'wallClockMs' | 'secret'>;
   readonly counters: ReplicaCounters;
   readonly raft: Pick<Raft, 'lastIndex' | 'membership' | 'snapshot' | 'snapshotsInUse'>;
   readonly storage: Pick<Storage, 'keepSnapshots'>;
@@ -27,6 +27,8 @@ export interface LeadershipDependencies {
 export class Leadership {
   readonly #dependencies: LeadershipDependencies;
   #duties: LeaderDuties | null = null;
+  /** This node leads, and its epoch is not in the log yet. */
+  #owesEpoch = false;
 
   constructor(dependencies: LeadershipDependencies) {
     this.#dependencies = dependencies;
@@ -44,13 +46,14 @@ export class Leadership {
 
   /** This node has won an election. */
   begin(now: number): void {
-    const { config, raft, members } = this.#dependencies;
+    const { config, raft, members, applier, ports } = this.#dependencies;
     const { lastIndex } = raft;
     const { leaseTermMs } = config.rules?.node ?? NODE_RULES;
     this.#duties = new LeaderDuties(config.leader, now, (ttlMs, granted) =>
       leaseTermMs(ttlMs, granted <= lastIndex),
     );
     members.proposeAgain();
+    this.#owesEpoch = ports.secret !== undefined || applier.store.epochs.source !== undefined;
     this.proposeEpochFirst();
   }
 
@@ -58,6 +61,7 @@ export class Leadership {
   end(): void {
     const { storage, requests } = this.#dependencies;
     this.#duties = null;
+    this.#owesEpoch = false;
     storage.keepSnapshots([]);
     requests.leadershipLost();
   }
@@ -82,26 +86,25 @@ export class Leadership {
     if (marker) requests.propose({ kind: 'snapshot' });
   }
 
-  /**
-   * In a restored cluster no command may come before the epoch. Raft may refuse or lose a proposal, so each one begins with the
-   * epoch until that is applied. Only the first has an effect.
-   */
+  /** No command of a leader may come before its epoch. Raft may refuse a proposal, so each one begins with it until one is accepted. */
   proposeEpochFirst(): void {
-    const { applier, requests, ports } = this.#dependencies;
-    if (!applier.store.awaitsEpoch) return;
+    if (!this.#owesEpoch) return;
+    const { requests, ports } = this.#dependencies;
     const { proposals } = requests;
     const [first] = proposals.bodies;
     if (first?.kind === 'command' && first.text.startsWith('"begin-epoch"')) return;
+    const id = epochIdFrom(ports.secret?.() ?? 0);
     const clockUs = Math.max(0, ports.wallClockMs?.() ?? 0) * 1_000;
     proposals.bodies.unshift({
       kind: 'command',
-      text: encodeCommand({ kind: 'begin-epoch', clockUs }),
+      text: encodeCommand({ kind: 'begin-epoch', id, clockUs }),
     });
     proposals.origins.unshift(null);
   }
 
   /** Raft has appended the pending proposals. */
   proposalsAccepted(): void {
+    this.#owesEpoch = false;
     if (this.#duties?.isEnding === true) this.#duties.proposalsAccepted();
   }
 

@@ -40,6 +40,7 @@ const record = (index: number, node: number, storeId: string): Entry => ({
 const directory = (storeId: string, recordedAt = 0): Directory => ({
   storeId,
   recordedAt,
+  origin: 0,
   recordedStores: ['own', storeId],
 });
 
@@ -67,7 +68,12 @@ describe('a wiped disk under a known id', () => {
   test('a directory of another cluster with the same id is refused, however new its record is', () => {
     const members = newMembers();
     members.appended([record(7, 2, 'ours')], 0);
-    const foreign = { storeId: 'theirs', recordedAt: 900, recordedStores: ['other', 'theirs'] };
+    const foreign = {
+      storeId: 'theirs',
+      recordedAt: 900,
+      origin: 0,
+      recordedStores: ['other', 'theirs'],
+    };
     expect(members.checkDirectory(new Store(), TWO, foreign)).toContain('wiped or swapped');
   });
 

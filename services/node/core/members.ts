@@ -41,6 +41,8 @@ export interface Directory {
   readonly recordedAt: number;
   /** The directories of all members at that index. */
   readonly recordedStores: string[];
+  /** The first epoch of its data; 0: it has none yet. */
+  readonly origin: number;
 }
 
 /** The text of each record in the log begins with this. */
@@ -134,7 +136,8 @@ export class Members {
     const storeId = this.#storeId;
     const recorded = (node: NodeId): string => store.memberOf(node)?.storeId ?? '';
     const recordedAt = recorded(this.#config.nodeId) === storeId ? store.appliedIndex : 0;
-    return { storeId, recordedAt, recordedStores: allMembers(membership).map(recorded) };
+    const recordedStores = allMembers(membership).map(recorded);
+    return { storeId, recordedAt, recordedStores, origin: store.epochs.origin };
   }
 
   /** Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer. */
@@ -209,7 +212,7 @@ export class Members {
   }
 
   /** The data directory that is recorded for the node; its id is empty if none is. */
-  #knownDirectory(store: Store, node: NodeId): Omit<Directory, 'recordedStores'> {
+  #knownDirectory(store: Store, node: NodeId): Pick<Directory, 'storeId' | 'recordedAt'> {
     let storeId = store.memberOf(node)?.storeId ?? '';
     let recordedAt = store.appliedIndex;
     for (const item of this.#logged) {
@@ -220,6 +223,15 @@ export class Members {
     }
     return { storeId, recordedAt };
   }
+}
+
+/** Why this node must reject a peer whose data has another origin, or null. Their logs may have the same indexes and terms. */
+export function checkOrigin({ epochs }: Store, peer: NodeId, { origin }: Directory): string | null {
+  if (origin === epochs.origin || origin === 0 || epochs.origin === 0) return null;
+  return (
+    `the data of node ${peer} has the origin ${origin}, and that of its peer has ${epochs.origin}: one of them is from before a wipe or a ` +
+    'restore. Start that one with an empty data directory'
+  );
 }
 
 /** Why a leader turns away a node that is no member. A member that gets this answer has been removed. */

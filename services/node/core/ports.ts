@@ -133,11 +133,11 @@ export interface Ports {
   readonly network: Network;
   /** A hash of a token. With it, the state recognises a token without storing it. */
   readonly digest: (token: string) => string;
-  /** A random number below 2^48 that nobody can guess. Absent: the ids of sessions are not secret. */
+  /** A random number below 2^48 that nobody can guess. Absent, as in lessons: leaders begin no epochs, and ids are log indexes. */
   secret?(): number;
   /** Absent: nobody can set a password, or log in. */
   readonly passwords?: Passwords;
-  /** Milliseconds since 1970. Only a restored cluster needs it, once (`core/kv/epoch.ts`). Absent: there is no such clock. */
+  /** Milliseconds since 1970. A restored cluster takes its first revision from it (`core/kv/epoch.ts`). Absent: there is no such clock. */
   wallClockMs?(): number;
   /** Absent: there is no audit log. */
   audit?(record: AuditRecord): void;

@@ -2,6 +2,7 @@
  * Answers reads. A linearizable read waits for its ReadIndex request and until this node has applied that index. Long
  * answers are sent in parts. Each read gets exactly one answer, unless its connection is closed.
  */
+import { CLUSTER_REPLACED } from '../../../core/api/errors.js';
 import { TOO_MANY_LONG_WATCHES } from '../../../core/api/sizes.js';
 import { answerQuery, isQuery, LOGIN_ENDED, needsLeader, startOf } from '../../../core/kv/index.js';
 import {
@@ -17,6 +18,7 @@ import {
 import type { NodeId } from '../../../core/raft/index.js';
 import {
   ANONYMOUS,
+  NO_BYTES,
   sizeOf,
   timeoutOf,
   type Caller,
@@ -26,7 +28,7 @@ import { admit, misplaced } from './admission.js';
 import { bytesOfPairs, isRange, LongRanges, stallMsOf, type LongRead } from './long-ranges.js';
 import { auditRecord } from './audit.js';
 import type { ConnectionId, Ports } from './ports.js';
-import { resume } from './positions.js';
+import { encodePosition, isOfOtherHistory, resume, seenAt } from './positions.js';
 import { ReadShares } from './read-shares.js';
 import { userOf } from './users.js';
 import { Reads, UNREAD_BYTES_MAX, type WaitingRead } from './reads.js';
@@ -169,10 +171,23 @@ export class ReadHandler {
       return;
     }
     // A node without data would later send the whole history as new changes.
-    const skipsLeader = request.minRevision > 0 && store.appliedIndex > 0;
+    const skipsLeader = request.minRevision > 0 && readableIndexOf(store) > 0;
     const newest = Math.max(store.revision, request.minRevision);
     const from = operation.from ?? (skipsLeader ? startOf(newest + 1) : null);
-    const read = this.#waiting(connection, request, { ...operation, from }, now);
+    // Without a leader, a node that lags looks like a cluster that went back in time, so the watch waits for the revision that it has
+    // seen. A new watch begins unchecked, as in etcd, unless this node may just have started from an older disk.
+    const isUnchecked =
+      skipsLeader && operation.seen?.seenEpoch === 0 && this.#counters.leadersSeen > 0;
+    const seen = isUnchecked ? undefined : operation.seen;
+    const minRevision = skipsLeader ? seen?.seenRevision : 0;
+    const read = this.#waiting(
+      connection,
+      request,
+      { ...operation, from, seen },
+      now,
+      true,
+      minRevision,
+    );
     if (!this.#mayWait(read)) return;
     if (!skipsLeader && this.#rules.watchAsksLeader()) this.#reads.collect(read);
     else this.#reads.awaitRevision(read);
@@ -244,8 +259,7 @@ export class ReadHandler {
   answer(context: Answering, now: number): boolean {
     const { store } = context;
     const unitsEnd = store.workDone + this.#unitsMax;
-    // Before the epoch of a restored cluster, a new watch would begin at a revision that is compacted a moment later.
-    const applied = store.awaitsEpoch ? 0 : store.appliedIndex;
+    const applied = readableIndexOf(store);
     let read = this.#reads.next(applied, store.revision);
     while (read !== null) {
       try {
@@ -355,7 +369,7 @@ export class ReadHandler {
       return;
     }
     if (size < watchesMax) {
-      this.#replies.watched(this.watches.add(read, store, now));
+      this.#replies.watched(this.watches.add(read, store, now), seenAt(store, store.revision));
       return;
     }
     const message =
@@ -369,7 +383,7 @@ export class ReadHandler {
     const [first] = message.reads;
     const denied = first === undefined ? null : this.#denied(first, store);
     if (denied === null) {
-      this.#replies.watched(message);
+      this.#replies.watched(message, seenAt(store, store.revision));
       return;
     }
     for (const read of message.reads) {
@@ -403,7 +417,9 @@ export class ReadHandler {
   #answer(read: WaitingRead, context: Answering, now: number): void {
     const { operation } = read;
     const { store } = context;
-    if (isRange(read)) this.#answerRange(read, store);
+    if (isOfOtherHistory(store, operation)) {
+      this.#replies.refused(read, { code: 'cluster-replaced', message: CLUSTER_REPLACED });
+    } else if (isRange(read)) this.#answerRange(read, store);
     else if (operation.kind === 'save-snapshot') this.#beginSnapshot({ ...read, operation }, store);
     else if (isWatch(read)) this.#beginWatch(read, store, now);
     else if (isQuery(operation)) this.#answerQuery(read, operation, context, now);
@@ -466,13 +482,22 @@ export class ReadHandler {
         } else if (result.kind === 'refused') this.#replies.refused(read, result);
         else if (result.kind === 'crash') this.#replies.crashed(read, result.error);
         else if (result.kind === 'database-part') this.#replies.databasePart(read, result, part);
-        else if (operation.kind === 'range')
-          this.#replies.part(read, operation, { ...part, result });
+        else if (operation.kind === 'range') {
+          const { position: next } = part;
+          const position =
+            next === null ? NO_BYTES : encodePosition(next, seenAt(store, next.revision));
+          this.#replies.part(read, operation, { ...part, position, result });
+        }
       } catch (error) {
         this.#crashed(read, error);
       }
     }
   }
+}
+
+/** Before the first epoch of a restored cluster, a new watch would begin at a revision that is compacted a moment later. */
+function readableIndexOf({ epochs, appliedIndex }: Store): number {
+  return epochs.source === undefined ? appliedIndex : 0;
 }
 
 function isWatch(read: WaitingRead): read is WatchRead {

@@ -27,7 +27,7 @@ import { DivergenceGuard } from './divergence-guard.js';
 import { EventWork, totalOf, type WorkDone } from './event-work.js';
 import { Leadership } from './leadership.js';
 import { describeMembers } from './member-descriptions.js';
-import { learnerToPromote, Members, type Directory } from './members.js';
+import { checkOrigin, learnerToPromote, Members, type Directory } from './members.js';
 import { NodeHealth, type Failure } from './node-health.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
 import { RaftDriver } from './raft-driver.js';
@@ -238,6 +238,8 @@ export class Replica {
    * Why this node must reject a peer with this data directory (a wiped or swapped disk); null if it accepts the peer.
    */
   checkDirectory(peer: NodeId, directory: Directory): string | null {
+    const otherOrigin = checkOrigin(this.store, peer, directory);
+    if (otherOrigin !== null) return otherOrigin;
     const refusal = this.#members.checkDirectory(this.store, peer, directory);
     if (refusal === null) return null;
     const { role, membership } = this.raft;
@@ -516,7 +518,10 @@ export class Replica {
   #settle(): void {
     if (this.#leadershipRetries?.isDue(this.raft, this.#now) === true) this.#askToLead();
     if (this.#requests.proposals.bodies.length > 0) this.#driver.propose(this.#now);
+    const { origin } = this.store.epochs;
     const failure = this.#applyLoop.run(this.#leadership.duties);
+    // Proxies wait for the origin of a new cluster.
+    if (origin !== this.store.epochs.origin) this.#health.checkSoon(this.#now);
     if (failure !== null) this.#fail(failure);
     if (this.#requests.hasPostponed) this.#requests.resume(this.#requestContext(), this.#now);
     const { store } = this;

@@ -15,9 +15,9 @@ import type {
   OperationResult,
   Pair,
   Range,
-  RangeProgress,
   RangeResult,
   Refused,
+  SeenRevision,
   WriteOperation,
   WriteResult,
 } from '../../../core/kv/index.js';
@@ -66,7 +66,8 @@ interface AnswerPart {
   readonly number: number;
   /** False for the last part. */
   readonly more: boolean;
-  readonly position: RangeProgress | null;
+  /** Encoded; empty: no other node can continue. */
+  readonly position: Uint8Array;
 }
 
 export class Replies {
@@ -107,7 +108,7 @@ export class Replies {
     } else if (operation.kind === 'range' && result.kind === 'range') {
       let number = 0;
       for (const [part, more] of partsOf(result)) {
-        this.part(to, operation, { result: part, number, more, position: null });
+        this.part(to, operation, { result: part, number, more, position: NO_BYTES });
         number += 1;
       }
     } else {
@@ -123,11 +124,10 @@ export class Replies {
   /** Adds one part of a long answer. */
   part(to: Reader, range: Range, { result, number, more, position }: AnswerPart): void {
     // Everything that may throw comes before the reply is added.
-    const next = position === null ? NO_BYTES : encodePosition(position);
     const payload = encodeResponse(range, result);
     const reply = this.response(to, payload, to.linearizable);
     reply.number = number;
-    reply.position = next;
+    reply.position = position;
     reply.more = more;
   }
 
@@ -144,13 +144,16 @@ export class Replies {
   }
 
   /** Adds a message of a watch, or the end of it, for all who get the same. */
-  watched({ reads, isFirst, newestRevision, result, position }: WatchMessage): void {
+  watched(
+    { reads, isFirst, newestRevision, result, position }: WatchMessage,
+    seen: SeenRevision,
+  ): void {
     if (isFirst) this.units += NEW_WATCH_UNITS;
     const response = encode(WatchResponse, watchResponse(result));
     const payload = isFirst
       ? Uint8Array.of(...response, ...encode(WatchDetails, { newestRevision }))
       : response;
-    const next = position === null ? null : encodePosition(positionOfWatch(position));
+    const next = position === null ? null : encodePosition(positionOfWatch(position), seen);
     for (const read of reads) {
       const reply = this.response(read, payload, true);
       reply.number = isFirst ? 0 : 1;

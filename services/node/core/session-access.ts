@@ -3,7 +3,7 @@
  * users. Another caller could take its next numbers, read its answers, or close it.
  *
  * With users, its id is also random. Without TLS, that is all that keeps a client from posing as a proxy at a node. Without
- * users, ids are small numbers that people can read in the data files.
+ * users, an id ends with the index of the entry that opened it (core/kv/epoch.ts).
  */
 import {
   LOGIN_ENDED,

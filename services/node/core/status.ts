@@ -68,6 +68,7 @@ export function stateOf(view: StatusView): NodeState {
     appliedIndex: store.appliedIndex,
     snapshotIndex: raft.snapshot?.index ?? 0,
     revision: store.revision,
+    origin: store.epochs.origin,
     formatLevel: store.formatLevel,
     dataBytes: store.memory,
     authEnabled: store.auth.enabled,

@@ -17,7 +17,7 @@ afterEach(() => {
 async function answering(clusterId: string, lastIndex: number, port = 0): Promise<number> {
   const server = new GrpcServer(PEER_SERVER_OPTIONS, { limits: PEER_PORT_LIMITS });
   servers.push(server);
-  const list = { clusterId, members: [], lastIndex, firstVoters: [1, 2, 5] };
+  const list = { clusterId, members: [], lastIndex, firstVoters: [1, 2, 5], nextId: 6 };
   server.addService(AdminService, {
     listMembers: (_call: unknown, callback: sendUnaryData<MemberList>) => callback(null, list),
   });

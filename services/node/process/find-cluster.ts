@@ -1,12 +1,13 @@
 /** Finds out which cluster a node with an empty data directory belongs to. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointText, type NodeConfig } from '../../../runtime/config/index.js';
-import { nodeId, type NodeId } from '../../../core/raft/index.js';
+import { nodeId, type Entry, type NodeId } from '../../../core/raft/index.js';
 import { listMembers } from '../../../runtime/rpc/admin.js';
 import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import { clusterNameOf } from '../../../core/call/cluster-id.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
+import type { Replica } from '../core/replica.js';
 
 /** See `Identity`. */
 export interface FoundCluster {
@@ -57,6 +58,26 @@ export async function isElsewhere(
   if (found === null || found.clusterId === clusterId) return false;
   refuseOther(config, found.clusterId);
   return true;
+}
+
+/**
+ * Throws `StartRefused` if this node has always been a cluster of its own, but NODES lists others. It would serve alone, and its operator
+ * would believe that the data is replicated. That happens with a machine image that was made after a trial.
+ */
+export function refuseLoneData(
+  config: NodeConfig,
+  { raft, store, firstVoters }: Replica,
+  log: readonly Entry[],
+): void {
+  const isAlone =
+    firstVoters.every((node) => node === config.nodeId) &&
+    store.highestMember === 0 &&
+    log.every(({ body }) => body.kind !== 'membership');
+  if (!isAlone || raft.lastIndex === 0 || config.nodes.length === 1 || !config.clusterIsNew) return;
+  throw new StartRefused(
+    `DATA_DIR ${config.dataDirectory} has the data of a cluster of one node, but NODES lists ${config.nodes.length}. For a new cluster, move ` +
+      'the data directories of all nodes away. To keep the data, set CLUSTER_STATE=existing, and add each other node with: relevo member add',
+  );
 }
 
 async function askNodes(

@@ -70,7 +70,13 @@ export function memberList({ config, replica }: ChangeDependencies): MemberList 
     })),
     lastIndex: raft.lastIndex,
     firstVoters: [...firstVoters],
+    nextId: nextIdOf(replica),
   };
+}
+
+/** Scripts, certificates and lists in NODES may still name a member that was removed. */
+function nextIdOf({ raft, store, firstVoters }: Replica): number {
+  return Math.max(store.highestMember, ...firstVoters, ...allMembers(raft.membership)) + 1;
 }
 
 /** Makes changes one after the other, so that each is checked against the result of the one before. */
@@ -101,7 +107,7 @@ async function changeMember(
   const { raft } = replica;
   if (performance.now() >= end) throw notDone('timeout', 'an earlier change took too long');
   const isNew = asked.type === ADD && asked.etcd !== undefined;
-  const id = isNew ? Math.max(...allMembers(raft.membership)) + 1 : asked.id;
+  const id = isNew ? nextIdOf(replica) : asked.id;
   const change = changeOf({ ...asked, id });
   const node = nodeId(id);
   checkLeadership(replica, node);

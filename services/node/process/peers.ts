@@ -268,7 +268,7 @@ export class Peers {
   #greeting(toNodeId: number): PeerGreeting {
     const { nodeId: id, name, clusterId, storeId, incarnation, nodeList } = this.#config;
     const { release, protocolMin, protocolMax, formatMax } = this.#config.program;
-    const { recordedAt, recordedStores } = this.#replica.directory;
+    const { recordedAt, recordedStores, origin } = this.#replica.directory;
     return {
       release,
       protocolMin,
@@ -281,6 +281,7 @@ export class Peers {
       storeId,
       recordedAt,
       recordedStores,
+      origin,
       incarnation,
       // If the log has entries, a peer with an empty directory lost its data, or joined late.
       hasHistory: this.#replica.raft.lastIndex > 0,

@@ -34,7 +34,7 @@ import {
 } from '../../../core/storage/index.js';
 import { adminService, type AdminDependencies } from './admin-service.js';
 import { detachLog } from './detach-log.js';
-import { findCluster, isElsewhere } from './find-cluster.js';
+import { findCluster, isElsewhere, refuseLoneData } from './find-cluster.js';
 import { grpcServers, type GrpcServers, type Identities } from './grpc-servers.js';
 import { KeysFile } from './keys-file.js';
 import { LeadershipTransfers } from './leadership-transfers.js';
@@ -172,6 +172,7 @@ async function startLocked(
     { ...recovered, identity },
     environment.ports(ports, unsent),
   );
+  refuseLoneData(config, replica, recovered.entries);
   term = () => replica.raft.term;
   names = { get: (node) => replica.store.memberOf(node)?.name };
   const keysFile = new KeysFile(config.dataDirectory, replica, lock, log);

@@ -82,9 +82,12 @@ export interface Cluster {
     caller: KnownCaller,
     signal: CancelSignal,
     onMessage: MessageReader,
+    position?: Uint8Array,
   ): OpenWatch;
   /** For a response that the proxy makes itself. */
   header(revision: number): ResponseHeader;
+  /** See `Headers`. */
+  readonly highestRevision: number;
   /** The newest revision that this proxy knows. */
   readonly revision: number;
 }

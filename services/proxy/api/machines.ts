@@ -192,17 +192,17 @@ class RunningCall implements CallPorts {
     this.#report(id, () => turns.run(method, this.#call, send));
   };
 
-  watch(id: number, request: Uint8Array): void {
+  watch(id: number, request: Uint8Array, from?: Uint8Array): void {
     const stop = new CallEnd();
     const watch: RunningWatch = { stop, open: null, isUnread: false, onTaken: null };
     this.#watches.set(id, watch);
-    const take = (payload: Uint8Array): Promise<void> | null => {
+    const take = (payload: Uint8Array, _isFirst: boolean, position: Uint8Array) => {
       watch.isUnread = true;
-      this.#handle({ type: 'message', id, payload });
+      this.#handle({ type: 'message', id, payload, position });
       return untilTaken(watch);
     };
     this.#report(id, () => {
-      watch.open = this.#cluster.watch(request, this.#call.caller, stop, take);
+      watch.open = this.#cluster.watch(request, this.#call.caller, stop, take, from);
       return watch.open.ended;
     });
   }

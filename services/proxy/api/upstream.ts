@@ -77,9 +77,10 @@ export class Upstream {
   /** `revision`: the newest one that this proxy knows. With it, a watch can begin while there is no leader, as in etcd. */
   watch(
     revision: number,
-    ...[request, caller, signal, onMessage]: Parameters<Cluster['watch']>
+    ...[request, caller, signal, onMessage, position]: Parameters<Cluster['watch']>
   ): OpenWatch {
-    return this.#streams.watch(request, signal, onMessage, caller, Math.max(1, revision));
+    const minRevision = Math.max(1, revision);
+    return this.#streams.watch(request, signal, onMessage, { caller, minRevision, position });
   }
 }
 

@@ -36,7 +36,11 @@ export class EtcdCluster implements Cluster {
   }
 
   get revision(): number {
-    return this.#members.newest;
+    return this.#members.history.revisions.newest;
+  }
+
+  get highestRevision(): number {
+    return this.#members.history.revisions.highest;
   }
 
   header(revision: number): ResponseHeader {

@@ -7,9 +7,11 @@ import {
   type ChannelOptions,
   type ClientReadableStream,
 } from '@grpc/grpc-js';
+import { CLUSTER_REPLACED } from '../../../core/api/errors.js';
 import { METHODS, methodWithNumber, type MethodName } from '../../../core/api/methods.js';
 import {
   emptyReply,
+  NO_BYTES,
   NodeRole,
   Outcome,
   RequestKind,
@@ -19,8 +21,13 @@ import {
   type Welcome,
   failure,
 } from '../../../core/call/frames.js';
+import type { SeenRevision } from '../../../core/kv/index.js';
 import { decode, type Int64 } from '../../../core/protobuf/index.js';
-import { StatusResponse, type ResponseHeader } from '../../../proto/generated/messages.js';
+import {
+  Position,
+  StatusResponse,
+  type ResponseHeader,
+} from '../../../proto/generated/messages.js';
 import {
   CHANNEL_OPTIONS,
   ClientConnection,
@@ -36,6 +43,7 @@ import { ProgressRounds } from '../core/over-etcd/progress-rounds.js';
 import type { NodeEvents } from '../backend.js';
 import { ElectionWatch } from './election-watch.js';
 import { isTimeout, notConnected, replyFor, textOf } from './failures.js';
+import type { EtcdHistory } from './history.js';
 import { fieldsFor, metadataFor, remedyFor, tokenOf, type Ask, type OwnLogin } from './login.js';
 import { watchAtMember } from './member-watch.js';
 import { SESSION_TTL, SessionExpired, WriteTarget, type WriteSessions } from './write-sessions.js';
@@ -83,8 +91,7 @@ export interface MemberOptions {
   /** The number of members that vote. */
   readonly voters: () => number;
   readonly login: OwnLogin;
-  /** The newest revision that this proxy knows. */
-  readonly newest: () => number;
+  readonly history: EtcdHistory;
   /** A watch has got a response with this header. */
   readonly saw: (header: ResponseHeader) => void;
   /** A member has reported its state. */
@@ -104,6 +111,8 @@ export class EtcdMember {
   #replies: Reply[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isUp = false;
+  /** What the proxy had seen before this connection; null when the member is known to have it. */
+  #unchecked: SeenRevision | null = null;
   /** Requests for its state that timed out since it last sent something. */
   #silentLooks = 0;
   readonly #elections = new ElectionWatch();
@@ -142,6 +151,7 @@ export class EtcdMember {
     const { address, names, security } = this.#options;
     const client = openClient(Client, address, security(), names, OPTIONS);
     this.#client = client;
+    this.#unchecked = this.#options.history.seen;
     // Without a connection, the call fails at once, and its error has the reason.
     client.waitForReady(Date.now() + DIAL_MS_MAX, () => {
       if (this.#client === client) void this.#look(client);
@@ -238,7 +248,8 @@ export class EtcdMember {
   }
 
   readonly #openWatches = (): void => {
-    for (const request of this.#newWatches.splice(0, WATCHES_PER_TURN)) this.#watch(request);
+    for (const request of this.#newWatches.splice(0, WATCHES_PER_TURN))
+      void this.#checkWatch(request);
     if (this.#newWatches.length > 0) setImmediate(this.#openWatches);
   };
 
@@ -303,6 +314,27 @@ export class EtcdMember {
     return (...wanted) => login.ask((...call) => this.ask(...call, timeoutMs), ...wanted);
   }
 
+  /** The cluster was replaced. */
+  endWatches(): void {
+    for (const [id, watch] of this.#watches) watch.end(replaced(id));
+  }
+
+  async #checkWatch(request: Request): Promise<void> {
+    const { id, position = NO_BYTES } = request;
+    const client = this.#client;
+    try {
+      const mayBegin = await this.#options.history.has(
+        decode(Position, position),
+        this.asProxy(LOOK_MS_MAX),
+      );
+      if (this.#client !== client) return;
+      if (mayBegin) this.#watch(request);
+      else this.#reply(replaced(id));
+    } catch (error) {
+      if (this.#client === client) this.#reply(replyFor(id, error, false));
+    }
+  }
+
   #watch(request: Request): void {
     const { id, caller } = request;
     const stream = this.#client?.makeBidiStreamRequest(
@@ -316,8 +348,10 @@ export class EtcdMember {
       if (!given.more) this.#watches.delete(id);
       this.#reply(given);
     };
+    const { seenRevision: newest, seenEpoch: epoch } = this.#options.history.seen;
     const options = {
-      newest: this.#options.newest(),
+      newest,
+      epoch,
       isOrdered: hasOrderedProgress(this.status?.version ?? ''),
     };
     this.#watches.set(
@@ -343,8 +377,9 @@ export class EtcdMember {
   async #look(client: Client): Promise<void> {
     try {
       const message = await this.asProxy(LOOK_MS_MAX)('Status', new Uint8Array(0));
-      if (this.#client !== client) return;
       const status = decode(StatusResponse, message);
+      await this.#checkHistory(status);
+      if (this.#client !== client) return;
       this.#silence = '';
       this.#silentLooks = 0;
       this.status = status;
@@ -365,6 +400,19 @@ export class EtcdMember {
     const hasLeader = this.status !== null && this.status.leader !== 0;
     const pauseMs = hasLeader ? LOOK_MS : LOOK_WITHOUT_LEADER_MS;
     this.#timer = setTimeout(() => void this.#look(client), pauseMs);
+  }
+
+  /** This comes before the router hears of a leader, because waiting writes would make up for the missing revisions. */
+  async #checkHistory({ header, leader, isLearner }: StatusResponse): Promise<void> {
+    const before = this.#unchecked;
+    if (before === null || leader === 0 || isLearner) return;
+    try {
+      await this.#options.history.check(before, header?.revision ?? 0, this.asProxy(LOOK_MS_MAX));
+      if (this.#unchecked === before) this.#unchecked = null;
+    } catch (error) {
+      // It is tried again with the next state.
+      this.#log('debug', 'revision not checked', { member: this.address, error });
+    }
   }
 
   /** Logs why it does not report its state, once for each reason. */
@@ -465,5 +513,8 @@ function reasonIn(text: string): string {
     /Last error: (.*?)(?:\s*\([-\d:.TZ]+\))?\. Resolution note/s.exec(text) ?? [];
   return reason;
 }
+
+const replaced = (id: number): Reply =>
+  failure(id, Outcome.refused, 'cluster-replaced', CLUSTER_REPLACED);
 
 const asIs = (message: Buffer): Uint8Array => message;

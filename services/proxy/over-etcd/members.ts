@@ -21,6 +21,7 @@ import type { RouterEvent } from '../core/types.js';
 import { LoginQueue } from '../login-queue.js';
 import { Arrivals } from '../core/over-etcd/arrivals.js';
 import { errorForClient } from './failures.js';
+import { EtcdHistory } from './history.js';
 import { OwnLogin, tokenOf } from './login.js';
 import { EtcdMember } from './member.js';
 import { checksRightsWithinTransactions } from './routes.js';
@@ -68,8 +69,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
   #leader: Int64 = 0;
   #term = 0;
   leadersSeen = 0;
-  /** The newest revision that this proxy knows. */
-  newest = 0;
+  readonly history = new EtcdHistory(() => this.#replaced());
   /** The highest term in any header. Clients such as Patroni take a lower one for a sign of stale data. */
   #highestTerm = 0;
 
@@ -216,7 +216,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
 
   /** Notes the revision and the term of a response. */
   saw(header: ResponseHeader | undefined): void {
-    this.newest = Math.max(this.newest, header?.revision ?? 0);
+    this.history.revisions.add(header?.revision ?? 0);
     this.#highestTerm = Math.max(this.#highestTerm, header?.raftTerm ?? 0);
   }
 
@@ -234,7 +234,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
         [...this.#memberIds].find(([, known]) => known === memberId)?.[0] ??
         (memberId === 0 ? 0 : UNKNOWN_NODE),
       name: () => this.nameOf(id),
-      newest: () => this.newest,
+      history: this.history,
       voters: () => this.#members.filter(({ isLearner }) => !isLearner).length,
       login: this.#login,
       fastHttp2: this.#config.fastHttp2,
@@ -292,10 +292,17 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     return { id, clientUrl, peerUrl, term: status.raftTerm, version: status.version };
   }
 
+  /** The new cluster has lower revisions and terms. */
+  #replaced(): void {
+    const message = 'etcd was wiped or restored; watches from before end with an error';
+    this.#log('warn', 'cluster replaced', { message });
+    this.#term = this.#highestTerm = 0;
+    for (const node of this.#nodes.values()) node.endWatches();
+  }
+
   #heard(id: number, { header, leader, raftTerm }: StatusResponse): void {
     if (header === undefined) return;
-    // A cluster that was restored from a snapshot has lower revisions and terms.
-    if (header.clusterId !== this.#clusterId) this.newest = this.#term = this.#highestTerm = 0;
+    if (this.#clusterId !== 0 && header.clusterId !== this.#clusterId) this.history.replace();
     this.#clusterId = header.clusterId;
     this.#memberIds.set(id, header.memberId);
     this.saw(header);

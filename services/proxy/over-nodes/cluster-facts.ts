@@ -2,12 +2,13 @@
 import { createHash } from 'node:crypto';
 import { NodeRole, type NodeState } from '../../../core/call/frames.js';
 import type { ResponseHeader } from '../../../proto/generated/messages.js';
+import { KnownRevisions } from '../core/known-revisions.js';
 import type { RouterView } from '../core/types.js';
 
 /** Each response has this id. With 48 bits it is a number, which is faster to encode than a bigint. */
 const ID_BYTES = 6;
 
-/** The same in every process, because it follows from the id of the cluster. */
+/** The same in every process, because it follows from the id and the origin of the cluster. */
 export function numberOfCluster(clusterId: string): number {
   return createHash('sha256').update(clusterId, 'utf8').digest().readUIntBE(0, ID_BYTES);
 }
@@ -15,19 +16,23 @@ export function numberOfCluster(clusterId: string): number {
 export class ClusterFacts {
   readonly #view: () => Pick<RouterView, 'nodes'>;
   readonly #clusterId: () => string;
-  /** The newest revision that a client has seen through this proxy. */
-  #answered = 0;
+  readonly answered: KnownRevisions;
   /** The number is computed once, because each response contains it. */
   #cluster = { id: '', number: 0, term: 0 };
 
-  constructor(view: () => Pick<RouterView, 'nodes'>, clusterId: () => string) {
+  constructor(
+    view: () => Pick<RouterView, 'nodes'>,
+    clusterId: () => string,
+    answered = new KnownRevisions(),
+  ) {
+    this.answered = answered;
     this.#view = view;
     this.#clusterId = clusterId;
   }
 
   /** `member`: the node that answered. */
   header(member: number, revision: number): ResponseHeader {
-    this.#answered = Math.max(this.#answered, revision);
+    this.answered.add(revision);
     const raftTerm = this.term;
     return { clusterId: this.#cluster.number, memberId: member, revision, raftTerm };
   }
@@ -78,6 +83,6 @@ export class ClusterFacts {
 
   /** The newest revision that this proxy knows. Writes through other proxies may be missing for 100 ms. */
   get revision(): number {
-    return Math.max(this.#answered, ...this.states.map(({ revision }) => revision));
+    return Math.max(this.answered.newest, ...this.states.map(({ revision }) => revision));
   }
 }

@@ -57,6 +57,10 @@ export class NodeCluster implements Cluster {
     return this.facts.revision;
   }
 
+  get highestRevision(): number {
+    return this.facts.answered.highest;
+  }
+
   header(revision: number): ResponseHeader {
     return this.facts.header(this.facts.speaker?.nodeId ?? 0, revision);
   }

@@ -14,6 +14,7 @@ import {
 } from '../../../runtime/rpc/transport/connection-watch.js';
 import type { ConnectionProblems, NodeState, Request, Welcome } from '../../../core/call/frames.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import { KnownRevisions } from '../core/known-revisions.js';
 import type { RouterEvent } from '../core/types.js';
 import type { Api } from '../api/dispatch.js';
 import type { ApiDependencies, Backend } from '../backend.js';
@@ -25,6 +26,9 @@ import type { DataSize, Log } from '../../../runtime/telemetry/index.js';
 
 /** Used until a node has reported how long an idle session lives. */
 const SESSION_TIMEOUT_MS = 60_000;
+
+const OTHER_ORIGIN =
+  'its data has another origin than that of the others: they are from before and after a wipe or a restore; its log says what to do';
 
 export class Nodes implements Backend {
   readonly #config: ProxyConfig;
@@ -45,6 +49,11 @@ export class Nodes implements Backend {
   /** The applied index of the node that reported the list. */
   #asOf = 0;
   #clusterId: string;
+  /** See `NodeState.origin`. */
+  #origin = 0;
+  /** The id and the origin. A wiped cluster keeps its id, because that follows from the settings. */
+  #fullId = '';
+  readonly #answered = new KnownRevisions();
   /** A connected node of this cluster has had a leader. Until then, nodes of several clusters may be connected. */
   #isLed = false;
   /** The id of the cluster of each connected node. */
@@ -154,7 +163,11 @@ export class Nodes implements Backend {
   }
 
   api(dependencies: ApiDependencies): Api {
-    const facts = new ClusterFacts(dependencies.view, () => this.#clusterId);
+    const facts = new ClusterFacts(
+      dependencies.view,
+      () => this.#fullId || this.#clusterId,
+      this.#answered,
+    );
     const cluster = new NodeCluster(dependencies.upstream, facts);
     const handlers = nodeHandlers(cluster, {
       ...dependencies,
@@ -196,16 +209,34 @@ export class Nodes implements Backend {
    * A node that started with a wrong list of nodes may have a cluster of its own, which has no leader. The first cluster with a leader
    * counts, and nodes of others are left.
    */
-  #heard(node: number, { leader }: NodeState): boolean {
+  #heard(node: number, { leader, origin = 0 }: NodeState): boolean {
     const clusterId = this.#clusters.get(node) ?? '';
     if (leader !== 0 && !this.#isLed) {
       this.#joined(clusterId);
+      this.#beginAgain(origin);
       this.#isLed = true;
       for (const [id, other] of this.#clusters) {
         if (other !== clusterId) this.#leave(id);
       }
     }
+    if (this.#isLed && origin !== 0 && origin !== this.#origin) {
+      this.#dialers.get(node)?.leave(OTHER_ORIGIN);
+      return false;
+    }
     return clusterId === this.#clusterId;
+  }
+
+  /** While this proxy reached no node, the cluster may have been wiped or restored. Its indexes and revisions may be lower now. */
+  #beginAgain(origin: number): void {
+    if (this.#origin !== 0 && origin !== this.#origin) {
+      const message = 'the nodes were wiped or restored; watches from before end with an error';
+      this.#log('warn', 'cluster replaced', { cluster: this.#clusterId, origin, message });
+      this.#ledTerm = 0;
+    }
+    this.#origin = origin;
+    this.#fullId = `${this.#clusterId}/${origin}`;
+    this.#asOf = 0;
+    this.#answered.reset();
   }
 
   #leave(node: number): void {
@@ -218,7 +249,9 @@ export class Nodes implements Backend {
   #lost(node: number): void {
     this.#clusters.delete(node);
     this.#states.delete(node);
-    if (![...this.#clusters.values()].includes(this.#clusterId)) this.#isLed = false;
+    if ([...this.#clusters.values()].includes(this.#clusterId)) return;
+    this.#isLed = false;
+    this.#answered.reset();
   }
 
   /** After a recovery the nodes are of a new cluster, whose log begins again. */
@@ -232,6 +265,7 @@ export class Nodes implements Backend {
 
   #note(node: number, state: NodeState): void {
     this.#states.set(node, state);
+    this.#answered.add(state.revision);
     if (state.leader === 0 || state.term <= this.#ledTerm) return;
     this.#ledTerm = state.term;
     this.leadersSeen += 1;
@@ -284,6 +318,8 @@ export class Nodes implements Backend {
           handle({ type: 'node-lost', node: id });
         },
         state: (state) => {
+          // The origin follows in a moment. Without it, the first responses would have another cluster id than all later ones.
+          if (!this.#isLed && state.leader !== 0 && state.origin === 0) return;
           const isOurs = this.#heard(id, state);
           if (!isOurs && this.#isLed) return;
           handle({ type: 'node-state', node: id, state });

@@ -4,7 +4,11 @@ import type { Method } from '../../../core/api/methods.js';
 import { RequestKind, type Caller, type Welcome } from '../../../core/call/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
 import { Inbox } from '../../../services/client/core/inbox.js';
-import type { SessionEvent, Settlement } from '../../../services/client/core/session-types.js';
+import type {
+  NewCall,
+  SessionEvent,
+  Settlement,
+} from '../../../services/client/core/session-types.js';
 import type { Result } from '../../../services/proxy/core/api/index.js';
 import type { RouterEvent } from '../../../services/proxy/core/types.js';
 import type { Environment } from '../process.js';
@@ -19,14 +23,16 @@ export interface SessionHost {
   soon(task: () => void): void;
 }
 
+type Message = [payload: Uint8Array, position: Uint8Array];
+
 interface Listener {
-  readonly message?: (payload: Uint8Array) => void;
+  readonly message?: (...message: Message) => void;
   readonly result: (result: Result) => void;
 }
 
 export class OwnSession {
   private readonly session: ClientSession;
-  private readonly calls = new Map<number, Listener & { readonly inbox: Inbox<Uint8Array> }>();
+  private readonly calls = new Map<number, Listener & { readonly inbox: Inbox<Message> }>();
   private lastCallId = 0;
 
   /** `connection`: negative, because the ids of streams are positive. `writes`: it writes for all clients of the proxy. */
@@ -54,8 +60,8 @@ export class OwnSession {
         },
         hangUp: () => route({ type: 'client-closed', connection }),
         send: (requests) => route({ type: 'client-requests', connection, requests }),
-        message: (callId, _number, payload) => {
-          if (this.calls.get(callId)?.inbox.add(payload)) host.soon(() => this.deliver(callId));
+        message: (callId, _number, ...message) => {
+          if (this.calls.get(callId)?.inbox.add(message)) host.soon(() => this.deliver(callId));
         },
         settle: (callId, settlement) => this.settle(callId, settlement),
         closed: () => undefined,
@@ -78,7 +84,7 @@ export class OwnSession {
     payload: Uint8Array,
     caller: Caller,
     listener: Listener,
-    minRevision = 0,
+    start: Pick<NewCall, 'minRevision' | 'position'> = { minRevision: 0 },
   ): number {
     const { route: rule } = method;
     const route = typeof rule === 'string' ? rule : rule(decode(method.request, payload) as never);
@@ -92,7 +98,7 @@ export class OwnSession {
       payload,
       caller,
       timeoutMs: 0,
-      minRevision,
+      ...start,
       requestId: null,
       streams: route === 'watch',
     };
@@ -109,8 +115,8 @@ export class OwnSession {
   private deliver(callId: number): void {
     const call = this.calls.get(callId);
     if (call === undefined) return;
-    const payload = call.inbox.next();
-    if (payload !== undefined) call.message?.(payload);
+    const message = call.inbox.next();
+    if (message !== undefined) call.message?.(...message);
     else if (call.inbox.success !== null) this.settle(callId, call.inbox.success);
   }
 

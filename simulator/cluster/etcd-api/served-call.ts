@@ -111,17 +111,17 @@ export class ServedCall implements CallPorts {
     if (!isSteady) this.requests.set(id, callId);
   }
 
-  watch(id: number, request: Uint8Array): void {
+  watch(id: number, request: Uint8Array, from?: Uint8Array): void {
     const { watches, revision } = this.server;
     const listener = {
-      message: (payload: Uint8Array) => {
+      message: (payload: Uint8Array, position: Uint8Array) => {
         this.untaken.add(id);
-        this.handle({ type: 'message', id, payload });
+        this.handle({ type: 'message', id, payload, position });
       },
       result: (result: Result) => this.handle({ type: 'result', id, result }),
     };
-    const minRevision = Math.max(1, revision);
-    this.watches.set(id, watches.call(METHODS.Watch, request, this.caller, listener, minRevision));
+    const start = { minRevision: Math.max(1, revision), position: from };
+    this.watches.set(id, watches.call(METHODS.Watch, request, this.caller, listener, start));
   }
 
   taken(id: number): void {

@@ -19,6 +19,7 @@ import { LoginPauses } from './login-pauses.js';
 import { WATCH_CONFIG } from './messages.js';
 import { OwnSession, type SessionHost } from './own-session.js';
 import { ServedCall } from './served-call.js';
+import { KnownRevisions } from '../../../services/proxy/core/known-revisions.js';
 
 /** Small, so that slow clients reach it. */
 const UNREAD_BYTES_MAX = 20_000;
@@ -41,7 +42,7 @@ export class ApiServer {
   private loginsAt = Infinity;
   private unreadBytes = 0;
   /** The newest revision in a header that this proxy has made. */
-  private answered = 0;
+  readonly answered = new KnownRevisions();
 
   constructor(
     readonly world: Environment,
@@ -117,15 +118,19 @@ export class ApiServer {
   }
 
   private machineDependencies(): MachineDependencies {
+    const { answered } = this;
     const newest = (): number =>
-      Math.max(this.answered, ...this.host.nodes().map(({ state }) => state?.revision ?? 0));
+      Math.max(answered.newest, ...this.host.nodes().map(({ state }) => state?.revision ?? 0));
     return {
       hasExtensions: true,
       config: WATCH_CONFIG,
       headers: {
         header: (revision) => {
-          this.answered = Math.max(this.answered, revision);
+          answered.add(revision);
           return { clusterId: 1, memberId: 1, revision, raftTerm: 1 };
+        },
+        get highestRevision() {
+          return answered.highest;
         },
         get revision() {
           return newest();

@@ -21,6 +21,9 @@ import { Process } from '../process.js';
 import type { WireMessage, Signal, Environment } from '../process.js';
 import { drawDamage } from '../faults/rot.js';
 
+/** When each world begins, in ms since 1970. */
+const WALL_CLOCK_MS = 1.8e12;
+
 /** An observer that is called after each event of a node. */
 export interface NodeWatch {
   started(node: SimulatedNode): void;
@@ -321,6 +324,8 @@ export class SimulatedNode extends Process implements PeersOwner {
         },
       },
       digest: (token) => token,
+      ...(plan.hasEpochs === true && { secret: () => this.random.bits() }),
+      wallClockMs: () => WALL_CLOCK_MS + Math.floor(this.world.now),
       passwords: simulatedPasswords(this.incarnationName, (ms, result) => {
         this.after(ms, () => this.step({ type: 'password', result }));
       }),
@@ -365,6 +370,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       incarnation: this.incarnationName,
       recordedAt: this.replica?.directory.recordedAt ?? 0,
       recordedStores: this.replica?.directory.recordedStores ?? [],
+      origin: this.replica?.directory.origin ?? 0,
       hasHistory: (raft?.lastIndex ?? 0) > 0,
       versions: { ...this.program, formatLevel: this.replica?.store.formatLevel ?? 1 },
     };

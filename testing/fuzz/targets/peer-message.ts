@@ -73,6 +73,7 @@ const OURS: PeerGreeting = {
   incarnation: 'i1',
   hasHistory: true,
   recordedAt: 7,
+  origin: 0,
   recordedStores: ['store'],
   toNodeId: 1,
   nodeList: '1=a:1,2=b:2,3=c:3',

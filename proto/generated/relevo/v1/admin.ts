@@ -120,6 +120,8 @@ export interface MemberList {
   firstVoters: number[];
   /** In the response to a change: the id of the member that it was about. */
   changed?: number | undefined;
+  /** An id that no member of this cluster has had. */
+  nextId: number;
 }
 
 export interface MemberChange {
@@ -730,7 +732,14 @@ export const Member: MessageFns<Member> = {
 };
 
 function createBaseMemberList(): MemberList {
-  return { clusterId: '', members: [], lastIndex: 0, firstVoters: [], changed: undefined };
+  return {
+    clusterId: '',
+    members: [],
+    lastIndex: 0,
+    firstVoters: [],
+    changed: undefined,
+    nextId: 0,
+  };
 }
 
 export const MemberList: MessageFns<MemberList> = {
@@ -753,6 +762,9 @@ export const MemberList: MessageFns<MemberList> = {
     }
     if (message.changed !== undefined) {
       writer.uint32(40).uint32(message.changed);
+    }
+    if (message.nextId !== 0) {
+      writer.uint32(48).uint32(message.nextId);
     }
     return writer;
   },
@@ -818,6 +830,14 @@ export const MemberList: MessageFns<MemberList> = {
             }
 
             message.changed = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.nextId = reader.uint32();
             continue;
           }
         }

@@ -180,6 +180,12 @@ export interface Position {
   counted: number;
   /** The count of the whole range, if it was known from the beginning. */
   total?: { $case: 'count'; value: number } | undefined;
+  /**
+   * A revision that the cluster had reached, and the epoch that made it (core/kv/epoch.ts); 0: unknown. A cluster with another history
+   * refuses the request with `cluster-replaced`. A new watch may have a position with only these two fields.
+   */
+  seenRevision: number;
+  seenEpoch: number;
 }
 
 function createBaseOpenSessionRequest(): OpenSessionRequest {
@@ -1406,6 +1412,8 @@ function createBasePosition(): Position {
     sent: 0,
     counted: 0,
     total: undefined,
+    seenRevision: 0,
+    seenEpoch: 0,
   };
 }
 
@@ -1430,6 +1438,12 @@ export const Position: MessageFns<Position> = {
       case 'count':
         writer.uint32(48).uint64(message.total.value);
         break;
+    }
+    if (message.seenRevision !== 0) {
+      writer.uint32(56).uint64(message.seenRevision);
+    }
+    if (message.seenEpoch !== 0) {
+      writer.uint32(64).uint64(message.seenEpoch);
     }
     return writer;
   },
@@ -1493,6 +1507,22 @@ export const Position: MessageFns<Position> = {
             }
 
             message.total = { $case: 'count', value: longToNumber(reader.uint64()) };
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.seenRevision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.seenEpoch = longToNumber(reader.uint64());
             continue;
           }
         }

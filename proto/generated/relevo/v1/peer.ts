@@ -65,6 +65,8 @@ export interface PeerGreeting {
    * the cluster id is the same, so `recorded_at` means nothing to it.
    */
   recordedStores: string[];
+  /** The first epoch of its data (core/kv/epoch.ts); 0: it has none yet. Nodes with different origins refuse each other. */
+  origin: number;
 }
 
 export interface PeerMessages {
@@ -248,6 +250,7 @@ function createBasePeerGreeting(): PeerGreeting {
     capacity: 0,
     recordedAt: 0,
     recordedStores: [],
+    origin: 0,
   };
 }
 
@@ -303,6 +306,9 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
     }
     for (const v of message.recordedStores) {
       writer.uint32(138).string(v!);
+    }
+    if (message.origin !== 0) {
+      writer.uint32(144).uint64(message.origin);
     }
     return writer;
   },
@@ -454,6 +460,14 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
             }
 
             message.recordedStores.push(reader.string());
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.origin = longToNumber(reader.uint64());
             continue;
           }
         }

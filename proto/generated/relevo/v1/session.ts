@@ -321,6 +321,8 @@ export interface NodeState {
   electionTimeoutMs?: number | undefined;
   /** Absent for members of etcd. */
   timeout?: LeaderTimeout | undefined;
+  /** The first epoch of its data (core/kv/epoch.ts); 0: it has none yet. It tells a wiped cluster from the earlier one with the same id. */
+  origin?: number | undefined;
 }
 
 /** Why a process cannot connect to nodes. */
@@ -1234,6 +1236,7 @@ function createBaseNodeState(): NodeState {
     connectionProblems: undefined,
     electionTimeoutMs: undefined,
     timeout: undefined,
+    origin: undefined,
   };
 }
 
@@ -1328,6 +1331,9 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.timeout !== undefined) {
       LeaderTimeout.encode(message.timeout, writer.uint32(242).fork()).join();
+    }
+    if (message.origin !== undefined) {
+      writer.uint32(320).uint64(message.origin);
     }
     return writer;
   },
@@ -1583,6 +1589,14 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.timeout = LeaderTimeout.decode(reader, reader.uint32());
+            continue;
+          }
+          case 40: {
+            if (tag !== 320) {
+              break;
+            }
+
+            message.origin = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -31,6 +31,7 @@ export const greetingOf = (
   incarnation: `start-${nodeId}`,
   hasHistory: false,
   recordedAt: 0,
+  origin: 0,
   recordedStores: [],
   toNodeId,
   nodeList: NODE_LIST,

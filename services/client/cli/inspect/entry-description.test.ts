@@ -33,7 +33,7 @@ test.each([
   ['"login":{"user":"ada","digest":"secret","checked":2}', 'log in ada'],
   ['"expire-login":{"login":8}', 'expire the login of entry 8'],
   ['"member":{"node":1,"store":"ab","name":"ada","address":"a:1"}', 'member 1 is ada at a:1'],
-  ['"begin-epoch":{"clock":5}', 'begin a new epoch after a restore'],
+  ['"begin-epoch":{"id":7,"clock":5}', 'begin epoch 7'],
   ['"format":{"level":2}', 'raise the format level to 2'],
   [auth('"change":"enable"'), 'enable authentication'],
   [auth('"change":"set-password","user":"ada","verifier":"secret"'), 'set the password of ada'],

@@ -110,7 +110,12 @@ async function whileLocked(
 }
 
 function* newLines(survivor: Survivor): Iterable<string> {
-  yield restoredHead(survivor.revision, survivor.keys, survivor);
+  const { identity, inspection } = survivor;
+  const members = inspection.snapshots.flatMap(({ membership }) =>
+    membership === null ? [] : [...membership.voters, ...membership.learners],
+  );
+  const highestMember = Math.max(identity.nodeId, ...identity.voters, ...members);
+  yield restoredHead(survivor.revision, survivor.keys, survivor, highestMember);
   yield* survivor.keyLines();
   yield* tableLines(survivor);
 }

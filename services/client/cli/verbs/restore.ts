@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
@@ -9,12 +9,7 @@ import {
 } from '../../../../runtime/config/index.js';
 import { DirectoryHeld, LOCK_FILES, lockDirectory } from '../../../../runtime/lifecycle/index.js';
 import type { BackupTables } from '../../../../core/kv/index.js';
-import {
-  LineTooLong,
-  Refused,
-  restoreDirectory,
-  type BackupHeader,
-} from '../../../../core/storage/index.js';
+import { LineTooLong, Refused, restoreDirectory } from '../../../../core/storage/index.js';
 import { BackupSource } from '../backup-reader.js';
 import { makeDirectory } from '../directory.js';
 import { EtcdSnapshotFile } from '../etcd-snapshot-file.js';
@@ -44,7 +39,7 @@ export const restore: Verb = {
     command
       .option('--node-id <id>', 'id of the node (NODE_ID)')
       .option('--nodes <list>', 'nodes of the new cluster (NODES)')
-      .option('--cluster-name <name>', 'name of the new cluster; it must be new too (CLUSTER_NAME)')
+      .option('--cluster-name <name>', 'name of the new cluster (CLUSTER_NAME)')
       .option('--name <name>', 'name of the node (NODE_NAME)')
       .option(
         '--data-dir <path>',
@@ -83,6 +78,7 @@ export const restore: Verb = {
 };
 
 interface Restored extends BackupTables {
+  readonly clusterId: string;
   readonly keys: number;
   readonly revision: number;
   readonly keepsRevisions: boolean;
@@ -95,15 +91,14 @@ async function fromBackup(
   options: Options,
 ): Promise<Restored> {
   const source = new BackupSource(file, new Progress(call));
-  const { header, head } = source.check();
+  const { head } = source.check();
   if (options['keepRevisions'] === true) {
     throw new UsageError(
       `--keep-revisions needs the history, which a restore of ${file} does not have; use a file of \`etcdctl snapshot save\``,
     );
   }
-  refuseOldCluster(config, header, file);
-  await make(config, source.lines(head));
-  return { ...head, keepsRevisions: false };
+  const clusterId = await make(config, () => source.lines(head));
+  return { ...head, clusterId, keepsRevisions: false };
 }
 
 async function fromEtcd(
@@ -115,25 +110,25 @@ async function fromEtcd(
   const keepsRevisions = options['keepRevisions'] === true;
   const state = snapshot.check(options['skipHashCheck'] === true);
   refuseTooLarge(state, keepsRevisions, config);
-  await make(config, snapshot.lines(state, keepsRevisions));
+  const clusterId = await make(config, () => snapshot.lines(state, keepsRevisions));
   for (const note of omissionsOf(state, keepsRevisions, config)) call.print.note(note);
   const { revision, leases, auth, counts } = state;
-  return { keys: counts.keys, revision, leases, auth, keepsRevisions };
+  return { clusterId, keys: counts.keys, revision, leases, auth, keepsRevisions };
 }
 
 function report({ print }: Invocation, config: NodeConfig, restored: Restored): void {
-  const { keys, revision, keepsRevisions } = restored;
+  const { clusterId, keys, revision, keepsRevisions } = restored;
   const [directory, leases, users] = [
     config.dataDirectory,
     restored.leases.size,
     restored.auth.tables.users.size,
   ];
   if (print.isJson) {
-    print.json({ directory, keys, revision, leases, users, keepsRevisions });
+    print.json({ directory, clusterId, keys, revision, leases, users, keepsRevisions });
     return;
   }
   print.line(
-    `${directory}: created for ${config.name} (node ${config.nodeId}) of cluster ${config.clusterId}, with ` +
+    `${directory}: created for ${config.name} (node ${config.nodeId}) of cluster ${clusterId}, with ` +
       `${keys} keys of revision ${revision}; ${keepsRevisions ? 'the revisions go on from there' : 'new revisions will be much higher'}`,
   );
   if (leases + users > 0) {
@@ -141,19 +136,22 @@ function report({ print }: Invocation, config: NodeConfig, restored: Restored): 
       `it has ${leases} leases and ${users} users; authentication is ${restored.auth.enabled ? 'on' : 'off'}`,
     );
   }
-  print.line('run the same command for each other node, on its host. Then start all nodes');
+  print.line(
+    'run the same command with the same file for each other node, on its host. Then start all nodes',
+  );
 }
 
 /**
- * A node of the old cluster may still run. It must not be accepted as a node of the new one, because its log is longer.
+ * The id depends on the data, because Raft can't tell two restored states apart: both are "entry 1 of term 1". So nodes refuse each other
+ * if they were restored from different backups, or if one is of the old cluster.
  */
-function refuseOldCluster(config: NodeConfig, { clusterId }: BackupHeader, file: string): void {
-  if (clusterId === config.clusterId) {
-    throw new UsageError(
-      `${file} is from cluster ${clusterId}, and the new cluster would have the same id; set another ` +
-        'CLUSTER_NAME, so that no node of the old cluster can join the new one',
-    );
-  }
+function restoredClusterId(
+  { clusterName, clusterId }: NodeConfig,
+  lines: Iterable<string>,
+): string {
+  const hash = createHash('sha256').update(clusterId);
+  for (const line of lines) hash.update(line);
+  return `${clusterName}-${hash.digest('hex').slice(0, 8)}`;
 }
 
 function refuseFilled(directory: string): void {
@@ -164,9 +162,10 @@ function refuseFilled(directory: string): void {
   );
 }
 
-/** After a failure, nothing that it has made is left. */
-async function make(config: NodeConfig, lines: Iterable<string>): Promise<void> {
-  const { clusterId, nodeId, name, nodes, dataDirectory } = config;
+/** Returns the id of the new cluster. After a failure, nothing that it has made is left. */
+async function make(config: NodeConfig, lines: () => Iterable<string>): Promise<string> {
+  const clusterId = restoredClusterId(config, lines());
+  const { nodeId, name, nodes, dataDirectory } = config;
   const whose = { clusterId, nodeId, name, storeId: randomBytes(8).toString('hex') };
   const voters = nodes.map(({ id }) => id);
   let unfinished: string[] = [];
@@ -176,7 +175,7 @@ async function make(config: NodeConfig, lines: Iterable<string>): Promise<void> 
     try {
       refuseFilled(dataDirectory);
       try {
-        makeDirectory(dataDirectory, restoreDirectory(whose, voters, lines));
+        makeDirectory(dataDirectory, restoreDirectory(whose, voters, lines()));
       } catch (error) {
         // Not the directories above it: the restore of another node may use them.
         unfinished =
@@ -200,4 +199,5 @@ async function make(config: NodeConfig, lines: Iterable<string>): Promise<void> 
     }
     throw error;
   }
+  return clusterId;
 }

@@ -30,7 +30,12 @@ export type CallEvent =
   /** The client is gone, or its deadline has passed. The results of steady requests still follow. */
   | { readonly type: 'cancelled' }
   /** A message of a watch at the back end. Its next message, or its successful result, comes only after the port `taken`. */
-  | { readonly type: 'message'; readonly id: number; readonly payload: Uint8Array }
+  | {
+      readonly type: 'message';
+      readonly id: number;
+      readonly payload: Uint8Array;
+      readonly position?: Uint8Array;
+    }
   | { readonly type: 'result'; readonly id: number; readonly result: Result };
 
 /** No port calls the machine before it returns. The machine chooses each `id`, and uses it only once. */
@@ -44,8 +49,8 @@ export interface CallPorts {
    * So the machine learns its result in any case.
    */
   send(id: number, method: Method, request: Uint8Array, isSteady: boolean): void;
-  /** Begins a watch at the back end. Its messages and its result are those of REQUEST_KIND_WATCH (session.proto). */
-  watch(id: number, request: Uint8Array): void;
+  /** Begins a watch at the back end. Its position, its messages and its result are those of REQUEST_KIND_WATCH (session.proto). */
+  watch(id: number, request: Uint8Array, position?: Uint8Array): void;
   /** The watch may send another message. */
   taken(id: number): void;
   /** Asks the watch for a message, even if nothing has changed. */
@@ -68,6 +73,8 @@ export interface Headers {
   header(revision: number): ResponseHeader;
   /** The newest revision that this proxy knows. */
   readonly revision: number;
+  /** The highest revision that clients have seen here. It is above `revision` if the cluster went back in time. */
+  readonly highestRevision: number;
 }
 
 export function failureWith(code: ErrorCode, message: string): Failure {

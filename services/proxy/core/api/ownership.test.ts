@@ -58,8 +58,9 @@ test('a cancelled call leaves the key of an earlier call with the same lease', (
 
 test("the errors have etcd's texts", () => {
   const expired = lock(7);
-  expired.respond(TxnResponse, { succeeded: false });
+  expired.respond(TxnResponse, { header: { revision: 5 }, succeeded: true });
   expired.respond(RangeResponse, {});
+  expired.respond(TxnResponse, {});
   const resign = callOf('Resign');
   resign.request(ResignRequest, {});
   expect([expired.ended?.message, resign.ended?.message]).toEqual([

@@ -2,7 +2,7 @@
  * v3lockpb.Lock and v3electionpb.Election, built on the other methods of etcd's API. Each candidate has a key below the name, and
  * the oldest key wins. The keys are those of etcd's Go client (concurrency/mutex.go, election.go), so that both exclude each other.
  */
-import type { ErrorCode } from '../../../../core/api/errors.js';
+import { KEY_IN_USE, type ErrorCode } from '../../../../core/api/errors.js';
 import type { NewRequest } from '../../../../core/api/methods.js';
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
 import {
@@ -110,27 +110,38 @@ function* win(
       ? decode(LeaseGrantResponse, yield send('LeaseGrant', { TTL: LEASE_TTL })).ID
       : chosen;
   const key = `${name}/${lease.toString(16)}`;
-  // With the same lease, a client may win again what it already has. So both branches put the key.
-  const put = [{ requestPut: { key, value, lease } }];
-  const entry = { compare: [isCreatedAt(key, 0)], success: put, failure: put };
-  // Steady: else nobody would know whether the key exists.
-  const { succeeded: isNew, header: entered } = decode(TxnResponse, yield send('Txn', entry, true));
+  const { isNew, rev } = yield* enter(key, lease, value);
   let response: Uint8Array;
   try {
-    const rev = isNew ? (entered?.revision ?? 0) : yield* creationOf(key);
     const header = yield* becomeOldest(name, key, rev);
     response = responseOf({ name, key, rev, lease }, header);
   } catch (error) {
     // Else the candidate would win later, and block all others.
-    if (isNew) yield* withdraw(key, entered?.revision ?? 0);
+    if (isNew) yield* withdraw(key, rev);
     throw error;
   }
   yield { type: 'respond', response };
 }
 
-function* creationOf(key: string): Procedure<number> {
-  const [own = expired()] = decode(RangeResponse, yield send('Range', { key })).kvs;
-  return own.createRevision;
+/**
+ * Puts the key of a candidate, and returns the revision of its creation. With the same lease, a client may win again what it already
+ * has. A key without that lease is somebody's data, and stays as it is.
+ */
+function* enter(
+  key: string,
+  lease: Int64,
+  value: string,
+): Procedure<{ isNew: boolean; rev: number }> {
+  const success = [{ requestPut: { key, value, lease } }];
+  for (let rev = 0; ;) {
+    // Steady: else nobody would know whether the key exists.
+    const response = yield send('Txn', { compare: [isCreatedAt(key, rev)], success }, true);
+    const { succeeded, header } = decode(TxnResponse, response);
+    if (succeeded) return { isNew: rev === 0, rev: rev || (header?.revision ?? 0) };
+    const [found] = decode(RangeResponse, yield send('Range', { key })).kvs;
+    if (found !== undefined && found.lease !== lease) fail('key-in-use', KEY_IN_USE);
+    rev = found?.createRevision ?? 0;
+  }
 }
 
 /** `rev`: the revision at which the key was created. It reads only two keys, because thousands of candidates may wait. */

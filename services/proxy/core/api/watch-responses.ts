@@ -45,7 +45,7 @@ export class WatchResponses {
   }
 
   /** A client that has named no revision continues after the one in this header. */
-  created({ id, createdAt }: ServedWatch): void {
+  created({ id, createdAt }: Pick<ServedWatch, 'id' | 'createdAt'>): void {
     this.newest = Math.max(this.newest, createdAt);
     this.#write({ watchId: id, created: true }, createdAt);
   }
@@ -59,8 +59,8 @@ export class WatchResponses {
   }
 
   /** The header has no revision, as in etcd. */
-  compacted(watchId: Int64, compactRevision: number): void {
-    this.#write({ watchId, canceled: true, compactRevision }, 0);
+  compacted(watchId: Int64, compactRevision: number, cancelReason: string): void {
+    this.#write({ watchId, canceled: true, compactRevision, cancelReason }, 0);
   }
 
   /** All fragments follow each other: etcd's Go client drops the responses of other watches that come between them. */

@@ -3,8 +3,13 @@
  * the requests in order, gives the ids, and slows the back end down for a slow client. Source: etcd's API guarantees, and
  * server/etcdserver/api/v3rpc/watch.go.
  */
+import { NO_BYTES } from '../../../../core/call/frames.js';
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
-import { WatchRequest, type WatchCreateRequest } from '../../../../proto/generated/messages.js';
+import {
+  Position,
+  WatchRequest,
+  type WatchCreateRequest,
+} from '../../../../proto/generated/messages.js';
 import {
   failureWith,
   type CallEvent,
@@ -70,6 +75,7 @@ interface Delivery {
 
 export class WatchStream implements CallMachine {
   readonly #ports: CallPorts;
+  readonly #headers: Headers;
   readonly #updates: WatchUpdates;
   readonly #responses: WatchResponses;
   readonly #progress: WatchProgress;
@@ -82,8 +88,8 @@ export class WatchStream implements CallMachine {
   readonly #byCallId = new Map<number, ServedWatch>();
   /** As in etcd, a compacted watch keeps its id until the client cancels it, and the stream reports no progress so long. */
   readonly #compactedIds = new Set<Int64>();
-  /** They have no call at the back end, and get a new one at `#resumeAt`, or when the client has read. */
-  readonly #paused = new Set<ServedWatch>();
+  /** They have no call at the back end, and get a new one at `#resumeAt`, or when the client has read. Each with its position. */
+  readonly #paused = new Map<ServedWatch, Uint8Array | undefined>();
   #resumeAt = Infinity;
   #nextId = 0;
   #lastCallId = 0;
@@ -97,6 +103,7 @@ export class WatchStream implements CallMachine {
     address: string,
   ) {
     this.#ports = ports;
+    this.#headers = headers;
     this.#updates = updates;
     this.#backlog = new WatchBacklog(unread, address);
     this.#responses = new WatchResponses(ports, headers, config.fragmentBytesMax);
@@ -166,15 +173,23 @@ export class WatchStream implements CallMachine {
   #beginCreation(request: WatchCreateRequest): Unanswered {
     if (request.startRevision < 0) return { kind: 'refuse', reason: REFUSALS.negativeRevision };
     const creation: Creation = { kind: 'create', request, events: [] };
-    this.#creations.set(this.#call(request), creation);
+    // A client that reconnects continues after a revision that it has seen. Only a revision that nobody has seen may be in the future.
+    const seenRevision = request.startRevision - 1;
+    const wasSeen = seenRevision > 0 && seenRevision <= this.#headers.highestRevision;
+    const position = wasSeen ? encode(Position, { seenRevision }).slice() : undefined;
+    this.#creations.set(this.#call(request, position), creation);
     return creation;
   }
 
   /** Begins a watch at the back end. Returns the id of the call. */
-  #call(request: WatchCreateRequest): number {
+  #call(request: WatchCreateRequest, position: Uint8Array | undefined): number {
     const createRequest = { ...request, watchId: 0, fragment: false, progressNotify: false };
     // A copy, because the watch may last long.
-    this.#ports.watch(++this.#lastCallId, encode(WatchRequest, { createRequest }).slice());
+    this.#ports.watch(
+      ++this.#lastCallId,
+      encode(WatchRequest, { createRequest }).slice(),
+      position,
+    );
     return this.#lastCallId;
   }
 
@@ -193,13 +208,20 @@ export class WatchStream implements CallMachine {
     const [first, ...later] = events as [BackEndEvent, ...BackEndEvent[]];
     this.#creations.delete(first.id);
     // The back end checks the rights, which etcd does before it looks at the range and the id.
-    const refusal = first.type === 'result' ? reasonIn(first.result) : this.#refusalOf(request);
-    if (first.type === 'result' || refusal !== '') {
+    const isRefused = first.type === 'result' && !isReplaced(first.result);
+    const refusal = isRefused ? reasonIn(first.result) : this.#refusalOf(request);
+    if (isRefused || refusal !== '') {
       this.#ports.cancel(first.id);
       this.#responses.refused(refusal);
       return;
     }
     const id = request.watchId === 0 ? this.#newId() : request.watchId;
+    if (first.type === 'result') {
+      this.#ports.cancel(first.id);
+      this.#responses.created({ id, createdAt: this.#headers.revision });
+      this.#compacted(id, this.#compactRevisionFor(first.result), reasonIn(first.result));
+      return;
+    }
     const watch = new ServedWatch(id, first.id, request, updateOf(first.payload), this.#updates);
     this.#byId.set(id, watch);
     this.#byCallId.set(first.id, watch);
@@ -246,7 +268,7 @@ export class WatchStream implements CallMachine {
       const update = this.#updates.read(event.payload, this.#backlog.updates);
       if (this.#backlog.hasRoom(update, this.#responses.isFull))
         this.#offer({ watch, update, isResult: false }, now);
-      else this.#pause(watch, now);
+      else this.#pause(watch, event.position ?? NO_BYTES, now);
     }
   }
 
@@ -254,7 +276,7 @@ export class WatchStream implements CallMachine {
     if (hasLostLogin(result)) this.#interrupt(reasonIn(result));
     else if (result.outcome === 'ok')
       this.#offer({ watch, update: updateOf(result.payload), isResult: true }, now);
-    else this.#end(watch, reasonOf(result), 0);
+    else this.#end(watch, reasonOf(result), this.#compactRevisionFor(result));
   }
 
   #offer(delivery: Delivery, now: number): void {
@@ -300,17 +322,21 @@ export class WatchStream implements CallMachine {
   }
 
   /** The events stay in the history of the back end, where they cost nothing. etcd does not end the watch of a slow client either. */
-  #pause(watch: ServedWatch, now: number): void {
+  #pause(watch: ServedWatch, position: Uint8Array, now: number): void {
     this.#endCall(watch);
-    this.#paused.add(watch);
+    const { seenRevision, seenEpoch } = decode(Position, position);
+    this.#paused.set(
+      watch,
+      seenRevision === 0 ? undefined : encode(Position, { seenRevision, seenEpoch }).slice(),
+    );
     this.#resumeAt = Math.min(this.#resumeAt, now + PAUSE_MS);
   }
 
   #resume(): void {
     this.#resumeAt = Infinity;
-    for (const watch of this.#paused) {
+    for (const [watch, position] of this.#paused) {
       watch.dropIncomplete();
-      watch.callId = this.#call({ ...watch.request, startRevision: watch.revision + 1 });
+      watch.callId = this.#call({ ...watch.request, startRevision: watch.revision + 1 }, position);
       this.#byCallId.set(watch.callId, watch);
     }
     this.#paused.clear();
@@ -320,12 +346,18 @@ export class WatchStream implements CallMachine {
   #end(watch: ServedWatch, cancelReason: string, compactRevision: number): void {
     this.#send(watch, watch.release(Infinity));
     this.#remove(watch);
-    if (compactRevision === 0) {
-      this.#responses.canceled(watch.id, cancelReason);
-      return;
-    }
-    if (this.#compactedIds.size < COMPACTED_IDS_MAX) this.#compactedIds.add(watch.id);
-    this.#responses.compacted(watch.id, compactRevision);
+    if (compactRevision === 0) this.#responses.canceled(watch.id, cancelReason);
+    else this.#compacted(watch.id, compactRevision, cancelReason);
+  }
+
+  #compacted(id: Int64, compactRevision: number, cancelReason: string): void {
+    if (this.#compactedIds.size < COMPACTED_IDS_MAX) this.#compactedIds.add(id);
+    this.#responses.compacted(id, compactRevision, cancelReason);
+  }
+
+  /** A replaced cluster is reported as a compaction, because etcd's clients then read their keys again. They ignore other reasons. */
+  #compactRevisionFor(result: Result): number {
+    return isReplaced(result) ? Math.max(1, this.#headers.revision) : 0;
   }
 
   #remove(watch: ServedWatch): void {
@@ -357,6 +389,9 @@ export class WatchStream implements CallMachine {
     this.#ports.end(failure);
   }
 }
+
+const isReplaced = (result: Result): boolean =>
+  result.outcome !== 'ok' && result.code === 'cluster-replaced';
 
 function reasonIn(result: Result): string {
   return result.outcome === 'ok' ? updateOf(result.payload).cancelReason : reasonOf(result);

@@ -27,6 +27,7 @@ class EtcdStream {
       reply: (reply: Reply) => void this.replies.push(reply),
     };
     this.watch = new MemberWatch(request, ports, {
+      epoch: 1,
       newest,
       isOrdered: hasOrderedProgress(version),
     });

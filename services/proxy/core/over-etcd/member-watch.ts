@@ -22,6 +22,8 @@ const ALL_WATCHES = -1;
 export interface WatchOptions {
   /** The newest revision that a client can know. */
   readonly newest: number;
+  /** For `Position.seenEpoch`. */
+  readonly epoch: number;
   /** Whether the member answers a request for the progress of all watches only after it has sent their events. */
   readonly isOrdered: boolean;
 }
@@ -75,9 +77,9 @@ export class MemberWatch {
     this.#ports = ports;
     this.#options = options;
     this.#credit = credit === 0 ? Infinity : credit;
-    this.#isBegun = position !== undefined;
-    this.#next =
-      position === undefined ? (wanted?.startRevision ?? 0) : decode(Position, position).revision;
+    const resumesAt = position === undefined ? 0 : decode(Position, position).revision;
+    this.#isBegun = resumesAt > 0;
+    this.#next = resumesAt || (wanted?.startRevision ?? 0);
     const createRequest = {
       ...wanted,
       key: wanted === undefined || wanted.key === '' ? '\0' : wanted.key,
@@ -162,7 +164,12 @@ export class MemberWatch {
     reply.payload.set(response);
     reply.payload.set(details, response.length);
     // A copy, because the router keeps it until the next message.
-    reply.position = encode(Position, { revision: this.#next }).slice();
+    const position = {
+      revision: this.#next,
+      seenRevision: revision,
+      seenEpoch: this.#options.epoch,
+    };
+    reply.position = encode(Position, position).slice();
     this.#isBegun = true;
     this.#credit -= 1;
     if (this.#credit <= 0) this.#ports.read(false);

@@ -1,0 +1,29 @@
+import { sized } from '../../../testing/jest/size.js';
+import { PropertyBroken } from '../invariants/index.js';
+import { REPLACEMENTS, ReplacementWorld } from './world.js';
+
+const seeds = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
+
+describe.each(REPLACEMENTS)('%s behind clients with locks and watches', (how) => {
+  test.each(seeds(sized(6)))('seed %i', (seed) => {
+    const earlier = new ReplacementWorld(seed).live(how);
+    const open = earlier.filter(({ watch }) => watch === 'open');
+    expect(open).toHaveLength(how === 'restart' ? earlier.length : 0);
+    expect(earlier.map(({ lock }) => lock)).toContain(how === 'restart' ? 'held' : 'lost');
+  });
+});
+
+test('without epochs, each of the checks fails for some seed', () => {
+  const broken = new Set<string>();
+  for (let seed = 1; seed <= 200 && broken.size < 3; seed++) {
+    try {
+      new ReplacementWorld(seed, { hasEpochs: false }).live(
+        seed % 2 === 0 ? 'wipe' : 'older disks',
+      );
+    } catch (error) {
+      if (!(error instanceof PropertyBroken)) throw error;
+      broken.add(error.property);
+    }
+  }
+  expect([...broken].sort()).toEqual(['lock', 'unique ids', 'watch']);
+});

@@ -87,7 +87,7 @@ describe('R11 a .env with an unknown name', () => {
   test('lines without an assignment are errors', () => {
     write(stood, 'NODE_ID=6788\nELECTION_TIMEOUT 10s\n');
     const complaint = complaintOf(() => loadNodeConfig([], {}, stood));
-    expect(complaint).toMatch(/line 2 is "ELECTION_TIMEOUT 10s" .*expected NAME=value/);
+    expect(complaint).toMatch(/line 2 is "ELECTION_TIMEOUT \.\.\." .*expected NAME=value/);
   });
 
   test("may belong to another program in a client's folder; only misspelt client settings are errors", () => {

@@ -63,8 +63,8 @@ export function readDotEnv(
     const problem = owner === 'ours' ? unknownSetting(name) : unknownToClient(name);
     if (problem !== null) problems.push({ ...problem, given: `in ${file}` });
   }
+  problems.push(...invalidLines(text, file, owner));
   if (owner === 'ours') {
-    problems.push(...invalidLines(text, file));
     // The parsed object never has this name as a member.
     if (PROTO_LINE.test(text)) {
       const expected = 'no setting has this name; remove the line';
@@ -89,18 +89,36 @@ function unknownToClient(name: string): Pick<Problem, 'name' | 'expected'> | nul
   return isMeant ? unknownSetting(name) : null;
 }
 
-/** Finds lines without `=`, such as `ELECTION_TIMEOUT 10s`. The parser ignores them. No value has several lines. */
-function invalidLines(text: string, file: string): readonly Problem[] {
-  return text
-    .split(/\r?\n/)
-    .map((line, at) => ({ line: line.trim(), number: at + 1 }))
-    .filter(({ line }) => line !== '' && !line.startsWith('#'))
-    .filter(({ line }) => !/^(?:export\s+)?[\w.-]+\s*(?:=|:\s)/.test(line))
-    .map(({ line, number }) => ({
-      name: `line ${number}`,
-      given: `${JSON.stringify(line)} (${file})`,
-      expected: 'expected NAME=value',
-    }));
+/**
+ * Finds what the parser would drop: a line without `=`, such as `ELECTION_TIMEOUT 10s`, and the rest of a value after `#`. No value has
+ * several lines. A line may contain a secret, so a problem shows only the name of its setting.
+ */
+function invalidLines(text: string, file: string, owner: DotEnvOwner): readonly Problem[] {
+  return text.split(/\r?\n/).flatMap((line, at) => {
+    const [, name = '', value] =
+      /^\s*(?:export\s+)?([\w.-]+)\s*(?:(?:=|:\s)\s*(.*))?/.exec(line) ?? [];
+    const isMeant = owner === 'ours' || CLIENT_NAMES.flatMap(namesOf).includes(name);
+    if (!isMeant || /^\s*(?:#|$)/.test(line)) return [];
+    if (value !== undefined && !/^(?!["'`])[^#]*[^#\s]#/.test(value)) return [];
+    const given = ALL_NAMES.includes(name) ? `"${name} ..." (${file})` : `in ${file}`;
+    const expected =
+      value === undefined
+        ? 'expected NAME=value'
+        : '# begins a comment; put quotes around the value, or a space before the comment';
+    return [{ name: `line ${at + 1}`, given, expected }];
+  });
+}
+
+/** One sentence for each variable that is nearly the name of a setting. It is no error, because it may belong to a script. */
+export function misspeltVariables(environment: Environment): readonly string[] {
+  const known = ALL_NAMES.map((name) => name.replace(PREFIX, ''));
+  return Object.keys(environment).flatMap((name) => {
+    if (!name.startsWith(PREFIX) || /\W/.test(name) || ALL_NAMES.includes(name)) return [];
+    const near = nearest(name.slice(PREFIX.length), known);
+    return near === null
+      ? []
+      : [`${name} in the environment is ignored; did you mean ${PREFIX}${near}?`];
+  });
 }
 
 function unreadable(file: string, code: string): Problem {

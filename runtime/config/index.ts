@@ -2,7 +2,7 @@
 export { listenError, portHolder } from './busy-port.js';
 export { type ClientConfig, loadClientConfig } from './client.js';
 export { dataDirectorySetting } from './data-directory.js';
-export { settingsDirectory, invocationDirectory } from './dot-env.js';
+export { settingsDirectory, invocationDirectory, misspeltVariables } from './dot-env.js';
 export { envExample, nodeUsage, proxyUsage } from './env-example.js';
 export { DIRECTORY_MODE, FILE_MODE } from './file-modes.js';
 export { capacityOfHost, memoryFor } from './capacity.js';

@@ -1,5 +1,6 @@
 /** Parsers for the values of settings. Each has a phrase that says what it expects. */
 import { isIP } from 'node:net';
+import { isPem } from '../../core/call/safe-text.js';
 import type { Parser } from './setting.js';
 
 export interface MsRange {
@@ -132,6 +133,7 @@ export const origins: Parser<readonly string[]> = {
 
 /** A secret that is sent in HTTP headers and URLs. */
 export const token: Parser<string> = {
+  isSecret: true,
   expected: 'expected 16 to 200 letters, digits, dashes and underscores',
   parse: (text) => (/^[\w-]{16,200}$/.test(text) ? text : null),
 };
@@ -139,7 +141,7 @@ export const token: Parser<string> = {
 export const path: Parser<string> = {
   unit: 'path',
   expected: 'expected a path',
-  parse: (text) => (text.includes('\0') ? null : text),
+  parse: (text) => (text.includes('\0') || isPem(text) ? null : text),
 };
 
 /** One or more `host:port`, separated by commas. */
@@ -164,7 +166,7 @@ export const etcdAddresses: Parser<{
   readonly addresses: readonly string[];
 }> = {
   expected:
-    'expected etcd://host:port, or several as etcd://host:port,host:port; with TLS etcds://',
+    'expected etcd://host:port, or several as etcd://host:port,host:port; with TLS etcds://; a login belongs in BACKEND_USER',
   parse(text) {
     if (text === 'relevo') return { isSecure: false, addresses: [] };
     const [, secure, list = ''] = ETCD.exec(text) ?? [];
@@ -217,6 +219,7 @@ export function isHost(text: string): boolean {
 /** The name ends at the first colon. */
 export const userAndPassword: Parser<{ readonly name: string; readonly password: string }> = {
   unit: 'name:password',
+  isSecret: true,
   expected: 'expected a name and a password, such as root:secret',
   parse(text) {
     const [, name, password] = /^([^:]+):(.*)$/s.exec(text) ?? [];

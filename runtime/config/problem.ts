@@ -1,4 +1,4 @@
-import { escapeControl } from '../telemetry/json-value.js';
+import { escapeControl } from '../../core/call/safe-text.js';
 import { prefixedName } from './names.js';
 
 /** A setting with an invalid value. */

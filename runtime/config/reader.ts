@@ -1,4 +1,5 @@
 /** Reads a table of settings from its sources, and collects all problems. */
+import { withoutSecrets } from '../../core/call/safe-text.js';
 import { ConfigError, type Problem } from './problem.js';
 import type { Setting, SettingTable, ValuesOf } from './setting.js';
 import type { Given, Sources } from './sources.js';
@@ -60,6 +61,9 @@ export class Reader {
 }
 
 function described(each: Setting<unknown>, given: Given | undefined): string {
-  if (given !== undefined) return `${JSON.stringify(given.text)} (${given.from})`;
-  return `${each.defaultText} (default)`;
+  if (given === undefined) return `${each.defaultText} (default)`;
+  const shown = each.parser.isSecret
+    ? 'a secret that is not shown'
+    : JSON.stringify(withoutSecrets(given.text));
+  return `${shown} (${given.from})`;
 }

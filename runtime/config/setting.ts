@@ -6,6 +6,8 @@ export interface Parser<Value> {
   readonly expected: string;
   /** The unit of the value, for people: `size in bytes, KiB, MiB or GiB`. */
   readonly unit?: string;
+  /** No message shows the text. */
+  readonly isSecret?: true;
   parse(text: string): Value | null;
 }
 

@@ -2,7 +2,8 @@
  * The sources of settings, in order of precedence: flags, the environment, .env, and the cluster that `npm start` keeps
  * in the folder. If none has a value, the default applies.
  */
-import { DOT_ENV, readDotEnv, type DotEnvOwner } from './dot-env.js';
+import { withoutSecrets } from '../../core/call/safe-text.js';
+import { DOT_ENV, misspeltVariables, readDotEnv, type DotEnvOwner } from './dot-env.js';
 import type { Environment } from './environment.js';
 import { adviceForFlag, ignoredEtcdVariables } from './etcd-flags.js';
 import { isServiceLink, namesOf, prefixedName } from './names.js';
@@ -42,7 +43,10 @@ export function openSources(
   const problems: Problem[] = [];
   const flags = readFlags(table, argv, problems);
   const file = readDotEnv(directory, dotEnv, problems);
-  const remarks = new Set(ignoredEtcdVariables(environment));
+  const remarks = new Set([
+    ...ignoredEtcdVariables(environment),
+    ...misspeltVariables(environment),
+  ]);
   const given = (name: string): Given | undefined =>
     flags.get(name) ?? fromEnvironment(environment, name, remarks) ?? fromDotEnv(file, name);
   return { given, problems, remarks };
@@ -86,17 +90,21 @@ function readFlags(
   const settings = new Map(Object.values(table).map((each) => [each.flag, each]));
   const flags = new Map<string, Given>();
   const rest = argv.filter((argument) => !HELP_FLAGS.has(argument));
+  let isAfterSecret = false;
   for (let at = 0; at < rest.length; at += 1) {
     const argument = rest[at] ?? '';
     const equals = argument.indexOf('=');
     const flag = equals < 0 ? argument : argument.slice(0, equals);
     const found = settings.get(flag);
     if (found === undefined) {
-      problems.push(unknown(flag, [...settings.keys()]));
+      // It may be the rest of a secret: `--backend-user root secret`.
+      const shown = isAfterSecret && !flag.startsWith('--') ? '...' : withoutSecrets(argument);
+      problems.push(unknown(shown.replace(/[=\s].*/s, ''), [...settings.keys()]));
       const next = rest[at + 1];
       if (equals < 0 && flag.startsWith('-') && next?.startsWith('-') === false) at += 1;
       continue;
     }
+    isAfterSecret = found.parser.isSecret === true;
     let text: string | undefined = argument.slice(equals + 1);
     if (equals < 0) {
       const next = rest[at + 1];

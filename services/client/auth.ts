@@ -5,7 +5,9 @@ import {
 } from '../../proto/generated/messages.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
+import { checkArguments } from './checks.js';
 import { keysOf } from './requests.js';
+import { AUTH_SIGNATURES } from './signatures.js';
 import type {
   Access,
   AuthOptions,
@@ -32,6 +34,10 @@ const PERMISSION_TYPES = new Map<Access, number>([
 export type Auth = Pick<AuthCalls, keyof AuthCalls>;
 
 export class AuthCalls {
+  static {
+    checkArguments(this.prototype, AUTH_SIGNATURES);
+  }
+
   readonly #calls: Calls;
 
   /** @internal */
@@ -109,9 +115,6 @@ export class AuthCalls {
     options: WriteOptions = {},
   ): Promise<void> {
     const permType = PERMISSION_TYPES.get(access);
-    if (permType === undefined) {
-      throw new TypeError(`the access has to be read, write or read-write, not ${access}`);
-    }
     const request = { name: role, perm: { ...keysOf(keys), permType } };
     await callMethod(this.#calls, 'RoleGrantPermission', request, options);
   }

@@ -1,8 +1,9 @@
 /** Elections: a lock whose owner publishes a value, such as its address. */
+import { checkArguments } from './checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
 import { candidatesOf, untilChanged, win, type LockOptions, type Ownership } from './ownership.js';
-import { bytesOf } from './requests.js';
+import { ELECTION_SIGNATURES, LEADERSHIP_SIGNATURES } from './signatures.js';
 import type { CallOptions, Data, Keys, Pair } from './types.js';
 
 export interface Leadership extends Ownership {
@@ -14,6 +15,10 @@ const OLDEST = { sortBy: 'create', limit: 1 } as const;
 
 /** One election. Candidates win in the order in which they came, also those of etcd's clients. */
 export class Election {
+  static {
+    checkArguments(this.prototype, ELECTION_SIGNATURES);
+  }
+
   readonly name: string;
   readonly #keys: Keys;
   readonly #leases: Leases;
@@ -28,7 +33,6 @@ export class Election {
 
   /** Resolves when this candidate leads. `release` resigns. */
   async campaign(value: Data, options: LockOptions = {}): Promise<Leadership> {
-    bytesOf(value, 'a value');
     const { name } = this;
     const won = await win({ keys: this.#keys, leases: this.#leases, name, value }, options);
     const proclaim: Leadership['proclaim'] = async (next, callOptions) => {
@@ -37,7 +41,7 @@ export class Election {
       if ((await this.#keys.txn(txn, callOptions)).succeeded) return;
       throw new RelevoError('not-owner', 'refused', `this client no longer leads ${name}`);
     };
-    return Object.assign(won, { proclaim });
+    return Object.assign(won, checkArguments({ proclaim }, LEADERSHIP_SIGNATURES));
   }
 
   /** The key and the value of the leader; its `createRevision` is the fencing revision. Null: there is no candidate. */

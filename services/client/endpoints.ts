@@ -1,4 +1,5 @@
 /** Parses addresses as people write them. */
+import { escapeControl, withoutSecrets } from '../../core/call/safe-text.js';
 
 const LOOPBACK = '127.0.0.1';
 /** etcd's port for clients, and that of a proxy. */
@@ -25,7 +26,10 @@ export function parseEndpoints(endpoints: string | readonly string[]): Endpoints
     texts.some((text) => scheme.test(text)),
   );
   if (isPlain && isSecure) throw new TypeError('the endpoints mix http and https; use one of them');
-  return { addresses: texts.map(addressOf), scheme: isSecure ? 'https' : isPlain ? 'http' : null };
+  return {
+    addresses: texts.map((text) => addressOf(text, texts)),
+    scheme: isSecure ? 'https' : isPlain ? 'http' : null,
+  };
 }
 
 const isText = (value: unknown): value is string => typeof value === 'string';
@@ -34,12 +38,13 @@ const HOST = String.raw`(\[[^\]]+\]|[^\s/:@?#]+)`;
 const URL_FORM = new RegExp(String.raw`^https?://${HOST}(?::(\d{1,5}))?/?$`);
 const ADDRESS_FORM = new RegExp(String.raw`^(?:${HOST}:)?(\d{1,5})$`);
 
-function addressOf(text: string): string {
+function addressOf(text: string, all: readonly string[]): string {
   const match = URL_FORM.exec(text) ?? ADDRESS_FORM.exec(text);
   const [, host = LOOPBACK, port = USUAL_PORT] = match ?? [];
   if (match === null || Number(port) < 1 || Number(port) > 65_535) {
-    // A URL may contain a password.
-    const shown = text.replace(/[^/]*@/, '...@');
+    const shown = escapeControl(
+      withoutSecrets(all.some((each) => each.includes('@')) ? all.join(',') : text),
+    );
     throw new TypeError(
       `invalid endpoint '${shown}'; expected host:port, https://host:port, or a port from 1 to 65535`,
     );

@@ -1,5 +1,6 @@
 /** The only error with which the library's calls reject. */
 import type { ErrorCode } from '../../core/call/frames.js';
+import { escapeControl } from '../../core/call/safe-text.js';
 
 /**
  * `not-done`: nothing happened; call again. `refused`: the call can't be carried out as it is. `unknown`: it may have
@@ -19,7 +20,7 @@ export class RelevoError extends Error {
   declare readonly requestId?: string;
 
   constructor(code: string, outcome: FailureOutcome, message: string, requestId?: string) {
-    super(message);
+    super(escapeControl(message));
     this.code = code;
     this.outcome = outcome;
     if (requestId !== undefined) this.requestId = requestId;

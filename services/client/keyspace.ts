@@ -1,10 +1,16 @@
 /** What a client and its namespaces share. These methods follow from the basic ones, so they are written once. */
+import { checkArguments } from './checks.js';
 import { Election } from './election.js';
 import type { Leases } from './leases.js';
 import { tryToWin, win, type LockOptions, type Ownership } from './ownership.js';
+import { KEYSPACE_SIGNATURES } from './signatures.js';
 import type { Data, Keys, PutOptions, PutResult, ReadOptions } from './types.js';
 
 export abstract class Keyspace {
+  static {
+    checkArguments(this.prototype, KEYSPACE_SIGNATURES);
+  }
+
   abstract readonly lease: Leases;
 
   /** Writes a value as JSON. Rejects with a `TypeError` if JSON can't express it. */

@@ -3,9 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LeaseDescription } from '../../proto/generated/messages.js';
 import { callMethod, wholeRead } from './call-method.js';
 import { type Calls, TIMER_MS_MAX } from './calls.js';
+import { checkArguments } from './checks.js';
 import { RelevoError } from './error.js';
 import { keysOfLease } from './large-responses.js';
 import { leaseIdOf } from './requests.js';
+import { LEASE_SIGNATURES } from './signatures.js';
 import type {
   CallOptions,
   GrantOptions,
@@ -28,6 +30,10 @@ const FIRST_MS = 30_000;
 export type Leases = Pick<LeaseCalls, keyof LeaseCalls>;
 
 export class LeaseCalls {
+  static {
+    checkArguments(this.prototype, LEASE_SIGNATURES);
+  }
+
   readonly #calls: Calls;
 
   /** @internal */
@@ -37,9 +43,6 @@ export class LeaseCalls {
 
   /** `ttl`: seconds. */
   async grant(ttl: number, options: GrantOptions = {}): Promise<LeaseGranted> {
-    if (!Number.isSafeInteger(ttl) || ttl < 0) {
-      throw new TypeError(`a time to live has to be a whole number from 0 on, not ${ttl}`);
-    }
     const request = { TTL: ttl, ID: leaseIdOf(options.lease ?? 0) };
     const { response, written } = await callMethod(this.#calls, 'LeaseGrant', request, options);
     return { ...written, lease: response.ID, ttl: response.TTL };
@@ -76,7 +79,7 @@ export class LeaseCalls {
       const sentAt = performance.now();
       let pauseMs = RETRY_MS;
       try {
-        const timeoutMs = Math.max(1, Math.ceil(aliveUntil - sentAt));
+        const timeoutMs = Math.min(TIMER_MS_MAX, Math.max(1, Math.ceil(aliveUntil - sentAt)));
         const ttlMs = (await this.keepAliveOnce(lease, { timeoutMs, signal })) * 1_000;
         // The lease lives at least so long from the time of the request.
         aliveUntil = sentAt + ttlMs;
@@ -88,7 +91,8 @@ export class LeaseCalls {
         const isOver = performance.now() + RETRY_MS >= aliveUntil;
         if (isOver || error.outcome === 'refused' || error.code === 'closed') return error;
       }
-      await pause(pauseMs, signal);
+      // Even a timer of 0 ms costs a turn of the event loop, which a busy program makes long.
+      if (pauseMs > 0) await pause(pauseMs, signal);
     }
     return null;
   }

@@ -78,12 +78,15 @@ describe.each(LIBRARY_METHODS)('$name', (method) => {
     for (const args of await argumentsFor(method)) {
       const isOneWrite = writesOf(await attempt(method, args)).length === 1;
       const options = { timeoutMs: 20_000, ...(isOneWrite && { requestId: '7:9' }) };
-      const seen = (await attemptsWith(method, args, options)).map((each) => ({
-        isLimited: each.sent.every(
-          ({ kind, timeoutMs }) => kind === RequestKind.watch || timeoutMs <= 20_000,
-        ),
-        writes: isOneWrite ? writesOf(each) : [],
-      }));
+      const attempts = await attemptsWith(method, args, method.name === 'watch' ? {} : options);
+      const seen = attempts
+        .filter(({ sent }) => sent.length > 0)
+        .map((each) => ({
+          isLimited: each.sent.every(
+            ({ kind, timeoutMs }) => kind === RequestKind.watch || timeoutMs <= 20_000,
+          ),
+          writes: isOneWrite ? writesOf(each) : [],
+        }));
       expect(seen).toContainEqual({ isLimited: true, writes: isOneWrite ? ['7:9'] : [] });
     }
   });

@@ -1,8 +1,10 @@
 /** The keys with one prefix, as if they were all keys. It adds the prefix to requests, and removes it from results. */
+import { checkArguments } from './checks.js';
 import { Keyspace } from './keyspace.js';
 import type { Leases } from './leases.js';
-import { bytesOf, checkedSelector, endOfPrefix, keysOf, selectorOf } from './requests.js';
+import { bytesOf, endOfPrefix, keysOf, selectorOf } from './requests.js';
 import { deletedKey, withKey } from './results.js';
+import { NAMESPACE_SIGNATURES } from './signatures.js';
 import type {
   Change,
   Changes,
@@ -32,6 +34,10 @@ import type {
 
 /** Its methods are those of `Relevo`. Leases belong to the whole cluster, so `lease` shows whole keys. */
 export class Namespace extends Keyspace implements Keys {
+  static {
+    checkArguments<Omit<Namespace, keyof Keyspace>>(this.prototype, NAMESPACE_SIGNATURES);
+  }
+
   readonly lease: Leases;
   readonly #parent: Keys;
   readonly #prefix: Uint8Array;
@@ -41,7 +47,7 @@ export class Namespace extends Keyspace implements Keys {
     super();
     this.lease = parent.lease;
     this.#parent = parent;
-    this.#prefix = Buffer.from(asBytes(bytesOf(prefix, 'a prefix')));
+    this.#prefix = Buffer.from(asBytes(bytesOf(prefix)));
   }
 
   namespace(prefix: Data): Namespace {
@@ -102,11 +108,10 @@ export class Namespace extends Keyspace implements Keys {
   }
 
   #key(key: Data): Uint8Array {
-    return Buffer.concat([this.#prefix, asBytes(bytesOf(key, 'a key'))]);
+    return Buffer.concat([this.#prefix, asBytes(bytesOf(key))]);
   }
 
   #selector(selector: KeySelector): KeySelector {
-    checkedSelector(selector);
     if ('all' in selector) return { prefix: this.#prefix };
     if ('prefix' in selector) return { prefix: this.#key(selector.prefix) };
     const key = this.#key(selector.key);

@@ -4,9 +4,10 @@
  */
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '../../core/api/errors.js';
-import { checkTimeout } from './calls.js';
+import { checkArguments } from './checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
+import { OWNERSHIP_SIGNATURES } from './signatures.js';
 import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
 
 export interface LockOptions {
@@ -89,6 +90,10 @@ export async function untilChanged(
 }
 
 export class Candidate implements Ownership {
+  static {
+    checkArguments<Ownership>(this.prototype, OWNERSHIP_SIGNATURES);
+  }
+
   readonly key: string;
   readonly lease: LeaseId;
   readonly #candidacy: Candidacy;
@@ -232,10 +237,7 @@ class Wait {
   readonly #signal: AbortSignal | undefined;
 
   constructor(name: string, options: LockOptions) {
-    if (typeof options !== 'object')
-      throw new TypeError('expected options, such as { timeoutMs: 5000 }');
     const { timeoutMs, signal } = options;
-    checkTimeout(timeoutMs ?? 0);
     this.#name = name;
     this.#timeoutMs = timeoutMs;
     this.#timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(Math.ceil(timeoutMs));

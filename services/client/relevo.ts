@@ -3,6 +3,7 @@ import { RangeResponse } from '../../proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
 import { callAndRead, callMethod, callWithPairs } from './call-method.js';
 import { Calls, type MessageReader } from './calls.js';
+import { checkArguments } from './checks.js';
 import { SESSION_DEFAULTS } from './core/session-types.js';
 import { parseEndpoints } from './endpoints.js';
 import { RelevoError } from './error.js';
@@ -30,6 +31,7 @@ import {
   rangePart,
 } from './results.js';
 import { identityFor } from './security.js';
+import { CLIENT_SIGNATURES, CONNECT_SIGNATURES } from './signatures.js';
 import { networkTransport, type Transport } from './transport.js';
 import type {
   ConnectOptions,
@@ -64,15 +66,23 @@ export type RelevoClient = Pick<Relevo, keyof Relevo>;
 /**
  * A client of one cluster. Calls that are in flight at the same time have no guaranteed order: await a call before you start
  * the next one. All methods reject only with a `RelevoError`. The exception is a programming mistake, such as a key of a wrong
- * type, which is a `TypeError`.
+ * type or an unknown option, which is a `TypeError`. Nothing is sent then.
  */
 export class Relevo extends Keyspace implements Keys, AsyncDisposable {
+  static {
+    checkArguments<Omit<typeof Relevo, 'over'>>(this, CONNECT_SIGNATURES);
+    checkArguments<Omit<Relevo, keyof Keyspace>>(this.prototype, CLIENT_SIGNATURES);
+  }
+
   readonly lease: Leases;
   readonly auth: Auth;
   readonly #calls: Calls;
 
   private constructor(calls: Calls) {
     super();
+    if (!(calls instanceof Calls)) {
+      throw new TypeError('instead of new Relevo(), write await Relevo.connect(endpoints)');
+    }
     this.#calls = calls;
     this.lease = new LeaseCalls(calls);
     this.auth = new AuthCalls(calls);
@@ -153,7 +163,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   /** Reads one key. Null: it does not exist. */
   get(key: Data, options: ReadOptions = {}): Promise<Pair | null> {
     try {
-      const request = { key: bytesOf(key, 'a key'), revision: options.revision };
+      const request = { key: bytesOf(key), revision: options.revision };
       return callAndRead(this.#calls, 'Range', request, options, getResult);
     } catch (error) {
       return rejection(error);
@@ -162,7 +172,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
 
   /** The same, with the revision of the store and the node that answered. */
   async getWithMeta(key: Data, options: ReadOptions = {}): Promise<GetResult> {
-    const request = { key: bytesOf(key, 'a key'), revision: options.revision };
+    const request = { key: bytesOf(key), revision: options.revision };
     const { response, written } = await callMethod(this.#calls, 'Range', request, options);
     const { revision, servedBy, linearizable } = written;
     return { revision, servedBy, linearizable, pair: firstPair(response) };
@@ -234,7 +244,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   async #putFor(ttl: number, key: Data, value: Data, options: PutOptions): Promise<PutResult> {
-    const { ttl: _, requestId, lease: named, keepLease, ...rest } = options;
+    const { ttl: _, requestId, lease: named, keepLease, returnPrevious = false, ...rest } = options;
     if (requestId !== undefined || named !== undefined || keepLease === true) {
       throw new TypeError(
         'a put with a ttl gets a new lease; leave out lease, keepLease and requestId',
@@ -242,7 +252,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     }
     const { lease } = await this.lease.grant(ttl, rest);
     try {
-      return { ...(await this.put(key, value, { ...rest, lease })), lease };
+      return { ...(await this.put(key, value, { ...rest, returnPrevious, lease })), lease };
     } catch (error) {
       // If the outcome is unknown, the key may exist, and should live as long as it was meant to.
       const isDone = error instanceof RelevoError && error.outcome === 'unknown';

@@ -1,4 +1,5 @@
 /** Turns etcd's responses into the results of the library's methods. */
+import { escapeControl } from '../../core/call/safe-text.js';
 import { decodeViews, MalformedMessage, type MessageType } from '../../core/protobuf/index.js';
 import {
   PutResponse,
@@ -33,7 +34,9 @@ export function parseRequestId(text: string): RequestId {
   const id = { session: Number(session), sequence: Number(sequence) };
   const isCount = (each: number): boolean => Number.isSafeInteger(each) && each > 0;
   if (isCount(id.session) && isCount(id.sequence)) return id;
-  throw new TypeError(`the request id '${text}' is not session:sequence, such as 42:7`);
+  throw new TypeError(
+    `the request id '${escapeControl(text)}' is not session:sequence, such as 42:7`,
+  );
 }
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -80,7 +83,9 @@ class PairOfBytes implements Pair {
       return JSON.parse(UTF8.decode(this.value));
     } catch (error) {
       const key = JSON.stringify(this.keyText ?? Buffer.from(this.key).toString('hex'));
-      throw new SyntaxError(`the value of the key ${key} is no JSON`, { cause: error });
+      throw new SyntaxError(`the value of the key ${escapeControl(key)} is no JSON`, {
+        cause: error,
+      });
     }
   }
 

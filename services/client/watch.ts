@@ -90,9 +90,6 @@ export class Watch implements Watcher {
 
 function encodeWatch(selector: KeySelector, options: WatchOptions): Uint8Array {
   const { from = 0, previous = false, only } = options;
-  if (!Number.isSafeInteger(from) || from < 0) {
-    throw new TypeError(`a watch begins with a revision, a whole number from 0 on, not ${from}`);
-  }
   const filters =
     only === undefined ? [] : [only === 'puts' ? FilterType.NODELETE : FilterType.NOPUT];
   return encode(WatchRequest, {

@@ -21,7 +21,8 @@ import { LeaseCalls } from '../leases.js';
 const SAMPLES: readonly unknown[] = [
   'read',
   1,
-  { prefix: 'a', success: [{ kind: 'put', key: 'a', value: 'b' }] },
+  { prefix: 'a' },
+  { success: [{ kind: 'put', key: 'a', value: 'b' }] },
 ];
 
 /** They take no options. */

@@ -1,5 +1,6 @@
 /** What a page can do to the running cluster: the acts of the playground that are possible with a real one. */
 import { z } from 'zod';
+import { escapeControl } from '../../../core/call/safe-text.js';
 import { RelevoError, type Compare, type Relevo } from '../../client/index.js';
 import { NodeObserver } from '../../../runtime/rpc/observer.js';
 import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
@@ -18,18 +19,22 @@ const via = z.union([z.literal('proxy'), node]).default('proxy');
 const once = z.boolean().default(false);
 
 const ACT = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('set'), key, value, via, once }),
-  z.object({ type: z.literal('get'), key, via, stale: z.boolean().default(false) }),
-  z.object({ type: z.literal('delete'), key, via, once }),
-  z.object({ type: z.literal('cas'), key, expected: value.nullable(), value, via }),
-  z.object({ type: z.enum(PROCESS_ACTS), node }),
-  z.object({ type: z.literal('add-node') }),
-  z.object({ type: z.literal('expire'), node }),
-  z.object({ type: z.enum(['cut', 'mend']), from: node, to: node }),
-  z.object({ type: z.literal('disk'), node, how: z.enum(['stalls', 'full', 'fails', 'works']) }),
-  z.object({ type: z.literal('isolate'), node }),
-  z.object({ type: z.literal('heal') }),
-  z.object({ type: z.literal('transfer'), to: node }),
+  z.strictObject({ type: z.literal('set'), key, value, via, once }),
+  z.strictObject({ type: z.literal('get'), key, via, stale: z.boolean().default(false) }),
+  z.strictObject({ type: z.literal('delete'), key, via, once }),
+  z.strictObject({ type: z.literal('cas'), key, expected: value.nullable(), value, via }),
+  z.strictObject({ type: z.enum(PROCESS_ACTS), node }),
+  z.strictObject({ type: z.literal('add-node') }),
+  z.strictObject({ type: z.literal('expire'), node, timer: z.literal('election').optional() }),
+  z.strictObject({ type: z.enum(['cut', 'mend']), from: node, to: node }),
+  z.strictObject({
+    type: z.literal('disk'),
+    node,
+    how: z.enum(['stalls', 'full', 'fails', 'works']),
+  }),
+  z.strictObject({ type: z.literal('isolate'), node }),
+  z.strictObject({ type: z.literal('heal') }),
+  z.strictObject({ type: z.literal('transfer'), to: node }),
 ]);
 
 export type LiveAct = z.infer<typeof ACT>;
@@ -67,7 +72,7 @@ export function parseAct(text: string): LiveAct {
   const [issue] = parsed.error.issues;
   const where = issue?.path.join('.') ?? '';
   throw new Error(
-    `invalid action${where === '' ? '' : ` (field ${where})`}: ${issue?.message ?? 'unknown type'}`,
+    `invalid action${where === '' ? '' : ` (field ${where})`}: ${escapeControl(issue?.message ?? 'unknown type')}`,
   );
 }
 

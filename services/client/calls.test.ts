@@ -2,6 +2,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { emptyReply, Outcome, RequestKind, type Request } from '../../core/call/frames.js';
 import { Calls, DEFAULT_CALL, type MessageReader } from './calls.js';
+import { Relevo } from './relevo.js';
+import { AgreeingServer } from './testing/library-methods.js';
 import type { LinkEvents } from './transport.js';
 
 const WELCOME = {
@@ -84,4 +86,13 @@ test('the calls of one turn leave together, in order, and before a later event',
   calls.abort();
   expect(batches).toEqual([[1, 2], [3]]);
   expect(await Promise.all(answers)).toEqual(['ended', 'ended', 'ended']);
+});
+
+test('an answer that arrives while the event loop is blocked is read before the timeout', async () => {
+  const relevo = await Relevo.over(new AgreeingServer(), ['server']);
+  await nextTurn();
+  const answer = relevo.get('a', { timeoutMs: 10 });
+  process.nextTick(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30));
+  await expect(answer).resolves.toBeNull();
+  await relevo.close();
 });

@@ -402,11 +402,15 @@ export class Calls {
     clearTimeout(this.#timer);
     this.#timerAt = deadline;
     const waitMs = Math.min(TIMER_MS_MAX, Math.max(0, Math.ceil(deadline - performance.now())));
-    this.#timer = setTimeout(() => {
-      this.#timerAt = Infinity;
-      this.#handle({ type: 'tick' });
-    }, waitMs);
+    // The tick waits until the sockets were read. In a busy program, timers that set each other keep Node from reading them.
+    this.#timer = setTimeout(() => setImmediate(this.#tick), waitMs);
   }
+
+  readonly #tick = (): void => {
+    if (this.#isClosed) return;
+    this.#timerAt = Infinity;
+    this.#handle({ type: 'tick' });
+  };
 
   #dial(endpoint: string): void {
     const link: Link = this.#transport.dial(endpoint, {
@@ -472,7 +476,7 @@ function neverSent(requestId: RequestId | null): RelevoError {
 }
 
 /** Throws a TypeError for a time that no timer can measure. */
-export function checkTimeout(ms: number): void {
+function checkTimeout(ms: number): void {
   if (Number.isFinite(ms) && ms >= 0 && ms < 2 ** 31) return;
   throw new TypeError(`timeoutMs is ${String(ms)}; expected milliseconds, and at most 24 days`);
 }

@@ -93,11 +93,11 @@ test('a client stays while a long answer is arriving', () => {
   expect(bench.dials).toEqual([0]);
 });
 
-test('a pause of the client does not count', () => {
+test.each([2_000, 8_000])('a pause of the client of %i ms does not count', (ms) => {
   const bench = new Bench({ endpoints: 2 }).open();
   bench.write(1);
   bench.pass(200);
-  bench.now += 2_000;
+  bench.now += ms;
   bench.handle({ type: 'tick' });
   expect(bench.dials).toEqual([0]);
 });

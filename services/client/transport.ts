@@ -1,4 +1,5 @@
 /** How the library connects to a proxy or node: over the network, or over another transport in a test or a proxy. */
+import { METHODS } from '../../core/api/methods.js';
 import type { TlsIdentity } from '../../runtime/tls/index.js';
 import { dialSession, PeerKind, type SessionEvents } from '../../runtime/rpc/session/index.js';
 import type { Reply, Request, Welcome } from '../../core/call/frames.js';
@@ -45,7 +46,16 @@ export function networkTransport(
         // Nodes send their state only to proxies.
         state: () => undefined,
       };
-      return dialSession(endpoint, greeting, heard, { identity });
+      const stream = dialSession(endpoint, greeting, heard, { identity });
+      return {
+        send: (requests) => {
+          stream.send(requests);
+          // The program may block its event loop for seconds before this turn ends.
+          if (requests.some(({ method }) => method === METHODS.LeaseKeepAlive.number))
+            stream.flush();
+        },
+        close: () => stream.close(),
+      };
     },
     close: () => identity?.close(),
   };

@@ -50,6 +50,8 @@ import { WriteSession } from './write-session.js';
 const SWEEP_MS = 5;
 /** How long the server may take to close the session when all calls are done. */
 const CLOSE_MS = 1_000;
+/** While a call waits and there is another peer, pings cause events more often than this. */
+const EVENTS_APART_MS_MAX = 250;
 /** The ids of calls begin at 1. */
 const PING_ID = 0;
 const NO_MESSAGES: readonly Uint8Array[] = Object.freeze([]);
@@ -93,6 +95,8 @@ export class ClientSession {
   /** `now`: the time in milliseconds, from any monotonic clock. */
   handle(event: SessionEvent, now: number): void {
     if (this.#life === 'closed' && event.type !== 'calls') return;
+    // While the program blocks its event loop, the peer can't be heard.
+    this.#outgoing.quietSince += Math.max(0, now - this.#now - EVENTS_APART_MS_MAX);
     this.#now = now;
     if (this.#outgoing.open.size === 0) this.#pings.restart(now);
     switch (event.type) {

@@ -5,7 +5,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { listen, PROBE_AFTER_MS } from '../rpc/transport/connection-gate.js';
+import { listen } from '../rpc/transport/connection-gate.js';
 import { http1Refusal } from '../rpc/transport/first-bytes.js';
 import { admit, type ConnectionLimit } from '../rpc/transport/connection-limit.js';
 import { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
@@ -58,8 +58,7 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
     },
     PIPELINED_MAX,
   );
-  const probes = { keepAlive: true, keepAliveInitialDelay: PROBE_AFTER_MS };
-  const server = create({ ...HTTP_OPTIONS, ...probes }, listener);
+  const server = create(HTTP_OPTIONS, listener);
   if (options.limit !== undefined) limitConnections(server, options.limit);
   const { host, port } = options;
   const bound = await listen(server, { host, port, exclusive: true });

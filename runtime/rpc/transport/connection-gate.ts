@@ -20,9 +20,11 @@ import {
   readFirstOfTls,
   type FirstBytes,
 } from './first-bytes.js';
+import { keepAlive } from './tcp-keepalive.js';
 
-/** Resolves to the port; rejects with the system's error. */
+/** Opens each port of a node or a proxy. Resolves to the port; rejects with the system's error. */
 export function listen(server: Server, options: ListenOptions): Promise<number> {
+  server.on('connection', keepAlive);
   return new Promise((resolve, reject) => {
     server.once('error', reject);
     server.listen(options, () => {
@@ -51,11 +53,6 @@ const REJECTED_OPEN_MS = 1_000;
 const REJECTED_MIN = 4;
 const REJECTED_MAX = 64;
 const CONNECTIONS_PER_REJECTED = 8;
-/**
- * When the kernel starts to probe a silent connection. Node then gives up after 10 s, so probes must be rare. Load balancers forget
- * a silent connection after four minutes or more.
- */
-export const PROBE_AFTER_MS = 180_000;
 /** Connections that wait to be accepted. Node's default is 511. The kernel lowers it to its own limit, which Go uses too. */
 const BACKLOG = 65_535;
 /** The default of Node, and of gRPC in Go. */
@@ -87,10 +84,7 @@ export class ConnectionGate {
       takesHttp1: events.http1 !== undefined,
     };
     this.#gate = identity === null ? null : new TlsGate(identity, clusterIdentity, handshake);
-    this.#server = createServer(
-      { noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_AFTER_MS },
-      (socket) => this.#accept(socket),
-    );
+    this.#server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
   }
 
   /** Number of open connections. */

@@ -1,0 +1,27 @@
+/**
+ * TCP keepalive for accepted connections. HTTP/1.1 has no PING, so only these probes keep a firewall from forgetting an idle watch,
+ * and find a client whose host is gone.
+ */
+import type { Socket } from 'node:net';
+import process from 'node:process';
+
+/** As in etcd. */
+const PROBE_EVERY_MS = 30_000;
+/** Node fixes the time between unanswered probes at this, and their number at ten. */
+const REPEAT_MS = 1_000;
+
+/**
+ * With Node's fixed numbers, a network outage of 10 s could end a watch, and its client would never learn that. So keepalive is on only
+ * for one probe at a time. Linux keeps counting the unanswered ones, and gives up after about five minutes, as it does for etcd.
+ */
+export function keepAlive(socket: Socket): void {
+  if (process.platform !== 'linux') {
+    socket.setKeepAlive(true, PROBE_EVERY_MS);
+    return;
+  }
+  const timer = setInterval(() => {
+    socket.setKeepAlive(true, REPEAT_MS);
+    setTimeout(() => socket.setKeepAlive(false), REPEAT_MS / 2).unref();
+  }, PROBE_EVERY_MS).unref();
+  socket.once('close', () => clearInterval(timer));
+}

@@ -1,6 +1,7 @@
 /** Runs a node or a proxy as a program: help, settings, log, systemd, and a clean stop on a signal. */
 import { basename, dirname } from 'node:path';
 import process from 'node:process';
+import { escapeLines } from '../../core/call/safe-text.js';
 import { asksForHelp, ConfigError } from '../config/index.js';
 import { requestErrors } from '../rpc/request-errors.js';
 import { Logger, type LoggerOptions } from '../telemetry/logger.js';
@@ -115,7 +116,7 @@ async function tryStart<Config extends ServiceConfig>(
     const isRefused = error instanceof StartRefused || error instanceof TlsProblem;
     // A refusal is no bug, so a stack trace would only hide its message.
     logger.error('cannot start', isRefused ? { message: error.message } : { error });
-    console.error(error instanceof Error ? error.message : String(error));
+    console.error(escapeLines(error instanceof Error ? error.message : String(error)));
     process.exit(isRefused ? EXIT.wrongSettings : EXIT.failed);
   }
 }

@@ -57,13 +57,3 @@ function jsonError(error: Error, depth: number): JsonValue {
   const { code } = error as { code?: unknown };
   return jsonMembers(Object.entries({ name, message, code, stack, cause }), depth);
 }
-
-/** Control characters, and others that terminals or line readers interpret. */
-const CONTROL = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
-
-/** Replaces control characters with escapes such as `\u001b`, which JSON and people can read. */
-export function escapeControl(text: string): string {
-  return text.replace(CONTROL, (found) =>
-    found.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
-  );
-}

@@ -2,7 +2,8 @@
 import type { Writable } from 'node:stream';
 import picocolors from 'picocolors';
 import winston from 'winston';
-import { escapeControl, toJson, type JsonValue } from './json-value.js';
+import { escapeControl } from '../../core/call/safe-text.js';
+import { toJson, type JsonValue } from './json-value.js';
 
 export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
 

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CommanderError } from 'commander';
+import { escapeLines } from '../../core/call/safe-text.js';
 import {
   DATA_FOLDER,
   noteRunning,
@@ -40,14 +41,14 @@ process.exit(await main());
 async function main(): Promise<number> {
   try {
     const options = parseStartOptions(process.argv.slice(2), process.cwd(), (text) => {
-      process.stderr.write(text);
+      process.stderr.write(escapeLines(text));
     });
     return options.smoke ? await runSmoke(options) : await runCluster(options);
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     const known = error instanceof ClusterError ? error : unwritable(error);
     if (known === null) throw error;
-    process.stderr.write(`relevo: ${known.message}\n`);
+    process.stderr.write(`relevo: ${escapeLines(known.message)}\n`);
     return known.isUsage ? 2 : 1;
   }
 }

@@ -2,7 +2,7 @@
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { nodesProblem } from '../../../core/call/versions.js';
 import { shortListText } from '../../config/nodes.js';
-import { escapeControl } from '../../telemetry/json-value.js';
+import { escapeControl } from '../../../core/call/safe-text.js';
 
 /**
  * Compares the greetings of two nodes. Returns a sentence that names both values and the remedy, or null if they

@@ -1,5 +1,5 @@
 /** Converts keys and values between the text of the command line and the bytes of the store. */
-import { escapeCharacter, hexEscape, NAMED_ESCAPES } from './escapes.js';
+import { hexEscape, NAMED_ESCAPES, printableLine } from './escapes.js';
 import { UsageError } from './exit-code.js';
 import { textOf } from '../results.js';
 
@@ -22,7 +22,7 @@ export function argumentBytes(argument: string, isBase64: boolean): Uint8Array {
 export function shown(bytes: Uint8Array): string {
   const text = textOf(bytes);
   if (text === null) return escapeBytes(bytes);
-  return text.replace(/[\\\p{Cc}\p{Cf}\u2028\u2029]/gu, escapeCharacter);
+  return printableLine(text.replaceAll('\\', '\\\\'));
 }
 
 function escapeBytes(bytes: Uint8Array): string {

@@ -1,5 +1,6 @@
 /** What the prompt offers when the user presses Tab. */
 import { Command, type Option } from 'commander';
+import { printableLine } from './escapes.js';
 import { leaderOf } from './status-client.js';
 import type { Connections } from './connections.js';
 import { addGlobalOptions, type Settings } from './settings.js';
@@ -89,7 +90,9 @@ export class Completer {
     const selector = prefix === '' ? { all: true as const } : { prefix };
     const options = { limit: KEYS_MAX, keysOnly: true, consistency: 'stale', signal } as const;
     const { pairs } = await client.range(selector, options);
-    const keys = pairs.flatMap(({ keyText }) => (keyText === null ? [] : [keyText]));
+    const keys = pairs.flatMap(({ keyText }) =>
+      keyText === null || printableLine(keyText) !== keyText ? [] : [keyText],
+    );
     return keys.map((key) => (isQuoted && quoted(key) === key ? `'${key}'` : quoted(key)));
   }
 }

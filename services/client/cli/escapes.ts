@@ -1,14 +1,17 @@
 /** Escapes the characters that a terminal would interpret. */
+import { CONTROL } from '../../../core/call/safe-text.js';
 
 /**
- * Makes text from another source safe for a terminal. Escapes characters in the same way as `shown`, but keeps line
- * breaks.
+ * Makes text from another source safe for a terminal. Escapes characters in the same way as `shown`, except those in `kept`.
  */
-export function printable(text: string): string {
-  return text.replace(/[^\P{Cc}\n]|[\p{Cf}\u2028\u2029]/gu, escapeCharacter);
+export function printable(text: string, kept = '\n'): string {
+  return text.replace(CONTROL, (found) => (kept.includes(found) ? found : escapeCharacter(found)));
 }
 
-export function escapeCharacter(character: string): string {
+/** The same for a text that must stay on its line and in its column. */
+export const printableLine = (text: string): string => printable(text, '');
+
+function escapeCharacter(character: string): string {
   const named = NAMED_ESCAPES[character];
   if (named !== undefined) return named;
   const code = character.codePointAt(0) ?? 0;

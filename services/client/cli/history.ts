@@ -1,10 +1,11 @@
 /**
  * The history of the prompt, in its own file. Only its owner can read the file, because it contains keys and values.
- * The newest line is last.
+ * The newest line is last. Lines with a password are left out.
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { DIRECTORY_MODE, FILE_MODE } from '../../../runtime/config/index.js';
+import { mayHavePassword } from './shell-words.js';
 
 /** Newest first, as node:readline expects it. Empty if there is no file. */
 export function readHistory(file: string): string[] {
@@ -20,7 +21,10 @@ export function readHistory(file: string): string[] {
 export function saveHistory(file: string, newestFirst: readonly string[]): string | null {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: DIRECTORY_MODE });
-    const content = newestFirst.map((line) => `${line}\n`).reverse();
+    const content = newestFirst
+      .filter((line) => !mayHavePassword(line))
+      .map((line) => `${line}\n`)
+      .reverse();
     writeFileSync(`${file}.new`, content.join(''), { mode: FILE_MODE });
     renameSync(`${file}.new`, file);
     return null;

@@ -86,7 +86,7 @@ export class Invocation {
     return { timeoutMs: this.settings.timeoutMs, signal: this.signal };
   }
 
-  readOptions(): ReadOptions {
+  readOptions(): CallOptions & Pick<ReadOptions, 'consistency'> {
     return { ...this.callOptions(), consistency: this.settings.consistency };
   }
 

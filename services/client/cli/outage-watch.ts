@@ -113,7 +113,10 @@ export class OutageWatch {
     }
     if (error instanceof Interrupted) return new StatusUnavailable(this.#cause);
     if (!(error instanceof RelevoError) || error.code !== 'cancelled') return error;
-    return new RelevoError('no-leader', error.outcome, this.#cause, error.requestId);
+    const explained = new RelevoError('no-leader', error.outcome, '', error.requestId);
+    // The constructor would escape the line breaks.
+    explained.message = this.#cause;
+    return explained;
   }
 }
 

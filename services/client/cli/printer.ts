@@ -1,17 +1,43 @@
-/** Writes answers in the requested format. */
+/** Writes answers in the requested format. Only `bytes` lets a control character of another source through. */
+import { randomUUID } from 'node:crypto';
 import Table from 'cli-table3';
-import pc from 'picocolors';
+import { escapeLines } from '../../../core/call/safe-text.js';
 import type { Pair } from '../index.js';
 import { shown } from './bytes.js';
-import { printable } from './escapes.js';
+import { printable, printableLine } from './escapes.js';
 import type { Form } from './settings.js';
 import type { Output, CliEnvironment } from './environment.js';
 import { bytesJson } from '../results.js';
 
-type Colors = ReturnType<typeof pc.createColors>;
+type Colors = Record<
+  'plain' | 'bold' | 'dim' | 'red' | 'green' | 'yellow',
+  (text: string) => string
+>;
+
+/** Stands for the escape character in our colours until the text is printed. No other source can know it. */
+const OUR_ESCAPE = randomUUID();
+
+function colorsOf(isOn: boolean): Colors {
+  const style = (on: number, off: number) => (text: string) =>
+    isOn ? `${OUR_ESCAPE}[${on}m${text}${OUR_ESCAPE}[${off}m` : text;
+  return {
+    plain: (text) => text,
+    bold: style(1, 22),
+    dim: style(2, 22),
+    red: style(31, 39),
+    green: style(32, 39),
+    yellow: style(33, 39),
+  };
+}
+
+/** The text for the terminal: with our colours, line breaks and tabs, and with all other control characters escaped. */
+export function rendered(text: string): string {
+  return printable(text, '\n\t').replaceAll(OUR_ESCAPE, '\x1b');
+}
 
 export class Printer {
   readonly form: Form;
+  /** For a text that goes to `line` or `rendered`. */
   readonly colors: Colors;
   readonly #stdout: Output;
   readonly #stderr: Output;
@@ -22,7 +48,7 @@ export class Printer {
     this.#stderr = cli.stderr;
     const { NO_COLOR, TERM } = cli.environment;
     const plain = (NO_COLOR !== undefined && NO_COLOR !== '') || TERM === 'dumb';
-    this.colors = pc.createColors(cli.stdout.isTerminal && !plain);
+    this.colors = colorsOf(cli.stdout.isTerminal && !plain);
   }
 
   /** Whether a person reads a table on a terminal. */
@@ -35,7 +61,7 @@ export class Printer {
   }
 
   line(text: string): void {
-    this.#stdout.write(`${text}\n`);
+    this.#stdout.write(`${rendered(text)}\n`);
   }
 
   bytes(data: Uint8Array): void {
@@ -49,19 +75,17 @@ export class Printer {
 
   /** Writes one whole answer: indented with `json`, on one line with `ndjson`. */
   json(value: unknown): void {
-    this.line(JSON.stringify(value, withLongIds, this.form === 'json' ? 2 : 0));
+    this.line(escapeLines(JSON.stringify(value, withLongIds, this.form === 'json' ? 2 : 0)));
   }
 
   /** Aligned columns on a terminal, otherwise tab-separated rows without a header. */
   table(head: readonly string[], rows: readonly (readonly string[])[]): void {
     if (!this.decorated) {
-      for (const row of rows) this.line(row.join('\t'));
+      for (const row of rows) this.line(row.map(printableLine).join('\t'));
       return;
     }
-    this.aligned(
-      head.map((name) => this.colors.dim(name)),
-      rows,
-    );
+    const [first = '', ...others] = tableLines(head, rows);
+    for (const line of [this.colors.dim(first), ...others]) this.line(line);
   }
 
   /** Aligned columns, also if no terminal shows them. */
@@ -84,7 +108,7 @@ export function tableLines(
     chars: NO_BORDERS,
     style: { head: [], border: [], 'padding-left': 0, 'padding-right': 2 },
   });
-  table.push(...rows.map((row) => [...row]));
+  table.push(...rows.map((row) => row.map(printableLine)));
   return table
     .toString()
     .split('\n')

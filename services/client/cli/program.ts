@@ -1,10 +1,11 @@
 /** The program `relevo`, with the given commands. */
 import process from 'node:process';
+import { printable } from './escapes.js';
 import { ExitCode, exitCodeOf } from './exit-code.js';
 import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
 import type { Verb } from './verb.js';
-import { invocationDirectory } from '../../../runtime/config/index.js';
+import { invocationDirectory, misspeltVariables } from '../../../runtime/config/index.js';
 import { onSignals } from '../../../runtime/lifecycle/signals.js';
 
 export async function runProgram(verbs: readonly Verb[]): Promise<void> {
@@ -14,6 +15,7 @@ export async function runProgram(verbs: readonly Verb[]): Promise<void> {
     interrupt.abort();
   });
   const cli = terminalEnvironment();
+  for (const remark of misspeltVariables(process.env)) cli.stderr.write(`relevo: ${remark}\n`);
   // Relative paths begin in the user's folder, but npm runs this program in another one.
   process.chdir(invocationDirectory(process.env, process.cwd()));
   const terminal = {
@@ -27,7 +29,7 @@ export async function runProgram(verbs: readonly Verb[]): Promise<void> {
   } catch (error) {
     const exit = exitCodeOf(error);
     if (exit === null) throw error;
-    cli.stderr.write(`relevo: ${error instanceof Error ? error.message : String(error)}\n`);
+    cli.stderr.write(`relevo: ${printable((error as Error).message)}\n`);
     finish(exit);
   }
 }

@@ -5,7 +5,7 @@ import { Completer } from './complete.js';
 import { Connections } from './connections.js';
 import { ExitCode } from './exit-code.js';
 import { readHistory, saveHistory } from './history.js';
-import { Printer } from './printer.js';
+import { Printer, rendered } from './printer.js';
 import { runLine } from './run-line.js';
 import type { Settings } from './settings.js';
 import type { Verb } from './verb.js';
@@ -66,7 +66,7 @@ export class Prompt {
 
   /** Shows a message above the line that the user is typing. */
   note(text: string): void {
-    this.#options.cli.stdout.write(`\r\x1b[K${text}\n`);
+    this.#options.cli.stdout.write(`\r\x1b[K${rendered(text)}\n`);
     if (this.#running === null && !this.#ended) this.#readline?.prompt(true);
   }
 
@@ -118,7 +118,7 @@ export class Prompt {
     const text = await this.#text();
     // Lines that were pasted together run without a prompt between them.
     if (this.#ended || this.#lines.length > 0) return;
-    readline.setPrompt(text);
+    readline.setPrompt(rendered(text));
     readline.prompt();
   }
 

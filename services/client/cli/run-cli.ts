@@ -2,6 +2,7 @@
 import { Command, CommanderError } from 'commander';
 import { Connections } from './connections.js';
 import { ExitCode } from './exit-code.js';
+import { refuseUnusedOptions } from './option-scopes.js';
 import { Prompt } from './prompt.js';
 import { runCommand } from './run-command.js';
 import { runLine } from './run-line.js';
@@ -47,7 +48,9 @@ function settingsWithoutCommand(words: readonly string[], cli: CliEnvironment): 
     .allowExcessArguments(true);
   try {
     program.parse([...words], { from: 'user' });
-    return program.args.length === 0 ? settingsOf(program.opts(), cli) : null;
+    if (program.args.length > 0) return null;
+    refuseUnusedOptions(program.opts());
+    return settingsOf(program.opts(), cli);
   } catch (error) {
     if (error instanceof CommanderError) return null;
     throw error;

@@ -1,14 +1,16 @@
 /** Runs one command: parses the arguments, runs the verb, and explains errors. */
 import { Command, CommanderError, Help } from 'commander';
+import { withoutSecrets } from '../../../core/call/safe-text.js';
 import { RelevoError } from '../index.js';
 import { printable } from './escapes.js';
 import { Invocation } from './invocation.js';
 import type { Connections } from './connections.js';
 import { ExitCode, exitCodeOf, Interrupted, PreconditionFailed, UsageError } from './exit-code.js';
+import { refuseUnusedOptions } from './option-scopes.js';
 import { OutageWatch } from './outage-watch.js';
 import { addGlobalOptions, settingsOf, type Form } from './settings.js';
-import { quoted } from './shell-words.js';
-import { examplesOf, verbNamed, type Verb } from './verb.js';
+import { mayHavePassword, quoted } from './shell-words.js';
+import { examplesOf, optional, verbNamed, type Verb } from './verb.js';
 import type { CliEnvironment } from './environment.js';
 
 export interface CommandContext {
@@ -49,7 +51,7 @@ export async function runCommand(
     return ExitCode.ok;
   }
   const result: { exit: ExitCode } = { exit: ExitCode.ok };
-  const program = buildProgram(context, (exit) => {
+  const program = buildProgram(words, context, (exit) => {
     result.exit = exit;
   });
   try {
@@ -84,7 +86,11 @@ function helpOf(words: readonly string[], verbs: readonly Verb[]): readonly stri
   return verbNamed(verbs, name) === undefined ? [name] : words;
 }
 
-function buildProgram(context: CommandContext, ended: (exit: ExitCode) => void): Command {
+function buildProgram(
+  words: readonly string[],
+  context: CommandContext,
+  ended: (exit: ExitCode) => void,
+): Command {
   const { cli } = context;
   const program = new Command('relevo')
     .description(context.summary)
@@ -94,6 +100,7 @@ function buildProgram(context: CommandContext, ended: (exit: ExitCode) => void):
     .configureOutput({
       writeOut: (text) => cli.stdout.write(text),
       writeErr: (text) => cli.stderr.write(printable(text)),
+      outputError: (text, write) => write(withoutPasswords(text, words)),
       getOutHelpWidth: () => cli.stdout.columns,
     })
     .showHelpAfterError('(see: help COMMAND)')
@@ -101,6 +108,14 @@ function buildProgram(context: CommandContext, ended: (exit: ExitCode) => void):
   addGlobalOptions(program, context.form);
   for (const verb of context.verbs) addVerb(program, verb, context, ended);
   return program;
+}
+
+/** Commander repeats a word that it does not know. That may be a password: `--user root secret`, or `--pasword=secret`. */
+function withoutPasswords(error: string, words: readonly string[]): string {
+  return error.replace(/(?<=unknown (?:option|command) ').*(?=')/s, (word) => {
+    const before = words.slice(0, words.indexOf(word)).join(' ');
+    return mayHavePassword(`${before} `) ? '...' : withoutSecrets(word.replace(/[= ].*/s, ''));
+  });
 }
 
 function addVerb(
@@ -113,10 +128,19 @@ function addVerb(
   command.showHelpAfterError(`(see: help ${verb.name})`);
   if (verb.aliases !== undefined) command.aliases([...verb.aliases]);
   verb.options?.(command);
+  // Commander would keep only the last value: `del --prefix a --prefix b`.
+  for (const option of command.options.filter(({ required }) => required)) {
+    const event = `option:${option.name()}`;
+    let count = 0;
+    command.on(event, () => {
+      if (++count > 1) throw new UsageError(`--${option.name()} can be given only once`);
+    });
+  }
   command.action(async (...received: unknown[]) => {
     // Commander passes the arguments, then the options, then the command.
     const args = received.slice(0, -2) as (string | string[] | undefined)[];
     const flags = command.optsWithGlobals<Record<string, unknown>>();
+    refuseUnusedOptions(flags, verb.name, optional(args, 0));
     const settings = settingsOf(flags, context.cli);
     const watch = new OutageWatch(settings, context.cli, verb.isBrief === true);
     const exit = await watch.run(context.signal, (signal) => {
@@ -127,7 +151,7 @@ function addVerb(
         signal,
         watch.connecting,
       );
-      return verb.run(invocation, args, command.opts());
+      return verb.run(invocation, args, flags);
     });
     ended(exit);
   });
@@ -172,12 +196,22 @@ function adviceFor(
       'cannot be repeated safely.\nRead the key first, and write again only if the write is missing.\n'
     );
   }
-  const repeated = ['--request-id', requestId, ...withoutRequestId(words)].map(quoted);
+  // These consist of several writes, so they take no request id.
+  if (
+    words.some(
+      (word, at) => /^--ttl\b/.test(word) || (word === 'enable' && words[at - 1] === 'auth'),
+    )
+  ) {
+    return 'It is unknown whether the write was carried out. Check that before you repeat it.\n';
+  }
+  const repeated = ['--request-id', requestId, ...withoutRequestId(words)].map(quoted).join(' ');
   const input = words.includes('-') ? ' (with the same standard input)' : '';
-  return (
-    `It is unknown whether the write was carried out. Request id: ${requestId}\n` +
-    `This command repeats it safely, so that it happens only once${input}:\n  ${command} ${repeated.join(' ')}\n`
-  );
+  // With escapes, the printed command would write something else.
+  const how =
+    mayHavePassword(words.join(' ')) || printable(repeated) !== repeated
+      ? `Run the same command with --request-id ${requestId}${input}, so that it happens only once.`
+      : `This command repeats it safely, so that it happens only once${input}:\n  ${command} ${repeated}`;
+  return `It is unknown whether the write was carried out. Request id: ${requestId}\n${how}\n`;
 }
 
 function withoutRequestId(words: readonly string[]): readonly string[] {

@@ -1,6 +1,7 @@
 /** Runs one line of the prompt, or of a script on standard input. */
 import { isDeepStrictEqual } from 'node:util';
 import { profileOf } from '../security.js';
+import { printable } from './escapes.js';
 import { ExitCode, UsageError } from './exit-code.js';
 import { runCommand, type CommandContext } from './run-command.js';
 import type { Settings } from './settings.js';
@@ -48,7 +49,7 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
     }
     // A bug must not end the prompt, because this could also end the cluster that the program runs.
     cli.stderr.write(
-      `relevo: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`,
+      `relevo: ${printable(error instanceof Error ? (error.stack ?? error.message) : String(error))}\n`,
     );
     return ExitCode.usage;
   }

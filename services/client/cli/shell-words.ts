@@ -104,3 +104,10 @@ function isOpening(character: string): boolean {
 export function quoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
+
+/** Whether a command may contain a password. Such a command is never printed or saved. */
+export function mayHavePassword(line: string): boolean {
+  return /(?:^|\s)(?:--user|--password|user\s.*\b(?:add|password)\s|auth\s.*\benable\s)|:\/\/\S*@/s.test(
+    line,
+  );
+}

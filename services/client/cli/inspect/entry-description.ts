@@ -1,7 +1,7 @@
 /** Log entries in words for people. */
 import { CommandMalformed, describeCommand, decodeCommand } from '../../../../core/kv/index.js';
 import { bodyOf } from '../../../../core/storage/index.js';
-import { printable } from '../escapes.js';
+import { printableLine } from '../escapes.js';
 
 const UNREADABLE = 'an entry that this release cannot read';
 
@@ -21,7 +21,7 @@ export function describeEntry(content: string): string {
     }
     case 'command':
       try {
-        return printable(describeCommand(decodeCommand(body.text))).replaceAll('\n', '\\n');
+        return printableLine(describeCommand(decodeCommand(body.text)));
       } catch (error) {
         if (error instanceof CommandMalformed) return UNREADABLE;
         throw error;

@@ -3,7 +3,7 @@ import type { KeyState, NodeName, ProbeEvent, Violation } from '../../core/probe
 import type { WriteCounts } from '../../core/probe/ledger.js';
 import { PAUSE_MS_MIN } from '../../core/probe/pauses.js';
 import type { Invocation } from '../invocation.js';
-import { printable } from '../escapes.js';
+import { rendered } from '../printer.js';
 import { quoted } from '../shell-words.js';
 import type { Summary } from './run.js';
 
@@ -12,9 +12,9 @@ const CLEAR_LINE = '\r\x1b[K';
 const COLOR_OF = {
   leader: 'green',
   'node-back': 'green',
-  'node-added': 'reset',
-  'node-removed': 'reset',
-  'write-found': 'reset',
+  'node-added': 'plain',
+  'node-removed': 'plain',
+  'write-found': 'plain',
   'node-down': 'yellow',
   'node-problem': 'yellow',
   'no-status': 'yellow',
@@ -49,9 +49,7 @@ export class Display {
     if (print.isJson) return;
     const until = seconds === undefined ? 'Press Ctrl+C to stop.' : `It stops after ${seconds} s.`;
     const through = settings.endpoints.join(', ');
-    print.line(
-      `Writing to ${printable(prefix)} through ${through}, ${writesPerSecond} times per second.`,
-    );
+    print.line(`Writing to ${prefix} through ${through}, ${writesPerSecond} times per second.`);
     print.line(`Each write is read back. ${until}`);
   }
 
@@ -60,7 +58,7 @@ export class Display {
     const time = new Date();
     if (print.form === 'ndjson') print.json({ time: time.toISOString(), ...event });
     if (print.isJson) return;
-    const text = print.colors[COLOR_OF[event.event]](printable(eventText(event)));
+    const text = print.colors[COLOR_OF[event.event]](eventText(event));
     this.clear();
     print.line(`${print.colors.dim(clockText(time))}  ${text}`);
   }
@@ -75,7 +73,7 @@ export class Display {
       : `${acknowledged} writes, ${failed} failed, ${lost} lost, ${appliedTwice} applied twice`;
     // A line that wraps cannot be replaced.
     const line = `${clockText(new Date())}  ${text}`.slice(0, cli.stdout.columns - 3);
-    cli.stdout.write(CLEAR_LINE + print.colors[isPaused ? 'yellow' : 'dim'](line));
+    cli.stdout.write(CLEAR_LINE + rendered(print.colors[isPaused ? 'yellow' : 'dim'](line)));
   }
 
   clear(): void {

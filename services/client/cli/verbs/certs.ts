@@ -49,6 +49,14 @@ export const certs: Verb = {
     const terms = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
     const folder = new CertificateFolder(directory, terms);
     const { rotateAuthority } = options;
+    if (
+      rotateAuthority !== undefined &&
+      ['nodes', 'proxies', 'clients'].some((name) => name in options)
+    ) {
+      throw new UsageError(
+        '--rotate-authority adds no certificates; do that in a command of its own',
+      );
+    }
     if (typeof rotateAuthority === 'string') return rotate(invocation, folder, rotateAuthority);
     const processes = merged(folder.known(), asked(options));
     if (processes.length === 0) {

@@ -1,3 +1,4 @@
+import { printableLine } from '../escapes.js';
 import type { Invocation } from '../invocation.js';
 import { leaderOf } from '../status-client.js';
 import { listDataFiles, type DataFile } from '../data-files.js';
@@ -37,8 +38,7 @@ function reportTable(
   for (const { path, firstLine } of found) {
     if (!path.endsWith('.jsonl')) continue;
     const room = Math.max(20, cli.stdout.columns - path.length - 4);
-    // The file is text, but it may be damaged. So no control characters may reach the terminal.
-    const text = firstLine.replace(/[\p{Cc}\p{Cf}]/gu, '?').slice(0, room);
+    const text = printableLine(firstLine).slice(0, room);
     print.line(print.colors.dim(`${path}: ${text}`));
   }
 }

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Option, type Command } from 'commander';
+import { escapeControl, escapeLines } from '../../../../core/call/safe-text.js';
 import {
   compare,
   contentOf,
@@ -14,7 +15,6 @@ import {
   type NamedInspection,
   type Standing,
 } from '../../../../core/storage/index.js';
-import { escapeControl } from '../../../../runtime/telemetry/json-value.js';
 import type { Invocation } from '../invocation.js';
 import { readDirectory } from '../directory.js';
 import { compareNodes } from '../inspect/compare-nodes.js';
@@ -52,6 +52,7 @@ export const inspect: Verb = {
         new Option('--cluster', 'compare the keys of all nodes; works from any host').conflicts([
           'follow',
           'snapshot',
+          'entries',
         ]),
       )
       .option('--json', 'print JSON')
@@ -61,7 +62,12 @@ export const inspect: Verb = {
         wholeNumber,
         ENTRIES_SHOWN,
       )
-      .option('--snapshot', 'also print the lines of the newest snapshot');
+      .addOption(
+        new Option('--snapshot', 'also print the lines of the newest snapshot').conflicts([
+          'follow',
+          'json',
+        ]),
+      );
   },
   async run(invocation, args, options) {
     const given = list(args, 0);
@@ -92,7 +98,7 @@ function explainAll(
   const { print } = invocation;
   if (isJson) {
     const json = JSON.stringify({ directories, comparison }, null, print.form === 'ndjson' ? 0 : 2);
-    print.line(json.split('\n').map(escapeControl).join('\n'));
+    print.line(escapeLines(json));
   } else {
     for (const directory of directories) explain(invocation, directory, options);
     if (comparison !== null) explainComparison(print, comparison);

@@ -1,5 +1,4 @@
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
-import { printable } from '../escapes.js';
 import { ExitCode } from '../exit-code.js';
 import type { Verb } from '../verb.js';
 
@@ -21,7 +20,7 @@ export const leader: Verb = {
     const { name, nodeId, term } = newest.state;
     const { address } = newest;
     if (call.print.isJson) call.print.json({ name, nodeId, address, term });
-    else call.print.table(['NAME', 'ADDRESS', 'TERM'], [[name, address, `${term}`].map(printable)]);
+    else call.print.table(['NAME', 'ADDRESS', 'TERM'], [[name, address, `${term}`]]);
     return ExitCode.ok;
   },
 };

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import type { Pair, RangeOptions } from '../../index.js';
 import { shown } from '../bytes.js';
 import type { Invocation } from '../invocation.js';
@@ -23,7 +23,7 @@ export const ls: Verb = {
     command
       .option('--limit <count>', 'show at most this many keys', wholeNumber)
       .option('--keys', 'show only the keys')
-      .option('--count', 'show only the number of keys')
+      .addOption(new Option('--count', 'show only the number of keys').conflicts('limit'))
       .option('--rev <revision>', 'read the keys at this revision', wholeNumber);
   },
   async run(invocation, args, options) {

@@ -68,9 +68,8 @@ export const member = verbOf(
     options: (command) =>
       command.option(
         '--wait <time>',
-        'how long `promote` and `replace` wait until the node has the log',
+        'how long `promote` and `replace` wait until the node has the log (default: 600s)',
         duration,
-        WAIT_MS_MAX,
       ),
     help: `
 To replace a host that is gone:

@@ -1,12 +1,12 @@
 /** Users, roles and their permissions: `auth`, `user` and `role`. */
-import type { Access, Auth, KeySelector, Permission } from '../../index.js';
+import type { Access, Auth, KeySelector, Permission, WriteOptions } from '../../index.js';
 import { shown } from '../bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Options } from '../verb.js';
 import { verbOf, type Actions, type Words } from './actions.js';
 
-type Action = (auth: Auth, given: Words) => Promise<unknown>;
+type Action = (auth: Auth, given: Words, write: WriteOptions) => Promise<unknown>;
 
 const ACCESS: readonly Access[] = ['read', 'write', 'read-write'];
 
@@ -15,44 +15,62 @@ const AUTH: Actions<Action> = {
   enable: [
     '[ROOT-PASSWORD]',
     async (auth, { invocation, words: [password] }) =>
-      auth.enable(password === undefined ? undefined : await secret(invocation, password)),
+      auth.enable(
+        password === undefined ? undefined : await secret(invocation, password),
+        invocation.callOptions(),
+      ),
   ],
-  disable: ['', (auth) => auth.disable()],
+  disable: ['', (auth, _, write) => auth.disable(write)],
 };
 
 const USER: Actions<Action> = {
   list: ['', showUsers],
   add: [
     'NAME [PASSWORD]',
-    async (auth, { invocation, words: [name = '', password] }) =>
-      auth.addUser(name, password === undefined ? null : await secret(invocation, password)),
+    async (auth, { invocation, words: [name = '', password] }, write) => {
+      // In etcdctl, this gives the user a password. Here the password would become a part of the name.
+      if (name.includes(':') && password === undefined) {
+        throw new UsageError('expected user add NAME PASSWORD, with a space and not a colon');
+      }
+      await auth.addUser(
+        name,
+        password === undefined ? null : await secret(invocation, password),
+        write,
+      );
+    },
   ],
   password: [
     'NAME PASSWORD',
-    async (auth, { invocation, words: [name = '', password = ''] }) =>
-      auth.setPassword(name, await secret(invocation, password)),
+    async (auth, { invocation, words: [name = '', password = ''] }, write) =>
+      auth.setPassword(name, await secret(invocation, password), write),
   ],
-  remove: ['NAME', (auth, { words: [name = ''] }) => auth.removeUser(name)],
-  grant: ['NAME ROLE', (auth, { words: [name = '', role = ''] }) => auth.grantRole(name, role)],
-  revoke: ['NAME ROLE', (auth, { words: [name = '', role = ''] }) => auth.revokeRole(name, role)],
+  remove: ['NAME', (auth, { words: [name = ''] }, write) => auth.removeUser(name, write)],
+  grant: [
+    'NAME ROLE',
+    (auth, { words: [name = '', role = ''] }, write) => auth.grantRole(name, role, write),
+  ],
+  revoke: [
+    'NAME ROLE',
+    (auth, { words: [name = '', role = ''] }, write) => auth.revokeRole(name, role, write),
+  ],
 };
 
 const ROLE: Actions<Action> = {
   list: ['', showRoles],
-  add: ['NAME', (auth, { words: [name = ''] }) => auth.addRole(name)],
-  remove: ['NAME', (auth, { words: [name = ''] }) => auth.removeRole(name)],
+  add: ['NAME', (auth, { words: [name = ''] }, write) => auth.addRole(name, write)],
+  remove: ['NAME', (auth, { words: [name = ''] }, write) => auth.removeRole(name, write)],
   permit: [
     'NAME ACCESS KEY',
-    (auth, { invocation, words: [name = '', access = '', key = ''], options }) => {
+    (auth, { invocation, words: [name = '', access = '', key = ''], options }, write) => {
       const known = ACCESS.find((each) => each === access);
       if (known === undefined) throw new UsageError(`"${access}": use ${ACCESS.join(', ')}`);
-      return auth.permit(name, known, keysOf(invocation, key, options));
+      return auth.permit(name, known, keysOf(invocation, key, options), write);
     },
   ],
   forbid: [
     'NAME KEY',
-    (auth, { invocation, words: [name = '', key = ''], options }) =>
-      auth.forbid(name, keysOf(invocation, key, options)),
+    (auth, { invocation, words: [name = '', key = ''], options }, write) =>
+      auth.forbid(name, keysOf(invocation, key, options), write),
   ],
 };
 
@@ -85,22 +103,24 @@ The role root permits everything.`,
 async function carryOut(run: Action, given: Words): Promise<ExitCode> {
   const { print } = given.invocation;
   const client = await given.invocation.client();
-  const isShown = (await run(client.auth, given)) === true;
+  const isShown = (await run(client.auth, given, given.invocation.writeOptions())) === true;
   if (!isShown && print.isJson) print.json({ ok: true });
   else if (!isShown) print.line('OK');
   return ExitCode.ok;
 }
 
 /** These return true, because they print their answer themselves. */
-async function showStatus(auth: Auth, { invocation: { print } }: Words): Promise<true> {
-  const { enabled, users, roles } = await auth.status();
+async function showStatus(auth: Auth, { invocation }: Words): Promise<true> {
+  const { print } = invocation;
+  const { enabled, users, roles } = await auth.status(invocation.readOptions());
   if (print.isJson) print.json({ enabled, users: users.length, roles: roles.length });
   else print.line(enabled ? 'enabled: every request needs a user' : 'not enabled');
   return true;
 }
 
-async function showUsers(auth: Auth, { invocation: { print } }: Words): Promise<true> {
-  const { users, all } = await auth.status();
+async function showUsers(auth: Auth, { invocation }: Words): Promise<true> {
+  const { print } = invocation;
+  const { users, all } = await auth.status(invocation.readOptions());
   if (print.isJson) print.json({ users });
   else {
     const rows = users.map(({ name, roles, hasPassword }) => {
@@ -112,8 +132,9 @@ async function showUsers(auth: Auth, { invocation: { print } }: Words): Promise<
   return true;
 }
 
-async function showRoles(auth: Auth, { invocation: { print } }: Words): Promise<true> {
-  const { roles, all } = await auth.status();
+async function showRoles(auth: Auth, { invocation }: Words): Promise<true> {
+  const { print } = invocation;
+  const { roles, all } = await auth.status(invocation.readOptions());
   if (print.isJson) {
     const permissionsOf = (permissions: readonly Permission[]) =>
       permissions.map((each) => ({ access: each.access, keys: shownRange(each) }));

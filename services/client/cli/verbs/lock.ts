@@ -1,21 +1,17 @@
 /** `lock` and `elect`, like those of etcdctl. They hold their key until Ctrl+C, or while a program runs. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { constants } from 'node:os';
-import process from 'node:process';
 import type { Command } from 'commander';
 import type { LockOptions, Ownership } from '../../index.js';
 import { shown } from '../bytes.js';
-import { printable } from '../escapes.js';
+import { printableLine } from '../escapes.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
+import { Job } from '../job.js';
 import { pairJson } from '../printer.js';
 import { seconds } from '../settings.js';
 import { list, numberOption, optional, required, type Options, type Verb } from '../verb.js';
 
 const TTL_HELP = 'if this program dies, the next one wins after this time (default: 10s)';
-/** As in a shell, for a program that a signal has ended. */
-const SIGNAL_EXIT_BASE = 128;
 
 export const lock: Verb = {
   name: 'lock',
@@ -30,9 +26,15 @@ export const lock: Verb = {
         'after',
         `
 Put -- before a program with options: relevo lock backup -- tar -cf /tmp/a.tar data
-The program gets RELEVO_LOCK_KEY and RELEVO_LOCK_REVISION, and SIGTERM if the lock is lost or this
-command is stopped. In a terminal, it must pass that signal on to the programs that it starts.
-The exit code is that of the program, or 3 if the lock was lost.`,
+The lock is held until the program and all processes that it starts have ended.
+They get SIGTERM if this command gets a signal, and SIGKILL at a second Ctrl+C.
+If the lock is lost, they get SIGTERM, and SIGKILL about a second later.
+The exit code is that of the program, or 3 if the lock was lost.
+
+Two programs can still run at once: if this host is paused or cut off, if this
+command gets SIGSTOP or SIGKILL, or if the key is deleted. Then only fencing
+protects. The program gets RELEVO_LOCK_KEY and RELEVO_LOCK_REVISION. The system
+that it writes to must refuse a lower revision than it has seen.`,
       );
   },
   async run(call, args, options) {
@@ -97,7 +99,7 @@ async function hold(
   try {
     const exit = await (program === undefined
       ? showUntil(ending, call, held)
-      : runUntil(ending, held, program, args));
+      : runJob(call, held, program, args));
     if (!held.signal.aborted) return exit;
     call.print.note(`relevo: ${(held.signal.reason as Error).message}`);
     return ExitCode.unavailable;
@@ -113,40 +115,19 @@ async function showUntil(
   { key, revision }: Ownership,
 ): Promise<ExitCode> {
   if (print.isJson) print.json({ key, revision });
-  else print.line(`${printable(key)}\t${revision}`);
+  else print.line(`${printableLine(key)}\t${revision}`);
   if (!ending.aborted) await once(ending, 'abort');
   return ExitCode.interrupted;
 }
 
-/** Resolves only when the program has ended, so that it never runs beside the next owner because of this command. */
-async function runUntil(
-  ending: AbortSignal,
-  { key, revision }: Ownership,
+async function runJob(
+  { signal, print }: Invocation,
+  { key, revision, signal: lost }: Ownership,
   program: string,
   args: readonly string[],
 ): Promise<ExitCode> {
-  if (ending.aborted) return ExitCode.interrupted;
-  const env = { ...process.env, RELEVO_LOCK_KEY: key, RELEVO_LOCK_REVISION: String(revision) };
-  // A process group of its own lets a signal reach the programs that it starts. But it would lose its terminal.
-  const detached = !process.stdin.isTTY && process.platform !== 'win32';
-  const child = spawn(program, args, { stdio: 'inherit', env, detached });
-  const send = (signal: NodeJS.Signals) => (): void => {
-    try {
-      if (child.pid !== undefined) process.kill(detached ? -child.pid : child.pid, signal);
-    } catch {
-      // It has ended already.
-    }
-  };
-  const [stop, kill] = [send('SIGTERM'), send('SIGKILL')];
-  ending.addEventListener('abort', stop);
-  process.on('SIGTERM', stop).on('SIGHUP', stop).on('exit', kill);
-  try {
-    const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
-    return (code ?? SIGNAL_EXIT_BASE + constants.signals[signal]) as ExitCode;
-  } catch (error) {
-    throw new UsageError(`${program} did not start: ${(error as Error).message}`);
-  } finally {
-    ending.removeEventListener('abort', stop);
-    process.off('SIGTERM', stop).off('SIGHUP', stop).off('exit', kill);
-  }
+  if (signal.aborted || lost.aborted) return ExitCode.interrupted;
+  const variables = { RELEVO_LOCK_KEY: key, RELEVO_LOCK_REVISION: String(revision) };
+  const job = new Job({ variables, interrupted: signal, lost, note: (text) => print.note(text) });
+  return (await job.run(program, args)) as ExitCode;
 }

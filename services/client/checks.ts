@@ -145,7 +145,7 @@ function suggestion(given: string, names: readonly string[]): string {
   return `; did you mean ${found}${found === 'ttl' ? ', in seconds' : ''}?`;
 }
 
-interface Signature<Parameters = readonly AnyCheck[], IsAsync = boolean> {
+export interface Signature<Parameters = readonly AnyCheck[], IsAsync = boolean> {
   /** The names of the parameters, such as `key, options`. */
   readonly names: string;
   readonly checks: Parameters;

@@ -62,7 +62,7 @@ const ALLOWED = [
   ],
   [
     'services/client',
-    ['core/call', 'runtime/rpc', 'runtime/tls', 'runtime/config/nearest.ts', ...API],
+    ['core/call', 'runtime/rpc', 'runtime/tls', ...API],
     'The library is embedded in other programs: it brings the protocol and nothing else.',
   ],
   [
@@ -102,7 +102,7 @@ const layerRules = ALLOWED.map(([folder, allowed, comment]) => {
     to: {
       path: '^(?!node_modules/)',
       // The client's command line is not part of its library.
-      pathNot: [folder, ...allowed].map((one) => `^${one}($|/(?!cli/))`).join('|'),
+      pathNot: [folder, ...allowed].map((one) => `^${one}/(?!cli/)`).join('|'),
       dependencyTypesNot: ['core', 'npm', 'npm-dev', 'npm-optional', 'npm-peer', 'npm-no-pkg'],
       couldNotResolve: false,
     },

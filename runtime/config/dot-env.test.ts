@@ -8,7 +8,7 @@ import {
   loadProxyConfig,
   settingsDirectory,
 } from './index.js';
-import { nearest } from './nearest.js';
+import { nearest } from '../../core/call/nearest.js';
 
 let stood: string;
 let project: string;

@@ -63,7 +63,10 @@ async function idsOf(cluster: Cluster, client: Relevo) {
 }
 
 /** Each takes its copy of the data, and returns what the operator later does to the stopped node. */
-const REPLACEMENTS = {
+const REPLACEMENTS: Record<
+  string,
+  (cluster: Cluster, node: ClusterNode) => Promise<() => unknown>
+> = {
   wiped: (_: Cluster, node: ClusterNode) => Promise.resolve(() => wipe(node)),
   async restored(cluster: Cluster, node: ClusterNode) {
     const file = await backUp(cluster, 'backup');

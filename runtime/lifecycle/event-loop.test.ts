@@ -11,6 +11,10 @@ class Disputed implements DirectoryLease {
     return this.isOurs;
   }
 
+  renew(): Promise<void> {
+    return this.sure();
+  }
+
   sure(): Promise<void> {
     return this.#decided;
   }

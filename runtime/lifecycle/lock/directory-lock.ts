@@ -3,6 +3,7 @@ import { constants } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import type { Server } from 'node:net';
 import { hostname } from 'node:os';
+import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -13,6 +14,7 @@ import {
   holderOf,
   LOCK_FILE,
   readLock,
+  recordIn,
   writeRecord,
   type FoundLock,
   type LockRecord,
@@ -51,17 +53,26 @@ export interface DirectoryLease {
   isSure(): boolean;
   /** Resolves when `isSure()` is true again. Rejects with DirectoryLost. */
   sure(): Promise<void>;
+  /** Checks now that the directory at this path still has the lock of this process. Rejects with DirectoryLost. */
+  renew(): Promise<void>;
 }
 
 /** The lease of a directory that no other process uses. */
-export const UNDISPUTED: DirectoryLease = { isSure: () => true, sure: () => Promise.resolve() };
+export const UNDISPUTED: DirectoryLease = {
+  isSure: () => true,
+  sure: () => Promise.resolve(),
+  renew: () => Promise.resolve(),
+};
 
 /** Each renewal is synced, so that other hosts see it on a network file system too. */
 const SYNCED = { linux: constants.O_DSYNC, win32: 0 } as Readonly<Record<string, number>>;
+const FLAGS = constants.O_RDWR | (SYNCED[process.platform] ?? constants.O_SYNC);
+/** While an editor saves a file, it is missing or empty for less than this time. */
+const SAVE_MS = 50;
 
 export class DirectoryLock implements DirectoryLease {
   readonly #place: Place;
-  readonly #file: FileHandle;
+  #file: FileHandle;
   readonly #server: Server | null;
   #record: LockRecord;
   #sureUntil = -Infinity;
@@ -81,11 +92,9 @@ export class DirectoryLock implements DirectoryLease {
 
   /** Creates a new file with a record. Returns null if a file of this name exists. */
   static async draft(place: Place, name: string, token: string): Promise<DirectoryLock | null> {
-    const flags = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
-    const synced = SYNCED[process.platform] ?? constants.O_SYNC;
     let file: FileHandle;
     try {
-      file = await open(name, flags | synced, FILE_MODE);
+      file = await open(name, FLAGS | constants.O_CREAT | constants.O_EXCL, FILE_MODE);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'EEXIST') return null;
       throw error;
@@ -167,6 +176,9 @@ export class DirectoryLock implements DirectoryLease {
       this.#record = { ...this.#record, sign: this.#record.sign + 1 };
       await writeRecord(this.#file, this.#record);
       found = await readLock(directory);
+      if (found.record === null) found = await pause(SAVE_MS).then(() => readLock(directory));
+      const { token, sign } = this.#record;
+      if (found.record?.token === token && found.record.sign !== sign) await this.#adoptCopy();
     } catch (error) {
       if (isOutOfDescriptors(error)) {
         await pause(NO_DESCRIPTOR_PAUSE_MS);
@@ -181,11 +193,23 @@ export class DirectoryLock implements DirectoryLease {
     this.#sureUntilOnWall = beganOnWall + times.sureMs;
   }
 
+  /** An editor has replaced the file by a copy. Other processes read that one, so the signs of life must go there. */
+  async #adoptCopy(): Promise<void> {
+    let spare = await open(join(this.#place.directory, LOCK_FILE), FLAGS);
+    try {
+      // Read through this descriptor, because another process may just have taken the directory.
+      if (recordIn(await spare.readFile('utf8'))?.token !== this.#record.token) return;
+      await writeRecord(spare, this.#record);
+      [this.#file, spare] = [spare, this.#file];
+    } finally {
+      await spare.close();
+    }
+  }
+
   #lose(why: string): DirectoryLost {
     this.#sureUntil = -Infinity;
     this.#lost = new DirectoryLost(
-      `lost the data directory ${this.#place.directory}: ${why}. This process stops now. All writes that it ` +
-        'acknowledged are in the directory',
+      `lost the data directory ${this.#place.directory}: ${why}. This process stops now`,
     );
     this.#onLost(this.#lost);
     return this.#lost;
@@ -206,6 +230,8 @@ export class DirectoryLock implements DirectoryLease {
 const HOST_LENGTH_MAX = 64;
 
 function takenBy({ text, record }: FoundLock): string {
-  if (text === null) return `${LOCK_FILE} was removed`;
-  return `${holderOf(record)} has taken it, because this process did not update ${LOCK_FILE} in time (it was paused, or its disk did not respond)`;
+  if (text === null)
+    return `${LOCK_FILE} was removed, or the whole directory was moved or removed. If it was moved, put it back before the next start`;
+  if (record === null) return `another program has replaced ${LOCK_FILE}`;
+  return `${holderOf(record)} has taken it, because this process did not update ${LOCK_FILE} in time (it was paused, or its disk did not respond). All writes that this process acknowledged are in the directory`;
 }

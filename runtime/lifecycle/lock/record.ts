@@ -67,9 +67,9 @@ export async function readLock(directory: string): Promise<FoundLock> {
 const LINE_FEED = 10;
 
 /** Returns null if the record is invalid: a power failure may have damaged it, or a person may have edited it. */
-function recordIn(text: string): LockRecord | null {
+export function recordIn(text: string): LockRecord | null {
   try {
-    const { lock } = JSON.parse(text) as { readonly lock?: LockRecord };
+    const { lock } = JSON.parse(text.split('\n', 1).join()) as { readonly lock?: LockRecord };
     return typeof lock?.token === 'string' && typeof lock.state === 'string' ? lock : null;
   } catch {
     return null;

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
@@ -225,5 +225,20 @@ posixTest(
     expect(first.isSure()).toBe(false);
     expect(lost[0]?.message).toContain('lock.json was removed');
     await next.release();
+  },
+);
+
+posixTest(
+  'if an editor replaces lock.json by a copy, the holder goes on with that file',
+  async () => {
+    const held = await lock({ times: PAUSED });
+    const file = path.join(directory, 'lock.json');
+    await writeFile(`${file}.new`, `${await readFile(file, 'utf8')}a remark\n`);
+    await rename(`${file}.new`, file);
+
+    await held.renew();
+    await held.release();
+
+    expect(await readFile(file, 'utf8')).toContain('"released"');
   },
 );

@@ -216,6 +216,7 @@ describe('a directory that another process may have taken', () => {
     const disk = new FileDisk(directory, (completions) => done.push(...completions), {
       isSure: () => isSure,
       sure: () => Promise.reject(lost),
+      renew: () => Promise.reject(lost),
     });
     const data = new TextEncoder().encode('a line\n');
     disk.submit({ id: 1, lane: 'log', op: 'append-sync', path: 'log', size: 0, data });

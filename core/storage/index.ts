@@ -2,7 +2,20 @@ export * from './types.js';
 export { Storage, type StorageOptions } from './storage.js';
 export { LogFollower, type FollowedEntry, type LogEvent } from './log-follower.js';
 export { bodyOf, contentOf, decodeLines, encodeEntries, LinesMalformed } from './record.js';
-export { DATA, IDENTITY, KEYS, LOG, PARTIAL, UNFINISHED } from './paths.js';
+export {
+  COMMITTED,
+  DATA,
+  IDENTITY,
+  KEYS,
+  LOG,
+  numberInName,
+  PARTIAL,
+  QUARANTINE,
+  README,
+  UNFINISHED,
+} from './paths.js';
+export { committedFile } from './committed.js';
+export { placeFor } from './quarantine.js';
 export { RULES, type StorageRules } from './rules.js';
 export { backupReader, backupWriter, restoreDirectory, type BackupHeader } from './backup.js';
 export { LineTooLong, type LineFileReader, type LineFileWriter } from './line-file.js';

@@ -36,9 +36,10 @@ data/           a snapshot: the whole state after the entry that its name gives.
   {"auth": {"user": {"role": {"login":   users and their rights
 identity.json   {"identity": the ids of the cluster, of the node and of this directory
 vote.json       {"vote": the current term, and the vote in it
+committed.json  {"committed": an entry that the log must reach
 lock.json       {"lock": the process that uses this directory, or used it last; it answers on lock-*.sock
 addresses.json  the last IP addresses of other nodes, if they have host names
-quarantine/     files that recovery removed, each with the reason
+quarantine/     files that recovery removed or another program changed, each with the reason
 
 docs/files.md in Relevo's source explains each line.
 

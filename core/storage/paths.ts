@@ -3,6 +3,8 @@
 export const README = 'README.txt';
 export const IDENTITY = 'identity.json';
 export const VOTE = 'vote.json';
+/** An entry that the log must reach. The node writes it, and recovery reads it. */
+export const COMMITTED = 'committed.json';
 /** The current keys and values, for people. The node writes it, and storage never reads it. */
 export const KEYS = 'keys.txt';
 export const LOG = 'log';

@@ -34,7 +34,7 @@ export function* moveAside(
 }
 
 /** Removes old items, writes the reason, and returns the path for the new item. */
-function* placeFor(path: string, reason: string): Steps<string> {
+export function* placeFor(path: string, reason: string): Steps<string> {
   yield* performAll([{ op: 'make-directory', path: QUARANTINE }]);
   const names = (yield* listDirectory(QUARANTINE)).filter((name) => /^[0-9]{4,}-/.test(name));
   const numbers = [...new Set(names.map((name) => Number.parseInt(name, 10)))];

@@ -4,11 +4,13 @@
  */
 import { isOfCluster } from '../call/cluster-id.js';
 import { logIndex, term, type SnapshotMeta } from '../raft/index.js';
+import { checkCommitted } from './committed.js';
 import { NO_READER, SnapshotReader, type SnapshotContents } from './snapshot-file.js';
 import { readCut, readIdentity, readVote, type Cut } from './identity.js';
 import { checkCluster, checkOwner, readHeaderOf, shownId } from './owner.js';
 import {
   snapshotPath,
+  COMMITTED,
   CUT,
   DATA,
   IDENTITY,
@@ -72,8 +74,11 @@ function* recoverOrThrow(
   reader: StateReader,
   disk: LineReader | undefined,
 ): Steps<Recovered | Blank> {
+  const root = yield* listDirectory('.');
+  // Before the log, because both grow while `inspect` reads the directory of a running node.
+  const committed = root.includes(COMMITTED) ? yield* readFile(COMMITTED) : null;
   const names = {
-    root: yield* listDirectory('.'),
+    root,
     log: yield* listDirectory(LOG),
     data: yield* listDirectory(DATA),
   };
@@ -98,6 +103,8 @@ function* recoverOrThrow(
   const { scan } = scanner;
   validateLog(scan, rules);
   judgeSnapshots(found, scan);
+  const last = Math.max(scan.last.index, found.newest?.meta.index ?? 0);
+  if (committed !== null) checkCommitted(committed, identity, last);
   // If the process was killed, the files may exist only in the page cache, and all later changes depend on them.
   yield* syncAll([], files, found.newest?.meta ?? null);
   yield* removeUnfinished(names);

@@ -107,6 +107,11 @@ export class Storage {
     this.#log.noteCommit(index);
   }
 
+  /** The last entry that is committed and durable. Every later recovery finds it, in the log or in a snapshot. */
+  get durablyCommitted(): number {
+    return Math.min(this.#log.committed, this.#log.durable);
+  }
+
   /** Collects all appends until `uncork` and writes them together. */
   cork(): void {
     this.#log.corked = true;

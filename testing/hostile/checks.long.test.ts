@@ -1,8 +1,8 @@
 /** Each check of the hostile client finds a fault that is planted in a real cluster. */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { IDENTITY, snapshotPath } from '../../core/storage/paths.js';
+import { CUT, snapshotPath } from '../../core/storage/paths.js';
 import { Random } from '../../simulator/cluster/random.js';
 import { REPOSITORY } from '../harness/repository.js';
 import { attackCalls } from './attacks/calls.js';
@@ -130,11 +130,10 @@ describe('the hostile client', () => {
     [
       'a node that does not start again',
       async () => {
-        const file = join(scene.target.cluster.node('cy').dataDirectory, IDENTITY);
-        const identity = readFileSync(file);
+        const file = join(scene.target.cluster.node('cy').dataDirectory, CUT);
         writeFileSync(file, 'damaged');
         const found = textOf(await violationOf(scene.inspector.checkRestart()));
-        writeFileSync(file, identity);
+        rmSync(file);
         await scene.target.restart(scene.target.processes);
         scene.inspector.forgetLostLinks();
         return found;

@@ -54,7 +54,7 @@ export class KeysFileSchedule {
     this.#began = { at: now, bytes: store.pairBytes };
   }
 
-  /** The write was given up, because a snapshot replaced the store. The new store may have the same revision. */
+  /** The file must be written even at the same revision: a snapshot replaced the store, or another program the file. */
   abandoned(): void {
     this.#revision = 0;
   }

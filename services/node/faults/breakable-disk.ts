@@ -57,6 +57,10 @@ export class BreakableDisk implements NodeDisk {
     return this.#inner.runStart(steps);
   }
 
+  check(isLast: boolean): Promise<void> {
+    return this.#inner.check(isLast);
+  }
+
   close(): Promise<void> {
     return this.#inner.close();
   }

@@ -12,8 +12,8 @@ export async function runBreakableNode(asksToLead: boolean): Promise<void> {
   const faults = new ActiveFaults();
   const environment: Environment = {
     faultInjector: faults,
-    disk: (root, deliver, lease, delayed) =>
-      new BreakableDisk(new FileDisk(root, deliver, lease, delayed), deliver, faults),
+    disk: (root, deliver, lease, warn) =>
+      new BreakableDisk(new FileDisk(root, deliver, lease, warn), deliver, faults),
     ports: (ports) => ({ ...ports, network: breakableNetwork(ports.network, faults) }),
   };
   await waitAtStartLine(process.env.START_LINE);

@@ -51,8 +51,9 @@ export function rootWarning(directory: string): string | null {
   );
 }
 
-/** Files that an operator has put there, and lost+found, do not disturb the node. */
-const OWN_NAMES = /^(?:log|data|quarantine|(?:identity|vote|lock)\.json|cut\.json|\d{20}.*)$/;
+/** Files that an operator or an editor has put there, and lost+found, do not disturb the node. */
+const OWN_NAMES =
+  /^(?:log|data|quarantine|(?:identity|vote|lock|committed)\.json|cut\.json|\d{20}\.jsonl)$/;
 
 function foreignFileIn(folder: string, tree: string): string | null {
   const own = ownerProblem(folder, 'write', tree);

@@ -1,15 +1,14 @@
 /**
  * Performs the disk operations of a node in its data directory. Each lane is a separate queue, processed in order.
- * Files stay open after they were written to. Completions are delivered in batches.
+ * Files stay open after they were written to, and are repaired if another program changes them.
+ * Completions are delivered in batches.
  */
-import { constants, fdatasync, readSync, write } from 'node:fs';
-import { mkdir, open, readdir, rm, type FileHandle } from 'node:fs/promises';
+import { link, mkdir, open, readdir, rm, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
-import { promisify } from 'node:util';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import zlib from 'node:zlib';
-import { DIRECTORY_MODE, FILE_MODE } from '../../../runtime/config/index.js';
+import { DIRECTORY_MODE } from '../../../runtime/config/index.js';
 import { addDuration, noDurations } from '../../../core/call/durations.js';
 import {
   isOutOfDescriptors,
@@ -18,6 +17,12 @@ import {
   type DirectoryLease,
 } from '../../../runtime/lifecycle/index.js';
 import {
+  DATA,
+  LOG,
+  numberInName,
+  placeFor,
+  QUARANTINE,
+  README,
   useNativeCrc32,
   type Disk,
   type DiskCompletion,
@@ -29,23 +34,16 @@ import {
   type Steps,
 } from '../../../core/storage/index.js';
 import { replaceFile } from '../../../runtime/lifecycle/replace-file.js';
+import { GuardedFile, statusOf, type Change, type RepairPorts } from './guarded-file.js';
 
 useNativeCrc32(zlib.crc32);
 
 type Failure = DiskResult & { readonly ok: false };
 
-interface OpenFile {
-  readonly handle: FileHandle;
-  /**
-   * A second descriptor with O_DSYNC: its writes return when they are durable. Opened when first needed; null: not
-   * supported.
-   */
-  syncing: FileHandle | null | undefined;
-  /** The file has changes that no sync has covered yet. */
-  unsynced: boolean;
-  /** The expected size in bytes. */
-  size: number;
-}
+/** Receives warnings for the log of the process. `next`: what happens now, or what to do. */
+export type DiskWarning = (event: string, data: { message: string; next: string }) => void;
+
+const FOLDERS = [LOG, DATA];
 
 class Lane {
   readonly queue: DiskRequest[] = [];
@@ -68,26 +66,38 @@ export class FileDisk implements Disk {
   readonly #deliver: (completions: DiskCompletion[]) => void;
   readonly #lease: DirectoryLease;
   readonly #lanes = new Map<DiskLane, Lane>();
-  readonly #open = new Map<string, OpenFile>();
+  readonly #open = new Map<string, GuardedFile>();
   #done: DiskCompletion[] = [];
   #isScheduled = false;
-  readonly #delayed: (why: string) => void;
+  readonly #warn: DiskWarning;
+  readonly #repairs: RepairPorts;
+  /** Set when a file could not be repaired. All later operations fail with it. */
+  #damage: Failure | null = null;
 
   /**
    * `lease`: checked before each operation, because the process may have been paused, and another one may have taken
-   * over the directory. Default: no other process uses it. `delayed`: called once for each operation that waits for a
-   * file descriptor.
+   * over the directory. Default: no other process uses it. `warn`: called once for each operation that waits for a
+   * file descriptor, and for each repair.
    */
   constructor(
     root: string,
     deliver: (completions: DiskCompletion[]) => void,
     lease: DirectoryLease = UNDISPUTED,
-    delayed: (why: string) => void = () => undefined,
+    warn: DiskWarning = () => undefined,
   ) {
     this.#root = root;
     this.#deliver = deliver;
     this.#lease = lease;
-    this.#delayed = delayed;
+    this.#warn = warn;
+    this.#repairs = {
+      root,
+      prepare: async (folder) => {
+        await lease.renew();
+        await this.#restoreFolder(folder);
+      },
+      keepForeign: (name, change) => this.#keepForeign(name, change),
+      finish: (name, change, kept) => this.#finishRepair(name, change, kept),
+    };
   }
 
   submit(request: DiskRequest): void {
@@ -101,8 +111,7 @@ export class FileDisk implements Disk {
   readNow(name: string, offset: number, length: number): Uint8Array {
     const file = this.#open.get(name);
     if (file === undefined) throw new Error(`${name} cannot be read: it is not open`);
-    const data = new Uint8Array(length);
-    return data.subarray(0, readSync(file.handle.fd, data, 0, length, offset));
+    return file.readNow(offset, length);
   }
 
   async runStart<Result>(steps: Steps<Result>): Promise<Result> {
@@ -111,17 +120,35 @@ export class FileDisk implements Disk {
     return step.value;
   }
 
+  async check(isLast: boolean): Promise<void> {
+    const checks = [
+      ...FOLDERS.map((folder) => () => this.#restoreFolder(folder)),
+      ...[...this.#open.values()].map((file) => () => file.check(isLast)),
+    ];
+    // One damaged file must not prevent the repair of the others, because their copies end with this process.
+    for (const check of checks) {
+      await check().catch((error: unknown) => {
+        const failure = failureOf('repair', error);
+        const next =
+          'make room on this disk, and do not stop the node before it has repaired the file';
+        if (isLast || failure.code !== 'full') this.#damage ??= failure;
+        else this.#warn('file not repaired', { message: failure.message, next });
+      });
+    }
+    if (this.#damage !== null) throw new Error(this.#damage.message);
+  }
+
   async close(): Promise<void> {
     await Promise.all([...this.#lanes.values()].map(({ working }) => working));
     const files = [...this.#open.values()];
     this.#open.clear();
-    await Promise.all(files.map(closeFile));
+    await Promise.all(files.map((file) => file.close()));
   }
 
   async #work(lane: Lane): Promise<void> {
     lane.isWorking = true;
     for (let next = lane.queue.shift(); next !== undefined; next = lane.queue.shift()) {
-      const result = lane.failure ?? (await this.#attempt(next));
+      const result = lane.failure ?? this.#damage ?? (await this.#attempt(next));
       if (!result.ok) lane.failure = result;
       this.#finish({ id: next.id, result });
     }
@@ -147,10 +174,12 @@ export class FileDisk implements Disk {
         if (!this.#lease.isSure()) await this.#lease.sure();
         return await this.#perform(operation);
       } catch (error) {
-        const failure = failureOf(operation, error);
+        const name = 'path' in operation ? operation.path : operation.from;
+        const failure = failureOf(`${operation.op} of ${name}`, error);
         // Every operation opens its file first, so nothing was changed yet, and it can be tried again.
         if (!isOutOfDescriptors(error)) return failure;
-        if (attempt === 1) this.#delayed(failure.message);
+        const next = 'the node tries again until a file descriptor is free';
+        if (attempt === 1) this.#warn('no file descriptor', { message: failure.message, next });
         await pause(NO_DESCRIPTOR_PAUSE_MS);
       }
     }
@@ -166,21 +195,19 @@ export class FileDisk implements Disk {
       case 'write-file':
         return this.#writeFile(operation.path, operation.data);
       case 'sync-directory':
+        await this.#restoreFolder(operation.path);
         await syncDirectory(this.#at(operation.path));
         return DONE;
       case 'rename':
-        await this.#forget(operation.from);
-        await this.#forget(operation.to);
-        if (!this.#lease.isSure()) await this.#lease.sure();
-        await replaceFile(this.#at(operation.from), this.#at(operation.to));
-        return DONE;
+        return this.#rename(operation.from, operation.to);
       case 'remove':
         await this.#forget(operation.path);
         if (!this.#lease.isSure()) await this.#lease.sure();
         await rm(this.#at(operation.path), { force: true });
         return DONE;
       case 'truncate':
-        return this.#truncate(operation.path, operation.size);
+        await (await this.#file(operation.path)).truncate(operation.size);
+        return DONE;
       case 'make-directory':
         await mkdir(this.#at(operation.path), { recursive: true, mode: DIRECTORY_MODE });
         return DONE;
@@ -198,67 +225,42 @@ export class FileDisk implements Disk {
       const message = `${name} has ${file.size} bytes, and ${size} were expected: another process writes to this directory`;
       return { ok: false, code: 'failed', message };
     }
-    file.size = size + data.length;
-    if (operation.op === 'append') {
-      file.unsynced = true;
-      await writeAll(file.handle.fd, data, size);
-      return DONE;
-    }
     const started = performance.now();
-    // A write with O_DSYNC makes only its own bytes durable, not earlier ones.
-    const syncing = file.unsynced ? null : (file.syncing ?? (await this.#syncing(name, file)));
-    await writeAll((syncing ?? file.handle).fd, data, size);
-    if (syncing === null) await syncData(file.handle.fd);
-    file.unsynced = false;
-    addDuration(this.syncs, performance.now() - started);
+    const isDurable = operation.op === 'append-sync';
+    await file.append(data, isDurable);
+    if (isDurable) addDuration(this.syncs, performance.now() - started);
     return DONE;
   }
 
-  /**
-   * A descriptor whose writes return when the data is durable. It needs one trip through the thread pool, where a write
-   * and a sync need two. Only on Linux, where a write with O_DSYNC equals a write and an fdatasync (open(2)); on macOS
-   * it does not flush the drive's cache.
-   */
-  async #syncing(name: string, file: OpenFile): Promise<FileHandle | null> {
-    if (file.syncing === undefined) {
-      const flags = constants.O_RDWR | constants.O_DSYNC;
-      if (process.platform !== 'linux') return (file.syncing = null);
-      try {
-        file.syncing = await open(this.#at(name), flags);
-      } catch (error) {
-        // A write and a sync have the same effect. The next write tries again to open it.
-        if (isOutOfDescriptors(error)) return null;
-        throw error;
-      }
-    }
-    return file.syncing;
-  }
-
   async #sync(name: string): Promise<DiskResult> {
-    const file = await this.#file(name);
-    await file.handle.sync();
-    file.unsynced = false;
+    await (await this.#file(name)).sync();
+    if (isForPeople(name)) await this.#forget(name);
     return DONE;
   }
 
   async #writeFile(name: string, data: Uint8Array): Promise<DiskResult> {
     const file = await this.#file(name);
-    file.unsynced = true;
-    await file.handle.truncate(0);
-    await writeAll(file.handle.fd, data, 0);
-    file.size = data.length;
+    if (file.size > 0) await file.truncate(0);
+    await file.append(data, false);
     return DONE;
   }
 
-  async #truncate(name: string, size: number): Promise<DiskResult> {
-    const file = await this.#file(name);
-    file.unsynced = true;
-    await file.handle.truncate(size);
-    file.size = size;
+  async #rename(from: string, to: string): Promise<DiskResult> {
+    await this.#forget(to);
+    if (!this.#lease.isSure()) await this.#lease.sure();
+    const file = this.#open.get(from);
+    if (file === undefined) await replaceFile(this.#at(from), this.#at(to));
+    else {
+      await file.rename(to);
+      this.#open.delete(from);
+      this.#open.set(to, file);
+      this.#keepNewestSegment();
+    }
     return DONE;
   }
 
   async #read(operation: DiskOperation & { op: 'read' }): Promise<Uint8Array | null> {
+    await this.#open.get(operation.path)?.check();
     let handle: FileHandle;
     try {
       handle = await open(this.#at(operation.path), 'r');
@@ -284,13 +286,13 @@ export class FileDisk implements Disk {
   }
 
   /** Opens the file for reading and writing, and creates it if it does not exist. */
-  async #file(name: string): Promise<OpenFile> {
+  async #file(name: string): Promise<GuardedFile> {
     const known = this.#open.get(name);
     if (known !== undefined) return known;
-    const handle = await open(this.#at(name), constants.O_RDWR | constants.O_CREAT, FILE_MODE);
-    const { size } = await handle.stat();
-    const file: OpenFile = { handle, syncing: undefined, unsynced: true, size };
+    await this.#restoreFolder(path.dirname(name));
+    const file = await GuardedFile.open(name, this.#repairs);
     this.#open.set(name, file);
+    this.#keepNewestSegment();
     // Checked again: another process may have taken over the directory before the file was opened.
     if (!this.#lease.isSure()) await this.#lease.sure();
     return file;
@@ -300,7 +302,58 @@ export class FileDisk implements Disk {
     const file = this.#open.get(name);
     if (file === undefined) return;
     this.#open.delete(name);
-    await closeFile(file);
+    this.#keepNewestSegment();
+    await file.close();
+  }
+
+  /** The newest segment grows while an editor shows it. So a save in place destroys its end, also for the open descriptor. */
+  #keepNewestSegment(): void {
+    const newest = [...this.#open.keys()].filter(isSegment).sort().at(-1);
+    for (const [name, file] of this.#open) file.keepInMemory(name === newest);
+  }
+
+  /** The data directory itself is never made again: it may have been moved, and two copies of a node must not exist. */
+  async #restoreFolder(name: string): Promise<void> {
+    if (!FOLDERS.includes(name) || statusOf(this.#at(name)) !== undefined) return;
+    await this.#lease.renew();
+    await this.#repairStep({ op: 'make-directory', path: name });
+    await this.#finishRepair(name, 'removed', null);
+  }
+
+  async #keepForeign(name: string, change: Change): Promise<string | null> {
+    const foreign = this.#at(name);
+    if (statusOf(foreign) === undefined) return null;
+    const steps = placeFor(
+      name,
+      `${name} was ${change} by another program while the node ran. The node wrote its own file again.`,
+    );
+    let step = steps.next();
+    while (step.done !== true) step = steps.next(await this.#repairStep(step.value));
+    const kept = this.#at(step.value);
+    // With a link, the name exists at every moment. Not every file system or owner allows one.
+    await link(foreign, kept)
+      .catch(() => replaceFile(foreign, kept))
+      .catch((error: unknown) => {
+        if (codeOf(error) !== 'ENOENT') throw error;
+      });
+    await this.#repairStep({ op: 'sync-directory', path: QUARANTINE });
+    return step.value;
+  }
+
+  async #finishRepair(name: string, change: Change, kept: string | null): Promise<void> {
+    await this.#repairStep({ op: 'sync-directory', path: path.dirname(name) });
+    const message = `${name} was ${change} by another program, and the node has restored it`;
+    const next = 'read these files with cat, less or vim -R, and do not change them';
+    this.#warn('file repaired', {
+      message: kept === null ? message : `${message}. The other file is ${kept}`,
+      next,
+    });
+  }
+
+  async #repairStep(operation: DiskOperation): Promise<DiskResult> {
+    const result = await this.#attempt(operation);
+    if (result.ok) return result;
+    throw Object.assign(new Error(result.message), result.code === 'full' && { code: 'ENOSPC' });
   }
 
   #at(name: string): string {
@@ -310,29 +363,11 @@ export class FileDisk implements Disk {
 
 const DONE: DiskResult = Object.freeze({ ok: true });
 
-async function closeFile({ handle, syncing }: OpenFile): Promise<void> {
-  await handle.close();
-  await syncing?.close();
-}
+const isSegment = (name: string): boolean =>
+  path.dirname(name) === LOG && numberInName(path.basename(name)) !== null;
 
-// The write path uses file descriptors and callbacks, because the promises of a FileHandle cost several times as much.
-
-async function writeAll(file: number, data: Uint8Array, position: number): Promise<void> {
-  for (let done = 0; done < data.length;) {
-    done += await writeSome(file, data, done, position + done);
-  }
-}
-
-function writeSome(file: number, data: Uint8Array, from: number, at: number): Promise<number> {
-  return new Promise((resolve, reject) =>
-    write(file, data, from, data.length - from, at, (error, written) => {
-      if (error === null) resolve(written);
-      else reject(error);
-    }),
-  );
-}
-
-const syncData = promisify(fdatasync);
+/** No node reads these files, so people may change or remove them. */
+const isForPeople = (name: string): boolean => name === README || path.dirname(name) === QUARANTINE;
 
 /** Syncs a directory, so that new names in it are durable. Windows can't do this; its file system journals them. */
 export async function syncDirectory(name: string): Promise<void> {
@@ -357,10 +392,9 @@ async function list(name: string): Promise<string[]> {
 const codeOf = (error: unknown): string =>
   typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
 
-function failureOf(operation: DiskOperation, error: unknown): Failure {
-  const what = 'path' in operation ? operation.path : operation.from;
+function failureOf(what: string, error: unknown): Failure {
   const message = error instanceof Error ? error.message : String(error);
   const isFull = ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(codeOf(error));
   const code: DiskErrorCode = isFull ? 'full' : 'failed';
-  return { ok: false, code, message: `${operation.op} of ${what}: ${message}` };
+  return { ok: false, code, message: `${what}: ${message}` };
 }

@@ -9,7 +9,7 @@ import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.
 import type { Disk, DiskCompletion, Steps } from '../../../core/storage/index.js';
 import type { Program } from '../../../core/call/versions.js';
 import type { Ports, ReplicaEvent } from '../core/ports.js';
-import { FileDisk } from './disk.js';
+import { FileDisk, type DiskWarning } from './disk.js';
 
 /** A disk with the operations that only the process needs: recovery before the replica exists, and closing after it. */
 export interface NodeDisk extends Required<Disk> {
@@ -17,6 +17,11 @@ export interface NodeDisk extends Required<Disk> {
   readonly syncs: Durations;
   /** Runs the recovery or the initialisation of the directory. */
   runStart<Result>(steps: Steps<Result>): Promise<Result>;
+  /**
+   * Repairs the files that another program has changed. Rejects if that is not possible; then all later requests fail. On a
+   * full disk it only warns, unless `isLast` says that no later check follows.
+   */
+  check(isLast: boolean): Promise<void>;
   /** Waits for all submitted operations, and closes the files. */
   close(): Promise<void>;
 }
@@ -41,13 +46,13 @@ export interface FaultInjector {
 export interface Environment {
   /**
    * `deliver`: receives the completed operations; `lease`: tells whether this process still owns the directory;
-   * `delayed`: called for operations that wait for a file descriptor.
+   * `warn`: called for operations that wait for a file descriptor, and for repairs.
    */
   disk(
     root: string,
     deliver: (completions: DiskCompletion[]) => void,
     lease: DirectoryLease,
-    delayed: (why: string) => void,
+    warn: DiskWarning,
   ): NodeDisk;
   ports(ports: Ports, unsent: Unsent): Ports;
   /** Default: no fault injection. */
@@ -58,6 +63,6 @@ export interface Environment {
 
 /** The real disk and network. */
 export const PRODUCTION: Environment = {
-  disk: (root, deliver, lease, delayed) => new FileDisk(root, deliver, lease, delayed),
+  disk: (root, deliver, lease, warn) => new FileDisk(root, deliver, lease, warn),
   ports: (ports) => ports,
 };

@@ -2,6 +2,7 @@
  * Keeps keys.txt up to date: the current keys and values, for people. It is written beside the replica and not through its
  * storage, because nothing depends on it: the node never reads it, and a failure must not stop the node.
  */
+import type { Stats } from 'node:fs';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -13,6 +14,7 @@ import type { DirectoryLease } from '../../../runtime/lifecycle/index.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 import { bytesNeeded, KeysFileSchedule } from '../core/keys-file-schedule.js';
 import { spareBytes } from './disk-room.js';
+import { isUnchanged, statusOf } from './guarded-file.js';
 
 /** A sync of the log may have to wait for all unsynced bytes on its disk, so there are never many. */
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
@@ -36,6 +38,8 @@ export class KeysFile {
   #isClosed = false;
   #isFailing = false;
   #failures = 0;
+  /** The status of the file after the last write; undefined: a write is due anyway. */
+  #written: Stats | undefined;
 
   constructor(directory: string, source: KeysSource, lease: DirectoryLease, log: Log) {
     this.#directory = directory;
@@ -62,6 +66,16 @@ export class KeysFile {
     this.#timer = setTimeout(() => this.#begin(), Math.max(0, dueAt - now));
   }
 
+  /** Plans a write if another program has touched the file. Otherwise a quiet node would show wrong keys for ever. */
+  check(): void {
+    if (this.#written === undefined || isUnchanged(statusOf(this.#path), this.#written)) return;
+    const next = 'the node writes it again and never reads it; change keys with relevo set';
+    this.#log('warn', 'keys.txt was touched by another program', { path: this.#path, next });
+    this.#written = undefined;
+    this.#schedule.abandoned();
+    this.update(performance.now());
+  }
+
   /** The log found the disk full. */
   diskFull(): void {
     this.#schedule.diskFull();
@@ -77,6 +91,7 @@ export class KeysFile {
   #begin(): void {
     const { store } = this.#source;
     this.#timerAt = Infinity;
+    this.#written = undefined;
     this.#schedule.began(store, performance.now());
     this.#writing = this.#replace(store)
       .catch((error: unknown) => this.#failed(error))
@@ -102,6 +117,7 @@ export class KeysFile {
         return;
       }
       await rename(unfinished, this.#path);
+      this.#written = statusOf(this.#path);
     } finally {
       listing.close();
     }

@@ -35,6 +35,7 @@ import {
 import { adminService, type AdminDependencies } from './admin-service.js';
 import { detachLog } from './detach-log.js';
 import { findCluster, isElsewhere, refuseLoneData } from './find-cluster.js';
+import { FileChecks } from './file-checks.js';
 import { grpcServers, type GrpcServers, type Identities } from './grpc-servers.js';
 import { KeysFile } from './keys-file.js';
 import { LeadershipTransfers } from './leadership-transfers.js';
@@ -191,19 +192,26 @@ async function startLocked(
     const message = `a node that returns does not take the leadership back; the client's command "transfer ${config.name}" makes it the leader`;
     log('info', 'rejoins as follower', { message });
   }
-  eventLoop.run(withKeysFile(replica, keysFile));
+  const files = { directory: config.dataDirectory, owner: identity, lease: lock, disk, keysFile };
+  const checks = new FileChecks({ ...files, fatal: options.fatal });
+  eventLoop.run(withFiles(replica, keysFile, checks));
   eventLoop.handle({ type: 'tick' });
   peers.connect();
-  const apis = { clients, servers, observation, passwords };
+  const apis = { clients, servers, observation, passwords, checks };
   return runningNode({ replica, disk, keysFile, peers, eventLoop, lock, log, transfers, ...apis });
 }
 
-/** Any event may change the keys. */
-function withKeysFile(replica: Replica, keysFile: KeysFile): StateMachine<ReplicaEvent> {
+/** Any event may change the keys, or commit entries. */
+function withFiles(
+  replica: Replica,
+  keysFile: KeysFile,
+  checks: FileChecks,
+): StateMachine<ReplicaEvent> {
   return {
     handle: (event, now) => {
       replica.handle(event, now);
       keysFile.update(now);
+      checks.noteCommitted(replica.storage.durablyCommitted);
     },
     deadline: () => replica.deadline(),
   };
@@ -260,12 +268,7 @@ function diskOf(
   handle: (event: ReplicaEvent) => void,
 ): NodeDisk {
   const deliver = (completions: DiskCompletion[]): void => handle({ type: 'disk', completions });
-  return environment.disk(dataDirectory, deliver, lock, (message) => {
-    log('warn', 'no file descriptor', {
-      message,
-      next: 'the node tries again until a file descriptor is free',
-    });
-  });
+  return environment.disk(dataDirectory, deliver, lock, (event, data) => log('warn', event, data));
 }
 
 /** `peers` is a function because the replica is created before the connections to its peers. */
@@ -314,6 +317,7 @@ interface NodeDependencies {
   readonly replica: Replica;
   readonly disk: NodeDisk;
   readonly keysFile: KeysFile;
+  readonly checks: FileChecks;
   readonly clients: ClientStreams;
   readonly peers: Peers;
   readonly eventLoop: EventLoop<ReplicaEvent>;
@@ -340,6 +344,7 @@ async function stopNode(node: NodeDependencies): Promise<void> {
   servers.clients.forceShutdown();
   servers.peers.forceShutdown();
   await node.keysFile.close();
+  await node.checks.close();
   await node.disk.close();
   await node.lock.release();
 }

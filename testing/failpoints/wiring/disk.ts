@@ -79,6 +79,10 @@ export class FailpointDisk implements NodeDisk {
     return next.value;
   }
 
+  check(isLast: boolean): Promise<void> {
+    return this.#inner.check(isLast);
+  }
+
   async close(): Promise<void> {
     await Promise.all([...this.#lanes.values()].map(({ working }) => working));
     await this.#inner.close();

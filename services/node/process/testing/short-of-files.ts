@@ -18,8 +18,8 @@ const disk = new FileDisk(
     wake();
   },
   undefined,
-  (why) => {
-    waited.push(why);
+  (_, { message }) => {
+    waited.push(message);
     wake();
   },
 );
@@ -40,6 +40,8 @@ for (const file of taken) closeSync(file);
 await until(() => results.size === lastId);
 const ids = { appended, written, synced, listed };
 const after = Object.entries(ids).map(([name, id]) => [name, results.get(id)?.ok] as const);
+// The lanes are independent, so they fail in any order.
+waited.sort().reverse();
 console.log(JSON.stringify({ waited, whileShort, after: Object.fromEntries(after) }));
 await disk.close();
 

@@ -1,6 +1,8 @@
 /** Rounds of attacks, each followed by the checks. After a violation it repairs the cluster, and goes on. */
 import { Random } from '../../simulator/cluster/random.js';
+import { followersOf } from '../cluster/temporary.js';
 import { attackCalls } from './attacks/calls.js';
+import { attackFiles } from './attacks/files.js';
 import { attackHttp } from './attacks/http.js';
 import { Round, type Arsenal, type Attack } from './attacks/round.js';
 import { attackSession } from './attacks/session.js';
@@ -40,6 +42,17 @@ const SURFACES: readonly (readonly [Attack, Port['kind'], weight: number])[] = [
   [attackHttp, 'node', 0.3],
   [attackHttp, 'peer', 0.3],
 ];
+
+/** Between two times that a node restarts and joins. */
+const REJOIN_EVERY_MS = 120_000;
+
+/** What happens to the cluster during a round. `attack` runs the attack once, for all attackers. */
+type Course = (attack: () => Promise<void>) => Promise<void>;
+
+/** The state of a node that starts changes fast, so these attacks run side by side. */
+const attackStartingNode: Attack = async (...all) => {
+  await Promise.all([attackFiles, attackCalls, attackSession].map((attack) => attack(...all)));
+};
 
 export async function setScene(options: CampaignOptions, schema: Schema): Promise<Scene> {
   const secrets = new Secrets();
@@ -84,7 +97,10 @@ export class Campaign {
     return new Campaign(options, report, schema, await setScene(options, schema));
   }
 
-  /** Attacks each port once with each attack, however long that takes. Then it chooses at random until `isOver`. */
+  /**
+   * Attacks each port once with each attack, however long that takes. Then it chooses at random until `isOver`.
+   * At the end, and every two minutes, it attacks a node that restarts and joins.
+   */
   async attack(isOver: () => boolean): Promise<void> {
     const { random } = this.#arsenal;
     const portsOf = (kind: Port['kind']): readonly Port[] =>
@@ -92,7 +108,12 @@ export class Campaign {
     const first = this.#surfaces.flatMap((surface) =>
       portsOf(surface.kind).map((_, at) => ({ surface, at })),
     );
+    let rejoinedAt = performance.now();
     while (first.length > 0 || !isOver()) {
+      if (performance.now() > rejoinedAt + REJOIN_EVERY_MS) {
+        await this.#rejoin();
+        rejoinedAt = performance.now();
+      }
       const planned = first.shift();
       const surface = planned?.surface ?? pickByWeight(random, this.#surfaces);
       const ports = portsOf(surface.kind);
@@ -103,6 +124,7 @@ export class Campaign {
       surface.weight /= 3;
       await this.#repair(violation);
     }
+    await this.#rejoin();
   }
 
   /** The last check. */
@@ -115,17 +137,42 @@ export class Campaign {
     return clearScene(this.#scene);
   }
 
+  /** Attacks a follower while it restarts, while it waits with an empty disk, and while it joins. */
+  async #rejoin(): Promise<void> {
+    const { target, inspector } = this.#scene;
+    const node = target.cluster.node(this.#arsenal.random.pick(await followersOf(target.cluster)));
+    const name = `${node.name}, while it restarts and joins`;
+    const port: Port = { name, kind: 'node', number: node.port };
+    const violation = await this.#round(attackStartingNode, port, async (attack) => {
+      await repeatDuring(target.restart([node.process]), attack);
+      await repeatDuring(target.wipe(node), attack);
+      await attack();
+      await repeatDuring(target.replace(node), attack);
+      inspector.forgetLostLinks();
+    });
+    if (violation !== null) await this.#repair(violation);
+  }
+
   /** Returns a violation after which the cluster needs a repair. */
-  async #round(attack: Attack, port: Port): Promise<Violation | null> {
+  async #round(
+    attack: Attack,
+    port: Port,
+    course: Course = (once) => once(),
+  ): Promise<Violation | null> {
     const { random } = this.#arsenal;
     const { inspector, secrets, target } = this.#scene;
     const round = new Round(port, secrets);
-    // Without these settings, the limits for each address would soon block an attacker that has one address.
-    const attackers = inspector.attackers(`127.0.0.${random.integer(2, 200)}`, random.chance(0.3));
+    const once = async (): Promise<void> => {
+      // Without these settings, the limits for each address would soon block an attacker that has one address.
+      const attackers = inspector.attackers(
+        `127.0.0.${random.integer(2, 200)}`,
+        random.chance(0.3),
+      );
+      await Promise.all(attackers.map((attacker) => attack(round, attacker, this.#arsenal)));
+    };
     let violation: Violation | null;
     try {
-      await Promise.all(attackers.map((attacker) => attack(round, attacker, this.#arsenal)));
-      violation = await violationOf(inspector.check());
+      violation = await violationOf(course(once).then(() => inspector.check()));
     } finally {
       round.close();
     }
@@ -165,6 +212,18 @@ export async function violationOf(check: Promise<void>): Promise<Violation | nul
     if (error instanceof Violation) return error;
     throw error;
   }
+}
+
+/** Repeats the attack until the change of the cluster has ended. Rejects with a `Violation` if the change fails. */
+async function repeatDuring(change: Promise<void>, attack: () => Promise<void>): Promise<void> {
+  const ends: (Violation | null)[] = [];
+  change.then(
+    () => ends.push(null),
+    (error: unknown) =>
+      ends.push(new Violation('restart', `a node does not return: ${String(error)}`)),
+  );
+  while (ends.length === 0) await attack();
+  if (ends[0]) throw ends[0];
 }
 
 function pickByWeight<Item extends { weight: number }>(random: Random, items: Item[]): Item {

@@ -1,13 +1,16 @@
 /** The processes under attack: three nodes and two proxies with TLS. Every second process has `FAST_HTTP2=false`. */
+import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { execPath } from 'node:process';
 import { createSecureContext, type SecureContext } from 'node:tls';
+import { promisify } from 'node:util';
 import { CertificateFolder } from '../../runtime/tls/authority/index.js';
 import { tlsFolder } from '../../tools/cluster/certificates.js';
-import { Cluster, type ClusterProcess } from '../../tools/cluster/index.js';
+import { Cluster, type ClusterNode, type ClusterProcess } from '../../tools/cluster/index.js';
 import { tailOfLog } from '../../tools/cluster/log-tail.js';
-import { until } from '../cluster/temporary.js';
+import { until, untilLive } from '../cluster/temporary.js';
 
 export interface Port {
   /** Such as `ada, peer port`. */
@@ -34,9 +37,11 @@ const SETTINGS = {
 export class Target {
   readonly cluster: Cluster;
   readonly ports: readonly Port[];
+  readonly #tree: string;
   readonly #certificates = new Map<ClientName, SecureContext>();
 
-  private constructor(cluster: Cluster) {
+  private constructor(cluster: Cluster, tree: string) {
+    this.#tree = tree;
     this.cluster = cluster;
     const port = (process: ClusterProcess, kind: Port['kind'], number: number): Port => {
       const path = process.settings.environment['FAST_HTTP2'] === 'true' ? 'fast path' : 'grpc-js';
@@ -80,7 +85,7 @@ export class Target {
         },
       };
     }
-    const target = new Target(cluster);
+    const target = new Target(cluster, tree);
     try {
       await cluster.startAll();
       const terms = { days: 90, renewDays: 30, authorityDays: 3_650, now: Date.now() };
@@ -123,6 +128,37 @@ export class Target {
   async restart(processes: readonly ClusterProcess[]): Promise<void> {
     await kill(processes);
     await Promise.all(processes.map((process) => process.start()));
+    await this.#untilReady();
+  }
+
+  /** Kills the node, and starts it with an empty disk. The others refuse it until `replace`. */
+  async wipe({ name, process, dataDirectory }: ClusterNode): Promise<void> {
+    await kill([process]);
+    rmSync(dataDirectory, { recursive: true });
+    const environment = { ...process.settings.environment, CLUSTER_STATE: 'existing' };
+    process.settings = { ...process.settings, environment };
+    await process.start();
+    await untilLive(this.cluster, name);
+  }
+
+  /** Lets a wiped node join, as an operator does. Rejects if the cluster does not get ready. */
+  async replace({ id }: ClusterNode): Promise<void> {
+    const { dataDirectory, endpoints, environment } = this.cluster;
+    const program = join(this.#tree, 'dist', 'services', 'client', 'main.js');
+    const words = [
+      '--endpoints',
+      endpoints.join(),
+      '--timeout',
+      '30s',
+      'member',
+      'replace',
+      String(id),
+    ];
+    await promisify(execFile)(execPath, [program, ...words], {
+      cwd: dataDirectory,
+      env: { ...environment, TLS_DIR: tlsFolder(dataDirectory, 'client', 'root') },
+      timeout: START_MS_MAX,
+    });
     await this.#untilReady();
   }
 

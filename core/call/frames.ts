@@ -136,7 +136,8 @@ export interface NodeState {
   dataBytes: number;
   /** 0: there is no limit yet, or an older release does not report it. */
   dataLimitBytes: number;
-  authEnabled: boolean;
+  /** Absent: the node does not know it yet. */
+  authEnabled?: boolean | undefined;
   /** Present while the state of the node differs from that of another one: the description. */
   stateDifference?: string | undefined;
   /** Present while the node cannot connect to some of its peers. The process adds it, not the replica. */

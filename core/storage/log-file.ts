@@ -62,6 +62,10 @@ export class LogFile {
     return this.#progress.committed;
   }
 
+  get notedCommit(): number {
+    return this.#progress.noted.committed;
+  }
+
   /** When a note must be written alone, or Infinity. */
   get deadline(): number {
     // While a write is in progress, the note waits for its end.

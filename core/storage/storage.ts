@@ -107,6 +107,11 @@ export class Storage {
     this.#log.noteCommit(index);
   }
 
+  /** The commit index in the newest note that was given to the disk. */
+  get notedCommit(): number {
+    return this.#log.notedCommit;
+  }
+
   /** Collects all appends until `uncork` and writes them together. */
   cork(): void {
     this.#log.corked = true;

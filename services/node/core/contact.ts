@@ -1,8 +1,8 @@
 /**
  * Whether this node can confirm linearizable reads: a follower needs an answer from its leader, a leader from a
  * majority. A follower checks this with a ReadIndex request of its own, once for each new leader, and again while
- * clients read. So the proxy knows that a follower works before it sends reads to it, and an idle cluster has no extra
- * traffic.
+ * clients read or its log grows. So the proxy knows that a follower works before it sends reads to it, and an idle cluster has
+ * no extra traffic. The time until the follower has applied the index in the answer is its lag.
  */
 import type { NodeId, Raft } from '../../../core/raft/index.js';
 import type { ReplicaConfig } from './replica-config.js';
@@ -20,6 +20,11 @@ const PATIENCE_MS_MIN = 200;
 const ASK_AGAIN_MS = 20;
 /** While clients read, the node also sends its own request, at this interval. */
 const JOIN_EVERY_MS = 50;
+/** Without reads, it sends one after this time, if its log has grown by this many entries. */
+const MEASURE_EVERY_MS = 1_000;
+const MEASURE_EVERY_ENTRIES = 16;
+/** A node with a longer lag is behind, until it measures half of it. The gap between the two keeps its health from flapping. */
+const LAG_MS_MAX = 2_000;
 
 export class LeaderContact {
   readonly #self: NodeId;
@@ -34,7 +39,12 @@ export class LeaderContact {
   #isAsking = false;
   /** The index that the leader returned; null if there is no reply yet. */
   #index: number | null = null;
-  /** Since when a reply has been missing, ms; null if none is missing. */
+  /** When the last request was sent, ms, and where the log ended then. */
+  #asked = { at: 0, lastIndex: 0 };
+  /** A request is due, only to measure the lag. */
+  #mustMeasure = false;
+  #isLagging = false;
+  /** Since when a reply that reads depend on has been missing, ms; null if none is missing. */
   #unansweredSince: number | null = null;
   /** The earliest time of the next request, ms. */
   #askAt = 0;
@@ -57,9 +67,14 @@ export class LeaderContact {
     return code === null ? null : { code, message: lossMessage(code, this.#leader ?? 0) };
   }
 
-  /** The leader is confirmed, and no request of this node is pending. */
+  /** The leader is confirmed, and no request of this node is pending or due. */
   get isSettled(): boolean {
-    return this.#isConfirmed && !this.#isAsking;
+    return this.#isConfirmed && !this.#isAsking && !this.#mustMeasure;
+  }
+
+  /** This node leads, or has applied an index that its present leader returned. */
+  get isConfirmed(): boolean {
+    return this.#isConfirmed;
   }
 
   /** When a node without a confirmed leader sends its next ReadIndex request, ms. */
@@ -74,6 +89,7 @@ export class LeaderContact {
     this.#term = term;
     this.#heardAt = now;
     this.#isConfirmed = leader === this.#self;
+    if (leader === this.#self) this.#isLagging = false;
     this.#forgetRequest(now);
     return true;
   }
@@ -82,17 +98,20 @@ export class LeaderContact {
   heard(from: NodeId, now: number): boolean {
     if (from !== this.#leader) return false;
     this.#heardAt = now;
+    if (this.#isLagging) return false;
     return this.#loss !== null && this.#isConfirmed && this.#unansweredSince === null;
   }
 
   /** Whether to send the node's own ReadIndex request now; marks it as sent. `clientsRead`: one for clients is sent too. */
-  beginRead(clientsRead: boolean, now: number): boolean {
+  beginRead(clientsRead: boolean, lastIndex: number, now: number): boolean {
     const isFollower = this.#leader !== null && this.#leader !== this.#self;
     const isNeeded = clientsRead || !this.#isConfirmed;
-    if (!isFollower || !isNeeded || this.#isAsking || now < this.#askAt) return false;
+    if (!isFollower || !(isNeeded || this.#mustMeasure) || now < this.#askAt) return false;
+    if (isNeeded) this.#unansweredSince ??= now;
+    if (this.#isAsking) return false;
     this.#isAsking = true;
     this.#index = null;
-    this.#unansweredSince ??= now;
+    this.#asked = { at: now, lastIndex };
     return true;
   }
 
@@ -112,12 +131,18 @@ export class LeaderContact {
   endRead(appliedIndex: number, now: number): boolean {
     if (!this.#isAsking || this.#index === null || appliedIndex < this.#index) return false;
     this.#isConfirmed = true;
+    if (now - this.#asked.at <= LAG_MS_MAX / 2) this.#isLagging = false;
     this.#forgetRequest(now + JOIN_EVERY_MS);
     return this.#loss !== null;
   }
 
   /** Updates `problem`. */
   check(raft: Raft, now: number): void {
+    const passedMs = now - this.#asked.at;
+    const hasGrown = raft.lastIndex >= this.#asked.lastIndex + MEASURE_EVERY_ENTRIES;
+    if (this.#isAsking && passedMs > LAG_MS_MAX) this.#isLagging = true;
+    const isDue = this.#isLagging || (hasGrown && passedMs >= MEASURE_EVERY_MS);
+    this.#mustMeasure = isDue && this.#leader !== this.#self;
     const { timeoutMs = 0, roundTripMs = 0 } = raft.detection ?? {};
     this.#loss = this.#lossSince(raft, now - Math.max(this.#patienceMs, timeoutMs + roundTripMs));
   }
@@ -126,6 +151,7 @@ export class LeaderContact {
     this.#isAsking = false;
     this.#index = null;
     this.#unansweredSince = null;
+    this.#mustMeasure = false;
     this.#askAt = askAt;
   }
 
@@ -134,9 +160,10 @@ export class LeaderContact {
     if (this.#leader === this.#self)
       return hearsQuorum(raft, this.#self, since) ? null : 'no-quorum';
     if (this.#leader === null) return 'no-leader';
-    if (!this.#isConfirmed || this.#heardAt < since) return 'leader-silent';
-    if (this.#unansweredSince === null || this.#unansweredSince >= since) return null;
-    return this.#index === null ? 'leader-silent' : 'behind';
+    if (this.#heardAt < since) return 'leader-silent';
+    const isLate = !this.#isConfirmed || (this.#unansweredSince ?? Infinity) < since;
+    if (isLate) return this.#index === null ? 'leader-silent' : 'behind';
+    return this.#isLagging ? 'behind' : null;
   }
 }
 

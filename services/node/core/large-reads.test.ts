@@ -62,6 +62,7 @@ class Bench {
       store,
       duties: null,
       caughtUp: true,
+      completeness: { reason: null, knowsRights: true },
       unapplied: 0,
       stopping: false,
       failure: null,

@@ -2,6 +2,7 @@
 import { STATE_EVERY_MS } from '../../../core/call/frames.js';
 import { formatProblem, PROGRAM } from '../../../core/call/versions.js';
 import type { NodeId, Raft } from '../../../core/raft/index.js';
+import type { Completeness } from './completeness.js';
 import { LeaderContact } from './contact.js';
 import { DiskStall } from './disk-stall.js';
 import type { ReplicaConfig } from './replica-config.js';
@@ -31,7 +32,7 @@ export type ProblemCode =
   | 'no-leader'
   /** The node gets no messages or no ReadIndex replies from its leader, or has not had the first reply yet. */
   | 'leader-silent'
-  /** A follower takes too long to apply the index that its leader returned for a read. */
+  /** The state of the node is incomplete, or it takes too long to apply what its leader has committed. */
   | 'behind'
   /** The leader gets no messages from a majority of the nodes. */
   | 'no-quorum';
@@ -57,6 +58,7 @@ const DISK_STALLED: Problem = {
 
 export class NodeHealth {
   readonly contact: LeaderContact;
+  readonly completeness: Completeness;
   readonly disk: DiskStall;
   readonly #raft: Raft;
   /** Why each peer rejected this node's last connection; null if the peer accepted it. */
@@ -67,7 +69,12 @@ export class NodeHealth {
   #hasHandedOver = false;
   #checkAt = 0;
 
-  constructor(config: Pick<ReplicaConfig, 'nodeId' | 'heartbeatMs' | 'diskStallMs'>, raft: Raft) {
+  constructor(
+    config: Pick<ReplicaConfig, 'nodeId' | 'heartbeatMs' | 'diskStallMs'>,
+    raft: Raft,
+    completeness: Completeness,
+  ) {
+    this.completeness = completeness;
     this.contact = new LeaderContact(config);
     this.#raft = raft;
     this.disk = new DiskStall(config.diskStallMs);
@@ -112,7 +119,18 @@ export class NodeHealth {
     if (excluded !== null) return excluded;
     if (this.#isStopping) return STOPPING;
     if (this.disk.isStalled) return DISK_STALLED;
-    return this.contact.problem ?? lossOfEntries(this.#raft);
+    const { reason, isReplaying } = this.completeness;
+    const problem = this.contact.problem ?? lossOfEntries(this.#raft);
+    const hasOtherCause = problem !== null && problem.code !== 'behind' && !isReplaying;
+    return reason === null || hasOtherCause ? problem : { code: 'behind', message: reason };
+  }
+
+  /** Returns whether the state has become complete. `caughtUp`: the node has applied an entry of its term. */
+  checkCompleteness(caughtUp: boolean, now: number): boolean {
+    const { problem, isConfirmed } = this.contact;
+    const isAnswered = this.#failure === null && (problem === null || problem.code === 'behind');
+    const progress = isConfirmed && caughtUp ? 'current' : 'behind';
+    return this.completeness.update(isAnswered ? progress : 'none', now);
   }
 
   /** Checks the disk and the contact to the leader. `oldestRequest`: the number of the oldest pending disk request. */

@@ -77,6 +77,7 @@ class Node {
       store,
       duties,
       caughtUp: true,
+      completeness: { reason: null, knowsRights: true },
       unapplied: 0,
       stopping: false,
       failure: null,

@@ -30,7 +30,7 @@ export interface DriverDependencies {
     'proposals' | 'reads' | 'proposalRefused' | 'leaderChanged'
   >;
   readonly members: Pick<Members, 'appended' | 'truncated'>;
-  readonly health: Pick<NodeHealth, 'contact' | 'checkSoon' | 'handOverEnded'>;
+  readonly health: Pick<NodeHealth, 'contact' | 'completeness' | 'checkSoon' | 'handOverEnded'>;
   readonly leadership: Leadership;
 }
 
@@ -114,6 +114,7 @@ export class RaftDriver {
       case 'append-log':
         work.countReplicated(effect.entries);
         storage.append(effect.entries);
+        health.completeness.appended(effect.entries);
         members.appended(effect.entries, this.#dependencies.applier.store.appliedIndex);
         return;
       case 'persist-vote':
@@ -142,6 +143,7 @@ export class RaftDriver {
         this.#snapshotSender.read(effect);
         return;
       case 'store-snapshot':
+        health.completeness.receivesSnapshot(effect.snapshot.index);
         storage.storeSnapshot(effect.snapshot, effect.offset, effect.data);
         return;
       case 'role-changed':

@@ -162,14 +162,15 @@ export class ReadHandler {
    * Begins a watch, or goes on with one of another node. It waits like a linearizable read, so that it misses nothing that
    * was acknowledged before, and does not begin on a node that has lost the leader. With `minRevision` it begins at once.
    */
-  watch(connection: ConnectionId, request: Request, store: Store, now: number): void {
+  watch(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
+    const { store, completeness } = context;
     const operation = resume(admit(request, this.#config.limits), request.position);
     if (operation.kind !== 'watch') {
       this.#replies.refused({ connection, id: request.id }, misplaced(operation));
       return;
     }
-    // A node without data would later send the whole history as new changes.
-    const skipsLeader = request.minRevision > 0 && store.appliedIndex > 0;
+    // From an incomplete state, it would send old changes as new ones, and check them against old rights.
+    const skipsLeader = request.minRevision > 0 && completeness.reason === null;
     const newest = Math.max(store.revision, request.minRevision);
     const from = operation.from ?? (skipsLeader ? startOf(newest + 1) : null);
     const read = this.#waiting(connection, request, { ...operation, from }, now);

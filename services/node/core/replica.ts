@@ -22,6 +22,7 @@ import { isTimeToLead, LeadershipRetries } from '../../follower/core/index.js';
 import { Applier } from './applier.js';
 import { ApplyLoop } from './apply-loop.js';
 import { Backlog, unitsToRead } from './backlog.js';
+import { Completeness } from './completeness.js';
 import { OWN_READ } from './contact.js';
 import { DivergenceGuard } from './divergence-guard.js';
 import { EventWork, totalOf, type WorkDone } from './event-work.js';
@@ -89,6 +90,8 @@ export class Replica {
   /** The identity of a node that has yet to ask for its first leadership; null for all others. */
   #askingToLead: Identity | null;
   #leadershipRetries: LeadershipRetries | null = null;
+  /** The commit index when the stop began. The next start must find it on the disk, or it would serve an older state. */
+  #commitAtStop = 0;
   #now = 0;
   #moreWork = false;
 
@@ -101,7 +104,9 @@ export class Replica {
     const applier = new Applier(config, storage, store, membershipOf(recovered));
     const work = new EventWork(state.work);
     const requests = new RequestHandler(config, ports, counters);
-    const health = new NodeHealth(config, raft);
+    const completeness = new Completeness(config.nodeId, identity.storeId, raft, applier);
+    completeness.appended(entries);
+    const health = new NodeHealth(config, raft, completeness);
     const stateCheck = new StateCheck(config.nodeId, snapshotHash);
     const members = new Members(config, identity.storeId);
     members.appended(entries, store.appliedIndex);
@@ -188,6 +193,7 @@ export class Replica {
     if (!this.#health.isStopping || this.#health.failure !== null) return this.#health.isStopping;
     const isWriting = this.raft.durableIndex < this.raft.lastIndex;
     if (!this.#backlog.isEmpty || this.#requests.waiting > 0 || isWriting) return false;
+    if (this.storage.notedCommit < this.#commitAtStop) return false;
     return this.raft.role !== 'leader' || this.#health.hasHandedOver;
   }
 
@@ -222,6 +228,11 @@ export class Replica {
   /** The replicated state. Read only. */
   get store(): Store {
     return this.#applier.store;
+  }
+
+  /** Whether `store` may answer reads and decide about rights. */
+  get completeness(): Pick<Completeness, 'reason' | 'knowsRights'> {
+    return this.#health.completeness;
   }
 
   /** The result of comparing the state with that of other nodes. */
@@ -357,6 +368,7 @@ export class Replica {
       store,
       duties: this.#leadership.duties,
       caughtUp: this.caughtUp,
+      completeness: this.completeness,
       unapplied: this.raft.lastIndex - store.appliedIndex,
       stopping: this.#health.isStopping,
       failure: this.#health.failure,
@@ -415,6 +427,8 @@ export class Replica {
   #stop(): void {
     if (this.#health.isStopping) return;
     this.#health.beginStop(this.#now);
+    this.#commitAtStop = this.raft.commitIndex;
+    this.storage.noteCommit(this.raft.commitIndex);
     this.#requests.reads.endWatches(
       `${this.#config.name} is stopping; another node continues the request.`,
     );
@@ -555,9 +569,11 @@ export class Replica {
     }
     this.#work.countReplies(this.#requests.replies.units);
     this.#requests.endEvent(this.#now);
-    if (this.#now < this.#health.checkAt) return;
-    this.#health.check(this.storage.oldestRequest, this.#now);
-    this.#ports.network.publish(this.state());
+    const isDue = this.#now >= this.#health.checkAt;
+    if (isDue) this.#health.check(this.storage.oldestRequest, this.#now);
+    const hasCompleted =
+      this.completeness.reason !== null && this.#health.checkCompleteness(this.caughtUp, this.#now);
+    if (isDue || hasCompleted) this.#ports.network.publish(this.state());
   }
 
   /** Sends one ReadIndex request for all reads that arrived, and one for this node's own check of its leader. */
@@ -565,7 +581,8 @@ export class Replica {
     const { contact } = this.#health;
     const question = this.#requests.reads.shares.reads > 0 ? this.#requests.reads.question() : null;
     if (question !== null) this.#step({ type: 'read', id: question });
-    if (contact.beginRead(question !== null, this.#now)) this.#step({ type: 'read', id: OWN_READ });
+    if (contact.beginRead(question !== null, this.raft.lastIndex, this.#now))
+      this.#step({ type: 'read', id: OWN_READ });
     if (contact.endRead(this.store.appliedIndex, this.#now)) this.#health.checkSoon(this.#now);
   }
 }

@@ -3,12 +3,14 @@ import type { Store } from '../../../core/kv/index.js';
 import type { LeaderDuties } from '../../leader/core/index.js';
 import type { NodeId, Role } from '../../../core/raft/index.js';
 import type { MemberDescription } from '../../../proto/generated/messages.js';
+import type { Completeness } from './completeness.js';
 import type { Failure, Problem } from './node-health.js';
 
 export interface RequestContext {
   readonly role: Role;
   readonly leader: NodeId | null;
   readonly store: Store;
+  readonly completeness: Pick<Completeness, 'reason' | 'knowsRights'>;
   readonly duties: LeaderDuties | null;
   /** On a leader: all entries from earlier terms are applied. */
   readonly caughtUp: boolean;

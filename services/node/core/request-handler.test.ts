@@ -53,6 +53,7 @@ class Bench {
     store: new Store(),
     duties: null,
     caughtUp: true,
+    completeness: { reason: null, knowsRights: true },
     unapplied: 0,
     stopping: false,
     failure: null,
@@ -309,7 +310,8 @@ test('a watch with a known revision begins without a leader, and not before that
 });
 
 test('a node without data begins no watch without a leader', () => {
-  const bench = new Bench({}, { leader: null, store: new Store() });
+  const completeness = { reason: 'it is joining.', knowsRights: false };
+  const bench = new Bench({}, { leader: null, completeness });
   const message = messageOf('Watch', { createRequest: { key: 'a' } });
   bench.ask(RequestKind.watch, 1, { ...message, minRevision: 1 });
   bench.settle(0);

@@ -162,10 +162,10 @@ export class RequestHandler {
     } else if (context.divergence) {
       // With this code, proxies and clients ask another node.
       this.replies.notDone({ connection, id }, 'stopping', context.divergence.message);
-    } else if (request.kind === RequestKind.staleRead && context.store.appliedIndex === 0) {
-      const message = `${this.#config.name} has no data yet, and waits for a leader.`;
+    } else if (request.kind === RequestKind.staleRead && context.completeness.reason !== null) {
+      const message = `${this.#config.name} does not have all data yet: ${context.completeness.reason}`;
       this.replies.notDone({ connection, id }, 'no-leader', message);
-    } else if (request.kind === RequestKind.staleRead) {
+    } else if (request.kind === RequestKind.staleRead && !context.stopping) {
       this.reads.read(connection, request, false, context, now);
     } else if (context.failure !== null) {
       const { code, message } = context.failure;
@@ -178,7 +178,7 @@ export class RequestHandler {
     } else if (request.kind === RequestKind.read) {
       this.reads.read(connection, request, true, context, now);
     } else if (request.kind === RequestKind.watch) {
-      this.reads.watch(connection, request, context.store, now);
+      this.reads.watch(connection, request, context, now);
     } else if (context.role === 'leader') {
       this.#write({ connection, id, session, sequence }, request, context, now);
     } else if (forward(this.#forwardDependencies, connection, request, context.leader, now)) {
@@ -441,9 +441,10 @@ export class RequestHandler {
   }
 
   /** The user of the request; undefined: nobody. Null: the entries that are left may have the login, or its end. */
-  #userOf(caller: Caller, { store, caughtUp }: RequestContext): string | undefined | null {
+  #userOf(caller: Caller, context: RequestContext): string | undefined | null {
+    const { store, caughtUp, completeness } = context;
     const { enabled } = store.auth;
-    if (caller.token === undefined && !enabled) return undefined;
+    if (caller.token === undefined && !enabled && completeness.knowsRights) return undefined;
     if (!caughtUp) return null;
     const ended = enabled && caller.token !== undefined ? LOGIN_ENDED : undefined;
     return userOf(caller, store.auth, this.#ports) ?? ended;

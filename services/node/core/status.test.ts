@@ -17,7 +17,7 @@ function sightsAfter(ms: number, cells: number, adaptive = false): NodeStatus[] 
 }
 
 describe('how a node is shown', () => {
-  const statuses = sightsAfter(6_000, 4);
+  const statuses = sightsAfter(6_000, 20);
   const leaders = statuses.filter(({ role }) => role === 'leader');
 
   test('the leader shows what it knows of the others, and its heartbeat', () => {
@@ -61,7 +61,7 @@ describe('how a node is shown', () => {
 
   test('the log shows its newest entries, in short', () => {
     const [{ log, lastIndex }] = leaders as [NodeStatus];
-    expect(log).toHaveLength(4);
+    expect(log).toHaveLength(20);
     expect(log.at(-1)?.index).toBe(lastIndex);
     expect(log.some(({ text }) => text.startsWith('put '))).toBe(true);
     expect(log.every(({ text }) => text.length <= 60)).toBe(true);

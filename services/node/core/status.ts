@@ -33,7 +33,7 @@ export interface StatusView {
   readonly config: ReplicaConfig;
   readonly raft: Raft;
   readonly store: Store;
-  readonly health: Pick<NodeHealth, 'problem' | 'failure'>;
+  readonly health: Pick<NodeHealth, 'problem' | 'failure' | 'completeness'>;
   readonly members: Pick<Members, 'addressesOf'>;
   readonly difference: Difference | null;
 }
@@ -70,7 +70,7 @@ export function stateOf(view: StatusView): NodeState {
     revision: store.revision,
     formatLevel: store.formatLevel,
     dataBytes: store.memory,
-    authEnabled: store.auth.enabled,
+    authEnabled: health.completeness.knowsRights ? store.auth.enabled : undefined,
     dataLimitBytes: Number.isFinite(store.quota) ? store.quota : 0,
     timeout: leaderTimeoutOf(view),
     electionTimeoutMs: Math.ceil(electionMsOf(view)),

@@ -175,7 +175,8 @@ export class Observation {
     watcher.isFull = !call.write({
       sequence: watcher.sequence,
       atMs: now,
-      status: replica.status(now, cells),
+      // The entries show keys and values. The rest says what the node is doing.
+      status: replica.status(now, replica.completeness.knowsRights ? cells : 0),
       feed: told === this.#said ? [] : this.#lines.slice(told - this.#said),
       sent: [...unsaid.values()],
       faults: [...(faultInjector?.ailments() ?? [])],
@@ -199,7 +200,7 @@ export class Observation {
 }
 
 /** Changes whenever there is something new to report. Running timers do not change it. */
-function fingerprint({ raft, store, failure }: Replica): string {
+function fingerprint({ raft, store, failure, completeness }: Replica): string {
   const { role, term, leader, lastIndex, durableIndex, commitIndex, election } = raft;
   const due = raft.timers().map((timer) => Math.round(timer.due));
   return [
@@ -213,6 +214,7 @@ function fingerprint({ raft, store, failure }: Replica): string {
     store.appliedIndex,
     raft.snapshot?.index,
     failure,
+    completeness.knowsRights,
     election?.length,
     ...due,
   ].join();

@@ -4,6 +4,7 @@ import type {
   ObserverServer,
   ReadFileRequest,
 } from '../../../proto/generated/relevo/v1/observe.js';
+import type { UnaryError } from '../../../runtime/rpc/errors.js';
 import { listShownFiles, readShownFile, shownPath } from '../../../runtime/rpc/shown-files.js';
 import type { Operators } from './operators.js';
 import { WATCHERS_MAX, type Observation } from './observation.js';
@@ -26,24 +27,23 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
   const { dataDirectory, observation, faultInjector, operators } = dependencies;
   return {
     observe: (call) => {
-      const refusal = operators.checkRights(call, 'observe');
+      const refusal = operators.checkRightsSoFar(call, 'observe');
       if (refusal !== null) call.emit('error', refusal);
       else if (observation.watchers.size < WATCHERS_MAX) observation.add(call);
       else call.emit('error', tooManyWatchers());
     },
     listFiles: (call, callback) => {
-      const refusal = operators.checkRights(call, 'list files');
-      if (refusal !== null) callback(refusal);
-      else answer(callback, async () => ({ files: await listShownFiles(dataDirectory) }));
+      const check = () => operators.checkRights(call, 'list files');
+      answer(callback, check, async () => ({ files: await listShownFiles(dataDirectory) }));
     },
     readFile: (call, callback) => {
-      const refusal = operators.checkRights(call, 'read file');
-      if (refusal !== null) callback(refusal);
-      else answer(callback, () => readFile(dataDirectory, call.request));
+      const check = () => operators.checkRights(call, 'read file');
+      answer(callback, check, () => readFile(dataDirectory, call.request));
     },
     inflict: (call, callback) => {
       const { request } = call;
-      const notRoot = operators.checkRights(call, 'inflict fault');
+      // An injected fault may be the reason why the state is incomplete, so it must be possible to end it.
+      const notRoot = operators.checkRightsSoFar(call, 'inflict fault');
       if (notRoot !== null) {
         callback(notRoot);
         return;
@@ -73,11 +73,23 @@ async function readFile(directory: string, { path, offset, bytesMax }: ReadFileR
   throw Object.assign(new Error(details), { code: status.NOT_FOUND, details });
 }
 
-function answer<Response>(callback: sendUnaryData<Response>, work: () => Promise<Response>): void {
-  work().then(
-    (response) => callback(null, response),
-    (error: unknown) => callback(grpcErrorOf(error)),
-  );
+/** Checks the rights before and after the work, because the files may get newer data meanwhile. */
+function answer<Response>(
+  callback: sendUnaryData<Response>,
+  check: () => UnaryError | null,
+  work: () => Promise<Response>,
+): void {
+  const ifAllowed = (next: () => void): void => {
+    const refusal = check();
+    if (refusal === null) next();
+    else callback(refusal);
+  };
+  ifAllowed(() => {
+    work().then(
+      (response) => ifAllowed(() => callback(null, response)),
+      (error: unknown) => callback(grpcErrorOf(error)),
+    );
+  });
 }
 
 function grpcErrorOf(error: unknown): Refusal {

@@ -10,7 +10,7 @@ import type { AuditRecord, ReplicaEvent } from '../core/ports.js';
 import type { Replica } from '../core/replica.js';
 import { userOf } from '../core/users.js';
 
-type Rights = Pick<Replica, 'store' | 'raft' | 'caughtUp'>;
+type Rights = Pick<Replica, 'store' | 'raft' | 'caughtUp' | 'completeness'>;
 type OperatorCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
 
 const LOGIN_LOOKS = 50;
@@ -35,6 +35,11 @@ export class Operators {
 
   /** Why the caller may not do this, or null. `act`: what it wants, in a few words. */
   checkRights(call: OperatorCall, act: string): UnaryError | null {
+    return unknownRights(this.#replica) ?? this.checkRightsSoFar(call, act);
+  }
+
+  /** The same by a state that may be incomplete, and then admits everybody. Only for calls that neither show nor change data. */
+  checkRightsSoFar(call: OperatorCall, act: string): UnaryError | null {
     const { token } = callerOf(call);
     if (token !== undefined) this.#handle({ type: 'login-used', token });
     const refusal = rootProblem(this.#replica, call);
@@ -63,7 +68,15 @@ export class Operators {
   }
 }
 
-/** Why the caller may not do this, or null. */
+function unknownRights({ completeness }: Rights): UnaryError | null {
+  if (completeness.knowsRights) return null;
+  const why = completeness.reason ?? 'it is enabling authentication.';
+  const message = `this node does not know your rights yet: ${why} Try again, or ask another node.`;
+  // With this code, a proxy sends the call again.
+  return unaryError({ code: 'no-leader', outcome: 'not-done', message });
+}
+
+/** Why the caller is not root by the present state, or null. */
 export function rootProblem(replica: Rights, call: OperatorCall): UnaryError | null {
   const { raft, caughtUp } = replica;
   const { auth } = replica.store;

@@ -165,7 +165,5 @@ async function serve(
 
 function notReadyReason({ replica }: RunningNode): string | null {
   const state = replica.state();
-  if (state.problem !== '') return `${state.problem}: ${state.problemText}`;
-  const lag = state.commitIndex - state.appliedIndex;
-  return lag > 0 && state.appliedIndex === 0 ? `it is ${lag} entries behind` : null;
+  return state.problem === '' ? null : `${state.problem}: ${state.problemText}`;
 }

@@ -11,7 +11,7 @@ import type { RouterView } from '../core/types.js';
 import type { ActDependencies } from './acts.js';
 import { ClusterWatch } from './cluster-watch.js';
 import { DataApi, type ClientPort } from './data-api.js';
-import { DashboardLogin } from './login.js';
+import { authEnabledAfter, DashboardLogin } from './login.js';
 import { DashboardServer } from './server.js';
 import { Supervisor } from './supervisor.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
@@ -91,8 +91,7 @@ export function dashboardServer(options: DashboardOptions): DashboardServer {
     // The states of etcd's members do not say whether it has users, so each viewer is checked.
     if (viewers !== undefined) return true;
     const states = view().nodes.flatMap(({ state }) => state ?? []);
-    // Without a state, what the last one said still holds.
-    if (states.length > 0) isAuthEnabled = states.some(({ authEnabled }) => authEnabled);
+    isAuthEnabled = authEnabledAfter(isAuthEnabled, states);
     return isAuthEnabled === true;
   };
   const hasHeardNode = (): boolean => isAuthEnabled !== null;

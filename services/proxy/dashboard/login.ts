@@ -3,6 +3,7 @@
  * files of every node. The page logs in through etcd's API, and sends its token. In front of etcd, etcd decides instead.
  */
 import { METHODS } from '../../../core/api/methods.js';
+import type { NodeState } from '../../../core/call/frames.js';
 import { encode } from '../../../core/protobuf/index.js';
 import { DEFAULT_CALL, RelevoError, type Calls } from '../../client/index.js';
 import { envelopeOf } from '../api/upstream.js';
@@ -16,6 +17,19 @@ const VIEWERS_MAX = 1_000;
 const TOKEN = /^[ -~]{1,4096}$/;
 
 const IS_ROOT = encode(METHODS.CheckRights.request, { purpose: 'dashboard' });
+
+/**
+ * Whether authentication is enabled, from what was known and what the nodes report now; null: unknown. Only a healthy node can
+ * end it, because another one may have a state from before it was enabled.
+ */
+export function authEnabledAfter(
+  known: boolean | null,
+  states: readonly Pick<NodeState, 'authEnabled' | 'problem'>[],
+): boolean | null {
+  if (states.some(({ authEnabled }) => authEnabled === true)) return true;
+  const trusted = states.filter(({ problem }) => known === null || problem === '');
+  return trusted.some(({ authEnabled }) => authEnabled === false) ? false : known;
+}
 
 export class DashboardLogin {
   readonly #calls: Calls;

@@ -100,7 +100,7 @@ export class NodeCluster implements Cluster {
    */
   async checkRights(purpose: Purpose, call: ApiCall): Promise<void> {
     const { leader } = this.facts;
-    const mayBeStale = leader === null || !leader.authEnabled || leader.problem !== '';
+    const mayBeStale = leader === null || leader.authEnabled === false || leader.problem !== '';
     const request = encode(CheckRightsRequest, { purpose });
     const envelope = envelopeOf(METHODS.CheckRights, mayBeStale ? 'staleRead' : 'read', request);
     await this.#upstream.send(envelope, call, () => undefined);

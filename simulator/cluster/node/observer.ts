@@ -1,6 +1,7 @@
 /** Observes the nodes: checks all properties after each event, and counts the events that must happen sometimes. */
 import type { NodeId } from '../../../core/raft/index.js';
 import { PropertyBroken } from '../invariants/broken.js';
+import { ServedState } from '../invariants/served-state.js';
 import type { Invariants } from '../invariants/index.js';
 import type { Losses } from '../faults/losses.js';
 import type { PeerMessage, Report } from '../state-machines.js';
@@ -33,6 +34,7 @@ export class NodeObserver implements NodeWatch {
   private readonly transfers = new Map<number, number>();
   /** For each node: its newest ReadIndex request that the leader has not answered. */
   private readonly questions = new Map<number, number>();
+  private readonly servedState = new ServedState();
   /** The newest revision that any node has applied. */
   newestRevision = 0;
 
@@ -51,6 +53,7 @@ export class NodeObserver implements NodeWatch {
       this.world.count('rotten file was of no consequence');
     }
     invariants.started(view);
+    this.servedState.started(view, views.all, node.clock);
   }
 
   stepped(node: SimulatedNode): void {
@@ -60,6 +63,7 @@ export class NodeObserver implements NodeWatch {
     const view = this.world.views.of(node);
     if (view === undefined || node.wiped) return;
     this.world.invariants.stepped(view);
+    this.servedState.stepped(view, node.clock);
     const { revision } = view.replica.store;
     if (revision > this.newestRevision) this.newestRevision = revision;
   }

@@ -221,6 +221,7 @@ class World {
       store: this.#store,
       duties: null,
       caughtUp: true,
+      completeness: { reason: null, knowsRights: true },
       unapplied: 0,
       stopping: false,
       failure: null,

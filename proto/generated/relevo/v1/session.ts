@@ -308,8 +308,8 @@ export interface NodeState {
    */
   dataBytes: number;
   dataLimitBytes: number;
-  /** Requests need a user. */
-  authEnabled: boolean;
+  /** Requests need a user. Absent: the node does not know it yet. */
+  authEnabled?: boolean | undefined;
   /**
    * Present while the state of this node differs from that of another one, and no majority agrees with this node.
    * Describes the difference. If a majority agrees on another state, `problem` is `diverged` as well.
@@ -1229,7 +1229,7 @@ function createBaseNodeState(): NodeState {
     members: '',
     dataBytes: 0,
     dataLimitBytes: 0,
-    authEnabled: false,
+    authEnabled: undefined,
     stateDifference: undefined,
     connectionProblems: undefined,
     electionTimeoutMs: undefined,
@@ -1314,7 +1314,7 @@ export const NodeState: MessageFns<NodeState> = {
     if (message.dataLimitBytes !== 0) {
       writer.uint32(200).uint64(message.dataLimitBytes);
     }
-    if (message.authEnabled !== false) {
+    if (message.authEnabled !== undefined) {
       writer.uint32(208).bool(message.authEnabled);
     }
     if (message.stateDifference !== undefined) {

@@ -63,6 +63,7 @@ export class LoneLeader {
       store: this.store,
       duties: new LeaderDuties(LEADER, 0),
       caughtUp: true,
+      completeness: { reason: null, knowsRights: true },
       unapplied: 0,
       stopping: false,
       failure: null,

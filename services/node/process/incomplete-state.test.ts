@@ -1,0 +1,332 @@
+/** Every method of a node, in every situation in which its state is incomplete. The test plays the other node and the disk. */
+import { EventEmitter } from 'node:events';
+import { Metadata, status } from '@grpc/grpc-js';
+import { ALL_METHODS, type NodeMethodName } from '../../../core/api/methods.js';
+import {
+  emptyRequest,
+  Outcome,
+  RequestKind,
+  type Reply,
+  type Request,
+} from '../../../core/call/frames.js';
+import { encodeCommand, SnapshotRestorer } from '../../../core/kv/index.js';
+import { logIndex, nodeId, term, type Entry, type Message } from '../../../core/raft/index.js';
+import type { DiskRequest } from '../../../core/storage/index.js';
+import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
+import { ObserverService, type NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
+import { commandBody, StorageHarness } from '../../../simulator/cluster/index.js';
+import { encodeRequest } from '../../client/core/encoded-request.js';
+import { LEADER_WAIT_MS } from '../core/completeness.js';
+import { Replica, type ReplicaConfig, type ReplicaEvent } from '../core/replica.js';
+import { WHOLE_HISTORY } from '../core/testing/leader.js';
+import { adminService } from './admin-service.js';
+import { digest } from './digest.js';
+import { Observation } from './observation.js';
+import { observerService } from './observer-service.js';
+import { Operators } from './operators.js';
+
+const TERM = term(1);
+const MEMBERSHIP = { voters: [1, 2].map(nodeId), learners: [] };
+const CONFIG = {
+  nodeId: nodeId(1),
+  name: 'ada',
+  nodes: new Map(),
+  seed: 1,
+  electionTimeoutMsMin: 60_000,
+  electionTimeoutMsMax: 60_000,
+  heartbeatMs: 100,
+  readTimeoutMs: 60_000,
+  diskStallMs: 60_000,
+  limits: { requestBytesMax: 1_000, txnOperationsMax: 1 },
+  leader: {
+    snapshot: { entriesMax: 1e6, bytesMax: 1e9, quietMs: 1e6 },
+    history: WHOLE_HISTORY,
+    sessionTimeoutMs: 1e6,
+  },
+} as unknown as ReplicaConfig;
+
+/** In the leader's log, this entry records the node's data directory. All others are puts. */
+const JOINED = 10;
+/** Its replay takes many events. */
+const LONG = 3_000;
+const RECORD = encodeCommand({
+  kind: 'member',
+  node: 1,
+  storeId: new StorageHarness(1).start().identity.storeId,
+  name: 'ada',
+  address: '',
+  capacity: 0,
+});
+const ENABLE = encodeCommand({
+  kind: 'write',
+  session: 0,
+  sequence: 0,
+  lowestAwaited: 0,
+  operation: { kind: 'auth', change: 'enable', user: '', role: '', verifier: '', permission: null },
+});
+const STALE = encodeRequest('Range', { key: 'k', serializable: true });
+
+function entries(after: number, last: number, text = '"put":{"key":"k","value":"v"}'): Entry[] {
+  return Array.from({ length: last - after }, (_, at) => {
+    const index = logIndex(after + 1 + at);
+    return { index, term: TERM, body: commandBody(index === JOINED ? RECORD : text) };
+  });
+}
+
+class Node {
+  readonly replica: Replica;
+  /** All that it has written. */
+  readonly written: DiskRequest[] = [];
+  readonly #replies: Reply[] = [];
+  readonly #sent: Message[] = [];
+  #completed = 0;
+  #now = 0;
+
+  /** It starts with a log up to `last`, which it knows to be committed up to `committed`. */
+  constructor(last: number, committed = last) {
+    const harness = new StorageHarness(1);
+    harness.start();
+    if (last > 0) harness.storage.append(entries(0, last));
+    harness.storage.noteCommit(logIndex(committed));
+    harness.settle();
+    harness.kill();
+    const found = harness.start();
+    const identity = { ...found.identity, voters: MEMBERSHIP.voters };
+    this.replica = new Replica(
+      CONFIG,
+      { ...found, identity, state: new SnapshotRestorer() },
+      {
+        disk: { submit: (request) => this.written.push(request) },
+        network: {
+          send: (_, message) => message.type !== 'raft' || this.#sent.push(message.message) > 0,
+          reply: (_, replies) => this.#replies.push(...replies),
+          unread: () => 0,
+          publish: () => undefined,
+        },
+        digest,
+        report: () => undefined,
+      },
+    );
+    this.handle({ type: 'tick' });
+  }
+
+  get problem(): string {
+    return this.replica.state().problem;
+  }
+
+  handle(event: ReplicaEvent): this {
+    this.replica.handle(event, this.#now);
+    const result = { ok: true } as const;
+    const completions = this.written.slice(this.#completed).map(({ id }) => ({ id, result }));
+    this.#completed = this.written.length;
+    return completions.length === 0 ? this : this.handle({ type: 'disk', completions });
+  }
+
+  hear(message: Message): this {
+    return this.handle({ type: 'peer', from: nodeId(2), messages: [{ type: 'raft', message }] });
+  }
+
+  wait(ms: number): this {
+    for (let left = ms; left > 0; left -= 100) {
+      this.#now += 100;
+      this.handle({ type: 'tick' });
+    }
+    return this;
+  }
+
+  /** The leader sends its log up to `last`, and answers ReadIndex requests with its commit index. */
+  follow(last: number, committed = last, text?: string): this {
+    const { lastIndex, lastTerm } = this.replica.raft;
+    this.hear({
+      type: 'append-request',
+      term: TERM,
+      previous: { index: lastIndex, term: lastTerm },
+      entries: entries(lastIndex, last, text),
+      commitIndex: logIndex(Math.min(last, committed)),
+    });
+    for (const sent of this.#sent.splice(0)) {
+      if (sent.type === 'read-index-request')
+        this.hear({ ...sent, type: 'read-index-reply', index: logIndex(committed) });
+    }
+    return this.wait(100);
+  }
+
+  lead(): this {
+    const next = term(TERM + 1);
+    this.handle({ type: 'campaign' });
+    this.hear({ type: 'pre-vote-reply', term: TERM, granted: true, proposedTerm: next });
+    this.hear({ type: 'vote-reply', term: next, granted: true });
+    expect(this.replica.raft.role).toBe('leader');
+    return this;
+  }
+
+  beginSnapshot(): this {
+    const snapshot = { index: logIndex(LONG), term: TERM, membership: MEMBERSHIP, size: 1_000 };
+    return this.hear({
+      type: 'snapshot-chunk',
+      term: TERM,
+      snapshot,
+      offset: 0,
+      data: Uint8Array.of(0x7b),
+    });
+  }
+
+  /** Returns the requests that succeed. */
+  served<Asked extends Partial<Request>>(asked: readonly Asked[]): Asked[] {
+    const requests = asked.map((each, at) => ({ ...emptyRequest(at + 1, 0), ...each }));
+    this.handle({ type: 'requests', connection: 7, isProxy: true, requests });
+    this.handle({ type: 'tick' });
+    const replies = this.#replies.splice(0).filter(({ outcome }) => outcome === Outcome.ok);
+    return asked.filter((_, at) => replies.some(({ id }) => id === at + 1));
+  }
+
+  /** Calls a method for operators without a login. Returns the status of its error, or its first response. */
+  async operate(method: string): Promise<unknown> {
+    const { replica } = this;
+    const observed = { replica, peers: { connectedTo: () => true }, faultInjector: null };
+    const observation = new Observation(1, () => observed as never);
+    const operators = new Operators(replica, (event) => this.handle(event));
+    const all = { ...observed, config: CONFIG, operators, observation, dataDirectory: 'missing' };
+    const services = { ...adminService(all as never), ...observerService(all) };
+    return new Promise((resolve) => {
+      const call = Object.assign(new EventEmitter(), {
+        request: { node: 1, revision: 0, to: 9, path: 'vote.json', logCells: 0 },
+        metadata: new Metadata(),
+        getPeer: () => '127.0.0.1:1',
+        write: resolve,
+        end: () => undefined,
+      });
+      const handler = services[method as 'readFile'];
+      handler(call as never, (error, response) => resolve(error?.code ?? response));
+    }).finally(() => observation.close());
+  }
+}
+
+const healthy = (): Node => new Node(20).follow(20);
+
+/** Each method that a node answers from its state, by its usual route and as a stale read. */
+const READS = ALL_METHODS.filter(({ route }) => route !== 'proxy' && route !== 'write').flatMap(
+  ({ name }) => {
+    const message = { key: 'k', purpose: 'hash', createRequest: { key: 'k' } };
+    const request = { name, ...encodeRequest(name as NodeMethodName, message), minRevision: 1 };
+    return [request, { ...request, kind: RequestKind.staleRead }];
+  },
+);
+
+/** These show no data, or are checked below. A new method must refuse, unless it is added here. */
+const ALWAYS_ANSWERED = ['cluster', 'listMembers', 'observe', 'inflict'];
+const FOR_ROOT = Object.keys({ ...AdminService, ...ObserverService }).filter(
+  (name) => !ALWAYS_ANSWERED.includes(name),
+);
+
+async function expectNoRights(node: Node): Promise<void> {
+  for (const method of FOR_ROOT) {
+    expect([method, await node.operate(method)]).toEqual([method, status.UNAVAILABLE]);
+  }
+  const { appliedIndex } = node.replica.store;
+  expect(await node.operate('observe')).toMatchObject({ status: { appliedIndex, log: [] } });
+  expect(await node.operate('inflict')).toBe(status.PERMISSION_DENIED);
+  expect(node.replica.state().authEnabled).toBeUndefined();
+}
+
+describe.each<[string, () => Node, RegExp]>([
+  ['replays its log', () => new Node(LONG), /replaying its log up to entry 3000/],
+  ['may have applied more before a crash', () => new Node(20, 15).wait(1_000), /no leader/],
+  ['has missed entries while it was down', () => new Node(20).follow(30, 99), /has started/],
+  ['leads after a restart', () => new Node(20, 15).lead(), /has started/],
+  ['has an empty disk', () => new Node(0).wait(2 * LEADER_WAIT_MS), /no leader/],
+  ['joins', () => new Node(0).follow(5, 99), /is joining/],
+  ['has restarted while it joined', () => new Node(5).wait(2 * LEADER_WAIT_MS), /no leader/],
+  ['receives a snapshot', () => healthy().beginSnapshot(), /receiving a snapshot/],
+  [
+    'has lost entries',
+    () => {
+      const previous = { index: logIndex(99), term: TERM };
+      return new Node(20)
+        .hear({
+          type: 'append-request',
+          term: TERM,
+          previous,
+          entries: [],
+          commitIndex: previous.index,
+          confirmed: true,
+        })
+        .wait(2 * LEADER_WAIT_MS);
+    },
+    /does not answer/,
+  ],
+])('a node that %s', (_, start, problem) => {
+  test('answers no read', () => {
+    expect(
+      start()
+        .served(READS)
+        .map(({ name }) => name),
+    ).toEqual([]);
+  });
+
+  test('grants no right, and says what it is doing', async () => {
+    const node = start();
+    await expectNoRights(node);
+    expect(node.replica.state().problemText).toMatch(problem);
+  });
+});
+
+test.each<[string, () => Node]>([
+  ['has caught up', () => new Node(0).follow(5, 99).follow(99)],
+  ['has just lost its leader', () => healthy().wait(500)],
+  ['has restarted without a majority', () => new Node(LONG, LONG - 5).wait(LEADER_WAIT_MS)],
+  [
+    'has lost its leader during a snapshot',
+    () =>
+      healthy()
+        .beginSnapshot()
+        .wait(2 * LEADER_WAIT_MS),
+  ],
+])('a node that %s serves stale reads and operators', async (_, start) => {
+  const node = start();
+  expect(node.served(READS).map(({ name }) => name)).toEqual(
+    expect.arrayContaining(['Range', 'Watch', 'CheckRights', 'DescribeCluster']),
+  );
+  expect(await node.operate('listFiles')).toEqual({ files: [] });
+  expect(((await node.operate('observe')) as NodeReport).status?.log).not.toEqual([]);
+});
+
+describe('while the log enables authentication and the state does not', () => {
+  test('a node grants no right, also for a call that began before', async () => {
+    const node = healthy();
+    const earlier = node.operate('listFiles');
+    node.follow(21, 20, ENABLE).follow(25, 20);
+    expect(await earlier).toBe(status.UNAVAILABLE);
+    await expectNoRights(node);
+  });
+
+  test('a new leader opens no session', () => {
+    const node = healthy().follow(21, 20, ENABLE).lead();
+    node.served([{ kind: RequestKind.openSession }]);
+    expect(node.replica.pendingProposals).toBe(0);
+  });
+});
+
+test('a node that stops answers no more stale reads, and writes its commit index', () => {
+  const node = healthy().follow(30, 20);
+  node.hear({ type: 'heartbeat-request', term: TERM, commitIndex: logIndex(30), round: 0 });
+  expect(node.handle({ type: 'stop' }).served([STALE])).toEqual([]);
+  expect(node.replica.stopped()).toBe(false);
+  expect(node.wait(100).replica.stopped()).toBe(true);
+  const { data } = node.written.at(-1) as { data?: Uint8Array };
+  expect(new TextDecoder().decode(data)).toContain('"committed":30');
+});
+
+test('without any read, a follower is behind while its lag is long, and its health does not flap', () => {
+  const node = healthy();
+  /** The changes of its problem in 12 s. It gets one entry in 10 ms. */
+  const problemsAt = (lagMs: number): string[] =>
+    Array.from({ length: 120 }, () => {
+      const last = node.replica.raft.lastIndex + 10;
+      return node.follow(last, last + lagMs / 10).problem;
+    }).filter((problem, at, all) => problem !== all[at - 1]);
+  expect(problemsAt(1_500)).toEqual(['']);
+  expect(problemsAt(3_000)).toEqual(['', 'behind']);
+  expect(problemsAt(1_500)).toEqual(['behind']);
+  expect(problemsAt(500)).toEqual(['behind', '']);
+});

@@ -34,7 +34,8 @@ test('the level is raised when all nodes have the new release, and never earlier
   for (let seed = 1; seed <= 12; seed += 1) {
     const { result, replicas } = watched(seed, { programOf: upgraded });
     expect([seed, result.failure?.lines.at(-1), result.failure?.reason]).toEqual([seed]);
-    const members = replicas.filter(({ raft, store }) => store.appliedIndex === raft.lastIndex);
+    // A run may end while an entry of the leader itself is on its way.
+    const members = replicas.filter(({ raft, store }) => store.appliedIndex === raft.commitIndex);
     const isNew = members.every((replica) => replica.state().release === 'new');
     const levels = members.map(({ store }) => store.formatLevel);
     // Each raise needs a moment in which all members are connected, and a short run may end before the first.

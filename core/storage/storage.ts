@@ -112,6 +112,11 @@ export class Storage {
     return Math.min(this.#log.committed, this.#log.durable);
   }
 
+  /** The commit index in the newest note that was given to the disk. */
+  get notedCommit(): number {
+    return this.#log.notedCommit;
+  }
+
   /** Collects all appends until `uncork` and writes them together. */
   cork(): void {
     this.#log.corked = true;

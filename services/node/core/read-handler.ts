@@ -164,14 +164,16 @@ export class ReadHandler {
    * Begins a watch, or goes on with one of another node. It waits like a linearizable read, so that it misses nothing that
    * was acknowledged before, and does not begin on a node that has lost the leader. With `minRevision` it begins at once.
    */
-  watch(connection: ConnectionId, request: Request, store: Store, now: number): void {
+  watch(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
+    const { store, completeness } = context;
     const operation = resume(admit(request, this.#config.limits), request.position);
     if (operation.kind !== 'watch') {
       this.#replies.refused({ connection, id: request.id }, misplaced(operation));
       return;
     }
-    // A node without data would later send the whole history as new changes.
-    const skipsLeader = request.minRevision > 0 && readableIndexOf(store) > 0;
+    // From an incomplete state, it would send old changes as new ones, and check them against old rights.
+    const isComplete = completeness.reason === null && readableIndexOf(store) > 0;
+    const skipsLeader = request.minRevision > 0 && isComplete;
     const newest = Math.max(store.revision, request.minRevision);
     const from = operation.from ?? (skipsLeader ? startOf(newest + 1) : null);
     // Without a leader, a node that lags looks like a cluster that went back in time, so the watch waits for the revision that it has

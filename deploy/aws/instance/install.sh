@@ -23,10 +23,12 @@ NODES are the private addresses of all nodes, in the same order on every host:
   --certificates FOLDER  use TLS, with the folder that "relevo certs" made for this host
   --join                 join a cluster that already runs, after "relevo member add"
   --artefact FILE|URL    default: the newest relevo-*.tgz next to this script
-  --sha256 SUM           the checksum of the artefact; a URL needs it
+  --sha256 SUM           the checksum of the artefact; a URL needs it, and so does a file of another user
   --delete-data          with remove: delete the data too'
 
 readonly INSTALLED=${RELEVO_HOME:-/opt/relevo}
+# Empty in `curl URL | bash -s`.
+readonly SCRIPT=${BASH_SOURCE[0]:-}
 
 fail() {
   printf 'relevo: %s\n' "${*:2}" >&2
@@ -81,6 +83,7 @@ unpack() {
   if [[ -z $sum ]]; then
     [[ $artefact != *://* ]] || fail 2 'an artefact from a URL needs --sha256 SUM; npm run artefact prints the sum'
     [[ -f $artefact ]] || fail 2 "$artefact: there is no such file"
+    must_be_trusted "$(dirname -- "$artefact")/." "$artefact" "$(readlink -f -- "$artefact")" "$artefact.sha256"
     sum=$(if [[ -f $artefact.sha256 ]]; then cat "$artefact.sha256"; else sha256sum <"$artefact"; fi)
     sum=${sum:0:64}
   fi
@@ -106,6 +109,20 @@ unpack() {
   sync -f "$WORK/release"
   mv -T "$WORK/release" "$RELEASE"
   rm -rf "$WORK"
+}
+
+# must_be_trusted PATH...: the artefact runs as root. So only root, the user of sudo and the owner of this script may have
+# written it. In a folder like /tmp, everybody can add files.
+must_be_trusted() {
+  local path trusted=" 0 $EUID ${SUDO_UID:-0} " remedy='name your artefact with --artefact FILE --sha256 SUM'
+  if [[ -f $SCRIPT ]]; then trusted+="$(stat -L -c %u -- "$SCRIPT") "; fi
+  for path in "$@"; do
+    [[ -e $path ]] || continue
+    [[ $trusted == *" $(stat -c %u -- "$path") "* ]] ||
+      fail 2 "$(printf %q "$path") belongs to another user, $(stat -c %U -- "$path"); $remedy"
+    [[ $(stat -L -c %a -- "$path") != *[2367] || (-d $path && -k $path) ]] ||
+      fail 2 "every user can change $(printf %q "$path"); $remedy"
+  done
 }
 
 artefact_next_to_script() {

@@ -17,7 +17,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/lib/settings.sh"
 
 main() {
-  local url=${1:-} new_name=${2:-} unit
+  local url=${1:-} new_name=${2:-} unit others
   [[ $# == 2 && $new_name =~ ^[a-z][a-z0-9-]{0,30}$ ]] || fail 2 'usage: restore.sh URL CLUSTER_NAME'
   read_configuration
   [[ $CLUSTER_NAME != "$new_name" ]] || fail 2 "the cluster already has the name $new_name; choose a new name for the restored one"
@@ -25,11 +25,12 @@ main() {
   [[ -n $unit ]] || fail 2 "this host is a $ROLE, but only nodes and proxies can be restored"
   if systemctl is-active -q "$unit"; then fail 1 "$unit is running; stop it on every host first, and run this script again"; fi
   if is_node; then replace_data "$url" "$new_name"; fi
-  sed -i '/^CLUSTER_NAME=/d' "$CONFIGURATION"
-  echo "CLUSTER_NAME=$new_name" >>"$CONFIGURATION"
+  others=$(sed '/^CLUSTER_NAME=/d' "$CONFIGURATION")
+  printf '%s\n' "$others" "CLUSTER_NAME=$new_name" | write_file "$CONFIGURATION" 0644
   read_configuration
   if is_node; then STATE=$(sed -n 's/^CLUSTER_STATE=//p' "$SETTINGS/relevo-node/.env"); fi
   write_settings
+  sync -f "$SETTINGS"
   say "$NAME now belongs to $new_name; start $unit after you have restored all hosts"
 }
 
@@ -52,6 +53,7 @@ replace_data() {
     mv -T "$DATA_ROOT/data" "$DATA_ROOT/before-restore-$(date -u +%Y%m%dT%H%M%SZ)"
   fi
   mv -T "$work/data" "$DATA_ROOT/data"
+  sync -f "$DATA_ROOT"
 }
 
 main "$@"

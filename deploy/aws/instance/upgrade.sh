@@ -67,7 +67,7 @@ switch_to() {
 
 activate() {
   use_release "$1"
-  install -m 0644 "$HOME_OF_RELEASES"/current/instance/systemd/* "$UNITS"
+  copy_units
   sync -f "$UNITS" "$HOME_OF_RELEASES"
   systemctl daemon-reload
 }

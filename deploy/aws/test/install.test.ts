@@ -4,6 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   appendFileSync,
+  chmodSync,
+  chownSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -12,6 +14,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import process from 'node:process';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { Host } from './host.js';
 
@@ -267,7 +270,47 @@ test('the service becomes the owner of its files again', () => {
   assert.ok(host.calls().includes(`chown -fhR relevo:relevo ${host.path('data')}`));
 });
 
+test('a full disk does not leave an empty command, which would always succeed', () => {
+  succeeds('client 172.31.0.14 --plaintext');
+  const before = host.read('commands/relevo');
+  const release = '"$(readlink -f "$RELEVO_HOME/current")"';
+  assert.notEqual(
+    host.functions(`ROLE=client; ulimit -c 0 -f 0; use_release ${release}`).status,
+    0,
+  );
+  assert.equal(host.read('commands/relevo'), before);
+});
+
 describe('the artefact', () => {
+  const needsChecksum = (why: RegExp): void => {
+    const { status, output } = install('client 172.31.0.14 --plaintext');
+    assert.equal(status, 2);
+    assert.match(output, why);
+    assert.deepEqual(readdirSync(host.path('opt/releases')), ['first']);
+    succeeds(`client 172.31.0.14 --plaintext --sha256 ${artefact.sum}`);
+  };
+
+  for (const name of ['relevo-0.1.0.tgz', 'relevo-0.1.0.tgz.sha256', '.']) {
+    test(`needs its checksum if every user can change ${name}`, () => {
+      chmodSync(host.path(name), 0o777);
+      needsChecksum(/every user can change/);
+    });
+
+    test(
+      `needs its checksum if another user owns ${name}`,
+      { skip: process.getuid?.() !== 0 },
+      () => {
+        chownSync(host.path(name), 4_321, 4_321);
+        needsChecksum(/belongs to another user/);
+      },
+    );
+  }
+
+  test('of the user is accepted in a folder like /tmp', () => {
+    chmodSync(host.root, 0o1777);
+    succeeds('client 172.31.0.14 --plaintext');
+  });
+
   test('that was damaged on its way is refused', () => {
     appendFileSync(artefact.file, 'more');
     const { status, output } = install(`follower ${LIST} --plaintext`);

@@ -87,10 +87,16 @@ use_release() {
   local release=$1
   ln -sfn "$release" "$HOME_OF_RELEASES/next"
   mv -T "$HOME_OF_RELEASES/next" "$HOME_OF_RELEASES/current"
-  install -D -m 0755 "$HOME_OF_RELEASES/current/instance/relevo" "$COMMAND"
+  install_file 0755 "$HOME_OF_RELEASES/current/instance/relevo" "$COMMAND"
   if [[ $ROLE == proxy ]]; then
-    install -m 0755 "$HOME_OF_RELEASES/current/instance/relevo-dashboard" "$COMMAND-dashboard"
+    install_file 0755 "$HOME_OF_RELEASES/current/instance/relevo-dashboard" "$COMMAND-dashboard"
   fi
+}
+
+# install_file MODE SOURCE TARGET: on a full disk, `install` alone leaves an empty target, and an empty script succeeds.
+install_file() {
+  install -D -m "$1" "$2" "$3.new" || fail 1 "cannot write $3"
+  mv -T "$3.new" "$3"
 }
 
 unit_of_role() {
@@ -101,10 +107,15 @@ unit_of_role() {
   esac
 }
 
+copy_units() {
+  local file
+  for file in "$HOME_OF_RELEASES"/current/instance/systemd/*; do install_file 0644 "$file" "$UNITS/${file##*/}"; done
+}
+
 install_units() {
   local enabled=() unit
   unit=$(unit_of_role)
-  install -m 0644 "$HOME_OF_RELEASES"/current/instance/systemd/* "$UNITS"
+  copy_units
   systemctl daemon-reload
   if [[ -n $unit ]]; then enabled+=("$unit"); fi
   if is_node; then enabled+=(relevo-formed.service); fi

@@ -69,11 +69,6 @@ export class ChangeLog {
     return this.#freedInAll - this.#freedByCompaction;
   }
 
-  /** Approximately how many bytes of compacted changes are not removed yet. */
-  get heldBytes(): number {
-    return Math.max(0, this.#freedByCompaction - this.#freedByRemoval);
-  }
-
   compact(revision: number): void {
     this.#freedByCompaction = this.#freedUpTo(revision);
   }

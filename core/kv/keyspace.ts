@@ -126,11 +126,6 @@ export class Keyspace {
     return Math.min(this.#revision, this.#changes.revisionLeaving(bytes));
   }
 
-  /** Approximately how many bytes of compacted versions are still in memory, for example for a cursor. */
-  get heldBytes(): number {
-    return this.#changes.heldBytes;
-  }
-
   get(key: ByteString): StoredPair | undefined {
     const id = this.#live.get(key);
     return id === undefined ? undefined : this.all.get(id).newest;

@@ -87,6 +87,10 @@ export class SnapshotRestorer {
     this.#progress = new RestoreProgress();
   }
 
+  get isEmpty(): boolean {
+    return this.#progress.lines === 0;
+  }
+
   /** The format level in the head, or the first level if there is no valid head. */
   get formatLevel(): number {
     return this.#progress.head?.formatLevel ?? FIRST_FORMAT;
@@ -285,6 +289,6 @@ function inOrder(last: number, next: number): void {
   if (next <= last) throw new Malformed('is out of order');
 }
 
-function expectCount(what: string, is: number, told: number): void {
+function expectCount(what: string, is: number, told: number | null): void {
   if (is !== told) throw new Malformed(`is missing: the head tells of ${told} ${what}, not ${is}`);
 }

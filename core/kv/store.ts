@@ -559,7 +559,8 @@ export class Store {
    */
   work(steps: number): boolean {
     if (this.#underway !== null) return false;
-    for (const cursor of this.#cursors) if (cursor instanceof DatabaseCursor) cursor.checkMemory();
+    for (const cursor of this.#cursors)
+      if (cursor instanceof DatabaseCursor) cursor.checkMemory('alone');
     const oldestFitting = this.#state.keyspace.revisionHolding(this.#heldBytesMax);
     let oldestMarker = Math.max(this.#heldFrom, oldestFitting);
     for (const { compacted } of this.#cursors) oldestMarker = Math.min(oldestMarker, compacted);
@@ -567,6 +568,12 @@ export class Store {
     const floor = this.#state.rules.compactionSparesMarkers(compacted, oldestMarker);
     this.hasWork = this.#state.keyspace.work(steps, floor);
     return this.hasWork;
+  }
+
+  /** Ends the downloads that use the memory for a second state. Call it before `work` while the node receives one. */
+  makeRoomForState(): void {
+    for (const cursor of this.#cursors)
+      if (cursor instanceof DatabaseCursor) cursor.checkMemory('besideSecondState');
   }
 
   get #heldBytesMax(): number {

@@ -41,8 +41,11 @@ const HISTORY_UNITS = 256;
 /** This number of cursors can always be open. More can if they all together have at most `INDEXED_KEYS_MAX` keys. */
 const CURSORS_MIN = 2;
 const INDEXED_KEYS_MAX = 4_000_000;
-/** A cursor ends when the state and the compacted versions in memory take more than this times the quota. */
-const MEMORY_FACTOR = 1.25;
+/**
+ * A cursor ends when the state and the compacted versions that it holds take more than this times the quota. A host has room for a second
+ * state. A cursor may use most of that room, unless the leader sends such a state.
+ */
+const MEMORY_FACTOR = { alone: 1.75, besideSecondState: 1.25 };
 const NO_MEMORY =
   'the writes during this snapshot leave no memory for it; read it faster, or raise MAX_DATA_BYTES.';
 
@@ -141,10 +144,11 @@ export class DatabaseCursor {
   }
 
   /** Closes it if the versions that it holds back endanger the node. Call it after each compaction, because the client may pause. */
-  checkMemory(): void {
+  checkMemory(situation: keyof typeof MEMORY_FACTOR): void {
     const { quota } = this.#present;
-    const room = quota * MEMORY_FACTOR - Math.min(quota, memoryOf(this.#present));
-    if (this.#keyspace.heldBytes > room) this.close();
+    const room = quota * MEMORY_FACTOR[situation] - Math.min(quota, memoryOf(this.#present));
+    // Older versions do not count: others hold them, so closing this cursor would not free them.
+    if (this.#keyspace.revisionHolding(room) >= Math.max(1, this.compacted)) this.close();
   }
 
   /** Ends the read early. */

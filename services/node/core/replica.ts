@@ -521,6 +521,7 @@ export class Replica {
     if (this.#requests.hasPostponed) this.#requests.resume(this.#requestContext(), this.#now);
     const { store } = this;
     this.#requests.reads.watches.hold(store, this.#now);
+    if (this.#snapshots.hasSecondState) store.makeRoomForState();
     const isCompacting = store.hasWork && store.work(sliceUnitsOf(this.#config));
     this.#work.countAs('applied');
     if (this.#requests.reads.shares.reads > 0 || !this.#health.contact.isSettled)

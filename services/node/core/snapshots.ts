@@ -43,6 +43,11 @@ export class Snapshots {
     this.#incoming = incoming;
   }
 
+  /** A part of the leader's state is in memory, beside that of this node. */
+  get hasSecondState(): boolean {
+    return !this.#incoming.isEmpty;
+  }
+
   /** Writes the next lines of this node's snapshot. Call it at the applier's deadline. */
   writeSlice(now: number): void {
     const { applier, counters, ports } = this.#dependencies;

@@ -2,20 +2,12 @@
  * `cluster.json` in the data folder: the nodes and ports of the cluster. It is written when the folder is created.
  * Afterwards only `formed` changes.
  */
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { IDENTITY } from '../../core/storage/index.js';
-import { clusterIdOf, DIRECTORY_MODE, FILE_MODE, portHolder } from '../../runtime/config/index.js';
+import { clusterIdOf, DIRECTORY_MODE, portHolder } from '../../runtime/config/index.js';
 import { FIRST_NODE_PORT, isPortFree, portsFrom, type NodePorts } from './ports.js';
+import { writeAtomically } from '../../runtime/lifecycle/atomic-file.js';
 import { ClusterError } from './error.js';
 
 export const RECORD_FILE = 'cluster.json';
@@ -83,8 +75,7 @@ function recordOfDefaults(dataDirectory: string): ClusterRecord | null {
 export function writeRecord(dataDirectory: string, record: ClusterRecord): void {
   mkdirSync(dataDirectory, { recursive: true, mode: DIRECTORY_MODE });
   const file = join(dataDirectory, RECORD_FILE);
-  writeFileSync(`${file}.new`, `${JSON.stringify(record, null, 2)}\n`, { mode: FILE_MODE });
-  renameSync(`${file}.new`, file);
+  writeAtomically({ path: file, text: `${JSON.stringify(record, null, 2)}\n` });
 }
 
 export function newRecord(

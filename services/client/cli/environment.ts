@@ -10,7 +10,9 @@ export interface Output {
   readonly isTerminal: boolean;
   /** The width of the terminal; 80 if there is none. */
   readonly columns: number;
-  /** When nobody reads the output any more, the program ends at once. After this call, `listener` is called instead. */
+  /** If the output is a file: waits until it is on the disk. */
+  sync?(): void;
+  /** When the output can't be written any more, the program ends at once. After this call, `listener` is called instead. */
   whenClosed?(listener: () => void): void;
 }
 

@@ -1,5 +1,6 @@
 /** The exit codes, and which failure leads to which code. */
 import { ConfigError } from '../../../runtime/config/index.js';
+import { WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
 import { RelevoError } from '../index.js';
 import type { EvaluatedCluster } from '../../../runtime/rpc/admin.js';
 import { TlsProblem } from '../../../runtime/tls/index.js';
@@ -21,7 +22,11 @@ export const ExitCode = {
   noneToSpare: 6,
   /** There is no leader or no majority, so nothing can be written. */
   notServing: 7,
+  /** A file or standard output could not be written. A change of the cluster may have happened before that. */
+  notWritten: 8,
   interrupted: 130,
+  /** The reader of standard output has left before the end. A shell shows this code for other programs too (SIGPIPE). */
+  outputClosed: 141,
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
@@ -52,6 +57,7 @@ export class Interrupted extends Error {
 export function exitCodeOf(error: unknown): ExitCode | null {
   if (error instanceof UsageError || error instanceof ConfigError) return ExitCode.usage;
   if (error instanceof TlsProblem || error instanceof WrongCluster) return ExitCode.usage;
+  if (error instanceof WriteFailed) return ExitCode.notWritten;
   if (error instanceof StatusUnavailable) return ExitCode.unavailable;
   if (error instanceof AdminRefused) return ExitCode.negative;
   if (error instanceof AdminUnknown) return ExitCode.unknown;

@@ -2,9 +2,10 @@
  * The history of the prompt, in its own file. Only its owner can read the file, because it contains keys and values.
  * The newest line is last.
  */
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { DIRECTORY_MODE, FILE_MODE } from '../../../runtime/config/index.js';
+import { DIRECTORY_MODE } from '../../../runtime/config/index.js';
+import { writeAtomically } from '../../../runtime/lifecycle/atomic-file.js';
 
 /** Newest first, as node:readline expects it. Empty if there is no file. */
 export function readHistory(file: string): string[] {
@@ -21,8 +22,7 @@ export function saveHistory(file: string, newestFirst: readonly string[]): strin
   try {
     mkdirSync(dirname(file), { recursive: true, mode: DIRECTORY_MODE });
     const content = newestFirst.map((line) => `${line}\n`).reverse();
-    writeFileSync(`${file}.new`, content.join(''), { mode: FILE_MODE });
-    renameSync(`${file}.new`, file);
+    writeAtomically({ path: file, text: content.join('') });
     return null;
   } catch (error) {
     return error instanceof Error ? error.message : String(error);

@@ -23,16 +23,11 @@ export async function runProgram(verbs: readonly Verb[]): Promise<void> {
     historyFile: homeHistoryFile(process.env),
   };
   try {
-    finish(await runCli(process.argv.slice(2), verbs, cli, terminal, interrupt.signal));
+    await cli.exit(await runCli(process.argv.slice(2), verbs, cli, terminal, interrupt.signal));
   } catch (error) {
     const exit = exitCodeOf(error);
     if (exit === null) throw error;
     cli.stderr.write(`relevo: ${error instanceof Error ? error.message : String(error)}\n`);
-    finish(exit);
+    await cli.exit(exit);
   }
-}
-
-/** Exits even if a connection is still open, but only after all output was written. */
-function finish(exit: ExitCode): void {
-  process.stdout.write('', () => process.exit(exit));
 }

@@ -30,7 +30,9 @@ Exit codes:
     2  wrong usage, or refused request
     3  cluster unavailable; nothing was changed
     4  unknown outcome; see the output for a safe repeat
+    8  a file or the output could not be written
   130  interrupted (Ctrl+C)
+  141  the reader of the output has left
 If nodes are not healthy, cluster and doctor return:
     5  writes work, even if one more node fails
     6  writes work, but stop if one more node fails

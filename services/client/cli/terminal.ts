@@ -7,18 +7,34 @@ import { settingsDirectory, invocationDirectory } from '../../../runtime/config/
 import { Relevo } from '../index.js';
 import { PROGRAM } from '../../../core/call/versions.js';
 import { StatusClient } from './status-client.js';
-import type { Output, CliEnvironment } from './environment.js';
+import { ExitCode } from './exit-code.js';
+import { StandardStream } from './standard-stream.js';
+import type { CliEnvironment } from './environment.js';
 
-export function terminalEnvironment(): CliEnvironment {
+interface ProcessEnvironment extends CliEnvironment {
+  /** Ends the process after all output was written, even if a connection is still open. If output was lost, the code is never 0. */
+  exit(code: ExitCode): Promise<never>;
+}
+
+export function terminalEnvironment(): ProcessEnvironment {
+  // A lost note must not end the work, nor change its exit code.
+  const stderr = new StandardStream(process.stderr, () => undefined);
+  const stdout: StandardStream = new StandardStream(process.stdout, () =>
+    process.exit(reportLoss(stdout, stderr)),
+  );
   return {
+    exit: async (code) => {
+      await Promise.all([stdout.flushed(), stderr.flushed()]);
+      process.exit(code === ExitCode.ok ? reportLoss(stdout, stderr) : code);
+    },
     command: process.env['npm_lifecycle_event'] === 'client' ? 'npm run client --' : 'relevo',
     version: version(),
     program: PROGRAM,
     environment: process.env,
     directory: settingsDirectory(process.env, process.cwd()),
     folder: invocationDirectory(process.env, process.cwd()),
-    stdout: outputOf(process.stdout),
-    stderr: outputOf(process.stderr),
+    stdout,
+    stderr,
     readInput: async () => {
       const chunks: Buffer[] = [];
       for await (const chunk of process.stdin as AsyncIterable<Buffer>) chunks.push(chunk);
@@ -28,6 +44,17 @@ export function terminalEnvironment(): CliEnvironment {
     openStatus: (endpoints, tls, clusterId) => new StatusClient(endpoints, tls, clusterId),
     now: () => performance.now(),
   };
+}
+
+/** Returns 0 if no output was lost. A reader that leaves early, as in `relevo ls | head`, needs no message. */
+function reportLoss({ failure, isTerminal }: StandardStream, stderr: StandardStream): ExitCode {
+  if (failure === null) return ExitCode.ok;
+  // A terminal that was closed gives EIO.
+  if (failure.code === (isTerminal ? 'EIO' : 'EPIPE')) return ExitCode.outputClosed;
+  stderr.write(
+    `relevo: cannot write standard output: ${failure.message}; the output is incomplete\n`,
+  );
+  return ExitCode.notWritten;
 }
 
 /** Searches upwards for package.json, because the built file is in another folder than the source. */
@@ -41,31 +68,4 @@ function version(): string {
 
 export function homeHistoryFile(environment: CliEnvironment['environment']): string {
   return environment['RELEVO_HISTORY'] ?? join(homedir(), '.relevo_history');
-}
-
-function outputOf(stream: NodeJS.WriteStream): Output {
-  // The program that reads our output may stop early (`relevo ls | head`). Then there is usually nothing left to do.
-  let closed = (): void => process.exit(0);
-  stream.on('error', (error: NodeJS.ErrnoException) => {
-    // A terminal that was closed gives EIO.
-    if (error.code === 'EPIPE' || (error.code === 'EIO' && isTerminal(stream))) closed();
-    else throw error;
-  });
-  return {
-    write: (data) => stream.write(data),
-    whenClosed: (listener) => {
-      closed = listener;
-    },
-    get isTerminal() {
-      return isTerminal(stream);
-    },
-    get columns() {
-      return isTerminal(stream) && stream.columns > 0 ? stream.columns : 80;
-    },
-  };
-}
-
-/** If there is no terminal, Node gives `undefined`, although its types say `boolean`. */
-function isTerminal({ isTTY }: { readonly isTTY?: boolean }): boolean {
-  return isTTY === true;
 }

@@ -1,8 +1,9 @@
 /** Runs one scenario, prints its progress, and saves files and a report if requested. */
 import { createHash } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, tmpdir, release } from 'node:os';
 import { join } from 'node:path';
+import { writeAtomically } from '../../../runtime/lifecycle/atomic-file.js';
 import { rulesOf } from '../../../simulator/mutants/rules.js';
 import type { Lesson } from '../files.js';
 import {
@@ -89,8 +90,10 @@ async function perform(
 function writeReport(directory: string, evidence: Evidence, tell: Say): void {
   mkdirSync(directory, { recursive: true });
   const file = join(directory, evidence.scenario);
-  writeFileSync(`${file}.md`, markdownReport(evidence));
-  writeFileSync(`${file}.html`, htmlReport(evidence));
+  writeAtomically(
+    { path: `${file}.md`, text: markdownReport(evidence), mode: 0o644 },
+    { path: `${file}.html`, text: htmlReport(evidence), mode: 0o644 },
+  );
   tell(`report: ${file}.md, ${file}.html`);
 }
 

@@ -1,0 +1,180 @@
+/** The one way in which a command writes a file: it gets its name only when it is complete and on the disk. */
+import { randomBytes } from 'node:crypto';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  ftruncateSync,
+  linkSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeSync,
+} from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import process from 'node:process';
+import { FILE_MODE } from '../config/file-modes.js';
+
+/** A file or a stream could not be written. The message names it, and the cause. */
+export class WriteFailed extends Error {
+  override readonly name = 'WriteFailed';
+
+  constructor(target: string, cause: unknown) {
+    super(`cannot write ${target}: ${(cause as Error).message}`, { cause });
+  }
+}
+
+export interface AtomicFileOptions {
+  /** Default: only the owner has access. */
+  readonly mode?: number;
+  /** False: `commit` fails if the file exists by then. Default: true. */
+  readonly replaces?: boolean;
+}
+
+/** The name of the file, the id of the writing process, and a random part, because containers have equal process ids. */
+const DRAFT = /^(.*)\.(\d+)-[0-9a-f]{8}\.tmp$/s;
+
+/**
+ * Writes to a draft of its own beside `path`, so that two writers never mix their bytes. The constructor and the methods throw
+ * `WriteFailed`, and then remove the draft.
+ */
+export class AtomicFile {
+  readonly #path: string;
+  readonly #draft: string;
+  readonly #replaces: boolean;
+  /** Null: closed. */
+  #file: number | null = null;
+  #size = 0;
+
+  constructor(path: string, { mode = FILE_MODE, replaces = true }: AtomicFileOptions = {}) {
+    this.#path = path;
+    this.#draft = `${path}.${process.pid}-${randomBytes(4).toString('hex')}.tmp`;
+    this.#replaces = replaces;
+    try {
+      // A rename would replace a device, a pipe or a link itself, and its reader would get nothing.
+      if (lstatSync(path, { throwIfNoEntry: false })?.isFile() === false)
+        throw new Error('it is not a regular file');
+      removeDeadDrafts(path);
+      this.#file = openSync(this.#draft, 'wx', mode);
+    } catch (error) {
+      throw new WriteFailed(path, error);
+    }
+  }
+
+  write(part: Uint8Array): void {
+    this.#attempt((file) => {
+      for (let at = 0; at < part.length;) {
+        at += writeSync(file, part, at, part.length - at, this.#size + at);
+      }
+    });
+    this.#size += part.length;
+  }
+
+  /** Discards everything that was written. */
+  restart(): void {
+    this.#attempt((file) => ftruncateSync(file, 0));
+    this.#size = 0;
+  }
+
+  /** Gives the file its name. */
+  commit(): void {
+    this.#attempt((file) => {
+      fsyncSync(file);
+      this.#close();
+      if (this.#replaces) renameSync(this.#draft, this.#path);
+      else renameToNewName(this.#draft, this.#path);
+      syncDirectory(dirname(this.#path));
+    });
+  }
+
+  /** Removes the draft. Does nothing after `commit`. */
+  abandon(): void {
+    try {
+      this.#close();
+    } finally {
+      rmSync(this.#draft, { force: true });
+    }
+  }
+
+  #close(): void {
+    const file = this.#file;
+    this.#file = null;
+    if (file !== null) closeSync(file);
+  }
+
+  #attempt(step: (file: number) => void): void {
+    try {
+      if (this.#file === null) throw new Error('it is closed');
+      step(this.#file);
+    } catch (error) {
+      this.abandon();
+      throw new WriteFailed(this.#path, error);
+    }
+  }
+}
+
+export interface TextFile extends Pick<AtomicFileOptions, 'mode'> {
+  readonly path: string;
+  readonly text: string;
+}
+
+/** Writes all files before it replaces the first, so a full disk does not separate files that belong together. Throws `WriteFailed`. */
+export function writeAtomically(...files: readonly TextFile[]): void {
+  const drafts: AtomicFile[] = [];
+  try {
+    for (const file of files) {
+      const draft = new AtomicFile(file.path, file);
+      drafts.push(draft);
+      draft.write(new TextEncoder().encode(file.text));
+    }
+    for (const draft of drafts) draft.commit();
+  } finally {
+    for (const draft of drafts) draft.abandon();
+  }
+}
+
+/** Makes the names in a directory durable. Windows can't sync directories. */
+export function syncDirectory(path: string): void {
+  if (process.platform === 'win32') return;
+  const directory = openSync(path, 'r');
+  try {
+    fsyncSync(directory);
+  } finally {
+    closeSync(directory);
+  }
+}
+
+/** Unlike a rename, a link fails if the name exists. */
+function renameToNewName(from: string, to: string): void {
+  try {
+    linkSync(from, to);
+  } catch (cause) {
+    if (existsSync(to)) throw new Error('another program has created it meanwhile', { cause });
+    // Some file systems have no links, such as FAT.
+    renameSync(from, to);
+  }
+  rmSync(from, { force: true });
+}
+
+/** A killed process leaves its draft. One on another host looks dead too: its `commit` then fails. */
+function removeDeadDrafts(path: string): void {
+  for (const name of readdirSync(dirname(path))) {
+    const [, target, processId] = DRAFT.exec(name) ?? [];
+    if (target !== basename(path) || !isDead(Number(processId))) continue;
+    try {
+      rmSync(join(dirname(path), name));
+    } catch {
+      // The draft of another user is no obstacle.
+    }
+  }
+}
+
+function isDead(processId: number): boolean {
+  try {
+    return !process.kill(processId, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ESRCH';
+  }
+}

@@ -121,6 +121,32 @@ test('a certificate is renewed if its host names change', async () => {
   expect(own('proxies/p1/server').checkHost('other.internal')).toBe('other.internal');
 });
 
+test('a certificate whose key was replaced by an interrupted run is renewed', async () => {
+  await ensure([P1]);
+  const { key } = issuedIn(join(directory, 'proxies/p1/client'));
+  writeFileSync(join(directory, 'proxies/p1/server.key'), key);
+  expect(await ensure([P1])).toMatchObject({ 'proxies/p1/server.pem': 'renewed' });
+});
+
+test.each(['authorities', 'authorities/client-ca.key'])(
+  'without %s, no certificate is replaced',
+  async (lost) => {
+    await ensure([ME]);
+    const before = issuedIn(join(directory, 'clients/me/client'));
+    rmSync(join(directory, lost), { recursive: true });
+    await expect(ensure([ME])).rejects.toThrow(/is missing; put it back/);
+    expect(issuedIn(join(directory, 'clients/me/client'))).toEqual(before);
+  },
+);
+
+test('a process whose hosts are unknown must be listed again', async () => {
+  await ensure([P1]);
+  rmSync(join(directory, 'proxies/p1/server.pem'));
+  const folder = new CertificateFolder(directory, TERMS);
+  expect(() => folder.known()).toThrow(/list p1 in --proxies again/);
+  expect(folder.known([P1])).toEqual([]);
+});
+
 test('invalid files cause an error and are not overwritten', async () => {
   await ensure([ADA]);
   writeFileSync(join(directory, 'nodes/ada/peer.pem'), 'noise');

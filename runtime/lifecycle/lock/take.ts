@@ -36,12 +36,15 @@ export interface LockOptions {
 /** Another process has the directory. */
 export class DirectoryHeld extends StartRefused {
   override readonly name = 'DirectoryHeld';
+  /** The process and its host, in words. */
+  readonly holder: string;
 
   constructor(directory: string, { record }: FoundLock) {
     super(
       `the data directory ${directory} is in use by ${holderOf(record)}; ` +
         'stop that process first, or set DATA_DIR to another directory (but not to a copy of this one)',
     );
+    this.holder = holderOf(record);
   }
 }
 

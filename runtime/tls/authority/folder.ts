@@ -2,17 +2,10 @@
  * The certificates of one cluster in one folder: two authorities, and a folder for each process. That folder contains
  * exactly the files that the process needs (../README.md), and is copied to its host.
  */
-import { X509Certificate } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeAtomically, type TextFile } from '../../lifecycle/atomic-file.js';
 import { hasSigned } from '../chains.js';
 import { commonNameOf, nodeOf, nodeUri, PROXY_URI } from '../names.js';
 import { Authority, type Issued, type Subject } from './authority.js';
@@ -55,6 +48,11 @@ export interface CertificateOptions {
   readonly now: number;
 }
 
+/** A file that can't be made again is missing. The message says what to do. */
+export class IncompleteFolder extends Error {
+  override readonly name = 'IncompleteFolder';
+}
+
 const FOLDERS = { node: 'nodes', proxy: 'proxies', client: 'clients' } as const;
 const GIT_IGNORE = join('authorities', '.gitignore');
 const THIS_MACHINE = ['localhost', '127.0.0.1', '::1'];
@@ -93,12 +91,18 @@ export class CertificateFolder {
     this.#terms = terms;
   }
 
-  /** The processes that have a folder. */
-  known(): Process[] {
+  get hasProcesses(): boolean {
+    return Object.values(FOLDERS).some((name) => existsSync(join(this.#directory, name)));
+  }
+
+  /** The processes that have a folder, without those in `except`. Throws IncompleteFolder. */
+  known(except: readonly Process[] = []): Process[] {
     return (['node', 'proxy', 'client'] as const).flatMap((kind) => {
       const folder = join(this.#directory, FOLDERS[kind]);
       if (!existsSync(folder)) return [];
-      return readdirSync(folder).map((name) => this.#processIn(kind, name));
+      return readdirSync(folder)
+        .filter((name) => !except.some((each) => each.kind === kind && each.name === name))
+        .map((name) => this.#processIn(kind, name));
     });
   }
 
@@ -113,10 +117,10 @@ export class CertificateFolder {
     if (step === 'drop' && reached !== null) this.#refuseOld();
     // The rotation is already complete.
     if (step === 'drop' && reached === null) return this.ensure(this.known());
+    this.#refuseLostAuthority();
     if (step === 'trust') await this.#makeNext();
     if (step !== reached) {
-      const { path, text } = rotationFile(step);
-      this.#writeText(path, text, 0o600);
+      this.#writeFiles(rotationFile(step));
     }
     if (step !== 'drop') return this.ensure(this.known());
     this.#promoteNext();
@@ -163,9 +167,10 @@ export class CertificateFolder {
 
   /**
    * Creates missing certificates, and renews those that expire soon or have other names. Returns what happened to each
-   * certificate. Throws Error if a file can't be written, or is not a certificate.
+   * certificate. Throws WriteFailed, IncompleteFolder, and Error if a file is not a certificate.
    */
   async ensure(processes: readonly Process[]): Promise<readonly Certificate[]> {
+    this.#refuseLostAuthority();
     this.#done.length = 0;
     const step = stepReached(this.#directory);
     for (const name of AUTHORITIES) await this.#ensureAuthority(name, step);
@@ -173,6 +178,15 @@ export class CertificateFolder {
       for (const name of certificatesOf(process)) await this.#ensureCertificate(process, name);
     }
     return [...this.#done];
+  }
+
+  /** A new authority would replace all certificates with some that no running process trusts. */
+  #refuseLostAuthority(): void {
+    const lost = AUTHORITIES.map(currentOf).find((path) => this.#read(path) === null);
+    if (lost === undefined || !this.hasProcesses) return;
+    throw new IncompleteFolder(
+      `${join(this.#directory, lost)}.key or its .pem is missing; put it back. For new authorities, use an empty directory`,
+    );
   }
 
   async #ensureAuthority(name: AuthorityName, step: RotationStep | null): Promise<void> {
@@ -207,17 +221,15 @@ export class CertificateFolder {
     const issued = isGood ? own : await authority.sign(subject, this.#terms.days, this.#terms.now);
     if (!isGood) this.#write(path, issued);
     const authorities = join(folder, `${SIGNER[name]}-ca.pem`);
-    if (this.#text(authorities) !== trusted) this.#writeText(authorities, trusted, 0o644);
+    if (this.#text(authorities) !== trusted)
+      this.#writeFiles({ path: authorities, text: trusted, mode: 0o644 });
     this.#note(`${path}.pem`, issued, isGood ? 'kept' : own === null ? 'made' : 'renewed');
   }
 
-  /** True if the certificate is valid for long enough, has these names, and was signed by this authority. */
-  #isGood(
-    { certificate }: Pick<Issued, 'certificate'>,
-    subject: Subject,
-    authority: Authority,
-  ): boolean {
+  /** True if the certificate belongs to its key, is valid for long enough, has these names, and was signed by this authority. */
+  #isGood({ certificate, key }: Issued, subject: Subject, authority: Authority): boolean {
     const own = new X509Certificate(certificate);
+    if (!own.checkPrivateKey(createPrivateKey(key))) return false;
     if (commonNameOf(own) !== subject.name) return false;
     const { now, renewDays } = this.#terms;
     const lasts = Date.parse(own.validTo) > now + renewDays * DAY_MS;
@@ -228,14 +240,18 @@ export class CertificateFolder {
   }
 
   #processIn(kind: Process['kind'], name: string): Process {
-    const file = kind === 'client' ? 'client' : 'server';
-    const found = this.#read(join(FOLDERS[kind], name, file));
-    const own = found === null ? null : new X509Certificate(found.certificate);
-    const hosts = own === null ? [] : namesIn(own).filter((host) => !isThisMachine(host));
-    if (kind !== 'node') return { kind, name, hosts };
-    const peer = this.#read(join(FOLDERS[kind], name, 'peer'));
-    const nodeId =
-      peer === null ? null : nodeOf(new X509Certificate(peer.certificate).subjectAltName);
+    if (kind === 'client') return { kind, name, hosts: [] };
+    const certificateIn = (file: string): X509Certificate => {
+      const path = join(FOLDERS[kind], name, file);
+      const text = this.#text(path);
+      if (text !== null) return new X509Certificate(text);
+      throw new IncompleteFolder(
+        `${join(this.#directory, path)} is missing; list ${name} in --${FOLDERS[kind]} again, or remove its folder`,
+      );
+    };
+    const hosts = namesIn(certificateIn('server.pem')).filter((host) => !isThisMachine(host));
+    if (kind === 'proxy') return { kind, name, hosts };
+    const nodeId = nodeOf(certificateIn('peer.pem').subjectAltName);
     if (nodeId === null)
       throw new Error(`${join(FOLDERS[kind], name, 'peer.pem')} contains no node id`);
     return { kind, name, hosts, nodeId };
@@ -260,16 +276,17 @@ export class CertificateFolder {
   /** Writes the key first. A process that reads in between finds a pair that does not match, and reads again later. */
   #write(path: string, { certificate, key }: Issued): void {
     // The folder may be inside a repository, under any name.
-    if (this.#text(GIT_IGNORE) === null) this.#writeText(GIT_IGNORE, '*\n', 0o600);
-    this.#writeText(`${path}.key`, key, 0o600);
-    this.#writeText(`${path}.pem`, certificate, 0o644);
+    if (this.#text(GIT_IGNORE) === null) this.#writeFiles({ path: GIT_IGNORE, text: '*\n' });
+    this.#writeFiles(
+      { path: `${path}.key`, text: key },
+      { path: `${path}.pem`, text: certificate, mode: 0o644 },
+    );
   }
 
-  #writeText(path: string, text: string, mode: number): void {
-    const whole = join(this.#directory, path);
-    mkdirSync(join(whole, '..'), { recursive: true, mode: 0o700 });
-    writeFileSync(`${whole}.new`, text, { mode });
-    renameSync(`${whole}.new`, whole);
+  #writeFiles(...relative: readonly TextFile[]): void {
+    const files = relative.map((file) => ({ ...file, path: join(this.#directory, file.path) }));
+    for (const { path } of files) mkdirSync(join(path, '..'), { recursive: true, mode: 0o700 });
+    writeAtomically(...files);
   }
 }
 

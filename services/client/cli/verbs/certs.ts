@@ -6,6 +6,7 @@ import type {
 } from '../../../../runtime/tls/authority/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
+import { whileLocked } from '../locked-directory.js';
 import { wholeNumber } from '../settings.js';
 import { numberOption, required, type Options, type Verb } from '../verb.js';
 
@@ -45,20 +46,27 @@ export const certs: Verb = {
       throw new UsageError(`--days ${days}: expected 1 to ${AUTHORITY_DAYS} days`);
     }
     // Loaded here, because only this verb needs the library.
-    const { CertificateFolder } = await import('../../../../runtime/tls/authority/index.js');
+    const { CertificateFolder, IncompleteFolder } =
+      await import('../../../../runtime/tls/authority/index.js');
     const terms = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
     const folder = new CertificateFolder(directory, terms);
     const { rotateAuthority } = options;
-    if (typeof rotateAuthority === 'string') return rotate(invocation, folder, rotateAuthority);
-    const processes = merged(folder.known(), asked(options));
-    if (processes.length === 0) {
+    const given = asked(options);
+    if (given.length === 0 && !folder.hasProcesses) {
       throw new UsageError(
         `${directory} has no certificates yet; list the processes that need one: --nodes 6787=ada@10.0.0.1,... --proxies p1@10.0.0.9 --clients me`,
       );
     }
     const hint = `copy the folder of each process to its host, and set TLS_DIR to it; keep ${directory}/authorities secret`;
-    show(invocation, await folder.ensure(processes), hint);
-    return ExitCode.ok;
+    try {
+      return await whileLocked(directory, async () => {
+        if (typeof rotateAuthority === 'string') return rotate(invocation, folder, rotateAuthority);
+        show(invocation, await folder.ensure(merged(folder, given)), hint);
+        return ExitCode.ok;
+      });
+    } catch (error) {
+      throw error instanceof IncompleteFolder ? new UsageError(error.message) : error;
+    }
   },
 };
 
@@ -103,10 +111,8 @@ function show({ print }: Invocation, certificates: readonly Certificate[], hint:
 }
 
 /** An entry that was given replaces the known entry with the same kind and name. */
-function merged(known: readonly Process[], given: readonly Process[]): Process[] {
-  const isGiven = ({ kind, name }: Process): boolean =>
-    given.some((each) => each.kind === kind && each.name === name);
-  const all = [...known.filter((each) => !isGiven(each)), ...given];
+function merged(folder: CertificateFolder, given: readonly Process[]): Process[] {
+  const all = [...folder.known(given), ...given];
   const ids = all.flatMap(({ nodeId }) => (nodeId === undefined ? [] : [nodeId]));
   const twice = ids.find((id, at) => ids.indexOf(id) !== at);
   if (twice !== undefined) throw new UsageError(`two nodes have the id ${twice}`);

@@ -5,6 +5,8 @@ import { SnapshotMalformed } from './snapshot-restore.js';
 import { EPOCH_MAX } from './epoch.js';
 import { FIRST_FORMAT, FIRST_RELEASE_FORMAT } from './format-level.js';
 import { Malformed } from './json-members.js';
+import { MEMORY_OF_KEY } from './keyspace.js';
+import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from './lease-table.js';
 import {
   headLine,
   keyLine,
@@ -30,7 +32,7 @@ const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
  * are only keys, every release can read it. A backup of a running cluster does not count the others here, because they are
  * read after the keys.
  */
-export function backupHead(revision: number, keys: number, tables = NO_TABLES): string {
+export function backupHead(revision: number, keys: number | null, tables = NO_TABLES): string {
   return headLine({ ...headOf(revision, keys, tables), epoch: 0 });
 }
 
@@ -47,7 +49,11 @@ export function movedHead(
   return headLine({ ...headOf(revision, keys, tables), compacted, epoch: 'moved' });
 }
 
-function headOf(revision: number, keys: number, tables: BackupTables): Omit<StateHead, 'epoch'> {
+function headOf(
+  revision: number,
+  keys: number | null,
+  tables: BackupTables,
+): Omit<StateHead, 'epoch'> {
   const [leases, auth] = [tables.leases.size, authLineCount(tables.auth.withoutLogins())];
   const formatLevel = leases + auth === 0 ? FIRST_FORMAT : FIRST_RELEASE_FORMAT;
   const others = { sessions: 0, members: 0, leases, auth, formatLevel };
@@ -72,6 +78,10 @@ export interface RestoredHead extends BackupTables {
   readonly keys: number;
   /** The revision of the backup. */
   readonly revision: number;
+  /** At most how many bytes the new state takes, as the quota counts them. */
+  readonly memory: number;
+  /** The largest key with its value, in bytes. */
+  readonly pairBytesMax: number;
 }
 
 /**
@@ -86,6 +96,8 @@ export class BackupCheck {
   #fault: string | null = null;
   #head: StateHead | null = null;
   #keys = 0;
+  #memoryOfKeys = 0;
+  #pairBytesMax = 0;
   readonly #leases = new Map<LeaseId, number>();
   readonly #auth = new AuthReader();
   /** How many keys each lease has. */
@@ -109,7 +121,7 @@ export class BackupCheck {
     if (this.#fault !== null) throw new SnapshotMalformed(this.#lines, this.#fault);
     const head = this.#head;
     if (head === null) throw new SnapshotMalformed(1, 'is missing: the head comes first');
-    if (this.#keys !== head.keys) {
+    if (head.keys !== null && this.#keys !== head.keys) {
       const problem = `is missing: the head tells of ${head.keys} keys, not ${this.#keys}`;
       throw new SnapshotMalformed(this.#lines + 1, problem);
     }
@@ -126,7 +138,8 @@ export class BackupCheck {
     for (const [lease, count] of this.#keysOf) if (!this.#leases.has(lease)) keys -= count;
     const tables = { leases: this.#leases, auth: this.#auth.auth };
     const line = restoredHead(revision, keys, tables);
-    return { line, keys, ...tables, revision };
+    const memory = this.#memoryOfKeys + tables.leases.size * MEMORY_OF_LEASE + tables.auth.memory;
+    return { line, keys, ...tables, revision, memory, pairBytesMax: this.#pairBytesMax };
   }
 
   #look(text: string): void {
@@ -143,12 +156,15 @@ export class BackupCheck {
       this.#isPastKeys = true;
       return;
     }
-    const { key, modRevision, lease } = line.pair;
+    const { key, value, modRevision, lease } = line.pair;
     if (key === '') throw new Malformed('has an empty key');
     if (this.#isPastKeys || key <= this.#lastKey) throw new Malformed('is out of order');
     if (modRevision > this.#head.revision) throw new Malformed('is newer than the state');
     this.#lastKey = key;
     this.#keys += 1;
+    const bytes = key.length + value.length;
+    this.#pairBytesMax = Math.max(this.#pairBytesMax, bytes);
+    this.#memoryOfKeys += MEMORY_OF_KEY + bytes + (lease === 0 ? 0 : MEMORY_OF_ATTACHMENT);
     if (lease !== 0) this.#keysOf.set(lease, (this.#keysOf.get(lease) ?? 0) + 1);
   }
 }

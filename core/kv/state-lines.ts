@@ -37,7 +37,8 @@ export interface StateHead {
   readonly compacted: number;
   /** See `State.nextCompact`. Left out if it is `nextCompactAfter(compacted)`. */
   readonly nextCompact?: number | undefined;
-  readonly keys: number;
+  /** Null in a backup: a node may know the number only when it has sent the last key. */
+  readonly keys: number | null;
   readonly sessions: number;
   readonly members: number;
   /** Left out if there are none. */
@@ -195,7 +196,7 @@ function headOf(members: JsonMembers): StateHead {
     compacted: countMember(members, 'compacted'),
     nextCompact:
       members['nextCompact'] === undefined ? undefined : countMember(members, 'nextCompact'),
-    keys: countMember(members, 'keys'),
+    keys: members['keys'] === null ? null : countMember(members, 'keys'),
     sessions: countMember(members, 'sessions'),
     members: countMember(members, 'members'),
     leases: optionalCount(members, 'leases', 0),

@@ -189,7 +189,7 @@ export interface KeyHistory {
 export interface RangePart {
   readonly pairs: readonly Pair[];
   readonly revision: number;
-  /** The number of keys in the whole range. For a range at an old revision, only the last part knows it. */
+  /** The number of keys in the whole range. Only the last part is sure to have it: earlier ones may have a lower number. */
   readonly count: number;
   /** The answer starts, or starts again because its node was lost. All earlier parts must be discarded. */
   readonly isFirst: boolean;

@@ -3,7 +3,8 @@ import { createHash, randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { keyLine } from '../../core/kv/index.js';
-import { BackupFile, BackupWriter } from '../../services/client/cli/backup-output.js';
+import { AtomicFile } from '../../runtime/lifecycle/atomic-file.js';
+import { BackupWriter } from '../../services/client/cli/backup-output.js';
 
 const VALUE_BYTES = 100 * 1024;
 /** Text that does not compress. */
@@ -17,8 +18,8 @@ export const valueAt = (number: number): string => `${number} ${TEXT}`.slice(0, 
 export function writeBackup(file: string, mib: number): string {
   const hash = createHash('sha256');
   const keys = keysOf(mib);
-  const writer = new BackupWriter(new BackupFile(file), 'written-by-a-test');
-  writer.begin(keys + 1, keys);
+  const writer = new BackupWriter(new AtomicFile(file), 'written-by-a-test');
+  writer.begin(keys + 1);
   for (let number = 0; number < keys; number += 1) {
     const revision = number + 2;
     const line = keyLine({
@@ -32,7 +33,7 @@ export function writeBackup(file: string, mib: number): string {
     hash.update(line).update('\n');
     writer.addLines([line]);
   }
-  writer.end();
+  writer.end(keys);
   return hash.digest('hex');
 }
 

@@ -31,7 +31,9 @@ export interface Trip {
 export async function relevo(what: string, ...words: readonly string[]): Promise<Step> {
   const began = performance.now();
   const line = ['--import', TELL_PEAK, RELEVO, ...words, '-o', 'json'];
-  const { stderr } = await promisify(execFile)(process.execPath, line);
+  // The largest file never goes to a node, so it need not fit this host.
+  const env = { ...process.env, MAX_DATA_BYTES: '16GiB' };
+  const { stderr } = await promisify(execFile)(process.execPath, line, { env });
   return {
     what,
     isCommand: true,

@@ -28,9 +28,8 @@ beforeAll(async () => {
   const client = await cluster.connect();
   await client.put('secret', 'value');
   await client.close();
-  // What an earlier attempt, or another user, has left there.
-  writeFileSync(at('backup.tmp'), '', { mode: 0o666 });
-  await relevo('backup', at('backup'), '--endpoints', cluster.endpoints.join(','));
+  writeFileSync(at('backup'), '', { mode: 0o666 });
+  await relevo('backup', at('backup'), '--force', '--endpoints', cluster.endpoints.join(','));
 });
 
 afterAll(async () => {
@@ -68,7 +67,7 @@ test('a running cluster: data, snapshots, locks, sockets, logs and the audit log
   expect([at('cluster'), at('audit.jsonl')].flatMap(wrongModesIn)).toEqual([]);
 });
 
-test('a backup, also if its temporary file existed, and the directory that is restored from it', async () => {
+test('a backup, also if it replaces a public file, and the directory that is restored from it', async () => {
   await relevo('restore', at('backup'), '--nodes', '6787=127.0.0.1:6787', at('restored', 'ada'));
   expect([at('backup'), at('restored')].flatMap(wrongModesIn)).toEqual([]);
 });

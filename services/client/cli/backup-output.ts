@@ -1,16 +1,6 @@
 /** Writes backups: the lines, and where they go, which is a file or standard output. */
 import { createHash } from 'node:crypto';
-import {
-  closeSync,
-  fsyncSync,
-  ftruncateSync,
-  openSync,
-  renameSync,
-  rmSync,
-  writeSync,
-} from 'node:fs';
-import { dirname } from 'node:path';
-import { FILE_MODE } from '../../../runtime/config/index.js';
+import type { AtomicFile } from '../../../runtime/lifecycle/atomic-file.js';
 import {
   backupHead,
   tableLines,
@@ -19,65 +9,22 @@ import {
   type Pair,
 } from '../../../core/kv/index.js';
 import { backupWriter, type LineFileWriter } from '../../../core/storage/index.js';
-import { syncDirectory } from './directory.js';
 import { UsageError } from './exit-code.js';
 import type { Output } from './environment.js';
 
-export interface BackupOutput {
-  write(part: Uint8Array): void;
-  /** Discards everything that was written. Throws if that is not possible. */
-  restart(): void;
-  /** The backup is complete. */
-  end(): void;
-  /** The backup will not be completed. */
-  abandon(): void;
-}
-
-/** The file appears only when it is complete and on disk. */
-export class BackupFile implements BackupOutput {
-  readonly #path: string;
-  readonly #unfinished: string;
-  readonly #file: number;
-  #size = 0;
-
-  constructor(path: string) {
-    this.#path = path;
-    this.#unfinished = `${path}.tmp`;
-    // An existing file would keep its mode and its owner.
-    rmSync(this.#unfinished, { force: true });
-    this.#file = openSync(this.#unfinished, 'wx', FILE_MODE);
-  }
-
-  write(part: Uint8Array): void {
-    for (let at = 0; at < part.length;) {
-      at += writeSync(this.#file, part, at, part.length - at, this.#size + at);
-    }
-    this.#size += part.length;
-  }
-
-  restart(): void {
-    ftruncateSync(this.#file, 0);
-    this.#size = 0;
-  }
-
-  end(): void {
-    fsyncSync(this.#file);
-    closeSync(this.#file);
-    renameSync(this.#unfinished, this.#path);
-    syncDirectory(dirname(this.#path));
-  }
-
-  abandon(): void {
-    closeSync(this.#file);
-    rmSync(this.#unfinished, { force: true });
-  }
-}
+type BackupOutput = Pick<AtomicFile, 'write' | 'restart' | 'commit' | 'abandon'>;
 
 export class BackupStream implements BackupOutput {
   readonly #stdout: Output;
   #isEmpty = true;
 
+  /** Throws a UsageError for a terminal, which changes the ends of lines and mixes in standard error. */
   constructor(stdout: Output) {
+    if (stdout.isTerminal) {
+      throw new UsageError(
+        'standard output is a terminal, which would damage the backup; name a file, or redirect the output. With ssh, use ssh -T',
+      );
+    }
     this.#stdout = stdout;
   }
 
@@ -94,8 +41,8 @@ export class BackupStream implements BackupOutput {
     );
   }
 
-  end(): void {
-    // Nothing to do: the footer shows the reader that the backup is complete.
+  commit(): void {
+    this.#stdout.sync?.();
   }
 
   abandon(): void {
@@ -109,7 +56,6 @@ export class BackupWriter {
   readonly #clusterId: string;
   #lines: LineFileWriter | null = null;
   #hash = createHash('sha256');
-  #expected = 0;
   keys = 0;
   /** Some of the keys have a lease. */
   hasLeases = false;
@@ -120,16 +66,15 @@ export class BackupWriter {
     this.#clusterId = clusterId;
   }
 
-  /** Starts the backup, or starts it again. `keys`: how many will follow. */
-  begin(revision: number, keys: number): void {
+  /** Starts the backup, or starts it again. */
+  begin(revision: number): void {
     if (this.#lines !== null) this.#output.restart();
     this.#hash = createHash('sha256');
-    this.#expected = keys;
     this.keys = 0;
     this.bytes = 0;
     const takenAt = new Date().toISOString();
     this.#lines = backupWriter({ clusterId: this.#clusterId, takenAt });
-    this.#write(this.#lines.add(backupHead(revision, keys)));
+    this.#write(this.#lines.add(backupHead(revision, null)));
   }
 
   add(pairs: readonly Pair[]): void {
@@ -150,15 +95,13 @@ export class BackupWriter {
     for (const line of tableLines(tables)) this.#write(this.#lines?.add(line));
   }
 
-  /** Returns the SHA-256 of the backup, in hexadecimal. */
-  end(): string {
-    if (this.#lines === null || this.keys !== this.#expected) {
-      throw new UsageError(
-        `received ${this.keys} keys instead of ${this.#expected}; take another backup`,
-      );
+  /** Returns the SHA-256 of the backup, in hexadecimal. `keys`: how many its source has. */
+  end(keys: number): string {
+    if (this.#lines === null || this.keys !== keys) {
+      throw new UsageError(`received ${this.keys} keys instead of ${keys}; take another backup`);
     }
     this.#write(this.#lines.end());
-    this.#output.end();
+    this.#output.commit();
     return this.#hash.digest('hex');
   }
 

@@ -23,6 +23,8 @@ const PART_BYTES = 1024 * 1024;
 export class BackupSource {
   readonly #file: string;
   readonly #progress: Progress;
+  /** The checksum that the file had when it was first read. */
+  #crc: number | null = null;
 
   constructor(file: string, progress: Progress) {
     this.#file = file;
@@ -75,8 +77,11 @@ export class BackupSource {
 
   #headerOf(reader: LineFileReader<BackupHeader>): BackupHeader {
     const whole = reader.end();
-    if (typeof whole !== 'string') return whole.header;
-    throw new UsageError(`${this.#file}: ${whole}; use another backup`);
+    if (typeof whole === 'string')
+      throw new UsageError(`${this.#file}: ${whole}; use another backup`);
+    this.#crc ??= whole.crc;
+    if (whole.crc === this.#crc) return whole.header;
+    throw new UsageError(`${this.#file} was replaced while it was read; run this command again`);
   }
 
   *#parts(what: string): Generator<Uint8Array, void> {

@@ -15,6 +15,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { DIRECTORY_MODE, FILE_MODE } from '../../../runtime/config/index.js';
+import { syncDirectory } from '../../../runtime/lifecycle/atomic-file.js';
 import type { DiskOperation, DiskResult, Steps } from '../../../core/storage/index.js';
 
 type Found = Omit<DiskResult & { readonly ok: true }, 'ok'>;
@@ -98,7 +99,7 @@ function make(directory: string, operation: DiskOperation): void {
       appendFileSync(join(directory, operation.path), operation.data, { mode: FILE_MODE });
       return;
     case 'sync':
-      sync(join(directory, operation.path), 'r+');
+      sync(join(directory, operation.path));
       return;
     case 'sync-directory':
       syncDirectory(join(directory, operation.path));
@@ -120,13 +121,8 @@ export function copyOwner(model: string, directory: string): void {
   for (const name of [...names.reverse(), '.']) lchownSync(join(directory, name), uid, gid);
 }
 
-/** Windows can't sync directories. */
-export function syncDirectory(path: string): void {
-  if (process.platform !== 'win32') sync(path, 'r');
-}
-
-function sync(path: string, flags: 'r' | 'r+'): void {
-  const file = openSync(path, flags);
+function sync(path: string): void {
+  const file = openSync(path, 'r+');
   try {
     fsyncSync(file);
   } finally {

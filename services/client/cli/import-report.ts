@@ -1,40 +1,43 @@
-/** What an operator must know before the nodes start with the data of a snapshot of etcd. */
+/** What an operator must know before the nodes start with restored data. */
 import { REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
 import { BCRYPT_COST_MAX, costOf, shownText, type EtcdImport } from '../../../core/kv/index.js';
 import { capacityOfHost, memoryFor, type NodeConfig } from '../../../runtime/config/index.js';
 import { UsageError } from './exit-code.js';
+import type { Printer } from './printer.js';
 
 const MIB = 1024 * 1024;
 /** The suggested quota leaves this much room for new data. */
 const ROOM_FACTOR = 1.5;
+/** The last write of a full cluster goes beyond its quota. Its backup must still fit the same hosts. */
+const FULL_FACTOR = 1.02;
 
+type Size = Pick<EtcdImport['counts'], 'memory' | 'historyMemory' | 'pairBytesMax'>;
 type Limits = Pick<NodeConfig, 'dataBytesMax' | 'historyBytes' | 'historyRevisions'>;
 
 const inMib = (bytes: number): number => Math.ceil(bytes / MIB);
 const quotaOf = ({ dataBytesMax }: Limits): number => dataBytesMax ?? capacityOfHost();
 
-/** Throws a UsageError if a node with these settings would run out of memory, refuse all writes, or be unable to send a key. */
-export function refuseTooLarge(state: EtcdImport, keepsRevisions: boolean, limits: Limits): void {
-  const { memory, historyMemory, pairBytesMax } = state.counts;
+/** Throws a UsageError if a node with these settings can't hold the data, or can't send a key. Warns if it will be full. */
+export function checkSize(size: Size, limits: Limits, print: Printer): void {
+  const { memory, historyMemory, pairBytesMax } = size;
   if (pairBytesMax > REQUEST_BYTES_CEILING) {
     throw new UsageError(
-      `the snapshot has a key with a value of ${pairBytesMax} bytes; a node holds at most ${REQUEST_BYTES_CEILING}. Delete ` +
-        'that key in etcd, compact the history, and take another snapshot',
+      `the file has a key with a value of ${pairBytesMax} bytes; a node holds at most ${REQUEST_BYTES_CEILING}. Delete ` +
+        'that key in the old cluster, compact the history, and save the data again',
     );
   }
-  const needed = memory + (keepsRevisions ? historyMemory : 0);
+  const needed = memory + historyMemory;
   const quota = quotaOf(limits);
   if (needed < quota) return;
   const wanted = needed * ROOM_FACTOR;
-  const history = keepsRevisions ? `, of which ${inMib(historyMemory)} MiB are history` : '';
+  const history = historyMemory > 0 ? `, of which ${inMib(historyMemory)} MiB are history` : '';
   const remedy =
     limits.dataBytesMax === null && wanted <= capacityOfHost(Infinity)
       ? `Use hosts with ${inMib(memoryFor(wanted))} MiB of memory`
       : `Set MAX_DATA_BYTES=${inMib(wanted)}MiB for this command and for the nodes`;
-  throw new UsageError(
-    `the data of the snapshot need ${inMib(needed)} MiB of memory${history}, and the quota of this node is ${inMib(quota)} MiB. ` +
-      `${remedy}, or keep etcd behind a proxy of Relevo`,
-  );
+  const problem = `the data need ${inMib(needed)} MiB of memory${history}, and the quota of this node is ${inMib(quota)} MiB`;
+  if (needed > quota * FULL_FACTOR) throw new UsageError(`${problem}. ${remedy}`);
+  print.note(`${problem}, so the new cluster will refuse new data. ${remedy}, or delete keys`);
 }
 
 /** One sentence for each thing of the snapshot that the new cluster lacks, or will soon lack. */

@@ -1,7 +1,8 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BackupFile, BackupWriter } from './backup-output.js';
+import { AtomicFile } from '../../../runtime/lifecycle/atomic-file.js';
+import { BackupWriter } from './backup-output.js';
 import { readDirectory } from './directory.js';
 import { TestWorld } from './testing/test-world.js';
 
@@ -90,10 +91,10 @@ test('what is restored into a directory is recovered from it, and in a new clust
     const revisions = { createRevision: at + 1, modRevision: at + 2, version: 2 };
     return { key, value: `value "${key}"`, lease: 0, ...revisions };
   });
-  const writer = new BackupWriter(new BackupFile(first), 'old');
-  writer.begin(9, pairs.length);
+  const writer = new BackupWriter(new AtomicFile(first), 'old');
+  writer.begin(9);
   writer.add(pairs);
-  writer.end();
+  writer.end(pairs.length);
   const keysIn = (file: string): string[] =>
     readFileSync(file, 'utf8')
       .split('\n')
@@ -118,10 +119,10 @@ test('what is restored into a directory is recovered from it, and in a new clust
 test('inspect --snapshot escapes the characters that control a terminal', async () => {
   const [backup, directory] = [join(folder, 'backup'), join(folder, 'node')];
   const revisions = { createRevision: 2, modRevision: 2, version: 1 };
-  const writer = new BackupWriter(new BackupFile(backup), 'old');
-  writer.begin(2, 1);
+  const writer = new BackupWriter(new AtomicFile(backup), 'old');
+  writer.begin(2);
   writer.add([{ key: 'k', value: '\xc2\x9b2J', lease: 0, ...revisions }]);
-  writer.end();
+  writer.end(1);
   await world.run('restore', backup, directory, '--node-id', '1', '--nodes', '1=127.0.0.1:1');
 
   expect((await world.run('inspect', '--snapshot', directory)).out).toContain('"\\u009b2J"');

@@ -8,14 +8,16 @@ import {
   type RangePart,
   type RangeResult,
 } from '../../index.js';
-import { BackupFile, BackupStream, BackupWriter } from '../backup-output.js';
+import { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
+import { BackupStream, BackupWriter } from '../backup-output.js';
 import type { Invocation } from '../invocation.js';
-import { ExitCode } from '../exit-code.js';
+import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { Progress } from '../progress.js';
 import { refuseExisting, required, type Verb } from '../verb.js';
 
 /** The limit for the whole backup, whatever its size. `readAll` gives up earlier if no data arrives. */
 const TIMEOUT_MS = 3_600_000;
+const END_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 export const backup: Verb = {
   name: 'backup',
@@ -28,19 +30,28 @@ export const backup: Verb = {
   async run(invocation, args, options) {
     const file = required(args, 0);
     if (file !== '-') refuseExisting(file, options);
-    await invocation.client();
+    // A missing right shows before any byte is written.
+    await readAuth(invocation, { secrets: false });
     const { nodes, clusterId } = await invocation.status();
-    const output = file === '-' ? new BackupStream(invocation.cli.stdout) : new BackupFile(file);
+    const output =
+      file === '-'
+        ? new BackupStream(invocation.cli.stdout)
+        : new AtomicFile(file, { replaces: options['force'] === true });
     const writer = new BackupWriter(output, clusterId);
     let result: RangeResult;
     let sha256: string;
+    const endBy = (signal: NodeJS.Signals): void => {
+      output.abandon();
+      process.kill(process.pid, signal);
+    };
+    for (const signal of END_SIGNALS) process.once(signal, endBy);
     try {
       result = await readAll(invocation, writer);
       await addTables(invocation, writer);
-      sha256 = writer.end();
-    } catch (error) {
+      sha256 = writer.end(result.count);
+    } finally {
       output.abandon();
-      throw error;
+      for (const signal of END_SIGNALS) process.off(signal, endBy);
     }
     if (file === '-') return ExitCode.ok;
     const { revision, servedBy } = result;
@@ -66,11 +77,21 @@ async function addTables(invocation: Invocation, writer: BackupWriter): Promise<
   const client = await invocation.client();
   const hasNone = consistency === 'stale' && !writer.hasLeases;
   const leases = hasNone ? [] : await client.lease.list(invocation.callOptions());
-  const status = await client.auth.status({ consistency, secrets: true });
-  if (!status.all)
-    invocation.print.note('users and roles are missing: only the role root sees them');
-  const auth = status.all ? authOf(status) : new Auth();
+  const auth = authOf(await readAuth(invocation, { secrets: true }));
   writer.addTables({ leases: new Map(leases.map(({ lease, ttl }) => [lease, ttl])), auth });
+}
+
+/** Refuses a user who can't see all users: a cluster from that backup would be open to everybody. */
+async function readAuth(
+  invocation: Invocation,
+  view: { readonly secrets: boolean },
+): Promise<AuthStatus> {
+  const client = await invocation.client();
+  const status = await client.auth.status({ ...invocation.readOptions(), ...view });
+  if (status.all) return status;
+  throw new PreconditionFailed(
+    'a backup contains the users and roles, which only the role root may read; use --user with a user who has that role',
+  );
 }
 
 function authOf({ enabled, revision, users, roles }: AuthStatus): Auth {
@@ -101,9 +122,9 @@ async function readAll(invocation: Invocation, writer: BackupWriter): Promise<Ra
     timer = setTimeout(() => silence.abort(), timeoutMs);
   };
   const progress = new Progress(invocation);
-  const onPart = ({ isFirst, revision, count, pairs }: RangePart): void => {
+  const onPart = ({ isFirst, revision, pairs }: RangePart): void => {
     wait();
-    if (isFirst) writer.begin(revision, count);
+    if (isFirst) writer.begin(revision);
     writer.add(pairs.map(kvPair));
     progress.moved('wrote', writer.bytes, null);
   };

@@ -1,20 +1,21 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
 import type { Command } from 'commander';
 import { clusterNameOf } from '../../../../core/call/cluster-id.js';
 import { restoredHead, tableLines } from '../../../../core/kv/index.js';
 import { restoreDirectory } from '../../../../core/storage/index.js';
 import {
-  DirectoryHeld,
-  lockDirectory,
-  type DirectoryLock,
-} from '../../../../runtime/lifecycle/index.js';
-import { BackupFile, BackupWriter } from '../backup-output.js';
+  AtomicFile,
+  syncDirectory,
+  WriteFailed,
+} from '../../../../runtime/lifecycle/atomic-file.js';
+import { BackupWriter } from '../backup-output.js';
 import type { Invocation } from '../invocation.js';
-import { copyOwner, makeDirectory, syncDirectory } from '../directory.js';
+import { copyOwner, makeDirectory } from '../directory.js';
 import { ExitCode, UsageError } from '../exit-code.js';
+import { checkReadable } from '../inspect/data-directory.js';
+import { whileLocked } from '../locked-directory.js';
 import { Progress } from '../progress.js';
 import { survivorIn, type Survivor } from '../survivor.js';
 import { optional, refuseExisting, required, type Verb } from '../verb.js';
@@ -34,79 +35,87 @@ export const recover: Verb = {
     const directory = required(args, 0);
     const file = optional(args, 1);
     if (file !== undefined) refuseExisting(file, options);
-    const survivor = survivorIn(directory, new Progress(invocation));
-    if (file !== undefined) write(survivor, file);
-    tell(invocation, directory, survivor);
-    if (options['newCluster'] === true) await renew(invocation, resolve(directory), survivor);
-    else advise(invocation, directory, file);
+    const read = (): Survivor => {
+      const survivor = survivorIn(directory, new Progress(invocation));
+      if (file !== undefined) write(survivor, file, options['force'] === true);
+      return survivor;
+    };
+    if (options['newCluster'] === true) await renew(invocation, resolve(directory), read);
+    else {
+      tell(invocation, directory, read());
+      advise(invocation, directory, file);
+    }
     return ExitCode.ok;
   },
 };
 
-function write(survivor: Survivor, file: string): void {
-  const output = new BackupFile(file);
+function write(survivor: Survivor, file: string, replaces: boolean): void {
+  const output = new AtomicFile(file, { replaces });
   const writer = new BackupWriter(output, survivor.identity.clusterId);
   try {
-    writer.begin(survivor.revision, survivor.keys);
+    writer.begin(survivor.revision);
     writer.addLines(survivor.keyLines());
     writer.addTables(survivor);
-    writer.end();
-  } catch (error) {
+    writer.end(survivor.keys);
+  } finally {
     output.abandon();
-    throw error;
   }
 }
 
-/** The old directory stays beside the new one. */
-async function renew(invocation: Invocation, directory: string, survivor: Survivor): Promise<void> {
-  const { identity, revision } = survivor;
+/** Writes the directory `made` of a new cluster, and returns the id of that cluster. */
+async function makeCluster(made: string, survivor: Survivor): Promise<string> {
+  const { identity } = survivor;
   const clusterId = `${clusterNameOf(identity.clusterId)}-${randomBytes(4).toString('hex')}`;
   const storeId = randomBytes(8).toString('hex');
   const whose = { clusterId, nodeId: identity.nodeId, name: identity.name, storeId };
-  const [made, kept] = [`${directory}.new`, `${directory}.before-recovery`];
-  if (existsSync(kept)) throw new UsageError(`${kept} already exists; move it away`);
   rmSync(made, { recursive: true, force: true });
-  mkdirSync(made, DIRECTORY_MODE);
-  await whileLocked(directory, async (lock) => {
+  try {
     // Leaves a released lock. Without one, the node would wait ten seconds before it takes the directory.
     await whileLocked(made, () => {
       makeDirectory(made, restoreDirectory(whose, [identity.nodeId], newLines(survivor)));
     });
-    await lock.sure();
+  } catch (error) {
+    rmSync(made, { recursive: true, force: true });
+    throw error;
+  }
+  return clusterId;
+}
+
+/** The old directory stays beside the new one. It is read under its lock, because a node that still stops may add entries. */
+async function renew(
+  invocation: Invocation,
+  directory: string,
+  read: () => Survivor,
+): Promise<void> {
+  const [made, kept] = [`${directory}.new-${process.pid}`, `${directory}.before-recovery`];
+  if (existsSync(kept)) throw new UsageError(`${kept} already exists; move it away`);
+  checkReadable(directory);
+  const { survivor, clusterId } = await whileLocked(directory, async () => {
+    const found = read();
+    return { survivor: found, clusterId: await makeCluster(made, found) };
   });
-  // With sudo, the user of the service could otherwise not open it.
-  copyOwner(directory, made);
-  renameSync(directory, kept);
-  renameSync(made, directory);
-  syncDirectory(dirname(directory));
+  try {
+    // With sudo, the user of the service could otherwise not open it.
+    copyOwner(directory, made);
+    // This fails if another run was faster, because `kept` is not empty then.
+    renameSync(directory, kept);
+    renameSync(made, directory);
+    syncDirectory(dirname(directory));
+  } catch (error) {
+    rmSync(made, { recursive: true, force: true });
+    throw new WriteFailed(directory, error);
+  }
+  tell(invocation, directory, survivor);
   const { print, cli } = invocation;
   if (print.isJson) return;
   print.line(
-    `${directory}: now the only member of the new cluster ${clusterId}, with the keys of revision ${revision}. The ` +
+    `${directory}: now the only member of the new cluster ${clusterId}, with the keys of revision ${survivor.revision}. The ` +
       `old directory is ${kept}`,
   );
   print.line(
     `start this node, and restart the proxies. Writes work at once. Then add the other nodes, with empty disks: ` +
       `${cli.command} member add NAME HOST`,
   );
-}
-
-async function whileLocked(
-  directory: string,
-  work: (lock: DirectoryLock) => Promise<void> | void,
-): Promise<void> {
-  let lock: DirectoryLock;
-  try {
-    lock = await lockDirectory(directory);
-  } catch (error) {
-    if (error instanceof DirectoryHeld) throw new UsageError(error.message);
-    throw error;
-  }
-  try {
-    await work(lock);
-  } finally {
-    await lock.release();
-  }
 }
 
 function* newLines(survivor: Survivor): Iterable<string> {

@@ -1,17 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import {
-  DIRECTORY_MODE,
-  loadNodeConfig,
-  type NodeConfig,
-} from '../../../../runtime/config/index.js';
-import { DirectoryHeld, LOCK_FILES, lockDirectory } from '../../../../runtime/lifecycle/index.js';
+import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/index.js';
+import { LOCK_FILES } from '../../../../runtime/lifecycle/index.js';
 import type { BackupTables } from '../../../../core/kv/index.js';
 import {
   LineTooLong,
-  Refused,
   restoreDirectory,
   type BackupHeader,
 } from '../../../../core/storage/index.js';
@@ -19,8 +14,9 @@ import { BackupSource } from '../backup-reader.js';
 import { makeDirectory } from '../directory.js';
 import { EtcdSnapshotFile } from '../etcd-snapshot-file.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { omissionsOf, refuseTooLarge } from '../import-report.js';
+import { checkSize, omissionsOf } from '../import-report.js';
 import type { Invocation } from '../invocation.js';
+import { whileLocked } from '../locked-directory.js';
 import { Progress } from '../progress.js';
 import { argvOf } from '../settings.js';
 import { optional, required, type Options, type Verb } from '../verb.js';
@@ -101,6 +97,7 @@ async function fromBackup(
       `--keep-revisions needs the history, which a restore of ${file} does not have; use a file of \`etcdctl snapshot save\``,
     );
   }
+  checkSize({ ...head, historyMemory: 0 }, config, call.print);
   refuseOldCluster(config, header, file);
   await make(config, source.lines(head));
   return { ...head, keepsRevisions: false };
@@ -114,7 +111,8 @@ async function fromEtcd(
 ): Promise<Restored> {
   const keepsRevisions = options['keepRevisions'] === true;
   const state = snapshot.check(options['skipHashCheck'] === true);
-  refuseTooLarge(state, keepsRevisions, config);
+  const historyMemory = keepsRevisions ? state.counts.historyMemory : 0;
+  checkSize({ ...state.counts, historyMemory }, config, call.print);
   await make(config, snapshot.lines(state, keepsRevisions));
   for (const note of omissionsOf(state, keepsRevisions, config)) call.print.note(note);
   const { revision, leases, auth, counts } = state;
@@ -169,35 +167,17 @@ async function make(config: NodeConfig, lines: Iterable<string>): Promise<void> 
   const { clusterId, nodeId, name, nodes, dataDirectory } = config;
   const whose = { clusterId, nodeId, name, storeId: randomBytes(8).toString('hex') };
   const voters = nodes.map(({ id }) => id);
-  let unfinished: string[] = [];
-  try {
-    const created = mkdirSync(dataDirectory, { recursive: true, mode: DIRECTORY_MODE });
-    const lock = await lockDirectory(dataDirectory);
+  const isNew = !existsSync(dataDirectory);
+  await whileLocked(dataDirectory, () => {
+    refuseFilled(dataDirectory);
     try {
-      refuseFilled(dataDirectory);
-      try {
-        makeDirectory(dataDirectory, restoreDirectory(whose, voters, lines));
-      } catch (error) {
-        // Not the directories above it: the restore of another node may use them.
-        unfinished =
-          created === undefined
-            ? readdirSync(dataDirectory).map((each) => join(dataDirectory, each))
-            : [dataDirectory];
-        throw error;
+      makeDirectory(dataDirectory, restoreDirectory(whose, voters, lines));
+    } catch (error) {
+      // Not the directories above it: the restore of another node may use them.
+      for (const entry of isNew ? ['.'] : readdirSync(dataDirectory)) {
+        rmSync(join(dataDirectory, entry), { recursive: true, force: true });
       }
-      await lock.sure();
-    } finally {
-      await lock.release();
+      throw error instanceof LineTooLong ? new UsageError(error.message) : error;
     }
-  } catch (error) {
-    for (const path of unfinished) rmSync(path, { recursive: true, force: true });
-    if (
-      error instanceof Refused ||
-      error instanceof DirectoryHeld ||
-      error instanceof LineTooLong
-    ) {
-      throw new UsageError(error.message);
-    }
-    throw error;
-  }
+  });
 }

@@ -20,6 +20,8 @@ import { Host } from './host.js';
 
 const LIST = '172.31.0.11,172.31.0.12,172.31.0.13';
 const NODES = '1=172.31.0.11:6787,2=172.31.0.12:6787,3=172.31.0.13:6787';
+/** Only root can give a file to another user. */
+const rootTest = process.getuid?.() === 0 ? test : test.skip;
 
 let host: Host;
 let artefact: { readonly file: string; readonly sum: string };
@@ -296,14 +298,10 @@ describe('the artefact', () => {
       needsChecksum(/every user can change/);
     });
 
-    test(
-      `needs its checksum if another user owns ${name}`,
-      { skip: process.getuid?.() !== 0 },
-      () => {
-        chownSync(host.path(name), 4_321, 4_321);
-        needsChecksum(/belongs to another user/);
-      },
-    );
+    void rootTest(`needs its checksum if another user owns ${name}`, () => {
+      chownSync(host.path(name), 4_321, 4_321);
+      needsChecksum(/belongs to another user/);
+    });
   }
 
   test('of the user is accepted in a folder like /tmp', () => {

@@ -3,9 +3,11 @@
  * the keys of etcd's recipes (client/v3/concurrency), so the clients of both exclude each other.
  */
 import { inspect } from 'node:util';
-import { checkTimeout } from './calls.js';
+import { KEY_IN_USE } from '../../core/api/errors.js';
+import { checkArguments } from './checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
+import { OWNERSHIP_SIGNATURES } from './signatures.js';
 import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
 
 export interface LockOptions {
@@ -38,7 +40,7 @@ export interface Ownership extends AsyncDisposable {
 
 /** What a candidate needs of a client. */
 export interface Candidacy {
-  readonly keys: Pick<Keys, 'put' | 'range' | 'watch'>;
+  readonly keys: Pick<Keys, 'txn' | 'range' | 'watch'>;
   readonly leases: Leases;
   readonly name: string;
   readonly value: Data;
@@ -88,6 +90,10 @@ export async function untilChanged(
 }
 
 export class Candidate implements Ownership {
+  static {
+    checkArguments<Ownership>(this.prototype, OWNERSHIP_SIGNATURES);
+  }
+
   readonly key: string;
   readonly lease: LeaseId;
   readonly #candidacy: Candidacy;
@@ -119,8 +125,16 @@ export class Candidate implements Ownership {
     const leftMs = askedAt + 1_000 * ttl - performance.now();
     const candidate = new Candidate(candidacy, wait, lease, leftMs);
     await candidate.#orWithdraw(async () => {
-      const put = await keys.put(candidate.key, value, { ...wait.options(), lease });
-      candidate.#revision = put.revision;
+      const { key } = candidate;
+      const { succeeded, revision } = await keys.txn(
+        {
+          compares: [{ key, target: 'create', result: 'equal', number: 0 }],
+          success: [{ kind: 'put', key, value, lease }],
+        },
+        wait.options(),
+      );
+      if (!succeeded) throw new RelevoError('key-in-use', 'refused', KEY_IN_USE);
+      candidate.#revision = revision;
     });
     return candidate;
   }
@@ -223,10 +237,7 @@ class Wait {
   readonly #signal: AbortSignal | undefined;
 
   constructor(name: string, options: LockOptions) {
-    if (typeof options !== 'object')
-      throw new TypeError('expected options, such as { timeoutMs: 5000 }');
     const { timeoutMs, signal } = options;
-    checkTimeout(timeoutMs ?? 0);
     this.#name = name;
     this.#timeoutMs = timeoutMs;
     this.#timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(Math.ceil(timeoutMs));

@@ -1,11 +1,12 @@
 /**
  * The history of the prompt, in its own file. Only its owner can read the file, because it contains keys and values.
- * The newest line is last.
+ * The newest line is last. Lines with a password are left out.
  */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { DIRECTORY_MODE } from '../../../runtime/config/index.js';
 import { writeAtomically } from '../../../runtime/lifecycle/atomic-file.js';
+import { mayHavePassword } from './shell-words.js';
 
 /** Newest first, as node:readline expects it. Empty if there is no file. */
 export function readHistory(file: string): string[] {
@@ -21,7 +22,10 @@ export function readHistory(file: string): string[] {
 export function saveHistory(file: string, newestFirst: readonly string[]): string | null {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: DIRECTORY_MODE });
-    const content = newestFirst.map((line) => `${line}\n`).reverse();
+    const content = newestFirst
+      .filter((line) => !mayHavePassword(line))
+      .map((line) => `${line}\n`)
+      .reverse();
     writeAtomically({ path: file, text: content.join('') });
     return null;
   } catch (error) {

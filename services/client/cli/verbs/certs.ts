@@ -51,6 +51,14 @@ export const certs: Verb = {
     const terms = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
     const folder = new CertificateFolder(directory, terms);
     const { rotateAuthority } = options;
+    if (
+      rotateAuthority !== undefined &&
+      ['nodes', 'proxies', 'clients'].some((name) => name in options)
+    ) {
+      throw new UsageError(
+        '--rotate-authority adds no certificates; do that in a command of its own',
+      );
+    }
     const given = asked(options);
     if (given.length === 0 && !folder.hasProcesses) {
       throw new UsageError(

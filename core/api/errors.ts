@@ -93,7 +93,9 @@ export const ERRORS = {
   // Sessions.
   'session-expired': refused('failedPrecondition'),
   'session-full': refused('resourceExhausted', 'too many requests'),
-  'already-answered': refused('failedPrecondition'),
+  'answer-forgotten': refused('unknown'),
+  /** The user lacks the right for a write whose number was used before. */
+  'answer-withheld': refused('unknown'),
 
   // Keys and leases.
   'key-not-found': refused('invalidArgument', 'key not found'),
@@ -172,3 +174,7 @@ export function errorRule(code: string): ErrorRule | undefined {
 
 export const isRefusalCode = (code: string): code is RefusalCode =>
   errorRule(code)?.outcome === 'refused';
+
+/** This attempt was refused, and so will the next one. But an earlier one may have happened, so the caller gets the outcome `unknown`. */
+export const isAnswerMissing = (code: string): boolean =>
+  code === 'answer-forgotten' || code === 'answer-withheld';

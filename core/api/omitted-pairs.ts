@@ -1,6 +1,7 @@
 /**
  * Completes the response to a put, a delete or a transaction from which a node has left out the pairs, because they are too large
- * for one message. The pairs are still in the history. So ranges at a fixed revision read them, in parts and from any node.
+ * for one message, or because the write was repeated. The pairs are still in the history.
+ * So ranges at a fixed revision read them, in parts and from any node.
  */
 import {
   RangeRequest,
@@ -165,11 +166,21 @@ class History {
     const { kvs } = yield* this.#read(keys, this.#before);
     const earlier = this.#changes
       .slice(0, at)
-      .filter((each) => each !== null && overlap(each, keys));
+      .filter((each): each is Keys => each !== null && overlap(each, keys))
+      .sort((one, other) => (one.key < other.key ? 1 : -1));
     if (earlier.length === 0) return kvs;
+    // The pairs are in order too. So a change that ends before one pair is not compared with the following ones.
     return kvs.filter((pair) => {
       const key = copies.read(pair.key, 0, pair.key.length);
-      return !earlier.some((each) => each !== null && includes(each, key));
+      for (
+        let next = earlier.at(-1);
+        next !== undefined && next.key <= key;
+        next = earlier.at(-1)
+      ) {
+        if (includes(next, key)) return false;
+        earlier.pop();
+      }
+      return true;
     });
   }
 
@@ -206,6 +217,7 @@ const ORDERS: Readonly<Record<number, (one: Pair, other: Pair) => number>> = {
 
 /** What a node answers if the range has these pairs, which are in the order of their keys (core/kv/range-selection.ts). */
 function selected(pairs: readonly Pair[], range: RangeRequest): Found {
+  if (range.countOnly) return { kvs: [], more: false, count: pairs.length };
   const { sortOrder, sortTarget, minModRevision, minCreateRevision } = range;
   const limit = range.limit > 0 ? range.limit : Infinity;
   const hasFilters =

@@ -1,4 +1,4 @@
-import type { Keyspace, RangeQuery } from './keyspace.js';
+import type { Keyspace } from './keyspace.js';
 import { needsSelection, select, selectedPair, shownPair } from './range-selection.js';
 import { BYTES_OF_NUMBERS, bytesOfPair } from './stored-pair.js';
 import type { KeyRange, Pair, Range, RangeResult } from './types.js';
@@ -22,7 +22,7 @@ export class AnswerReader {
     return this.#bytesLeft < 0;
   }
 
-  *range(range: Range, at: RangeQuery['at'], revision: number): Steps<RangeResult> {
+  *range(range: Range, at: number, revision: number): Steps<RangeResult> {
     if (needsSelection(range)) return yield* this.#selected(range, at, revision);
     const { limit, countOnly, keysOnly } = range;
     if (countOnly && at === 0) return rangeResult(range, [], this.#keyspace.count(range), revision);
@@ -32,7 +32,7 @@ export class AnswerReader {
     return rangeResult(range, found.pairs, found.count, revision);
   }
 
-  *#selected(range: Range, at: RangeQuery['at'], revision: number): Steps<RangeResult> {
+  *#selected(range: Range, at: number, revision: number): Steps<RangeResult> {
     const { counter } = this.#keyspace;
     // An answer with this number of pairs is too large, even if they are empty.
     const tooMany = Math.floor(Math.max(0, this.#bytesLeft) / BYTES_OF_NUMBERS) + 1;
@@ -52,7 +52,7 @@ export class AnswerReader {
   }
 
   /** The previous pairs that a deletion of this range returns. */
-  *previous(range: KeyRange, at: RangeQuery['at']): Steps<readonly Pair[]> {
+  *previous(range: KeyRange, at: number): Steps<readonly Pair[]> {
     const bytesMax = Math.max(0, this.#bytesLeft);
     const wanted = { at, limit: 0, bytesMax, keysOnly: false };
     const { pairs, bytes } = yield* this.#keyspace.pairs(range, wanted);

@@ -6,6 +6,7 @@ import { copies } from '../protobuf/index.js';
 import { AnswerReader } from './answer-reader.js';
 import type { Item } from './item.js';
 import { endOf, versionIn, type Keyspace } from './keyspace.js';
+import type { ResultOf } from './outline.js';
 import { compactedAway, inFuture, noKeyToKeep, noLease } from './refusal.js';
 import { quotaProblem, type State } from './state.js';
 import type { StoredPair } from './stored-pair.js';
@@ -28,21 +29,10 @@ import type {
 import { addsData, executionClash, problemOf } from './validation.js';
 import { unitsOf, type Steps, type WorkCounter } from './work.js';
 
-/** Performs puts, ranges and deletes: on the state (`Execution`), or from a stored answer (`replay.ts`). */
-export interface OperationExecutor {
-  /** The current revision, which may change during the operation. */
-  readonly revision: number;
-  put(put: Put): Steps<PutResult>;
-  range(range: Range): Steps<RangeResult>;
-  delete(deletion: Delete): Steps<DeleteResult>;
-}
-
 /** Whether the compares of each transaction succeeded, in order. An outer transaction comes before its inner ones. */
 export type Branches = readonly boolean[];
 
 export type Simple = Put | Range | Delete;
-
-export type ResultOf<Given extends Operation> = Extract<OperationResult, Pick<Given, 'kind'>>;
 
 /** Executes a put, range, delete or transaction as one revision. A refusal changes nothing. */
 export function* transact<Given extends Operation>(
@@ -73,7 +63,7 @@ export function* endLease(contents: Contents, lease: LeaseId): Steps<number> {
 export function* perform(
   operation: Operation,
   branches: Iterator<boolean>,
-  executor: OperationExecutor,
+  executor: Execution,
 ): Steps<OperationResult> {
   switch (operation.kind) {
     case 'put':
@@ -241,7 +231,7 @@ function matches<T extends LeaseId | string>(is: T, asked: T, result: Compare['r
 }
 
 /** Executes one operation on the state. Call `end` after it. */
-export class Execution implements OperationExecutor {
+export class Execution {
   readonly #contents: Contents;
   readonly #keyspace: Keyspace;
   readonly #reader: AnswerReader;

@@ -22,9 +22,9 @@ export interface PairsFound {
   readonly bytes: number;
 }
 
-export interface RangeQuery {
-  /** Read the state at this revision, which must not be compacted; 0 for the newest. It may differ for each key. */
-  readonly at: number | ((key: ByteString) => number);
+interface RangeQuery {
+  /** Read the state at this revision, which must not be compacted; 0 for the newest. */
+  readonly at: number;
   /** Maximum number of pairs; 0 for no limit. */
   readonly limit: number;
   /** If the pairs have more bytes than this, they are only counted. */
@@ -250,8 +250,7 @@ export class Keyspace {
   }
 
   #onePair(key: ByteString, { at, bytesMax, keysOnly }: RangeQuery): PairsFound {
-    const revision = typeof at === 'number' ? at : at(key);
-    const pair = revision === 0 ? this.get(key) : this.getAsOf(key, revision);
+    const pair = at === 0 ? this.get(key) : this.getAsOf(key, at);
     this.counter.total++;
     if (pair === undefined) return { pairs: [], count: 0, bytes: 0 };
     const bytes = sizeOf(pair, keysOnly);
@@ -368,9 +367,8 @@ function sizeOf(pair: StoredPair, keysOnly: boolean): number {
 }
 
 /** The pair that a read at `at` sees, if any. For `at` 0, the key must exist. */
-export function versionIn(item: Item, at: RangeQuery['at']): StoredPair | undefined {
-  if (at === 0) return item.newest;
-  return item.asOf(typeof at === 'number' ? at : at(item.key));
+export function versionIn(item: Item, at: number): StoredPair | undefined {
+  return at === 0 ? item.newest : item.asOf(at);
 }
 
 function firstPair(key: ByteString, value: ByteString, lease: LeaseId, revision: number): Pair {

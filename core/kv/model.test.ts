@@ -101,7 +101,7 @@ describe('the store, compared with a dumb one', () => {
     seen.delete('gone');
     expect([...seen].sort()).toEqual(
       [
-        'already-answered',
+        'answer-forgotten',
         'compact',
         'delete',
         'done',

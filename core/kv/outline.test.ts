@@ -1,12 +1,13 @@
 /** A response whose pairs are left out and read again equals the response that has them. */
 import fc from 'fast-check';
 import { METHODS, type Method, type NewRequest } from '../api/methods.js';
-import { withoutPairs as withoutEncodedPairs, withPairs } from '../api/omitted-pairs.js';
+import { withoutPairs as withoutEncodedPairs } from '../api/omitted-pairs.js';
 import { encode } from '../protobuf/index.js';
 import { encodeResponse, parseRequest } from './operations/index.js';
 import { outlineOf, withoutPairs } from './outline.js';
+import { completed } from './testing/completion.js';
 import { Driver, put } from './testing/driver.js';
-import type { Range, RangeResult, Txn, TxnResult } from './types.js';
+import type { Range, Txn, TxnResult } from './types.js';
 import { sized } from '../../testing/jest/size.js';
 
 type Step = NonNullable<NewRequest<'Txn'>['success']>[number];
@@ -44,26 +45,17 @@ function filled(): Driver {
   return driver;
 }
 
-function completed(driver: Driver, request: Uint8Array, outline: Uint8Array): Uint8Array | null {
-  const reads = withPairs('Txn', request, outline, false);
-  let next = reads.next();
-  while (next.done !== true) {
-    const asked = parseRequest(METHODS.HeldRange, next.value, LIMITS) as Range;
-    next = reads.next(encodeResponse(asked, driver.read(asked) as RangeResult));
-  }
-  return next.value;
-}
-
 function parsed(success: readonly Step[]) {
   const request = encode(METHODS.Txn.request, { success });
   return { request, operation: parseRequest(METHODS.Txn, request, LIMITS) };
 }
 
-test('for any transaction, also between two changes of a range', () => {
+test('for any transaction and its repeat, also between two changes of a range', () => {
   const between: Step[] = [
     { requestPut: { key: 'c', value: '1' } },
     { requestDeleteRange: { key: 'a', rangeEnd: 'c' } },
     { requestRange: { key: 'a', rangeEnd: 'z', sortTarget: 4, sortOrder: 2, limit: 3 } },
+    { requestRange: { key: 'a', rangeEnd: 'z', countOnly: true } },
     { requestDeleteRange: { key: 'd', prevKv: true } },
   ];
   const steps = fc.array(fc.oneof(step, step, nested), { minLength: 3, maxLength: 5 });
@@ -71,12 +63,17 @@ test('for any transaction, also between two changes of a range', () => {
     const driver = filled();
     const { request, operation } = parsed(success);
     fc.pre(operation.kind === 'txn');
-    const result = driver.do(operation);
+    const session = driver.open();
+    const result = driver.write(session, 1, operation);
     fc.pre(result.kind === 'txn');
     const whole = encodeResponse(operation, result);
     const outline = encodeResponse(operation, withoutPairs(result));
     expect(withoutEncodedPairs('Txn', whole)).toEqual(outline);
     expect(completed(driver, request, outline)).toEqual(whole);
+    for (const each of 'ace') driver.do(put(each, 'later'));
+    const again = driver.write(session, 1, operation) as TxnResult;
+    const sent = encodeResponse(operation, again);
+    expect(again.readGone ? completed(driver, request, sent) : sent).toEqual(whole);
   };
   fc.assert(fc.property(steps, check), { numRuns: sized(300), examples: [[between]] });
 });
@@ -87,7 +84,10 @@ test('for a transaction whose ranges the node has not read', () => {
     fc.property(fc.array(range, { maxLength: 3 }), (ranges) => {
       const { request, operation } = parsed(ranges);
       const txn = operation as Txn;
-      const outline = outlineOf(txn, [true].values(), driver.store.revision);
+      const outline = outlineOf(txn, {
+        branches: [true],
+        revision: driver.store.revision,
+      }) as TxnResult;
       expect(completed(driver, request, encodeResponse(txn, outline))).toEqual(
         encodeResponse(txn, driver.read(txn) as TxnResult),
       );

@@ -1,18 +1,55 @@
 /**
- * Results without their pairs. A node sends these instead of very large responses, and the caller reads the pairs with ranges of
- * their own (core/api/omitted-pairs.ts). A range whose pairs are left out has `more`.
+ * Results without their pairs. A node sends these for repeated writes, and instead of very large responses. The caller reads the
+ * pairs with ranges of their own (core/api/omitted-pairs.ts). A range whose pairs are left out has `more`.
  */
-import type { Operation, OperationResult, Txn, TxnResult } from './types.js';
+import type { Remembered } from './cached-answer.js';
+import type { Operation, OperationResult, RangeResult } from './types.js';
 
-/** The result of a transaction that only reads, without any read. `branches`: those that it takes, in order. */
-export function outlineOf(txn: Txn, branches: Iterator<boolean>, revision: number): TxnResult {
-  const succeeded = branches.next().value === true;
-  const resultOf = (step: Operation): OperationResult =>
-    step.kind === 'txn'
-      ? outlineOf(step, branches, revision)
-      : { kind: 'range', revision, pairs: [], more: true, count: 0 };
-  const results = (succeeded ? txn.success : txn.failure).map(resultOf);
-  return { kind: 'txn', revision, succeeded, results, readGone: true };
+export type ResultOf<Given extends Operation> = Extract<OperationResult, Pick<Given, 'kind'>>;
+
+/** The result of an operation, without any read. Null: the operation has other numbers of deletes or transactions. */
+export function outlineOf<Given extends Operation>(
+  operation: Given,
+  { revision, counts = [], branches = [] }: Remembered,
+): ResultOf<Given> | null {
+  const seen = { deletes: 0, txns: 0, hasChanged: false, lacksPairs: false };
+  // Steps before the first change report the revision before it.
+  const early: { revision: number }[] = [];
+  const resultOf = (step: Operation): OperationResult => {
+    switch (step.kind) {
+      case 'put':
+        seen.hasChanged = true;
+        seen.lacksPairs ||= step.prevKv;
+        return { kind: 'put', revision, previous: null };
+      case 'delete': {
+        const deleted = counts[seen.deletes++] ?? 0;
+        seen.hasChanged ||= deleted > 0;
+        seen.lacksPairs ||= deleted > 0 && step.prevKv;
+        return { kind: 'delete', revision, deleted, previous: [] };
+      }
+      case 'range':
+        seen.lacksPairs = true;
+        return omittedRange(revision);
+      case 'txn': {
+        const succeeded = branches[seen.txns++] === true;
+        const results = (succeeded ? step.success : step.failure).map(visit);
+        return { kind: 'txn', revision, succeeded, results };
+      }
+    }
+  };
+  const visit = (step: Operation): OperationResult => {
+    const result = resultOf(step);
+    if (!seen.hasChanged) early.push(result);
+    return result;
+  };
+  const result = visit(operation);
+  if (seen.deletes !== counts.length || seen.txns !== branches.length) return null;
+  if (seen.hasChanged) for (const each of early) each.revision = revision - 1;
+  return (seen.lacksPairs ? { ...result, readGone: true } : result) as ResultOf<Given>;
+}
+
+export function omittedRange(revision: number): RangeResult {
+  return { kind: 'range', revision, pairs: [], more: true, count: 0 };
 }
 
 export function withoutPairs(result: OperationResult): OperationResult {

@@ -5,7 +5,7 @@
  */
 import { copies } from '../protobuf/index.js';
 import { ItemHeap, type IsBefore } from './item-heap.js';
-import { endOf, versionIn, type Keyspace, type RangeQuery } from './keyspace.js';
+import { endOf, versionIn, type Keyspace } from './keyspace.js';
 import type { Handle } from './slabs.js';
 import { plainPair, type StoredPair } from './stored-pair.js';
 import type { Pair, Range } from './types.js';
@@ -63,7 +63,7 @@ export function unitsOfValues(keyspace: Keyspace, range: Range, at: number): num
 }
 
 export interface SelectionQuery {
-  readonly at: RangeQuery['at'];
+  readonly at: number;
   /** Select only pairs that follow this one in the answer; undefined: from its start. */
   readonly after: StoredPair | undefined;
   /** The maximum number of items. The memory that a selection needs depends only on this. */
@@ -118,7 +118,7 @@ function rankOf({ sortTarget }: Range, pair: Pair, count: number): number {
 }
 
 /** Reads the pairs only if their ranks are equal. */
-function orderOf(keyspace: Keyspace, range: Range, at: RangeQuery['at']): IsBefore {
+function orderOf(keyspace: Keyspace, range: Range, at: number): IsBefore {
   const { counter } = keyspace;
   const isDescending = range.sortOrder === 'descend';
   return (one, rank, other, otherRank) => {
@@ -153,7 +153,7 @@ function isBefore(
 }
 
 /** The pair of a selected item. `at`: as in the query. */
-export function selectedPair(keyspace: Keyspace, item: Handle, at: RangeQuery['at']): StoredPair {
+export function selectedPair(keyspace: Keyspace, item: Handle, at: number): StoredPair {
   const pair = versionIn(keyspace.all.get(item), at);
   if (pair === undefined) throw new Error('a selected pair was removed before it was read.');
   return pair;

@@ -60,11 +60,18 @@ export function noSpaceForObjects(bytesMax: number): Refused {
   return refused('no-space', message);
 }
 
-export function alreadyAnswered(sequence: number, lowest: number): Refused {
+export function answerForgotten(sequence: number, lowest: number): Refused {
   const message =
-    `write ${sequence} was answered, because its session awaits nothing below ${lowest}; ` +
-    'use a number that was not used before.';
-  return refused('already-answered', message);
+    `it is not known whether write ${sequence} was carried out, because its session keeps no answers below ${lowest}; ` +
+    'read the data, and use a new number if the write is missing.';
+  return refused('answer-forgotten', message);
+}
+
+export function answerWithheld(sequence: number): Refused {
+  const message =
+    'the user has no right to do this, so this request changed nothing; ' +
+    `it is not known whether an earlier write ${sequence} of this session did the same.`;
+  return refused('answer-withheld', message);
 }
 
 export function otherOperation(sequence: number): Refused {

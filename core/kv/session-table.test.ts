@@ -7,9 +7,9 @@ describe('sessions', () => {
   test('rule 39 a write that comes again is answered as before, and not done again', () => {
     const driver = new Driver();
     const session = driver.open();
-    const first = driver.write(session, 1, put('a', '1', { prevKv: true }));
+    const first = driver.write(session, 1, put('a', '1'));
     driver.do(put('a', 'other'));
-    expect(driver.write(session, 1, put('a', '1', { prevKv: true }))).toEqual(first);
+    expect(driver.write(session, 1, put('a', '1'))).toEqual(first);
     expect(driver.pairs()).toEqual(['a=other']);
     expect(driver.store.revision).toBe(3);
   });
@@ -22,31 +22,7 @@ describe('sessions', () => {
     expect(driver.read(range('a'))).toMatchObject({ pairs: [{ version: 2 }] });
   });
 
-  test('what it returned is rebuilt from the history, each step as it saw the state', () => {
-    const driver = new Driver();
-    const session = driver.open();
-    for (const key of ['a', 'b', 'c']) driver.do(put(key, `v${key}`));
-    const operation = txn(
-      [{ key: 'a', end: null, target: 'version', result: 'equal', number: 1 }],
-      [
-        range('a', '\0'),
-        put('a', 'new', { prevKv: true }),
-        range('a', '\0', { limit: 2 }),
-        remove('b', 'd', true),
-        txn([], [range('a', '\0', { countOnly: true }), put('d', 'd')]),
-        range('a', '\0', { keysOnly: true }),
-      ],
-    );
-    const first = driver.write(session, 1, operation);
-    expect(first).toMatchObject({ kind: 'txn', results: [{}, {}, {}, { deleted: 2 }, {}, {}] });
-    for (const key of ['a', 'b', 'd', 'e']) driver.do(put(key, 'later'));
-    driver.do(remove('d'));
-    expect(driver.write(session, 1, operation)).toEqual(first);
-    driver.store = storeFrom(driver.store.lines(), driver.store.appliedIndex);
-    expect(driver.write(session, 1, operation)).toEqual(first);
-  });
-
-  test('what can not be rebuilt is left out, and that is said; what needs no rebuilding is still told', () => {
+  test('a repeat leaves out the pairs that were read, and says so; outline.test.ts reads them', () => {
     const driver = new Driver();
     const session = driver.open();
     driver.do(put('a', '0'));
@@ -100,7 +76,7 @@ describe('sessions', () => {
     const session = driver.open();
     for (const sequence of [1, 2, 3]) driver.write(session, sequence, put('a', `${sequence}`));
     driver.write(session, 4, put('a', '4'), 3);
-    expect(driver.write(session, 2, put('a', '2'))).toMatchObject({ code: 'already-answered' });
+    expect(driver.write(session, 2, put('a', '2'))).toMatchObject({ code: 'answer-forgotten' });
     expect(driver.write(session, 3, put('a', '3'))).toMatchObject({ kind: 'put', revision: 4 });
     const line = driver.lines().find((each) => each.startsWith('{"session"'));
     expect(line).toBe('{"session":1,"active":7,"low":3,"answers":[[3,0,4],[4,0,5]]}');
@@ -112,7 +88,7 @@ describe('sessions', () => {
     for (const sequence of [1, 2, 3]) driver.write(session, sequence, put('a', `${sequence}`));
     const far = Number.MAX_SAFE_INTEGER;
     expect(driver.write(session, far, put('a', 'far'), far)).toMatchObject({ kind: 'put' });
-    expect(driver.write(session, 5, put('a', '5'))).toMatchObject({ code: 'already-answered' });
+    expect(driver.write(session, 5, put('a', '5'))).toMatchObject({ code: 'answer-forgotten' });
   });
 
   test('the 4,097th outstanding write is refused and not remembered', () => {

@@ -47,7 +47,7 @@ import type {
 } from './types.js';
 import { isReadOnly, problemOf } from './validation.js';
 import { finish, unitsOf, type Steps, type WorkCounter } from './work.js';
-import { applyPut, applyWrite } from './writes.js';
+import { applyPut, applyWrite, storedAnswer, withoutRight } from './writes.js';
 
 /** An entry in progress. */
 interface EntryInProgress {
@@ -155,16 +155,14 @@ export class Store {
    * need not get into the log.
    */
   denialOf(write: Write): Refused | null {
-    return this.#wasAnswered(write) ? null : denialOf(write.operation, write.user, this.#state);
+    const refused = denialOf(write.operation, write.user, this.#state);
+    const outcome = refused && withoutRight(this.#state, write, refused);
+    return outcome?.kind === 'refused' ? outcome : null;
   }
 
   /** Why the user may not read this, or null. `user`: undefined for nobody, or `LOGIN_ENDED`. */
   denialOfRead(operation: Guarded, user: string | undefined): Refused | null {
     return denialOf(operation, user, this.#state);
-  }
-
-  #wasAnswered({ session, sequence }: Write): boolean {
-    return session !== 0 && this.#state.sessions.get(session)?.answers.has(sequence) === true;
   }
 
   get keyCount(): number {
@@ -233,7 +231,7 @@ export class Store {
   begin(index: number, text: string, known: Command | null, units: number): Applied | null {
     this.#checkNext(index);
     const command = known ?? decodeCommand(text);
-    this.isRepeat = command.kind === 'write' && this.#wasAnswered(command);
+    this.isRepeat = command.kind === 'write' && storedAnswer(this.#state, command) !== undefined;
     if (command.kind !== 'write' && command.kind !== 'expire-lease') {
       this.#appliedIndex = index;
       return this.#carryOut(command, index);
@@ -372,7 +370,7 @@ export class Store {
     const refused = checkSteps(steps, this.#state);
     if (refused !== null) return refused;
     if (operation.kind === 'txn' && !this.#visitsAtMost(steps, TXN_READ_KEYS_MAX - compared)) {
-      return outlineOf(operation, branches[Symbol.iterator](), this.revision);
+      return outlineOf(operation, { revision: this.revision, branches }) as OperationResult;
     }
     // A long range is answered in parts, so it has no limit here.
     const bytesMax = operation.kind === 'range' ? Infinity : undefined;

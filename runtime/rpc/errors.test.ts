@@ -25,7 +25,7 @@ const CODES = [
   'no-follower',
   'session-expired',
   'session-full',
-  'already-answered',
+  'answer-forgotten',
   'duplicate-key',
   'revision-compacted',
   'revision-in-future',

@@ -46,7 +46,7 @@ async function compacted<Result>(
   outline: Uint8Array,
 ): Promise<Result> {
   const server = new AgreeingServer(({ id, method }) => [
-    method === METHODS.Range.number
+    method === METHODS.HeldRange.number
       ? { ...emptyReply(id, Outcome.refused), code: 'revision-compacted' }
       : { ...emptyReply(id, Outcome.ok), payload: outline, readGone: true },
   ]);
@@ -94,7 +94,7 @@ test('a range has the pairs of all its responses, in order', async () => {
 
 test('a repeated write whose response is compacted is done, and says what is left out', async () => {
   const put = (client: Relevo) => client.put('k', 'v', { returnPrevious: true });
-  const gone = await answered(put, { payload: encode(PutResponse, { header }), readGone: true });
+  const gone = await compacted(put, encode(PutResponse, { header }));
   expect(gone).toMatchObject({ revision: 7, readGone: true });
   expect(gone).not.toHaveProperty('previous');
   expect(await answered(put, { payload: encode(PutResponse, { header }) })).not.toHaveProperty(

@@ -27,6 +27,7 @@ import {
   firstPair,
   getResult,
   putResult,
+  putWithPrevious,
   rangePart,
 } from './results.js';
 import { identityFor } from './security.js';
@@ -144,7 +145,10 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   put(key: Data, value: Data, options: PutOptions = {}): Promise<PutResult> {
     try {
       if (options.ttl !== undefined) return this.#putFor(options.ttl, key, value, options);
-      return callAndRead(this.#calls, 'Put', putRequest(key, value, options), options, putResult);
+      const request = putRequest(key, value, options);
+      return options.returnPrevious === true
+        ? callWithPairs(this.#calls, 'Put', request, options).then(putWithPrevious)
+        : callAndRead(this.#calls, 'Put', request, options, putResult);
     } catch (error) {
       return rejection(error);
     }

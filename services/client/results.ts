@@ -165,8 +165,16 @@ export function writtenAt(done: Done, response: WithHeader): Written {
 }
 
 export function putResult(done: Done): PutResult {
-  const response = decodeResponse(PutResponse, done.payload);
-  const written = writtenAt(done, response);
+  return writtenAt(done, decodeResponse(PutResponse, done.payload));
+}
+
+export function putWithPrevious({
+  response,
+  written,
+}: {
+  response: PutResponse<Uint8Array>;
+  written: Written;
+}): PutResult {
   return response.prevKv === undefined
     ? written
     : { ...written, previous: pairOf(response.prevKv) };

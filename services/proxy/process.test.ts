@@ -136,12 +136,23 @@ describe('a proxy before one real node', () => {
     expect(removed.previous.map(({ text }) => text)).toEqual(['green', '']);
   });
 
+  test('a repeated put gets the pair that it replaced, in the library and at the proxy', async () => {
+    await relevo.put('replaced', 'old');
+    const { session } = await unary('OpenSession', {});
+    const options = { requestId: `${session}:1`, returnPrevious: true };
+    await relevo.put('replaced', 'new', options);
+    expect((await relevo.put('replaced', 'new', options)).previous?.text).toBe('old');
+    const put = () => unary('Put', { key: 'replaced', prevKv: true }, `${session}:2`);
+    const { prevKv } = await put();
+    expect([prevKv?.version, (await put()).prevKv]).toEqual([2, prevKv]);
+  });
+
   test('a repeated request id happens once, and gives the first answer', async () => {
     const first = await relevo.put('once', '1');
     await relevo.put('once', '2');
     const again = await relevo.put('once', '1', { requestId: first.requestId }).catch(errorCode);
     // Answered already and let go, or answered again: never done again.
-    expect([first.revision, 'already-answered']).toContain(
+    expect([first.revision, 'answer-forgotten']).toContain(
       typeof again === 'string' ? again : again.revision,
     );
     expect((await relevo.get('once'))?.text).toBe('2');
@@ -203,9 +214,9 @@ describe('a proxy before one real node', () => {
     expect((await relevo.get('numbered'))?.version).toBe(2);
     await put(200, 'c');
     expect(await errorOf(put(2, 'b'))).toMatchObject({
-      status: status.FAILED_PRECONDITION,
-      outcome: 'refused',
-      code: 'already-answered',
+      status: status.UNKNOWN,
+      outcome: 'unknown',
+      code: 'answer-forgotten',
     });
   });
 

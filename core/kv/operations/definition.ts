@@ -4,7 +4,6 @@ import type { NewResponse, NodeMethodName, RequestOf } from '../../api/methods.j
 import type { Alarm } from '../alarms.js';
 import type { Auth } from '../auth.js';
 import type { Remembered } from '../cached-answer.js';
-import type { Keyspace } from '../keyspace.js';
 import type { RequestLimits } from '../limits.js';
 import type { TextForm } from '../log-text.js';
 import type { Rights } from '../rights.js';
@@ -80,14 +79,12 @@ export interface WriteDefinition<
   execute(operation: Operation, state: State, entry: Entry): Steps<Result | Refused>;
   /** What the session keeps of the result, in case the write is sent again. */
   remember(result: Result): Remembered;
-  /** The result for a write that is sent again. */
-  recall(operation: Operation, remembered: Required<Remembered>): Result;
-  /** For results with more data than a session keeps: reads it from the history. Null: it was another operation. */
-  replay?(
-    operation: Operation,
-    remembered: Required<Remembered>,
-    keyspace: Keyspace,
-  ): Steps<Result | null>;
+  /**
+   * The result for a write that is sent again. It has no access to the state, so its work depends only on the size of the request.
+   * If the write has read pairs, the result has `readGone`, and the caller reads them (`outline.ts`). Null: `remembered` can't be
+   * the result of this operation.
+   */
+  recall(operation: Operation, remembered: Required<Remembered>): Result | null;
   /** The most `counts` and `branches` that `remember` may return. Absent: it has none. */
   detailsMax?(operation: Operation): number;
   respond(result: Result, operation: Operation): Response<Method>;

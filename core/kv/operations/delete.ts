@@ -4,7 +4,7 @@ import { transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
 import { endFrom, keyProblem } from '../limits.js';
 import * as text from '../log-text.js';
-import { replay } from '../replay.js';
+import { outlineOf } from '../outline.js';
 import { encodable } from '../stored-pair.js';
 import type { Delete, DeleteResult } from '../types.js';
 import type { WriteDefinition } from './definition.js';
@@ -31,10 +31,7 @@ export const deleteRange: WriteDefinition<Delete, DeleteResult, 'DeleteRange'> =
   execute: transact,
   remember: ({ revision, deleted }) => ({ revision, counts: [deleted] }),
   detailsMax: () => 1,
-  recall: (_, { revision, counts: [deleted = 0] }) => {
-    return { kind: 'delete', revision, deleted, previous: [], readGone: true };
-  },
-  replay,
+  recall: outlineOf,
   respond: ({ revision, deleted, previous }) => ({
     header: { revision },
     deleted,

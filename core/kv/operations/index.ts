@@ -28,7 +28,7 @@ type OperationOf<Each> = Each extends { parse: Record<string, (...input: never) 
   : never;
 
 export type WriteOperation = OperationOf<(typeof WRITES)[number]>;
-export type WriteResult = ReturnType<(typeof WRITES)[number]['recall']>;
+export type WriteResult = Parameters<(typeof WRITES)[number]['remember']>[0];
 export type Query = OperationOf<(typeof QUERIES)[number]>;
 export type AnyOperation = OperationOf<Definition>;
 /** An operation that the rights of its user apply to. */

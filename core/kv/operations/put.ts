@@ -5,8 +5,8 @@ import { putKey, putProblem, transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
 import { keyProblem } from '../limits.js';
 import * as text from '../log-text.js';
+import { outlineOf } from '../outline.js';
 import { mayNotAttach, refused } from '../refusal.js';
-import { replay } from '../replay.js';
 import { quotaProblem, type State } from '../state.js';
 import { encodable } from '../stored-pair.js';
 import type { Put, PutResult, Refused } from '../types.js';
@@ -44,8 +44,7 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
 
   execute: transact,
   remember: ({ revision }) => ({ revision }),
-  recall: (_, { revision }) => ({ kind: 'put', revision, previous: null, readGone: true }),
-  replay,
+  recall: outlineOf,
   respond: ({ revision, previous }) => ({
     header: { revision },
     prevKv: previous === null ? undefined : encodable(previous),

@@ -5,8 +5,8 @@ import { transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
 import { endFrom, keyProblem } from '../limits.js';
 import * as text from '../log-text.js';
+import { outlineOf } from '../outline.js';
 import { refused } from '../refusal.js';
-import { replay } from '../replay.js';
 import { encodable, plainPair } from '../stored-pair.js';
 import type { Range, RangeResult, Refused } from '../types.js';
 import type { WriteDefinition } from './definition.js';
@@ -46,10 +46,7 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
 
   execute: transact,
   remember: ({ revision }) => ({ revision }),
-  recall: (_, { revision }) => {
-    return { kind: 'range', revision, pairs: [], more: false, count: 0, readGone: true };
-  },
-  replay,
+  recall: outlineOf,
   respond({ revision, pairs, more, count }, { keysOnly, sortTarget }) {
     // Since 3.7, etcd reads the leases only together with the values.
     const hasLeases = !keysOnly || sortTarget === 'value';

@@ -6,8 +6,8 @@ import { FIRST_FORMAT } from '../format-level.js';
 import { Malformed } from '../json-members.js';
 import type { RequestLimits } from '../limits.js';
 import * as text from '../log-text.js';
+import { outlineOf } from '../outline.js';
 import { refused } from '../refusal.js';
-import { replay } from '../replay.js';
 import type {
   Compare,
   KeyRange,
@@ -86,10 +86,7 @@ export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
     return { revision: result.revision, counts: counts.slice(), branches: branches.slice() };
   },
   detailsMax: ({ success, failure }) => 1 + Math.max(detailsOf(success), detailsOf(failure)),
-  recall: (_, { revision, branches: [succeeded = false] }) => {
-    return { kind: 'txn', revision, succeeded, results: [], readGone: true };
-  },
-  replay,
+  recall: outlineOf,
   respond({ revision, succeeded, results }, { success, failure }) {
     const taken = succeeded ? success : failure;
     const responses = results.map((result, at) => responseOf(result, taken[at] as Operation));

@@ -33,8 +33,8 @@ interface Remembered {
   readonly outcome: Outcome;
   /** The revision of the state after the write; 0 if it was refused. */
   readonly revision: number;
-  /** The oldest revision that must be readable to repeat the answer, or null. */
-  readonly needs: number | null;
+  /** It has read pairs, which the answer to a repeat leaves out. */
+  readonly hasRead: boolean;
 }
 
 interface ModelSession {
@@ -139,15 +139,14 @@ export class ModelStore {
     for (const sequence of session.answers.keys()) {
       if (sequence < session.low) session.answers.delete(sequence);
     }
-    if (command.sequence < session.low) throw new Refusal('already-answered');
+    if (command.sequence < session.low) throw new Refusal('answer-forgotten');
     const known = session.answers.get(command.sequence);
     if (known === undefined) {
       const remembered = this.#operate(command.operation);
       session.answers.set(command.sequence, remembered);
       return remembered.outcome;
     }
-    const isGone = known.needs !== null && known.needs < this.compacted;
-    return isGone ? { kind: 'gone', revision: known.revision } : known.outcome;
+    return known.hasRead ? { kind: 'gone', revision: known.revision } : known.outcome;
   }
 
   #end(lease: LeaseId): void {
@@ -159,11 +158,11 @@ export class ModelStore {
 
   #operate(operation: WriteOperation): Remembered {
     if (operation.kind === 'compact') {
-      return { outcome: this.#compact(operation), revision: this.revision, needs: null };
+      return { outcome: this.#compact(operation), revision: this.revision, hasRead: false };
     }
     if (operation.kind === 'grant' || operation.kind === 'revoke') {
       const outcome = this.#leaseOperation(operation);
-      return { outcome, revision: this.revision, needs: null };
+      return { outcome, revision: this.revision, hasRead: false };
     }
     if (!isTransactional(operation)) throw new Error(`the model has no ${operation.kind}`);
     try {
@@ -172,15 +171,14 @@ export class ModelStore {
       checkChanges(operation, this.#now());
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      return { outcome: { kind: 'refused', code: error.code }, revision: 0, needs: null };
+      return { outcome: { kind: 'refused', code: error.code }, revision: 0, hasRead: false };
     }
     const base = this.revision;
     const attempt = new Attempt(this.states, base);
     const outcome = attempt.run(operation);
     if (attempt.revision > base) this.states.push([...attempt.pairs].sort(byKey));
-    const needs = attempt.reads.map((revision) => (revision === 0 ? base : revision));
     const { revision } = outcome;
-    return { outcome, revision, needs: needs.length === 0 ? null : Math.min(...needs) };
+    return { outcome, revision, hasRead: attempt.hasRead };
   }
 
   #compact({ revision, auto }: Compact): Outcome {
@@ -249,8 +247,7 @@ export class ModelStore {
 class Attempt {
   pairs: Pair[];
   revision: number;
-  /** The revisions that the operation has read; 0 for the revision at that time. */
-  readonly reads: number[] = [];
+  hasRead = false;
   readonly #states: readonly (readonly Pair[])[];
   readonly #base: number;
   readonly #before: readonly Pair[];
@@ -290,7 +287,7 @@ class Attempt {
     const version = (old?.version ?? 0) + 1;
     const pair = { key, value, createRevision, modRevision: this.revision, version, lease };
     this.pairs = [...this.pairs.filter((each) => each !== old), pair].sort(byKey);
-    if (prevKv) this.reads.push(0);
+    if (prevKv) this.hasRead = true;
     const previous = prevKv ? (old ?? null) : null;
     return { kind: 'put', revision: this.revision, previous };
   }
@@ -299,13 +296,13 @@ class Attempt {
     const gone = this.pairs.filter((pair) => covers(deletion, pair.key));
     this.pairs = this.pairs.filter((pair) => !gone.includes(pair));
     if (gone.length > 0) this.revision = this.#base + 1;
-    if (gone.length > 0 && deletion.prevKv) this.reads.push(0);
+    if (gone.length > 0 && deletion.prevKv) this.hasRead = true;
     const previous = deletion.prevKv ? gone : [];
     return { kind: 'delete', revision: this.revision, deleted: gone.length, previous };
   }
 
   #range(range: Range): RangeResult {
-    this.reads.push(range.revision);
+    this.hasRead = true;
     const source = range.revision === 0 ? this.pairs : (this.#states[range.revision] ?? []);
     const all = source.filter((pair) => covers(range, pair.key));
     const { revision } = this;

@@ -1,4 +1,5 @@
 /** Runs one command: parses the arguments, runs the verb, and explains errors. */
+import { isAnswerMissing } from '../../../core/api/errors.js';
 import { Command, CommanderError, Help } from 'commander';
 import { RelevoError } from '../index.js';
 import { printable } from './escapes.js';
@@ -166,9 +167,10 @@ function adviceFor(
 ): string {
   if (outcome === 'not-done') return 'Nothing was changed. You can run the same command again.\n';
   if (outcome !== 'unknown' || requestId === undefined) return '';
-  if (code === 'session-expired') {
+  if (code === 'session-expired' || isAnswerMissing(code)) {
+    const why = isAnswerMissing(code) ? 'Its answer is not available' : 'Its session has expired';
     return (
-      `It is unknown whether the write (request id ${requestId}) was carried out. Its session has expired, so it ` +
+      `It is unknown whether the write (request id ${requestId}) was carried out. ${why}, so it ` +
       'cannot be repeated safely.\nRead the key first, and write again only if the write is missing.\n'
     );
   }

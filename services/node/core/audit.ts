@@ -17,6 +17,7 @@ const ABOUT_RIGHTS: ReadonlySet<string> = new Set([
   'login-expired',
   'login-failed',
   'permission-denied',
+  'answer-withheld',
 ]);
 
 export const isAboutRights = (code: string): boolean => ABOUT_RIGHTS.has(code);

@@ -1,4 +1,5 @@
 /** Collects the replies of one event, so that each connection gets them in one batch. */
+import { isAnswerMissing } from '../../../core/api/errors.js';
 import {
   BYTES_OF_UNIT,
   bytesOfPair,
@@ -164,7 +165,7 @@ export class Replies {
   }
 
   refused(to: Requester, { code, message }: { code: ErrorCode; message: string }): void {
-    this.#error(to, Outcome.refused, code, message);
+    this.#error(to, isAnswerMissing(code) ? Outcome.unknown : Outcome.refused, code, message);
   }
 
   /**

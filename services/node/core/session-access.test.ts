@@ -132,3 +132,28 @@ test('a request of another method with the same bytes is not a repeat', () => {
     expect(leader.ask(second.kind, { ...id, sequence, ...second }).code).toBe('invalid');
   }
 });
+
+test('a write below the numbers that its session keeps has an unknown outcome', () => {
+  const leader = new LoneLeader();
+  const session = leader.open();
+  leader.ask(write, { ...put(session, 102, 'b'), lowestAwaited: 3 });
+  expect(leader.ask(write, put(session, 1, 'a'))).toMatchObject({
+    outcome: Outcome.unknown,
+    code: 'answer-forgotten',
+  });
+});
+
+test('the repeat of a user who has lost the right has an unknown outcome, and is audited as refused', () => {
+  const leader = leaderWithUsers();
+  const session = leader.open(ADA);
+  const send = (sequence: number) =>
+    leader.ask(write, { ...put(session, sequence, 'a'), lowestAwaited: sequence, ...ADA }).outcome;
+  expect([1, 2].map(send)).toEqual([Outcome.ok, Outcome.ok]);
+  leader.changeAuth({ change: 'revoke-role', user: 'ada', role: 'root' });
+  expect([1, 2, 3].map(send)).toEqual([Outcome.unknown, Outcome.unknown, Outcome.refused]);
+  expect(leader.audited.map(({ user, refusal }) => [user, refusal])).toEqual([
+    ['ada', 'answer-withheld'],
+    ['ada', 'answer-withheld'],
+    ['ada', 'permission-denied'],
+  ]);
+});

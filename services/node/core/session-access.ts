@@ -67,8 +67,9 @@ export function openingFor(owner: string | undefined, { auth }: Store, ports: Se
 }
 
 /**
- * A checksum that tells this write from another one with the same number. It guards against a client's mistake, and
- * needs no strength: only the owner of the session can send either. It has 30 bits, which V8 stores without an object.
+ * A checksum that tells this write from another one with the same number. It guards against a client's mistake. The owner of
+ * the session can forge it, so it never replaces a right (`withoutRight` in core/kv/writes.ts).
+ * It has 30 bits, which V8 stores without an object.
  */
 export function sumOf(operation: WriteOperation, { method, payload }: Request): number {
   // Requests of two methods can have the same bytes.

@@ -1,6 +1,7 @@
 /** A session inside a proxy. It calls the router directly, as services/proxy/own-client.ts does. */
 import { errorRule } from '../../../core/api/errors.js';
-import type { Method } from '../../../core/api/methods.js';
+import { METHODS, type Method } from '../../../core/api/methods.js';
+import { mayOmitPairs, withPairs, type Reads } from '../../../core/api/omitted-pairs.js';
 import { RequestKind, type Caller, type Welcome } from '../../../core/call/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
 import { Inbox } from '../../../services/client/core/inbox.js';
@@ -24,9 +25,18 @@ interface Listener {
   readonly result: (result: Result) => void;
 }
 
+interface Call extends Listener {
+  readonly inbox: Inbox<Uint8Array>;
+  readonly method: Method;
+  readonly payload: Uint8Array;
+  readonly caller: Caller;
+}
+
+const READ_GONE = { outcome: 'unknown', code: 'read-gone', message: 'timed out' } as const;
+
 export class OwnSession {
   private readonly session: ClientSession;
-  private readonly calls = new Map<number, Listener & { readonly inbox: Inbox<Uint8Array> }>();
+  private readonly calls = new Map<number, Call>();
   private lastCallId = 0;
 
   /** `connection`: negative, because the ids of streams are positive. `writes`: it writes for all clients of the proxy. */
@@ -84,7 +94,7 @@ export class OwnSession {
     const route = typeof rule === 'string' ? rule : rule(decode(method.request, payload) as never);
     if (route === 'proxy') throw new Error(`the simulated proxy does not have ${method.name}`);
     const callId = ++this.lastCallId;
-    this.calls.set(callId, { ...listener, inbox: new Inbox() });
+    this.calls.set(callId, { ...listener, inbox: new Inbox(), method, payload, caller });
     const call = {
       callId,
       kind: RequestKind[route],
@@ -118,7 +128,25 @@ export class OwnSession {
     const call = this.calls.get(callId);
     if (call === undefined || call.inbox.holds(settlement)) return;
     this.calls.delete(callId);
-    this.host.soon(() => call.result(resultOf(settlement)));
+    const { name } = call.method;
+    if (settlement.outcome === 'ok' && settlement.readGone && mayOmitPairs(name)) {
+      const reads = withPairs(name, call.payload, settlement.payload, false);
+      this.host.soon(() => this.complete(call, reads));
+    } else this.host.soon(() => call.result(resultOf(settlement)));
+  }
+
+  /** Reads the pairs that a response lacks, as services/proxy/over-nodes/large-responses.ts does. */
+  private complete(call: Call, reads: Reads<Uint8Array | null>, next = reads.next()): void {
+    if (next.done === true) {
+      call.result(next.value === null ? READ_GONE : { outcome: 'ok', payload: next.value });
+      return;
+    }
+    this.call(METHODS.HeldRange, next.value, call.caller, {
+      result: (read) => {
+        if (read.outcome === 'ok') this.complete(call, reads, reads.next(read.payload));
+        else call.result(READ_GONE);
+      },
+    });
   }
 }
 
@@ -129,7 +157,6 @@ function resultOf(settlement: Settlement): Result {
     const text = outcome === 'unknown' ? null : errorRule(code)?.etcdText;
     return { outcome, code, message: text ?? (outcome === 'unknown' ? 'timed out' : message) };
   }
-  if (settlement.readGone) return { outcome: 'unknown', code: 'read-gone', message: 'timed out' };
   return { outcome: 'ok', payload: joined([...settlement.messages, settlement.payload]) };
 }
 

@@ -98,7 +98,7 @@ export class ReferenceStore {
     if (applied.kind !== 'refused') {
       if (this.written.has(name)) this.count('resend answered from the table');
       this.written.add(name);
-    } else if (applied.code === 'already-answered') {
+    } else if (applied.code === 'answer-forgotten') {
       this.count('confirmed write not done again');
     } else if (applied.code === 'no-space') {
       this.count('write refused: the quota is reached');

@@ -1,4 +1,5 @@
 import type { Keyspace } from './keyspace.js';
+import { omittedRange } from './outline.js';
 import { needsSelection, select, selectedPair, shownPair } from './range-selection.js';
 import { BYTES_OF_NUMBERS, bytesOfPair } from './stored-pair.js';
 import type { KeyRange, Pair, Range, RangeResult } from './types.js';
@@ -6,11 +7,20 @@ import { unitsOf, type Steps } from './work.js';
 
 /** Limit for all data that one operation reads, in bytes. The caller reads data above it with long ranges (`outline.ts`). */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
+/** After this much work for the ranges of a transaction, the others are left out in the same way. */
+const READ_UNITS_MAX = 100_000;
+/** The most keys that a read-only transaction visits in one event, and that a range of any transaction visits in the history. */
+export const TXN_READ_KEYS_MAX = 10_000;
 
-/** Reads the data for one answer, up to its maximum size. */
+/**
+ * Reads the data for one answer, up to its maximum size and work. What it leaves out may differ between replicas, so nothing of it
+ * may become part of the state.
+ */
 export class AnswerReader {
   readonly #keyspace: Keyspace;
   #bytesLeft: number;
+  #unitsLeft = READ_UNITS_MAX;
+  #hasOmitted = false;
 
   constructor(keyspace: Keyspace, bytesMax = READ_BYTES_MAX) {
     this.#keyspace = keyspace;
@@ -19,10 +29,24 @@ export class AnswerReader {
 
   /** True if the data was larger than the limit, and part of it was left out. */
   get isOver(): boolean {
-    return this.#bytesLeft < 0;
+    return this.#bytesLeft < 0 || this.#hasOmitted;
   }
 
   *range(range: Range, at: number, revision: number): Steps<RangeResult> {
+    const keyspace = this.#keyspace;
+    const isLimited = at !== 0 && range.end !== null && this.#bytesLeft !== Infinity;
+    if (this.#unitsLeft <= 0 || (isLimited && keyspace.span(range) > TXN_READ_KEYS_MAX)) {
+      this.#unitsLeft = 0;
+      this.#hasOmitted = true;
+      return omittedRange(revision);
+    }
+    const before = keyspace.counter.total;
+    const result = yield* this.#read(range, at, revision);
+    this.#unitsLeft -= keyspace.counter.total - before;
+    return result;
+  }
+
+  *#read(range: Range, at: number, revision: number): Steps<RangeResult> {
     if (needsSelection(range)) return yield* this.#selected(range, at, revision);
     const { limit, countOnly, keysOnly } = range;
     if (countOnly && at === 0) return rangeResult(range, [], this.#keyspace.count(range), revision);

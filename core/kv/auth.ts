@@ -8,6 +8,7 @@
 import { endOf } from './keyspace.js';
 import { LoginTable, type Login } from './login-table.js';
 import * as refusal from './refusal.js';
+import { firstPlace } from './search.js';
 import type {
   AuthChange,
   AuthView,
@@ -56,9 +57,9 @@ const NOBODY: AuthTables = {
 
 interface UserRights {
   readonly isRoot: boolean;
-  /** Sorted by their first key. */
-  readonly read: readonly Permission[];
-  readonly write: readonly Permission[];
+  /** The keys that the user may not read, and may not write. */
+  readonly read: readonly KeyRange[];
+  readonly write: readonly KeyRange[];
 }
 
 /** Only its logins change in place: `changed` returns another object. */
@@ -114,27 +115,18 @@ export class Auth {
 
   mayRead(user: string, range: KeyRange): boolean {
     const { isRoot, read } = this.#rightsOf(user);
-    return isRoot || covers(read, range);
+    return isRoot || avoids(read, range);
   }
 
   mayWrite(user: string, range: KeyRange): boolean {
     const { isRoot, write } = this.#rightsOf(user);
-    return isRoot || covers(write, range);
+    return isRoot || avoids(write, range);
   }
 
-  /** The parts of the keyspace that the user may not read, or may not write. */
-  forbidden(user: string, access: 'read' | 'write'): KeyRange[] {
+  /** The parts of the keyspace that the user may not read, or may not write, in order. */
+  forbidden(user: string, access: 'read' | 'write'): readonly KeyRange[] {
     const rights = this.#rightsOf(user);
-    if (rights.isRoot) return [];
-    const gaps: KeyRange[] = [];
-    let covered: ByteString = '\0';
-    for (const permission of rights[access]) {
-      if (permission.key > covered) gaps.push({ key: covered, end: permission.key });
-      const upTo = endOf(permission);
-      if (upTo === null) return gaps;
-      if (upTo > covered) covered = upTo;
-    }
-    return [...gaps, { key: covered, end: '\0' }];
+    return rights.isRoot ? [] : rights[access];
   }
 
   /** What the user may know about users and roles. `secrets`: with the verifiers, if the user may see all. */
@@ -276,8 +268,8 @@ export class Auth {
     const permissions = (user?.roles ?? []).flatMap((role) => roles.get(role) ?? []).sort(byKey);
     const rights = {
       isRoot: isRoot(user),
-      read: permissions.filter(({ access }) => access !== 'write'),
-      write: permissions.filter(({ access }) => access !== 'read'),
+      read: gapsOf(permissions.filter(({ access }) => access !== 'write')),
+      write: gapsOf(permissions.filter(({ access }) => access !== 'read')),
     };
     this.#rights.set(name, rights);
     return rights;
@@ -288,19 +280,33 @@ function isRoot(user: User | undefined): boolean {
   return user?.roles.includes(ROOT) === true;
 }
 
-/** Whether the permissions, sorted by key, together contain the whole range. As in etcd, an empty range counts as its first key. */
-function covers(permissions: readonly Permission[], range: KeyRange): boolean {
-  const end = endOf(range);
-  let covered: ByteString = range.key;
+/** The ranges between the permissions, which are sorted by key. */
+function gapsOf(permissions: readonly Permission[]): KeyRange[] {
+  const gaps: KeyRange[] = [];
+  let covered: ByteString = '\0';
   for (const permission of permissions) {
-    if (permission.key > covered) return false;
+    if (permission.key > covered) gaps.push({ key: covered, end: permission.key });
     const upTo = endOf(permission);
-    if (upTo === null) return true;
-    if (upTo <= covered) continue;
-    covered = upTo;
-    if (end !== null && covered >= end) return true;
+    if (upTo === null) return gaps;
+    if (upTo > covered) covered = upTo;
   }
-  return false;
+  return [...gaps, { key: covered, end: '\0' }];
+}
+
+/** The gap that contains the key, or else the next one. */
+export function gapFrom(gaps: readonly KeyRange[], key: ByteString): KeyRange | undefined {
+  const endsLater = (at: number): boolean => {
+    const end = endOf(gaps[at] as KeyRange);
+    return end === null || end > key;
+  };
+  return gaps[firstPlace(0, gaps.length, endsLater)];
+}
+
+/** Whether no key of the range is in a gap. As in etcd, an empty range counts as its first key. No permission has the empty key. */
+function avoids(gaps: readonly KeyRange[], range: KeyRange): boolean {
+  if (range.key === '') return false;
+  const [gap, end] = [gapFrom(gaps, range.key), endOf(range)];
+  return gap === undefined || (gap.key > range.key && end !== null && gap.key >= end);
 }
 
 function isRange(range: KeyRange | null): boolean {

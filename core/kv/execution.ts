@@ -7,7 +7,7 @@ import { AnswerReader } from './answer-reader.js';
 import type { Item } from './item.js';
 import { endOf, versionIn, type Keyspace } from './keyspace.js';
 import type { ResultOf } from './outline.js';
-import { compactedAway, inFuture, noKeyToKeep, noLease } from './refusal.js';
+import { compactedAway, comparesTooOften, inFuture, noKeyToKeep, noLease } from './refusal.js';
 import { quotaProblem, type State } from './state.js';
 import type { StoredPair } from './stored-pair.js';
 import type {
@@ -29,6 +29,13 @@ import type {
 import { addsData, executionClash, problemOf } from './validation.js';
 import { unitsOf, type Steps, type WorkCounter } from './work.js';
 
+/**
+ * All other writes wait for a transaction. So its compares may read all data this many times, and do this many units of work
+ * besides. All replicas must refuse the same transactions, so other numbers need a new format level.
+ */
+const COMPARE_PASSES_MAX = 4;
+const COMPARE_UNITS_FREE = 2 ** 21;
+
 /** Whether the compares of each transaction succeeded, in order. An outer transaction comes before its inner ones. */
 export type Branches = readonly boolean[];
 
@@ -41,13 +48,43 @@ export function* transact<Given extends Operation>(
 ): Steps<ResultOf<Given> | Refused> {
   const problem = problemOf(operation) ?? (addsData(operation) ? quotaProblem(state) : null);
   if (problem !== null) return problem;
-  const branches = yield* branchesOf(operation, state.keyspace);
-  const refused = checkSteps(stepsOf(operation, branches).steps, state);
+  const { keyspace } = state;
+  const unitsMax =
+    COMPARE_UNITS_FREE + COMPARE_PASSES_MAX * (keyspace.size + unitsOf(keyspace.bytes));
+  if (unitsOfCompares(operation, keyspace) > unitsMax) return comparesTooOften(COMPARE_PASSES_MAX);
+  const branches = yield* branchesOf(operation, keyspace);
+  const steps = stepsOf(operation, branches);
+  const refused = checkSteps(steps, state) ?? keptValuesProblem(steps, state);
   if (refused !== null) return refused;
   const execution = new Execution(state);
   const result = yield* perform(operation, branches[Symbol.iterator](), execution);
   execution.end();
   return (execution.readsTooMuch ? { ...result, readGone: true } : result) as ResultOf<Given>;
+}
+
+/** The most work that the compares of ranges can take, whichever branches are taken. It is the same on all replicas. */
+function unitsOfCompares(operation: Operation, keyspace: Keyspace): number {
+  if (operation.kind !== 'txn') return 0;
+  const unitsOfList = (list: readonly Operation[]): number =>
+    list.reduce((sum, step) => sum + unitsOfCompares(step, keyspace), 0);
+  let units = Math.max(unitsOfList(operation.success), unitsOfList(operation.failure));
+  for (const compare of operation.compares) {
+    if (compare.end === null) continue;
+    const keys = keyspace.count(compare);
+    const bytes = compare.target === 'value' ? keys * compare.value.length : 0;
+    units += keys + unitsOf(Math.min(bytes, keyspace.bytes));
+  }
+  return units;
+}
+
+/** A put that keeps a value copies it. So a small transaction could double the data, and every node would run out of memory. */
+function keptValuesProblem(steps: readonly Simple[], state: State): Refused | null {
+  let bytes = 0;
+  for (const step of steps) {
+    if (step.kind === 'put' && step.ignoreValue)
+      bytes += state.keyspace.get(step.key)?.valueLength ?? 0;
+  }
+  return bytes === 0 ? null : quotaProblem(state, bytes);
 }
 
 /** Deletes the keys of the lease in one revision, and then the lease. Returns the revision of the state after it. */
@@ -105,11 +142,8 @@ export function* branchesOf(
   return branches;
 }
 
-/** The puts, ranges and deletes in the taken branches, in order, and the number of transactions on the way. */
-export function stepsOf(
-  operation: Operation,
-  branches: Branches,
-): { readonly steps: readonly Simple[]; readonly txns: number } {
+/** The puts, ranges and deletes in the taken branches, in order. */
+export function stepsOf(operation: Operation, branches: Branches): readonly Simple[] {
   const steps: Simple[] = [];
   let txns = 0;
   const visit = (each: Operation): void => {
@@ -117,7 +151,7 @@ export function stepsOf(
     else for (const next of branches[txns++] === true ? each.success : each.failure) visit(next);
   };
   visit(operation);
-  return { steps, txns };
+  return steps;
 }
 
 /** The keys and the leases, which change together. */

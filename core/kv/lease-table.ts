@@ -47,23 +47,15 @@ export class LeaseTable {
     return this.#leases.get(lease);
   }
 
-  keyCountOf(lease: LeaseId): number {
-    return this.#keys.get(lease)?.size ?? 0;
-  }
-
-  #nextKeyOf(lease: LeaseId, from: ByteString): ByteString | undefined {
+  /** The first key of the lease from `from` on. */
+  nextKeyOf(lease: LeaseId, from: ByteString): ByteString | undefined {
     return this.#keys.get(lease)?.walk(from, null).key;
   }
 
   /** The keys of the lease in order, from `from` on. They may be detached meanwhile. */
   *keysOf(lease: LeaseId, from: ByteString = ''): Iterable<ByteString> {
-    let key = this.#nextKeyOf(lease, from);
-    for (; key !== undefined; key = this.#nextKeyOf(lease, `${key}\0`)) yield key;
-  }
-
-  /** Whether a key of this range is attached to the lease. */
-  hasKeysOf(lease: LeaseId, range: KeyRange): boolean {
-    return this.#keys.get(lease)?.walk(range.key, endOf(range)).id !== undefined;
+    let key = this.nextKeyOf(lease, from);
+    for (; key !== undefined; key = this.nextKeyOf(lease, `${key}\0`)) yield key;
   }
 
   /** Whether a key of this range is attached to any lease. */

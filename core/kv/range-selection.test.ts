@@ -107,9 +107,9 @@ describe('compared with the simple model', () => {
     return { driver, model, query: withSelection(asked, choices, model) };
   }
 
-  test('at once, in a transaction that only reads, in the log, and when that write is repeated', () => {
+  test('at once, in a transaction that only reads, and in the log', () => {
     fc.assert(
-      fc.property(changes, change, changes, numbers, (history, own, later, random) => {
+      fc.property(changes, change, numbers, (history, own, random) => {
         const choices = new Choices(random);
         const { driver, model, query } = prepared(history, choices);
         const { store } = driver;
@@ -120,8 +120,6 @@ describe('compared with the simple model', () => {
         let applied = store.begin(model.index, '', command, 1 + choices.below(9));
         while (applied === null) applied = store.continueApply();
         expect(applied).toEqual(expected);
-        for (const each of later) driver.do(each);
-        expect(driver.apply(command)).toEqual(expected);
       }),
       { numRuns: sized(200) },
     );

@@ -142,6 +142,7 @@ function isBefore(
   work: WorkCounter,
 ): boolean {
   work.total += 1 / PAIRS_COMPARED_PER_UNIT;
+  work.total += Math.floor(Math.min(one.keyLength, other.keyLength) / BYTES_COMPARED_PER_UNIT);
   let order: number;
   if (sortTarget === 'value') {
     work.total += Math.min(one.valueLength, other.valueLength) / BYTES_COMPARED_PER_UNIT;

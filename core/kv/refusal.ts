@@ -110,6 +110,11 @@ export function comparesTooManyKeys(keys: number, max: number): Refused {
   return refused('response-too-large', message);
 }
 
+export function comparesTooOften(passesMax: number): Refused {
+  const message = `the transaction's compares would read more than ${passesMax} times the data of the cluster; compare each range once.`;
+  return refused('too-many-operations', message);
+}
+
 export function notAuthenticated(): Refused {
   const message =
     'authentication is enabled, and the request has no user; log in (relevo --user NAME:PASSWORD).';

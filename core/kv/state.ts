@@ -36,9 +36,11 @@ export function spaceOf(state: State): Space {
   return { memory: memoryOf(state), quota: state.quota };
 }
 
-/** Why a write that adds data is refused, or null. */
-export function quotaProblem(state: State): Refused | null {
-  return state.rules.hasSpace(memoryOf(state), state.quota) ? null : noSpace(state.quota);
+/** Why a write that adds data is refused, or null. `copiedBytes`: what it adds besides the data in its request. */
+export function quotaProblem(state: State, copiedBytes = 0): Refused | null {
+  return state.rules.hasSpace(memoryOf(state) + copiedBytes, state.quota)
+    ? null
+    : noSpace(state.quota);
 }
 
 /** Leases, users and roles are objects in the JavaScript heap, which is much smaller than a large host. They get half of the quota, within these limits. */

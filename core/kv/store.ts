@@ -8,7 +8,7 @@ import { SnapshotCursor } from './snapshot-cursor.js';
 import type { SnapshotRestorer, Restored } from './snapshot-restore.js';
 import type { Applied, Command, Write } from './command.js';
 import { decodeCommand } from './command-decoding.js';
-import { rangeResult } from './answer-reader.js';
+import { rangeResult, TXN_READ_KEYS_MAX } from './answer-reader.js';
 import {
   branchesOf,
   endLease,
@@ -70,8 +70,6 @@ const HELD_BYTES_MAX = 32 * 1024 * 1024;
 const LINES_AT_ONCE = 1024;
 /** The work for one list of a lease's keys: 4,096 short keys, or 1 MiB. */
 const LEASE_KEYS_UNITS_MAX = 4_096;
-/** The most keys that a read-only transaction visits in one event, for its ranges and compares together. */
-const TXN_READ_KEYS_MAX = 10_000;
 
 export class Store {
   readonly #state: State;
@@ -366,7 +364,7 @@ export class Store {
       return refusal.comparesTooManyKeys(compared, TXN_READ_KEYS_MAX);
     this.#state.keyspace.counter.beginSlice(Infinity);
     const branches = finish(branchesOf(operation, this.#state.keyspace, this.#readsAt));
-    const { steps } = stepsOf(operation, branches);
+    const steps = stepsOf(operation, branches);
     const refused = checkSteps(steps, this.#state);
     if (refused !== null) return refused;
     if (operation.kind === 'txn' && !this.#visitsAtMost(steps, TXN_READ_KEYS_MAX - compared)) {

@@ -19,6 +19,13 @@ test('the checks of a transaction do not compare each put with each delete', () 
   expect(problemOf(txn([], [txn([], deletes), txn([], puts)]))).toBeNull();
   expect(executionClash([...deletes, ...puts], () => false)).toBeNull();
   expect(reads).toBeLessThan(100 * keys.length);
+  // Nor do they look at the keys again on each level of nesting.
+  reads = 0;
+  const deep = keys
+    .slice(0, 150)
+    .reduce((inner, key) => txn([], [inner, put(key, '')]), txn([], deletes));
+  expect(problemOf(deep)).toBeNull();
+  expect(reads).toBeLessThan(100 * keys.length);
 });
 
 test('steps clash if a delete removes a key that is also put', () => {

@@ -2,6 +2,7 @@
 import { shownKey } from './byte-string.js';
 import { inRange } from './keyspace.js';
 import { refused } from './refusal.js';
+import { firstPlace, placeAfter } from './search.js';
 import type { ByteString, KeyRange, Operation, Refused } from './types.js';
 
 /** How deep transactions may be nested; by default, etcd allows 129. This also limits the recursion over operations. */
@@ -48,66 +49,89 @@ function noKey(what: string): Refused {
   return refused('invalid', `the ${what} has an empty key; name one of at least one byte.`);
 }
 
-/** The writes of one list of operations, with those of the transactions within it. */
+/**
+ * The writes of one list of operations, with those of the transactions within it. Each level of nesting looks at them again. So a
+ * key is only a number here: its place among all keys that are put.
+ */
 interface Writes {
-  readonly puts: Set<ByteString>;
-  readonly deletes: KeyRange[];
+  /** Ascending. */
+  readonly puts: readonly number[];
+  readonly deletes: readonly { readonly first: number; readonly end: number }[];
 }
 
 /** A transaction may put a key only once, and may not also delete it. Only one of its two lists is executed. */
 function clashOf(operation: Operation): Refused | null {
   if (operation.kind !== 'txn') return null;
+  const keys = putKeys(operation, []).sort();
   for (const list of [operation.success, operation.failure]) {
-    const writes = writesOf(list);
-    if (typeof writes === 'string') return changedTwice(writes);
+    const writes = writesOf(list, keys);
+    if (typeof writes === 'number') return changedTwice(keys[writes] as ByteString);
   }
   return null;
+}
+
+function putKeys(operation: Operation, keys: ByteString[]): ByteString[] {
+  if (operation.kind === 'put') keys.push(operation.key);
+  if (operation.kind !== 'txn') return keys;
+  for (const step of [...operation.success, ...operation.failure]) putKeys(step, keys);
+  return keys;
 }
 
 /**
  * Returns the writes of the list, or a key that it changes twice. It finds the same as `checkIntervals` in etcd, which misses a
  * delete that has no end, and a delete in a later transaction of the list. `executionClash` finds these if they happen.
  */
-function writesOf(list: readonly Operation[]): Writes | ByteString {
-  const puts = new Set<ByteString>();
-  const deletes: KeyRange[] = list.filter((step) => step.kind === 'delete').filter(hasEnd);
-  /** Returns a key that is taken already, or null. */
-  const take = (keys: readonly ByteString[]): ByteString | null => {
-    for (const key of keys) {
-      if (puts.has(key)) return key;
-      puts.add(key);
+function writesOf(list: readonly Operation[], keys: readonly ByteString[]): Writes | number {
+  let puts: number[] = [];
+  let deletes = list
+    .filter((step) => step.kind === 'delete')
+    .filter(hasEnd)
+    .map((range) => placesIn(range, keys))
+    .filter(({ first, end }) => first < end);
+  /** Returns a key that is taken already. */
+  const take = (added: readonly number[]): number | undefined => {
+    if (added.length === 0) return undefined;
+    for (const { first, end } of deletes) {
+      const key = added[placeAfter(added, first - 1)];
+      if (key !== undefined && key < end) return key;
     }
-    if (deletes.length === 0) return null;
-    const sorted = [...keys].sort();
-    for (const range of deletes) {
-      const key = sorted[placeOf(range.key, sorted)];
-      if (key !== undefined && inRange(key, range)) return key;
-    }
-    return null;
+    puts = merged(puts, added);
+    return puts.find((key, at) => key === puts[at + 1]);
   };
   for (const step of list) {
     if (step.kind !== 'txn') continue;
-    const success = writesOf(step.success);
-    if (typeof success === 'string') return success;
-    const failure = writesOf(step.failure);
-    if (typeof failure === 'string') return failure;
-    const taken = take([...new Set([...success.puts, ...failure.puts])]);
-    if (taken !== null) return taken;
-    for (const range of [...success.deletes, ...failure.deletes]) deletes.push(range);
+    const success = writesOf(step.success, keys);
+    if (typeof success === 'number') return success;
+    const failure = writesOf(step.failure, keys);
+    if (typeof failure === 'number') return failure;
+    const taken = take(
+      merged(success.puts, failure.puts).filter((key, at, all) => key !== all[at + 1]),
+    );
+    if (taken !== undefined) return taken;
+    deletes = deletes.concat(success.deletes, failure.deletes);
   }
-  const own = list.filter((step) => step.kind === 'put').map(({ key }) => key);
-  return take(own) ?? { puts, deletes };
+  const own = list.filter((step) => step.kind === 'put').map(({ key }) => placeOf(key, keys));
+  return take(own.sort(ascending)) ?? { puts, deletes };
+}
+
+const ascending = (one: number, other: number): number => one - other;
+
+/** V8 sorts two ascending lists in linear time. */
+const merged = (one: readonly number[], other: readonly number[]): number[] =>
+  one.concat(other).sort(ascending);
+
+/** The places of those sorted keys that are in the range. */
+function placesIn(range: KeyRange, sorted: readonly ByteString[]): Writes['deletes'][number] {
+  const first = placeOf(range.key, sorted);
+  return {
+    first,
+    end: firstPlace(first, sorted.length, (at) => !inRange(sorted[at] as ByteString, range)),
+  };
 }
 
 /** The place of the first of the sorted keys that is not before `key`. Nested transactions may have 20,000 keys. */
 function placeOf(key: ByteString, sorted: readonly ByteString[]): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] as ByteString) < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstPlace(0, sorted.length, (at) => (sorted[at] as ByteString) >= key);
 }
 
 const hasEnd = ({ end }: KeyRange): boolean => end !== '\0';
@@ -127,9 +151,7 @@ export function executionClash(
   // Only the last delete of a key matters, so each key is looked at once.
   for (const [at, deletion] of [...steps.entries()].reverse()) {
     if (deletion.kind !== 'delete') continue;
-    const first = placeOf(deletion.key, unseen);
-    let end = first;
-    while (end < unseen.length && inRange(unseen[end] as ByteString, deletion)) end += 1;
+    const { first, end } = placesIn(deletion, unseen);
     for (const key of unseen.splice(first, end - first)) {
       if ((places.get(key) as number) < at || exists(key)) return changedTwice(key);
     }

@@ -9,6 +9,7 @@ import * as text from '../log-text.js';
 import { refused } from '../refusal.js';
 import { objectQuotaProblem } from '../state.js';
 import { ACCESSES, AUTH_CHANGES, type AuthChange, type Refused } from '../types.js';
+import { unitsOf } from '../work.js';
 import type { WriteDefinition } from './definition.js';
 
 export interface AuthResult {
@@ -67,6 +68,8 @@ export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
     const changed = (addsData ? objectQuotaProblem(state) : null) ?? state.auth.changed(change);
     if (!(changed instanceof Auth)) return changed;
     state.auth = changed;
+    // A change copies a table, and measures all of them.
+    state.keyspace.counter.total += unitsOf(changed.memory);
     return { kind: 'auth', revision: state.keyspace.revision };
   },
   remember: ({ revision }) => ({ revision }),

@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../api/methods.js';
-import type { PairsMethod } from '../../api/omitted-pairs.js';
+import { mayOmitPairs } from '../../api/omitted-pairs.js';
 import { encode, fieldsOf, type MessageType } from '../../protobuf/index.js';
 import { anyMessage } from '../../protobuf/testing/arbitraries.js';
 import { memoryOfAnswer, memoryOfDetails } from '../cached-answer.js';

@@ -255,8 +255,8 @@ export interface Reply {
    */
   sameData?: boolean | undefined;
   /**
-   * The request was carried out, but pairs that it has read are missing in `payload`: they are too large for a message, or they
-   * were compacted before the write was repeated. Ranges at the revision of the response can read them, and at the one before.
+   * The request was carried out, but pairs that it has read are missing in `payload`: they are too large for a message, or the
+   * write was repeated. Ranges at the revision of the response can read them, and at the one before.
    */
   readGone?: boolean | undefined;
 }

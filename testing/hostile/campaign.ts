@@ -2,6 +2,7 @@
 import { Random } from '../../simulator/cluster/random.js';
 import { attackCalls } from './attacks/calls.js';
 import { attackHttp } from './attacks/http.js';
+import { attackRepeats } from './attacks/repeats.js';
 import { Round, type Arsenal, type Attack } from './attacks/round.js';
 import { attackSession } from './attacks/session.js';
 import { Inspector } from './checks/inspector.js';
@@ -109,6 +110,17 @@ export class Campaign {
   async restart(): Promise<void> {
     const violation = await violationOf(this.#scene.inspector.checkRestart());
     if (violation !== null) this.#report.violation(violation, null, [], this.#scene.target);
+  }
+
+  /** A user who may write sends each write twice. */
+  async repeat(): Promise<void> {
+    const { inspector, target } = this.#scene;
+    const violation = await violationOf(
+      inspector.lendLogin((token) => attackRepeats(target, inspector.root, token, this.#arsenal)),
+    );
+    if (violation === null) return;
+    this.#report.violation(violation, null, [], target);
+    await this.#repair(violation);
   }
 
   close(): Promise<void> {

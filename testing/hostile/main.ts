@@ -40,6 +40,7 @@ async function main({ seconds, seed = randomInt(2 ** 31), tree }: Options): Prom
   try {
     report.begin();
     await campaign.attack(() => report.seconds >= seconds);
+    await campaign.repeat();
     await campaign.restart();
   } finally {
     await campaign.close();

@@ -110,6 +110,11 @@ class SessionStream {
   #sendNext(): Input {
     const { random, corpus } = this.#arsenal;
     const session = this.#session;
+    if (this.#sent.size > 0 && random.chance(0.1)) {
+      // A repeat has the session and the sequence number of the first request.
+      const { request } = random.pick([...this.#sent.values()]);
+      return this.#send(withValues(request, { id: ++this.#lastId }));
+    }
     const prepare = (request: Message): Message => {
       const kind = Number(valueOf(request, 'kind'));
       const refersBack = kind === RequestKind.grant || kind === RequestKind.cancel;

@@ -1,5 +1,5 @@
 /** A client that uses etcd's API correctly. */
-import type { ClientHttp2Session } from 'node:http2';
+import type { ClientHttp2Session, OutgoingHttpHeaders } from 'node:http2';
 import { frame, openCall, openConnection, statusIn, type Origin } from '../grpc.js';
 import type { Schema } from '../inputs/schema.js';
 import { Violation } from './violation.js';
@@ -32,7 +32,12 @@ export class HonestClient {
    * Sends the request once. `name`: such as `KV/Put`. In the response, bytes are base64, and 64-bit numbers are strings.
    * Rejects with `CallFailed`.
    */
-  async call<Response = object>(name: string, request: object, token = ''): Promise<Response> {
+  async call<Response = object>(
+    name: string,
+    request: object,
+    token = '',
+    metadata: OutgoingHttpHeaders = {},
+  ): Promise<Response> {
     const { path, request: requestType, response: responseType } = this.#schema.method(name);
     const body = Buffer.from(requestType.encode(requestType.fromObject(request)).finish());
     if (this.#connection?.closed !== false || this.#connection.destroyed) {
@@ -46,7 +51,7 @@ export class HonestClient {
       timer = setTimeout(fail, this.#patienceMs, null, `no answer in ${this.#patienceMs} ms`);
       let message: Buffer = Buffer.alloc(0);
       let status: ReturnType<typeof statusIn> = null;
-      const headers = token === '' ? { ':path': path } : { ':path': path, token };
+      const headers = { ':path': path, ...(token !== '' && { token }), ...metadata };
       openCall(connection, headers, {
         message: (received) => (message = received),
         headers: (received) => (status = statusIn(received)),

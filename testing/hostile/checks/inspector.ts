@@ -103,6 +103,13 @@ export class Inspector {
     if (problem !== null) throw problem;
   }
 
+  /** Gives an attack the login of a user who may write, and then checks. The attack must delete its keys. Rejects with a `Violation`. */
+  async lendLogin(attack: (token: string) => Promise<void>): Promise<void> {
+    this.#last = null;
+    await attack(this.#tokens.get('app') ?? '');
+    await this.check();
+  }
+
   /** Call it after a restart of a node, which breaks its links. */
   forgetLostLinks(): void {
     const { proxies } = this.#target.cluster;

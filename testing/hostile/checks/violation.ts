@@ -1,5 +1,6 @@
 /** The five promises that a run checks. */
-export type Check = 'process-ended' | 'not-served' | 'secret-leaked' | 'rights' | 'restart';
+export type Check =
+  'process-ended' | 'not-served' | 'secret-leaked' | 'rights' | 'repeat' | 'restart';
 
 export class Violation extends Error {
   override readonly name = 'Violation';

@@ -42,7 +42,7 @@ export interface AdminDependencies {
   readonly identity: TlsIdentity | null;
 }
 
-type Answer = sendUnaryData<TransferLeadershipResponse>;
+type Answer = (error: UnaryError | null, response?: TransferLeadershipResponse) => void;
 
 const TRANSFER = 'transfer leadership';
 const HASH_KEYS = 'hash keys';
@@ -69,6 +69,7 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
         const transfer = (timeoutMs: number): void =>
           handOver(dependencies, to, timeoutMs, (error, response) => {
             if (response) operators.done(call, TRANSFER, `to node ${response.leader}`);
+            if (error) operators.failed(call, TRANSFER, `to node ${to}`, error);
             callback(error, response);
           });
         atLeader(dependencies, call, callback, transfer, (client, ...others) =>
@@ -96,7 +97,9 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
             },
             (error: unknown) => {
               if (!(error instanceof ChangeFailed)) throw error;
-              callback(unaryError(error.failure));
+              const failure = unaryError(error.failure);
+              operators.failed(call, act, `node ${call.request.id}`, failure);
+              callback(failure);
             },
           )
           .catch((error: unknown) => callback(internalError(act, error)));

@@ -2,7 +2,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { loginExpired, needsRoot, notAuthenticated } from '../../../core/kv/index.js';
-import { CODE_TRAILER, unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
+import {
+  CODE_TRAILER,
+  OUTCOME_TRAILER,
+  unaryError,
+  type UnaryError,
+} from '../../../runtime/rpc/errors.js';
 import { callerOf } from '../../../runtime/rpc/login.js';
 import { digest } from './digest.js';
 import { isAboutRights } from '../core/audit.js';
@@ -21,6 +26,8 @@ export class Operators {
   readonly #replica: Rights;
   readonly #handle: (event: ReplicaEvent) => void;
   readonly #audit: ((record: AuditRecord) => void) | undefined;
+  /** The user at the time of the check. Its login may end before the call does. */
+  readonly #users = new WeakMap<OperatorCall, string | undefined>();
 
   /** `audit`: undefined without an audit log. */
   constructor(
@@ -39,7 +46,8 @@ export class Operators {
     if (token !== undefined) this.#handle({ type: 'login-used', token });
     const refusal = rootProblem(this.#replica, call);
     const code = String(refusal?.metadata.get(CODE_TRAILER)[0]);
-    if (isAboutRights(code)) this.#record(call, act, '', code);
+    this.#users.set(call, userOf(callerOf(call), this.#replica.store.auth, { digest }));
+    if (isAboutRights(code)) this.#audit?.({ ...this.#record(call, act, ''), refusal: code });
     return refusal;
   }
 
@@ -53,13 +61,18 @@ export class Operators {
   }
 
   done(call: OperatorCall, act: string, subject: string): void {
-    this.#record(call, act, subject, undefined);
+    this.#audit?.(this.#record(call, act, subject));
   }
 
-  #record(call: OperatorCall, act: string, subject: string, refusal: string | undefined): void {
-    const caller = callerOf(call);
-    const user = userOf(caller, this.#replica.store.auth, { digest });
-    this.#audit?.({ act, subject, user, address: caller.address, refusal });
+  /** A change whose outcome is unknown may still happen, so the audit log must say who asked for it. */
+  failed(call: OperatorCall, act: string, subject: string, { metadata }: UnaryError): void {
+    if (metadata.get(OUTCOME_TRAILER)[0] !== 'unknown') return;
+    this.#audit?.({ ...this.#record(call, act, subject), isUnknown: true });
+  }
+
+  #record(call: OperatorCall, act: string, subject: string): AuditRecord {
+    const { address } = callerOf(call);
+    return { act, subject, user: this.#users.get(call), address, refusal: undefined };
   }
 }
 

@@ -63,8 +63,9 @@ export function dashboardServer(options: DashboardOptions): DashboardServer {
     proxyName: config.name,
     isOverEtcd: config.backend !== null,
   });
-  const dependencies: ActDependencies = {
+  const actingAs = (viewer: string | undefined): ActDependencies => ({
     ...processes,
+    token: () => viewer,
     failed: () => watch.failed().map(([id]) => id),
     client: async (via) => {
       const address = via === 'proxy' ? 'this proxy' : addressOf(via);
@@ -73,19 +74,19 @@ export function dashboardServer(options: DashboardOptions): DashboardServer {
       const network = networkTransport('relevo dashboard', '', identity);
       const toNode: Transport = { dial: (endpoint, events) => network.dial(endpoint, events) };
       const over = withAnswerLimit(via === 'proxy' ? transport : toNode);
-      return Relevo.over(over, [address], { timeoutMs: CALL_MS_MAX, token: login.token });
+      return Relevo.over(over, [address], { timeoutMs: CALL_MS_MAX, token: viewer });
     },
     transfer: async (to) => {
       const address = addressOf(view().leader);
       if (address === undefined) throw new Error('there is no leader at the moment');
-      const passing = { address, identity, lastHop: false, caller: { token: login.token } };
+      const passing = { address, identity, lastHop: false, caller: { token: viewer } };
       await askNode((leader, ...others) => leader.transferLeadership({ to }, ...others), {
         ...passing,
         timeoutMs: HAND_OVER_MS_MAX,
       });
       return { ok: true };
     },
-  };
+  });
   let isAuthEnabled: boolean | null = null;
   const needsUser = (): boolean => {
     // The states of etcd's members do not say whether it has users, so each viewer is checked.
@@ -100,7 +101,7 @@ export function dashboardServer(options: DashboardOptions): DashboardServer {
   return new DashboardServer({
     config,
     log,
-    dependencies,
+    actingAs,
     watch,
     data,
     login,

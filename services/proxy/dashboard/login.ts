@@ -22,7 +22,7 @@ export class DashboardLogin {
   readonly #viewers: Viewers | undefined;
   /** When the cluster last confirmed each token, the oldest first. */
   readonly #admittedAt = new Map<string, number>();
-  /** The login of the last user who was admitted. The proxy's own requests for the dashboard use it. */
+  /** The login of the last user who was admitted. Only the reports of the nodes, which all pages share, use it. */
   token: string | undefined;
 
   /** `calls`: to this proxy itself. */
@@ -48,6 +48,11 @@ export class DashboardLogin {
     if (this.#admittedAt.size > VIEWERS_MAX) this.#admittedAt.delete(oldest);
     this.token = token;
     return true;
+  }
+
+  /** The header `authorization`, if it is the login of a viewer. Without users it may have DASHBOARD_TOKEN instead. */
+  admittedToken(header = ''): string | undefined {
+    return this.#admittedAt.has(header) ? header : undefined;
   }
 
   async #isRoot(token: string, address: string): Promise<boolean> {

@@ -57,7 +57,8 @@ const SECURITY: Readonly<Record<string, string>> = {
 export interface DashboardDependencies {
   readonly config: ProxyConfig;
   readonly log: Log;
-  readonly dependencies: ActDependencies;
+  /** For requests with this login, so that rights and audit lines are those of the viewer. */
+  readonly actingAs: (token: string | undefined) => ActDependencies;
   readonly watch: ClusterWatch;
   readonly data: DataApi;
   readonly login: DashboardLogin;
@@ -208,8 +209,9 @@ export class DashboardServer {
     else if (what === 'past') json(response, this.#streams.past);
     else if (what === 'events') this.#stream(visit);
     else if (what === 'act') this.#act(request, response);
-    else if (what === 'keys') this.#whenDone(response, this.#keys(searchParams));
-    else if (what === 'files') this.#whenDone(response, this.#files(Number(node), path.join('/')));
+    else if (what === 'keys') this.#whenDone(response, this.#keys(request, searchParams));
+    else if (what === 'files')
+      this.#whenDone(response, this.#files(request, Number(node), path.join('/')));
     else text(response, 404, 'no such address');
   }
 
@@ -220,7 +222,8 @@ export class DashboardServer {
   }
 
   #about() {
-    const { config, dependencies } = this.#dependencies;
+    const { config, actingAs } = this.#dependencies;
+    const dependencies = actingAs(undefined);
     return {
       ...this.#offer(),
       seesCluster: true,
@@ -269,7 +272,8 @@ export class DashboardServer {
             return;
           }
           const key = request.headers['idempotency-key'];
-          json(response, JSON.stringify(await this.#once.answer(key, () => this.#perform(act))));
+          const answer = await this.#once.answer(key, () => this.#perform(act, request));
+          json(response, JSON.stringify(answer));
         },
         (error: unknown) =>
           text(response, 413, error instanceof Error ? error.message : String(error)),
@@ -277,10 +281,15 @@ export class DashboardServer {
       .catch(failResponse(response, DASHBOARD));
   }
 
-  async #perform(act: LiveAct) {
-    const { watch, dependencies, log } = this.#dependencies;
+  #actingFor({ headers }: IncomingMessage): ActDependencies {
+    const { actingAs, login } = this.#dependencies;
+    return actingAs(login.admittedToken(headers.authorization));
+  }
+
+  async #perform(act: LiveAct, request: IncomingMessage) {
+    const { watch, log } = this.#dependencies;
     const began = performance.now();
-    const answer = await perform(act, dependencies);
+    const answer = await perform(act, this.#actingFor(request));
     // The log must not contain keys or values.
     const { type } = act;
     const target = 'node' in act ? act.node : 'from' in act ? act.from : undefined;
@@ -295,8 +304,8 @@ export class DashboardServer {
     return answer;
   }
 
-  async #keys(query: URLSearchParams) {
-    const { client } = this.#dependencies.dependencies;
+  async #keys(request: IncomingMessage, query: URLSearchParams) {
+    const { client } = this.#actingFor(request);
     const node = Number(query.get('node') ?? 0);
     const relevo = await client(node > 0 ? node : 'proxy');
     try {
@@ -306,8 +315,8 @@ export class DashboardServer {
     }
   }
 
-  async #files(node: number, path: string) {
-    const { dependencies } = this.#dependencies;
+  async #files(request: IncomingMessage, node: number, path: string) {
+    const dependencies = this.#actingFor(request);
     const { supervisor } = dependencies;
     const state = supervisor?.stateOf(node) ?? null;
     if (supervisor !== null && (state === 'down' || state === 'paused')) {

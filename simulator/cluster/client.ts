@@ -2,6 +2,7 @@
 import type { Settlement } from '../../services/client/core/session.js';
 import { answerOf } from './actions.js';
 import { ClientProcess } from './client-process.js';
+import { PropertyBroken } from './invariants/broken.js';
 import type { HistoryCall, History } from './oracle/history.js';
 import type { Process, Environment, Timer } from './process.js';
 import type { Workload } from './workload.js';
@@ -139,6 +140,12 @@ export class SimulatedClient extends ClientProcess {
     settlement: Exclude<Settlement, { outcome: 'ok' }>,
   ): void {
     const { outcome, code, requestId } = settlement;
+    if (code === 'answer-forgotten' && call.repeats === 0) {
+      throw new PropertyBroken(
+        'exactly once',
+        `${this.name} awaits an answer that its session has forgotten`,
+      );
+    }
     if (outcome === 'unknown' && requestId !== null && this.mayRepeat(call)) {
       call.repeats += 1;
       this.world.count('write repeated under its number');

@@ -196,184 +196,184 @@ describe('the table', () => {
   });
 });
 
-describe.each(CASES.filter(({ writes }) => writes.length > 0))(
-  '$name',
-  ({ method, writes, samples }) => {
-    const root = { user: 'root' };
+describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) => {
+  const { method, writes, samples } = row;
+  const root = { user: 'root' };
 
-    test('succeeds, and its response begins with the revision', () => {
-      const responses = writes.map((operation) =>
-        responseOf(operation, run(usual(), operation, root)),
+  test('succeeds, and its response begins with the revision', () => {
+    const responses = writes.map((operation) =>
+      responseOf(operation, run(usual(), operation, root)),
+    );
+    const encoded = responses.filter((response) => typeof response !== 'string');
+    expect(encoded).not.toEqual([]);
+    for (const response of encoded)
+      expect(fieldsOf(response)[0]?.whole.slice(0, 3)).toEqual(Uint8Array.of(10, 2, 0x18));
+  });
+
+  test('reads back from the log, and is described in one line', () => {
+    const extreme = samplesOf(method, { enum: TELLING.enum, bytes: TELLING.bytes }, 30).map(
+      ({ operation }) => operation,
+    );
+    for (const operation of [...writes, ...extreme.filter(isWrite)]) {
+      const command = { ...NO_SESSION, operation, user: 'ada' };
+      expect(checkedText(command)).toBe(encodeCommand(command));
+    }
+    for (const operation of writes)
+      expect(describeCommand({ ...NO_SESSION, operation })).toMatch(/^.+$/);
+  });
+
+  test('changes nothing if it is refused, and otherwise makes at most one revision, which watches get', () => {
+    for (const operation of writes) {
+      const driver = usual();
+      const { store } = driver;
+      const [hash, revision, before] = [store.hash(), store.revision, pairsOf(driver)];
+      const applied = run(driver, operation, root);
+      if (applied.kind === 'refused') expect(store.hash()).toBe(hash);
+      else expect(applied).toMatchObject({ revision: store.revision });
+      const after = pairsOf(driver);
+      const written = after.filter(({ modRevision }) => modRevision > revision);
+      const deleted = before.filter(({ key }) => !after.some((pair) => pair.key === key));
+      const changed = [...written, ...deleted].map(({ key }) => key).sort();
+      expect(store.revision).toBe(revision + Math.min(1, changed.length));
+      const history = store.changesFrom({ revision: revision + 1, sub: 0, key: '' }, Infinity);
+      expect('changes' in history && history.changes.map(({ pair }) => pair.key).sort()).toEqual(
+        changed,
       );
-      const encoded = responses.filter((response) => typeof response !== 'string');
-      expect(encoded).not.toEqual([]);
-      for (const response of encoded)
-        expect(fieldsOf(response)[0]?.whole.slice(0, 3)).toEqual(Uint8Array.of(10, 2, 0x18));
-    });
+    }
+  });
 
-    test('reads back from the log, and is described in one line', () => {
-      const extreme = samplesOf(method, { enum: TELLING.enum, bytes: TELLING.bytes }, 30).map(
-        ({ operation }) => operation,
+  test('leaves the lease of a key alone, unless its request can name a lease', () => {
+    for (const operation of writes) {
+      const driver = usual();
+      run(driver, operation, root);
+      const isDetached = pairsOf(driver, 'c', null).some(({ lease }) => lease !== LEASE);
+      expect(isDetached && !hasLeaseField(method.request)).toBe(false);
+    }
+  });
+
+  test('gives the same state and response in the smallest slices', () => {
+    for (const operation of writes) {
+      const [whole, { store }] = [usual(), usual()];
+      const expected = responseOf(operation, run(whole, operation, root));
+      let applied = store.begin(
+        store.appliedIndex + 1,
+        '',
+        { ...NO_SESSION, operation, ...root },
+        1,
       );
-      for (const operation of [...writes, ...extreme.filter(isWrite)]) {
-        const command = { ...NO_SESSION, operation, user: 'ada' };
-        expect(checkedText(command)).toBe(encodeCommand(command));
-      }
-      for (const operation of writes)
-        expect(describeCommand({ ...NO_SESSION, operation })).toMatch(/^.+$/);
-    });
+      while (applied === null) applied = store.continueApply();
+      expect([responseOf(operation, applied), store.hash()]).toEqual([
+        expected,
+        whole.store.hash(),
+      ]);
+    }
+  });
 
-    test('changes nothing if it is refused, and otherwise makes at most one revision, which watches get', () => {
-      for (const operation of writes) {
+  test('is applied once, and gets the same response again, also after other writes, a snapshot and a compaction', () => {
+    for (const operation of writes) {
+      const driver = usual();
+      const id = { ...root, session: driver.open(), sequence: 1, lowestAwaited: 1 };
+      const first = run(driver, operation, id);
+      if (first.kind === 'refused') continue;
+      const definition = writeDefinition(operation);
+      const reserved = memoryOfDetails(definition.detailsMax?.(operation) ?? 0);
+      expect(memoryOfAnswer(definition.remember(first as never))).toBeLessThanOrEqual(reserved);
+      for (const key of KEYS) run(driver, put(key, '41'), root);
+      const restored = new Driver(storeFrom(driver.lines(), driver.store.appliedIndex));
+      const again = run(restored, operation, id);
+      const sent = responseOf(operation, again) as Uint8Array;
+      const { request } = samples.find((each) => each.operation === operation) as Sample;
+      const payload = encode(method.request, request as object);
+      const whole =
+        'readGone' in again && mayOmitPairs(method.name)
+          ? completed(restored, payload, sent, method.name)
+          : sent;
+      // No client sends a range by itself as a write.
+      if (operation.kind === 'range') expect(again).toMatchObject({ readGone: true, more: true });
+      else expect(whole).toEqual(responseOf(operation, first));
+      run(restored, { kind: 'compact', revision: restored.store.revision }, root);
+      const { workDone } = restored.store;
+      expect(run(restored, operation, id)).toEqual(again);
+      // Every node applies a repeat, so it must not visit any key.
+      expect(restored.store.workDone).toBe(workDone);
+      expect(pairsOf(restored)).toEqual(pairsOf(driver));
+    }
+  });
+
+  test('is not OK without the right, even with the number and checksum of a permitted write', () => {
+    for (const operation of writes) {
+      if (usual().store.denialOfRead(operation, 'idle') === null) continue;
+      const driver = usual();
+      driver.apply({ kind: 'open-session', session: 77, owner: 'user:idle' });
+      const id = { user: 'idle', session: 77, sequence: 1, lowestAwaited: 1, sum: 5 };
+      expect(run(driver, { kind: 'grant', lease: 0, ttl: 9 }, id).kind).toBe('grant');
+      // The leader refuses it before the log, and before it hashes a password.
+      expect(driver.store.denialOf({ ...NO_SESSION, ...id, operation })).not.toBeNull();
+      expect(run(driver, operation, id).kind).toBe('refused');
+    }
+  });
+
+  test('obeys the quota', () => {
+    const sizesOf = ({ store }: Driver): number[] => [
+      store.keyCount,
+      store.pairBytes,
+      store.leaseCount,
+      store.auth.memory,
+    ];
+    for (const operation of writes) {
+      const full = usual();
+      full.apply({
+        kind: 'member',
+        node: 1,
+        storeId: 's',
+        name: 'ada',
+        address: '',
+        capacity: 1,
+      });
+      const before = sizesOf(full);
+      run(full, operation, root);
+      expect(sizesOf(full).filter((size, at) => size > (before[at] ?? 0))).toEqual([]);
+    }
+  });
+
+  test('needs a login, and the right to write each key that it changes', () => {
+    const guarded = (driver: Driver, from: string): unknown => {
+      return [pairsOf(driver, from), driver.store.auth.tables, driver.store.compactedRevision];
+    };
+    for (const operation of writes) {
+      expect(run(usual(), operation, {})).toMatchObject({ code: 'not-authenticated' });
+      for (const [user, from] of [
+        ['idle', '\0'],
+        ['reader', '\0'],
+        ['owner of a', 'a\0'],
+      ] as const) {
         const driver = usual();
-        const { store } = driver;
-        const [hash, revision, before] = [store.hash(), store.revision, pairsOf(driver)];
-        const applied = run(driver, operation, root);
-        if (applied.kind === 'refused') expect(store.hash()).toBe(hash);
-        else expect(applied).toMatchObject({ revision: store.revision });
-        const after = pairsOf(driver);
-        const written = after.filter(({ modRevision }) => modRevision > revision);
-        const deleted = before.filter(({ key }) => !after.some((pair) => pair.key === key));
-        const changed = [...written, ...deleted].map(({ key }) => key).sort();
-        expect(store.revision).toBe(revision + Math.min(1, changed.length));
-        const history = store.changesFrom({ revision: revision + 1, sub: 0, key: '' }, Infinity);
-        expect('changes' in history && history.changes.map(({ pair }) => pair.key).sort()).toEqual(
-          changed,
-        );
+        const before = guarded(driver, from);
+        const applied = run(driver, operation, { user });
+        expect(guarded(driver, from)).toEqual(before);
+        if (applied.kind === 'refused')
+          expect(guardedDefinition(operation).subject(operation, applied)).not.toMatch(/\n/);
       }
-    });
+    }
+  });
 
-    test('leaves the lease of a key alone, unless its request can name a lease', () => {
-      for (const operation of writes) {
-        const driver = usual();
-        run(driver, operation, root);
-        const isDetached = pairsOf(driver, 'c', null).some(({ lease }) => lease !== LEASE);
-        expect(isDetached && !hasLeaseField(method.request)).toBe(false);
-      }
-    });
-
-    test('gives the same state and response in the smallest slices', () => {
-      for (const operation of writes) {
-        const [whole, { store }] = [usual(), usual()];
-        const expected = responseOf(operation, run(whole, operation, root));
-        let applied = store.begin(
-          store.appliedIndex + 1,
-          '',
-          { ...NO_SESSION, operation, ...root },
-          1,
-        );
-        while (applied === null) applied = store.continueApply();
-        expect([responseOf(operation, applied), store.hash()]).toEqual([
-          expected,
-          whole.store.hash(),
-        ]);
-      }
-    });
-
-    test('is applied once, and gets the same response again, also after other writes, a snapshot and a compaction', () => {
-      for (const operation of writes) {
-        const driver = usual();
-        const id = { ...root, session: driver.open(), sequence: 1, lowestAwaited: 1 };
-        const first = run(driver, operation, id);
-        if (first.kind === 'refused') continue;
-        const definition = writeDefinition(operation);
-        const reserved = memoryOfDetails(definition.detailsMax?.(operation) ?? 0);
-        expect(memoryOfAnswer(definition.remember(first as never))).toBeLessThanOrEqual(reserved);
-        for (const key of KEYS) run(driver, put(key, '41'), root);
-        const restored = new Driver(storeFrom(driver.lines(), driver.store.appliedIndex));
-        const again = run(restored, operation, id);
-        const sent = responseOf(operation, again) as Uint8Array;
-        const { request } = samples.find((each) => each.operation === operation) as Sample;
-        const payload = encode(method.request, request as object);
-        expect(
-          'readGone' in again
-            ? completed(restored, payload, sent, method.name as PairsMethod)
-            : sent,
-        ).toEqual(responseOf(operation, first));
-        run(restored, { kind: 'compact', revision: restored.store.revision }, root);
-        const { workDone } = restored.store;
-        expect(run(restored, operation, id)).toEqual(again);
-        // Every node applies a repeat, so it must not visit any key.
-        expect(restored.store.workDone).toBe(workDone);
-        expect(pairsOf(restored)).toEqual(pairsOf(driver));
-      }
-    });
-
-    test('is not OK without the right, even with the number and checksum of a permitted write', () => {
-      for (const operation of writes) {
-        if (usual().store.denialOfRead(operation, 'idle') === null) continue;
-        const driver = usual();
-        driver.apply({ kind: 'open-session', session: 77, owner: 'user:idle' });
-        const id = { user: 'idle', session: 77, sequence: 1, lowestAwaited: 1, sum: 5 };
-        expect(run(driver, { kind: 'grant', lease: 0, ttl: 9 }, id).kind).toBe('grant');
-        // The leader refuses it before the log, and before it hashes a password.
-        expect(driver.store.denialOf({ ...NO_SESSION, ...id, operation })).not.toBeNull();
-        expect(run(driver, operation, id).kind).toBe('refused');
-      }
-    });
-
-    test('obeys the quota', () => {
-      const sizesOf = ({ store }: Driver): number[] => [
-        store.keyCount,
-        store.pairBytes,
-        store.leaseCount,
-        store.auth.memory,
-      ];
-      for (const operation of writes) {
-        const full = usual();
-        full.apply({
-          kind: 'member',
-          node: 1,
-          storeId: 's',
-          name: 'ada',
-          address: '',
-          capacity: 1,
-        });
-        const before = sizesOf(full);
-        run(full, operation, root);
-        expect(sizesOf(full).filter((size, at) => size > (before[at] ?? 0))).toEqual([]);
-      }
-    });
-
-    test('needs a login, and the right to write each key that it changes', () => {
-      const guarded = (driver: Driver, from: string): unknown => {
-        return [pairsOf(driver, from), driver.store.auth.tables, driver.store.compactedRevision];
+  test('shows and copies no value that its user may not read', () => {
+    for (const operation of writes) {
+      const seenBy = (user: string, make: () => Driver): unknown => {
+        const driver = make();
+        const response = responseOf(operation, run(driver, operation, { user }));
+        return user === 'writer' ? response : [response, pairsOf(driver, 'a', null)];
       };
-      for (const operation of writes) {
-        expect(run(usual(), operation, {})).toMatchObject({ code: 'not-authenticated' });
-        for (const [user, from] of [
-          ['idle', '\0'],
-          ['reader', '\0'],
-          ['owner of a', 'a\0'],
-        ] as const) {
-          const driver = usual();
-          const before = guarded(driver, from);
-          const applied = run(driver, operation, { user });
-          expect(guarded(driver, from)).toEqual(before);
-          if (applied.kind === 'refused')
-            expect(guardedDefinition(operation).subject(operation, applied)).not.toMatch(/\n/);
-        }
+      for (const [user, others] of [
+        ['writer', allOther],
+        ['writer who reads a', sameA],
+      ] as const) {
+        const expected = seenBy(user, usual);
+        for (const other of others) expect(seenBy(user, other)).toEqual(expected);
       }
-    });
-
-    test('shows and copies no value that its user may not read', () => {
-      for (const operation of writes) {
-        const seenBy = (user: string, make: () => Driver): unknown => {
-          const driver = make();
-          const response = responseOf(operation, run(driver, operation, { user }));
-          return user === 'writer' ? response : [response, pairsOf(driver, 'a', null)];
-        };
-        for (const [user, others] of [
-          ['writer', allOther],
-          ['writer who reads a', sameA],
-        ] as const) {
-          const expected = seenBy(user, usual);
-          for (const other of others) expect(seenBy(user, other)).toEqual(expected);
-        }
-      }
-    });
-  },
-);
+    }
+  });
+});
 
 describe.each(CASES.filter(({ queries }) => queries.length > 0))('$name', ({ queries }) => {
   test('is answered, changes nothing, and its response begins with the revision', () => {

@@ -1,6 +1,6 @@
 /** Checks of an operation that do not need the state. */
 import { shownKey } from './byte-string.js';
-import { inRange } from './keyspace.js';
+import { endOf } from './keyspace.js';
 import { refused } from './refusal.js';
 import { firstPlace, placeAfter } from './search.js';
 import type { ByteString, KeyRange, Operation, Refused } from './types.js';
@@ -120,12 +120,12 @@ const ascending = (one: number, other: number): number => one - other;
 const merged = (one: readonly number[], other: readonly number[]): number[] =>
   one.concat(other).sort(ascending);
 
-/** The places of those sorted keys that are in the range. */
+/** The places of those sorted keys that are in the range. It has none if `end` is not above `first`. */
 function placesIn(range: KeyRange, sorted: readonly ByteString[]): Writes['deletes'][number] {
-  const first = placeOf(range.key, sorted);
+  const end = endOf(range);
   return {
-    first,
-    end: firstPlace(first, sorted.length, (at) => !inRange(sorted[at] as ByteString, range)),
+    first: placeOf(range.key, sorted),
+    end: end === null ? sorted.length : placeOf(end, sorted),
   };
 }
 

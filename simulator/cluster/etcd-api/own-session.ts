@@ -25,7 +25,7 @@ interface Listener {
   readonly result: (result: Result) => void;
 }
 
-interface Call extends Listener {
+interface OwnCall extends Listener {
   readonly inbox: Inbox<Uint8Array>;
   readonly method: Method;
   readonly payload: Uint8Array;
@@ -36,7 +36,7 @@ const READ_GONE = { outcome: 'unknown', code: 'read-gone', message: 'timed out' 
 
 export class OwnSession {
   private readonly session: ClientSession;
-  private readonly calls = new Map<number, Call>();
+  private readonly calls = new Map<number, OwnCall>();
   private lastCallId = 0;
 
   /** `connection`: negative, because the ids of streams are positive. `writes`: it writes for all clients of the proxy. */
@@ -136,7 +136,7 @@ export class OwnSession {
   }
 
   /** Reads the pairs that a response lacks, as services/proxy/over-nodes/large-responses.ts does. */
-  private complete(call: Call, reads: Reads<Uint8Array | null>, next = reads.next()): void {
+  private complete(call: OwnCall, reads: Reads<Uint8Array | null>, next = reads.next()): void {
     if (next.done === true) {
       call.result(next.value === null ? READ_GONE : { outcome: 'ok', payload: next.value });
       return;

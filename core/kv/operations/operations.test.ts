@@ -4,6 +4,7 @@
  */
 import fc from 'fast-check';
 import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../api/methods.js';
+import { mayOmitPairs } from '../../api/omitted-pairs.js';
 import { encode, fieldsOf, type MessageType } from '../../protobuf/index.js';
 import { anyMessage } from '../../protobuf/testing/arbitraries.js';
 import { memoryOfAnswer, memoryOfDetails } from '../cached-answer.js';
@@ -13,6 +14,7 @@ import type { Applied, Write } from '../command.js';
 import { describeCommand } from '../command-description.js';
 import { encodeCommand } from '../command-encoding.js';
 import type { Store } from '../store.js';
+import { completed } from '../testing/completion.js';
 import { Driver, EVERYTHING, put, range, storeFrom } from '../testing/driver.js';
 import type { AuthChange, Permission, Refused } from '../types.js';
 import { isReadOnly } from '../validation.js';
@@ -194,7 +196,8 @@ describe('the table', () => {
   });
 });
 
-describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', ({ method, writes }) => {
+describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) => {
+  const { method, writes, samples } = row;
   const root = { user: 'root' };
 
   test('succeeds, and its response begins with the revision', () => {
@@ -277,15 +280,36 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', ({ metho
       expect(memoryOfAnswer(definition.remember(first as never))).toBeLessThanOrEqual(reserved);
       for (const key of KEYS) run(driver, put(key, '41'), root);
       const restored = new Driver(storeFrom(driver.lines(), driver.store.appliedIndex));
-      expect(responseOf(operation, run(restored, operation, id))).toEqual(
-        responseOf(operation, first),
-      );
+      const again = run(restored, operation, id);
+      const sent = responseOf(operation, again) as Uint8Array;
+      const { request } = samples.find((each) => each.operation === operation) as Sample;
+      const payload = encode(method.request, request as object);
+      const whole =
+        'readGone' in again && mayOmitPairs(method.name)
+          ? completed(restored, payload, sent, method.name)
+          : sent;
+      // No client sends a range by itself as a write.
+      if (operation.kind === 'range') expect(again).toMatchObject({ readGone: true, more: true });
+      else expect(whole).toEqual(responseOf(operation, first));
       run(restored, { kind: 'compact', revision: restored.store.revision }, root);
-      const late = run(restored, operation, id);
-      // Only what the write has read from the history may be missing.
-      if ('readGone' in late) expect(definition).toHaveProperty('replay');
-      else expect(responseOf(operation, late)).toEqual(responseOf(operation, first));
+      const { workDone } = restored.store;
+      expect(run(restored, operation, id)).toEqual(again);
+      // Every node applies a repeat, so it must not visit any key.
+      expect(restored.store.workDone).toBe(workDone);
       expect(pairsOf(restored)).toEqual(pairsOf(driver));
+    }
+  });
+
+  test('is not OK without the right, even with the number and checksum of a permitted write', () => {
+    for (const operation of writes) {
+      if (usual().store.denialOfRead(operation, 'idle') === null) continue;
+      const driver = usual();
+      driver.apply({ kind: 'open-session', session: 77, owner: 'user:idle' });
+      const id = { user: 'idle', session: 77, sequence: 1, lowestAwaited: 1, sum: 5 };
+      expect(run(driver, { kind: 'grant', lease: 0, ttl: 9 }, id).kind).toBe('grant');
+      // The leader refuses it before the log, and before it hashes a password.
+      expect(driver.store.denialOf({ ...NO_SESSION, ...id, operation })).not.toBeNull();
+      expect(run(driver, operation, id).kind).toBe('refused');
     }
   });
 
@@ -298,7 +322,14 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', ({ metho
     ];
     for (const operation of writes) {
       const full = usual();
-      full.apply({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity: 1 });
+      full.apply({
+        kind: 'member',
+        node: 1,
+        storeId: 's',
+        name: 'ada',
+        address: '',
+        capacity: 1,
+      });
       const before = sizesOf(full);
       run(full, operation, root);
       expect(sizesOf(full).filter((size, at) => size > (before[at] ?? 0))).toEqual([]);

@@ -83,6 +83,8 @@ export interface RestoredHead extends BackupTables {
   /** The first line of the new state. */
   readonly line: string;
   readonly keys: number;
+  /** See `Store.highestMember`. Only a node's snapshot has it. */
+  readonly highestMember: number;
   /** The revision of the backup. */
   readonly revision: number;
   /** At most how many bytes the new state takes, as the quota counts them. */
@@ -146,7 +148,15 @@ export class BackupCheck {
     const tables = { leases: this.#leases, auth: this.#auth.auth };
     const line = restoredHead(revision, keys, tables);
     const memory = this.#memoryOfKeys + tables.leases.size * MEMORY_OF_LEASE + tables.auth.memory;
-    return { line, keys, ...tables, revision, memory, pairBytesMax: this.#pairBytesMax };
+    return {
+      line,
+      keys,
+      highestMember: head.highestMember,
+      ...tables,
+      revision,
+      memory,
+      pairBytesMax: this.#pairBytesMax,
+    };
   }
 
   #look(text: string): void {

@@ -58,12 +58,20 @@ export class Election {
     const { signal = new AbortController().signal } = options;
     const candidates = candidatesOf(this.name);
     try {
-      for (let shown = -1; ;) {
+      for (let shown = ''; ;) {
         const { pairs, revision } = await this.#keys.range(candidates, { ...OLDEST, signal });
         const [leader = null] = pairs;
-        if (shown !== (leader?.modRevision ?? 0)) yield leader;
-        shown = leader?.modRevision ?? 0;
-        await untilChanged(this.#keys, leader ? { key: leader.key } : candidates, revision, signal);
+        const version = leader === null ? 'nobody' : `${leader.lease} ${leader.modRevision}`;
+        // The caller may take long, and the cluster may be another one by then. So a watch follows only a fresh read.
+        if (version !== shown) yield leader;
+        else
+          await untilChanged(
+            this.#keys,
+            leader ? { key: leader.key } : candidates,
+            revision,
+            signal,
+          );
+        shown = version;
       }
     } catch (error) {
       if (!signal.aborted) throw error;

@@ -186,3 +186,9 @@ test('an option that is undefined counts as left out', async () => {
 test('the constructor points to connect', () => {
   expect(() => void Reflect.construct(Relevo, ['2379'])).toThrow('Relevo.connect');
 });
+
+test('putJson refuses what would become an empty object', async () => {
+  for (const value of [Promise.resolve(1), new Map([[1, 2]]), new Set([1])]) {
+    expect(await refusalOf(relevo, 'putJson', ['a', value])).toContain('that JSON can hold');
+  }
+});

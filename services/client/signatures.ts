@@ -221,10 +221,13 @@ export const NAMESPACE_SIGNATURES = {
 
 export const CLIENT_SIGNATURES = { ...NAMESPACE_SIGNATURES, close: rejects('timeoutMs', TIMEOUT) };
 
-const ANYTHING: Check<unknown> = () => null;
+/** `JSON.stringify` writes each of these as `{}`. */
+const JSON_VALUE = is<unknown>('a value that JSON can hold', (value) =>
+  [Promise, Map, Set].every((type) => !(value instanceof type)),
+);
 
 export const KEYSPACE_SIGNATURES = {
-  putJson: rejects('key, value, options', DATA, ANYTHING, PUT_OPTIONS),
+  putJson: rejects('key, value, options', DATA, JSON_VALUE, PUT_OPTIONS),
   getJson: rejects('key, options', DATA, READ_OPTIONS),
   lock: rejects('name, options', TEXT, LOCK_OPTIONS),
   tryLock: rejects('name, options', TEXT, LOCK_OPTIONS),

@@ -100,6 +100,9 @@ test.each(Object.entries(REPLACEMENTS))(
       await post(cluster, 'kv/range', { key: btoa('config') });
       const watch = old.watch({ key: 'config' });
       await watch.next();
+      await old.election('boss').campaign('old');
+      const leaders = old.election('boss').observe();
+      await leaders.next();
       const lost = once(before.lock.signal, 'abort');
 
       await cluster.stop('ada');
@@ -119,6 +122,7 @@ test.each(Object.entries(REPLACEMENTS))(
       await lost;
       expect((await old.txn({ compares: [before.lock.isOwner] })).succeeded).toBe(false);
       await old.put('config', 'the old client can go on');
+      expect((await leaders.next()).value).toBeNull();
 
       // As an etcd client continues after its stream has broken.
       const stream = new Watches(cluster.endpoints.join());
@@ -152,11 +156,11 @@ test(
 );
 
 test(
-  'the id of a removed member is not given again, also after a restart',
+  'the id of a removed member is not given again, also after a restart or a recovery',
   () =>
     withCluster({ nodes: 1 }, async ({ cluster }) => {
       const ids: string[] = [];
-      for (const restarts of [false, true, false]) {
+      for (const next of ['add', 'restart', 'recover', 'end']) {
         const learner = { peerURLs: ['http://127.0.0.1:9'], isLearner: true };
         const { member } = await post<{ member: { ID: string } }>(
           cluster,
@@ -165,12 +169,14 @@ test(
         );
         ids.push(member.ID);
         await post(cluster, 'cluster/member/remove', { ID: member.ID });
-        if (!restarts) continue;
+        if (next === 'add' || next === 'end') continue;
         await cluster.stop('ada');
+        if (next === 'recover')
+          await run(COMMAND, 'recover', cluster.node('ada').dataDirectory, '--new-cluster');
         await cluster.start('ada');
         await cluster.waitUntilReady();
       }
-      expect(new Set(ids).size).toBe(3);
+      expect(new Set(ids).size).toBe(4);
     }),
   TEST_MS_MAX,
 );
@@ -234,6 +240,24 @@ test(
         `--cluster-name=${cluster.name}`,
       );
       await expect(started).rejects.toThrow(/a cluster of one node, but NODES lists 3/);
+    }),
+  TEST_MS_MAX,
+);
+
+test(
+  'a node that was forgotten in a restore does not keep the proxy from the others',
+  () =>
+    withCluster({}, async ({ cluster, connect }) => {
+      const client = await connect();
+      await client.put('k', 'saved');
+      const file = await backUp(cluster, 'backup');
+      await client.put('k', 'discarded');
+      const restored = cluster.nodes.slice(0, 2);
+      for (const { name } of restored) await cluster.kill(name);
+      for (const node of restored) await restore(cluster, node, file);
+      for (const { name } of restored) await cluster.start(name);
+      await untilItAnswers(cluster.endpoints.join());
+      expect((await client.get('k'))?.text).toBe('saved');
     }),
   TEST_MS_MAX,
 );

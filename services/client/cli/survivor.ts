@@ -11,6 +11,7 @@ import {
   type Range,
 } from '../../../core/kv/index.js';
 import {
+  bodyOf,
   contentOf,
   readState,
   type Identity,
@@ -26,6 +27,8 @@ import { inspected } from './verbs/inspect.js';
 interface State extends BackupTables {
   readonly keys: number;
   readonly revision: number;
+  /** See `Store.highestMember`. */
+  readonly highestMember: number;
   /** The lines of the keys, for the state of a new cluster. */
   keyLines(): Iterable<string>;
 }
@@ -62,7 +65,15 @@ export function survivorIn(directory: string, progress: Progress): Survivor {
     index: base,
     term: newest?.term ?? 0,
   };
-  return { ...state, identity, inspection, last, lastTerm };
+  const highestMember = Math.max(state.highestMember, ...entries.flatMap(membersIn));
+  return { ...state, highestMember, identity, inspection, last, lastTerm };
+}
+
+function membersIn({ kind, text }: Inspection['entries'][number]): readonly number[] {
+  const body = kind === 'membership' ? bodyOf(contentOf(text)) : null;
+  return body?.kind === 'membership'
+    ? [...body.membership.voters, ...body.membership.learners]
+    : [];
 }
 
 /** These commands change no key, and neither does a compaction. */
@@ -96,8 +107,8 @@ function commandOf({ index, text }: Inspection['entries'][number]): Command {
 function stateOfFile(path: string, progress: Progress): State {
   const source = new BackupSource(path, progress);
   const { head } = source.check();
-  const { keys, revision, leases, auth } = head;
-  return { keys, revision, leases, auth, keyLines: () => source.keyLines(head) };
+  const { keys, revision, highestMember, leases, auth } = head;
+  return { keys, revision, highestMember, leases, auth, keyLines: () => source.keyLines(head) };
 }
 
 const EVERYTHING: Range = {
@@ -128,8 +139,8 @@ function stateOfLog(
   }
   const { keyCount: keys, revision } = store;
   const leases = new Map(store.leases().map(({ lease, ttl }) => [lease, ttl]));
-  const { auth } = store;
-  return { keys, revision, leases, auth, keyLines: () => linesOf(store) };
+  const { auth, highestMember } = store;
+  return { keys, revision, highestMember, leases, auth, keyLines: () => linesOf(store) };
 }
 
 function* linesOf(store: Store): Iterable<string> {

@@ -230,7 +230,7 @@ export function checkOrigin({ epochs }: Store, peer: NodeId, { origin }: Directo
   if (origin === epochs.origin || origin === 0 || epochs.origin === 0) return null;
   return (
     `the data of node ${peer} has the origin ${origin}, and that of its peer has ${epochs.origin}: one of them is from before a wipe or a ` +
-    'restore. Start that one with an empty data directory'
+    'restore. Compare their keys.txt, and move the data directory of the outdated one away'
   );
 }
 

@@ -211,6 +211,7 @@ export class Nodes implements Backend {
    */
   #heard(node: number, { leader, origin = 0 }: NodeState): boolean {
     const clusterId = this.#clusters.get(node) ?? '';
+    if (leader === 0 && this.#isOutnumbered) this.#isLed = false;
     if (leader !== 0 && !this.#isLed) {
       this.#joined(clusterId);
       this.#beginAgain(origin);
@@ -224,6 +225,14 @@ export class Nodes implements Backend {
       return false;
     }
     return clusterId === this.#clusterId;
+  }
+
+  /** Most addresses now have nodes of another cluster. A node that was forgotten in a restore must not keep the proxy from them. */
+  get #isOutnumbered(): boolean {
+    const others = [...this.#dialers.values()].filter(
+      ({ failure }) => failure?.isRejection === true,
+    );
+    return 2 * others.length > this.#dialers.size && !this.hasLeader;
   }
 
   /** While this proxy reached no node, the cluster may have been wiped or restored. Its indexes and revisions may be lower now. */

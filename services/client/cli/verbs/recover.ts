@@ -119,11 +119,8 @@ async function renew(
 }
 
 function* newLines(survivor: Survivor): Iterable<string> {
-  const { identity, inspection } = survivor;
-  const members = inspection.snapshots.flatMap(({ membership }) =>
-    membership === null ? [] : [...membership.voters, ...membership.learners],
-  );
-  const highestMember = Math.max(identity.nodeId, ...identity.voters, ...members);
+  const { identity } = survivor;
+  const highestMember = Math.max(survivor.highestMember, identity.nodeId, ...identity.voters);
   yield restoredHead(survivor.revision, survivor.keys, survivor, highestMember);
   yield* survivor.keyLines();
   yield* tableLines(survivor);
@@ -131,11 +128,12 @@ function* newLines(survivor: Survivor): Iterable<string> {
 
 function tell({ print }: Invocation, directory: string, survivor: Survivor): void {
   const { inspection, keys, revision, last, lastTerm } = survivor;
-  const { committed, bad, base } = inspection;
+  const { committed, bad, base, verdict } = inspection;
   const beyond = Math.max(0, last - Math.max(committed, base));
   const facts = { keys, revision, last, lastTerm, beyond };
+  const refusal = verdict.code === 'refused' ? verdict.message : null;
+  const damage = bad === null ? refusal : `${bad.path}, line ${bad.line}: ${bad.why}`;
   if (print.isJson) {
-    const damage = bad === null ? null : `${bad.path}, line ${bad.line}: ${bad.why}`;
     print.json({ directory, ...facts, damage });
     return;
   }
@@ -146,9 +144,8 @@ function tell({ print }: Invocation, directory: string, survivor: Survivor): voi
       `  ${beyond} entries at its end are not known to be committed. They are included, because they may have been acknowledged`,
     );
   }
-  if (bad !== null) {
-    print.line(`  it ends early: ${bad.path}, line ${bad.line}: ${bad.why}`);
-  }
+  if (damage !== null)
+    print.line(`  ${bad === null ? 'it is damaged' : 'it ends early'}: ${damage}`);
   print.line(
     '  writes that never reached this node are missing. If several directories are left, use the one whose log ends with the ' +
       'highest term. If the terms are equal, use the longest log',

@@ -15,12 +15,6 @@ export interface Epochs {
   readonly source?: 'restored' | 'moved';
 }
 
-/** A revision that a client has seen, and the epoch in which it was made; epoch 0: unknown. */
-export interface SeenRevision {
-  readonly seenRevision: number;
-  readonly seenEpoch: number;
-}
-
 export const NO_EPOCHS: Epochs = { origin: 0, recent: [] };
 
 /** A watch that was away for more leaders than this is only checked by its revision. */

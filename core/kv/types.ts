@@ -1,6 +1,5 @@
 import type { RefusalCode } from '../api/errors.js';
 import type { Int64 } from '../protobuf/index.js';
-import type { SeenRevision } from './epoch.js';
 
 /**
  * The types of the replicated state. A byte-string has one character for each byte, with codes 0 to 255. So `<`
@@ -278,4 +277,10 @@ export interface ChangesRead {
   readonly changes: readonly HistoryChange[];
   /** Where to go on. After the last change, this is the start of the next revision. */
   readonly next: HistoryPosition;
+}
+
+/** A revision that a client has seen, and the epoch in which it was made (`epoch.ts`); epoch 0: unknown. */
+export interface SeenRevision {
+  readonly seenRevision: number;
+  readonly seenEpoch: number;
 }

@@ -192,3 +192,8 @@ test('putJson refuses what would become an empty object', async () => {
     expect(await refusalOf(relevo, 'putJson', ['a', value])).toContain('that JSON can hold');
   }
 });
+
+test('a key must be whole Unicode text', async () => {
+  expect(await refusalOf(relevo, 'put', ['a\ud800', 'b'])).toContain('half of a surrogate pair');
+  await relevo.put('a\u{1f600}', 'b');
+});

@@ -21,8 +21,13 @@ const isData = (value: unknown): boolean =>
   typeof value === 'string' || value instanceof Uint8Array;
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
+const TEXT_OR_BYTES = is<Api.Data>('text or bytes', isData);
 const TEXT = is<string>('text', isText);
-const DATA = is<Api.Data>('text or bytes', isData);
+/** UTF-8 has no half surrogate pairs, so different texts with them would be the same key. */
+const DATA: Check<Api.Data> = (value) =>
+  isText(value) && /\p{Surrogate}/u.test(value)
+    ? ' has half of a surrogate pair'
+    : TEXT_OR_BYTES(value);
 const VALUE = is<Api.Data>('text or bytes (putJson writes other values)', isData);
 const PASSWORD = is<string | null>('text or null', (value) => value === null || isText(value));
 const FLAG = optional(is<boolean>('true or false', (value) => typeof value === 'boolean'));

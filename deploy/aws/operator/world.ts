@@ -51,10 +51,10 @@ export function realWorld(): World {
     program: captured,
     terminal: (words) =>
       new Promise((resolve, reject) => {
-        const child = spawn('aws', [...words], { stdio: 'inherit' });
         // Ctrl-C reaches both processes. In a shell it is meant for the host, so this process must stay.
-        // The handler stays too: the signal may arrive after the end of the child, and the command ends then anyway.
+        // The handler comes before the child and outlasts it, because the signal may arrive at any time.
         process.on('SIGINT', () => undefined);
+        const child = spawn('aws', [...words], { stdio: 'inherit' });
         child.on('error', (error) => {
           reject(new Complaint(`cannot start aws: ${error.message}`));
         });

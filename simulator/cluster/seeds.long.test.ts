@@ -42,6 +42,8 @@ const SEEDS: readonly (readonly [number, string])[] = [
     112612833,
     'a checker did not know that a watch may begin earlier in a cluster without a leader',
   ],
+  [827364292, 'a checker did not know that a node without a leader may have missed auth enable'],
+  [827364408, 'a replaced node refused its leader, whose earlier disk was in the first entries'],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

@@ -253,8 +253,10 @@ export class Replica {
     if (otherOrigin !== null) return otherOrigin;
     const refusal = this.#members.checkDirectory(this.store, peer, directory);
     if (refusal === null) return null;
-    const { role, membership } = this.raft;
-    const takesPart = role === 'leader' || membership.voters.includes(this.#config.nodeId);
+    const { role, leader, membership } = this.raft;
+    // The first entries make a replaced node a voter, and may record an earlier disk of the very leader that sends them.
+    const votes = membership.voters.includes(this.#config.nodeId) && peer !== leader;
+    const takesPart = role === 'leader' || votes;
     return this.#members.isReplaying(this.store, takesPart) ? null : refusal;
   }
 

@@ -3,6 +3,7 @@ import type { LeaseTerms } from '../invariants/lease-terms.js';
 import type { History, ReferenceStore } from '../oracle/index.js';
 import { ownRandom } from '../plan.js';
 import type { Environment } from '../process.js';
+import type { Replica } from '../state-machines.js';
 import type { Workload } from '../workload.js';
 import { Administrator } from './administrator.js';
 import { ApiCaller } from './caller.js';
@@ -17,6 +18,7 @@ export type { ApiClient } from './client.js';
 export { StreamWatcher } from './stream-watcher.js';
 
 interface ApiWorld extends Environment {
+  readonly allNodes: readonly { readonly replica: Replica | null }[];
   readonly proxies: ClientSetup['proxies'];
   readonly workload: Workload;
   readonly history: History;
@@ -55,7 +57,9 @@ export function makeApiClients(
   if (plan.hasUsers === true) {
     const administrator = new Administrator(setup('administrator'));
     clients.push(administrator);
-    clients.push(new Intruder(setup('intruder'), administrator));
+    const hasNodeWithoutUsers = (): boolean =>
+      world.allNodes.some(({ replica }) => replica?.store.auth.enabled === false);
+    clients.push(new Intruder(setup('intruder'), administrator, hasNodeWithoutUsers));
   }
   return clients;
 }

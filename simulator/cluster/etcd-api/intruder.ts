@@ -34,6 +34,8 @@ export class Intruder extends ApiClient {
   constructor(
     setup: ClientSetup,
     private readonly administrator: Administrator,
+    /** Whether a running node has not applied the entry that enabled authentication. */
+    private readonly hasNodeWithoutUsers: () => boolean,
   ) {
     super(setup, 'eve');
   }
@@ -76,10 +78,14 @@ export class Intruder extends ApiClient {
   }
 
   private *mustFail(token: string, [method, request]: Attempt, who: string): Script {
+    const askedAt = this.world.now;
     const result = yield* this.callWith(token, method, request);
     if (result.outcome === 'refused') this.world.count(`etcd call refused: ${result.code}`);
     if (result.outcome !== 'ok') return;
     if (method === 'Watch' && decode(WatchResponse, result.payload).canceled) return;
+    // Without a leader, a watch may begin at any node, as in etcd. That node has only data from before the users.
+    const wasCutOff = this.proxies.some(({ cutOffUntil }) => cutOffUntil >= askedAt);
+    if (method === 'Watch' && wasCutOff && this.hasNodeWithoutUsers()) return;
     throw new PropertyBroken('rights', `${method} has succeeded with ${who}`);
   }
 }

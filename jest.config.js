@@ -14,7 +14,7 @@ export default {
   reporters: process.argv.includes('--verbose')
     ? ['default']
     : ['./testing/jest/reporter.js', ['summary', { summaryThreshold: 0 }]],
-  // testing/cluster/temporary.ts has a range of ports for each of six workers.
+  // testing/end-to-end/temporary.ts has a range of ports for each of six workers.
   maxWorkers: Math.min(availableParallelism(), 6),
   // Node keeps the modules of every test file in memory, and collecting such a heap takes seconds. A new worker is cheaper.
   workerIdleMemoryLimit: '400MB',

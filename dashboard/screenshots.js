@@ -8,9 +8,9 @@ import { fileURLToPath } from 'node:url';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const { Playground, encodeScript } = await import('../dist/simulator/playground/index.js');
-const { chromiumPath, launch } = await import('../dist/testing/dashboard/browser.js');
-const { live, withPlace } = await import('../dist/testing/dashboard/check.js');
-const { fill, SERVICES } = await import('../dist/testing/dashboard/data-sets.js');
+const { chromiumPath, launch } = await import('../dist/testing/browser/browser.js');
+const { live, withPlace } = await import('../dist/testing/browser/check.js');
+const { fill, SERVICES } = await import('../dist/testing/browser/data-sets.js');
 const { Relevo } = await import('../dist/services/client/index.js');
 
 const OUT = 'docs/pictures';

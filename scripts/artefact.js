@@ -39,7 +39,7 @@ const manifest = {
 writeArchive(out, `relevo-${version}`, `relevo-${version}`, [
   ...(await bundledPrograms()),
   file('scripts/artefact/relevo-node.js', 'lib/bin/relevo-node.mjs'),
-  // The threads that check passwords load it by its name (services/node/process/password-threads.ts).
+  // The threads that check passwords load it by its name (services/leader/password-threads.ts).
   file('node_modules/bcryptjs/umd/index.js', 'lib/node_modules/bcryptjs/index.js'),
   file('node_modules/bcryptjs/LICENSE', 'lib/node_modules/bcryptjs/LICENSE'),
   // The programs read their version from this file, and Node reads the module type.

@@ -2,7 +2,7 @@
 // writes nothing, and exits with 1 if the page is out of date.
 import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { repositoryFiles } from '../dist/testing/harness/repository.js';
+import { repositoryFiles } from '../dist/testing/fault-injection/repository.js';
 
 const PAGE = new URL('../docs/requirements.md', import.meta.url);
 const NONE = '-';

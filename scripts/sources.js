@@ -2,7 +2,16 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
-const folders = ['core', 'proto', 'runtime', 'services', 'simulator', 'tools', 'testing'];
+const folders = [
+  'core',
+  'proto',
+  'runtime',
+  'services',
+  'dashboard/server',
+  'simulator',
+  'tools',
+  'testing',
+];
 
 /** Other inputs of the page: its sources, the lessons and the counter-examples. */
 const dashboardInputs = ['dashboard', 'simulator/scenarios', 'testing/mutants/kept'];

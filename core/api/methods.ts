@@ -16,7 +16,7 @@ export type NewResponse<Name extends MethodName> = Encodable<
 >;
 
 /**
- * Where a request goes. The names are those of `RequestKind` (core/call/frames.ts).
+ * Where a request goes. The names are those of `RequestKind` (core/session/frames.ts).
  * - `write`: to the leader, through the log. It is sent again under its number, and applied once.
  * - `read`: to a follower, linearizably. `staleRead`: to any node. Both are sent again freely, as are the following.
  * - `leaderRead`: to the leader, but not through the log.

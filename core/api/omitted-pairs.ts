@@ -215,7 +215,7 @@ const ORDERS: Readonly<Record<number, (one: Pair, other: Pair) => number>> = {
   [SortTarget.VALUE]: (one, other) => compare(one.value, other.value),
 };
 
-/** What a node answers if the range has these pairs, which are in the order of their keys (core/kv/range-selection.ts). */
+/** What a node answers if the range has these pairs, which are in the order of their keys (core/kv/ranges/range-selection.ts). */
 function selected(pairs: readonly Pair[], range: RangeRequest): Found {
   if (range.countOnly) return { kvs: [], more: false, count: pairs.length };
   const { sortOrder, sortTarget, minModRevision, minCreateRevision } = range;

@@ -1,4 +1,4 @@
-/** The keys and leases that a proxy keeps for itself in an etcd cluster (services/proxy/core/once/README.md). */
+/** The keys and leases that a proxy keeps for itself in an etcd cluster (services/proxy/backends/etcd/core/exactly-once/README.md). */
 import type { Int64 } from '../protobuf/index.js';
 
 /** A byte string. All keys from here on are the proxies'. */

@@ -4,7 +4,13 @@
  * A revision and the epoch in which it was made identify one history, as an index and its term do within one Raft log.
  * See docs/decisions/epochs.md.
  */
-import { asCount, listMember, Malformed, optionalCount, type Members } from './json-members.js';
+import {
+  asCount,
+  listMember,
+  Malformed,
+  optionalCount,
+  type Members,
+} from './text/json-members.js';
 
 export interface Epochs {
   /** The id of the cluster's first epoch; 0: none has begun. */

@@ -3,13 +3,13 @@
  * refused, then it makes the changes. Work on many keys pauses between slices.
  */
 import { copies } from '../protobuf/index.js';
-import { AnswerReader } from './answer-reader.js';
-import type { Item } from './item.js';
-import { endOf, versionIn, type Keyspace } from './keyspace.js';
-import type { ResultOf } from './outline.js';
+import { AnswerReader } from './ranges/answer-reader.js';
+import type { Item } from './data/item.js';
+import { endOf, versionIn, type Keyspace } from './data/keyspace.js';
+import type { ResultOf } from './sessions/outline.js';
 import { compactedAway, comparesTooOften, inFuture, noKeyToKeep, noLease } from './refusal.js';
 import { quotaProblem, type State } from './state.js';
-import type { StoredPair } from './stored-pair.js';
+import type { StoredPair } from './data/stored-pair.js';
 import type {
   ByteString,
   LeaseId,

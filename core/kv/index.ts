@@ -8,24 +8,24 @@ export {
   restoredLine,
   type BackupTables,
   type RestoredHead,
-} from './backup.js';
-export { Auth, LOGIN_ENDED, ROOT, type User } from './auth.js';
-export type { Login, LoginTable } from './login-table.js';
-export * from './verifier.js';
-export { fromBase64, toBase64 } from './base64.js';
-export { fromBytes, fromText, shownKey, shownText, toBytes, toText } from './byte-string.js';
-export type { SnapshotCursor } from './snapshot-cursor.js';
-export { SnapshotMalformed, SnapshotRestorer } from './snapshot-restore.js';
-export { checkedText } from './checked-command.js';
+} from './snapshot/backup.js';
+export { Auth, LOGIN_ENDED, ROOT, type User } from './auth/auth.js';
+export type { Login, LoginTable } from './auth/login-table.js';
+export * from './auth/verifier.js';
+export { fromBase64, toBase64 } from './text/base64.js';
+export { fromBytes, fromText, shownKey, shownText, toBytes, toText } from './text/byte-string.js';
+export type { SnapshotCursor } from './snapshot/snapshot-cursor.js';
+export { SnapshotMalformed, SnapshotRestorer } from './snapshot/snapshot-restore.js';
+export { checkedText } from './text/checked-command.js';
 export type * from './command.js';
 export {
   CommandMalformed,
   decodeCommand,
   formatRaisedBy,
   RAISE_FORMAT,
-} from './command-decoding.js';
-export { describeCommand } from './command-description.js';
-export { compaction, encodeCommand } from './command-encoding.js';
+} from './text/command-decoding.js';
+export { describeCommand } from './text/command-description.js';
+export { compaction, encodeCommand } from './text/command-encoding.js';
 export type { RequestLimits } from './limits.js';
 export * from './operations/index.js';
 export type { Compact, CompactResult } from './operations/compact.js';
@@ -39,10 +39,10 @@ export { EtcdImport } from './etcd-snapshot/import.js';
 export { CHECKSUM_BYTES, hasChecksum } from './etcd-snapshot/schema.js';
 export { epochIdFrom, epochOf } from './epoch.js';
 export { FIRST_RELEASE_FORMAT } from './format-level.js';
-export { KeyListing } from './key-listing.js';
+export { KeyListing } from './text/key-listing.js';
 export type { Member } from './members.js';
-export { RangeMap } from './range-map.js';
-export type { RangeCursor } from './range-cursor.js';
+export { RangeMap } from './ranges/range-map.js';
+export type { RangeCursor } from './ranges/range-cursor.js';
 export { productionRules, type StateRules } from './rules.js';
 export {
   authDisabled,
@@ -53,13 +53,13 @@ export {
   notAuthenticated,
   sessionEnded,
 } from './refusal.js';
-export { PROXY_OWNER } from './session-table.js';
-export { isBefore, isInsideRevision, startOf } from './history-position.js';
-export { keyLine } from './state-lines.js';
+export { PROXY_OWNER } from './sessions/session-table.js';
+export { isBefore, isInsideRevision, startOf } from './data/history-position.js';
+export { keyLine } from './snapshot/state-lines.js';
 export { Store } from './store.js';
 export * from './types.js';
 export { isReadOnly, problemOf } from './validation.js';
 export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
-export { inRange } from './keyspace.js';
-export { bytesOfPair, dataBytesOf } from './stored-pair.js';
-export { withoutPairs } from './outline.js';
+export { inRange } from './data/keyspace.js';
+export { bytesOfPair, dataBytesOf } from './data/stored-pair.js';
+export { withoutPairs } from './sessions/outline.js';

@@ -2,11 +2,11 @@
  * The leases. A lease has a time to live, and keys that are attached to it. When it expires or is revoked, its keys are
  * deleted. The state contains no deadlines: the leader measures them on its own clock (`services/leader/core/expiry.ts`).
  */
-import type { Items } from './item.js';
-import { KeyIndex } from './key-index.js';
-import { endOf } from './keyspace.js';
-import { firstPlace } from './search.js';
-import type { Handle } from './slabs.js';
+import type { Items } from './data/item.js';
+import { KeyIndex } from './data/key-index.js';
+import { endOf } from './data/keyspace.js';
+import { firstPlace } from './data/search.js';
+import type { Handle } from './data/slabs.js';
 import type { ByteString, KeyRange, LeaseId, LeaseView } from './types.js';
 
 export const MEMORY_OF_LEASE = 400;

@@ -1,7 +1,7 @@
 /** Leases as in etcd: https://etcd.io/docs/latest/learning/api/#lease-api */
-import { Auth } from './auth.js';
-import { BackupCheck, backupHead, restoredLine, tableLines } from './backup.js';
-import { keyLine } from './state-lines.js';
+import { Auth } from './auth/auth.js';
+import { BackupCheck, backupHead, restoredLine, tableLines } from './snapshot/backup.js';
+import { keyLine } from './snapshot/state-lines.js';
 import { productionRules } from './rules.js';
 import { Driver, EVERYTHING, put, range, remove, storeFrom, txn } from './testing/driver.js';
 import type { WriteOperation } from './operations/index.js';

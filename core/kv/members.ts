@@ -5,7 +5,7 @@ import {
   optionalCount,
   textMember,
   type Members as JsonMembers,
-} from './json-members.js';
+} from './text/json-members.js';
 /** What the cluster records about a member. A removed member is forgotten. */
 export interface Member {
   /** Its data directory. An empty disk under a known node id has another one. Empty: the node has never connected. */

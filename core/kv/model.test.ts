@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { decodeCommand } from './command-decoding.js';
-import { compaction, encodeCommand } from './command-encoding.js';
+import { decodeCommand } from './text/command-decoding.js';
+import { compaction, encodeCommand } from './text/command-encoding.js';
 import { Store } from './store.js';
 import { Choices, someCommand, someOperation, type CommandContext } from './testing/commands.js';
 import { ModelStore, type Outcome } from './testing/model-store.js';

@@ -1,5 +1,5 @@
 /** Everything that a client can make the state hold counts for the quota, and no line of a snapshot grows without bound. */
-import { PROXY_OWNER } from './session-table.js';
+import { PROXY_OWNER } from './sessions/session-table.js';
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';
 import type { Applied } from './command.js';
 import type { AuthChange, Operation } from './types.js';

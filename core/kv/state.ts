@@ -1,11 +1,11 @@
 import type { Alarm } from './alarms.js';
-import type { Auth } from './auth.js';
+import type { Auth } from './auth/auth.js';
 import type { Epochs } from './epoch.js';
-import type { Keyspace } from './keyspace.js';
+import type { Keyspace } from './data/keyspace.js';
 import { MEMORY_OF_LEASE, type LeaseTable } from './lease-table.js';
 import { noSpace, noSpaceForObjects } from './refusal.js';
 import type { StateRules } from './rules.js';
-import type { SessionTable, Space } from './session-table.js';
+import type { SessionTable, Space } from './sessions/session-table.js';
 import type { Refused } from './types.js';
 
 /** The parts of the replicated state that writes use. They are equal on all nodes. */

@@ -3,12 +3,12 @@
  * cannot read, because another node may have read it.
  */
 import type { Alarm } from './alarms.js';
-import { Auth } from './auth.js';
-import { SnapshotCursor } from './snapshot-cursor.js';
-import type { SnapshotRestorer, Restored } from './snapshot-restore.js';
+import { Auth } from './auth/auth.js';
+import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
+import type { SnapshotRestorer, Restored } from './snapshot/snapshot-restore.js';
 import type { Applied, Command, Write } from './command.js';
-import { decodeCommand } from './command-decoding.js';
-import { rangeResult, TXN_READ_KEYS_MAX } from './answer-reader.js';
+import { decodeCommand } from './text/command-decoding.js';
+import { rangeResult, TXN_READ_KEYS_MAX } from './ranges/answer-reader.js';
 import {
   branchesOf,
   endLease,
@@ -21,18 +21,18 @@ import {
 import { idAt, NO_EPOCHS, revisionAfterRestore, withEpoch, type Epochs } from './epoch.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';
 import { FIRST_FORMAT } from './format-level.js';
-import { Keyspace } from './keyspace.js';
+import { Keyspace } from './data/keyspace.js';
 import { LeaseTable } from './lease-table.js';
 import { quotaOf, updated, type Member } from './members.js';
 import { denialOf, type Guarded } from './operations/index.js';
-import { outlineOf } from './outline.js';
-import { LONG_RANGE_KEYS, RangeCursor } from './range-cursor.js';
-import { candidatesOf, passesFilters, unitsOfValues } from './range-selection.js';
+import { outlineOf } from './sessions/outline.js';
+import { LONG_RANGE_KEYS, RangeCursor } from './ranges/range-cursor.js';
+import { candidatesOf, passesFilters, unitsOfValues } from './ranges/range-selection.js';
 import * as refusal from './refusal.js';
 import { productionRules, type StateRules } from './rules.js';
-import { SessionTable } from './session-table.js';
+import { SessionTable } from './sessions/session-table.js';
 import { memoryOf, spaceOf, type State } from './state.js';
-import { StateHash } from './state-hash.js';
+import { StateHash } from './snapshot/state-hash.js';
 import type {
   ByteString,
   ChangesRead,
@@ -47,7 +47,7 @@ import type {
 } from './types.js';
 import { isReadOnly, problemOf } from './validation.js';
 import { finish, unitsOf, type Steps, type WorkCounter } from './work.js';
-import { applyPut, applyWrite, storedAnswer, withoutRight } from './writes.js';
+import { applyPut, applyWrite, storedAnswer, withoutRight } from './sessions/deduplication.js';
 
 /** An entry in progress. */
 interface EntryInProgress {

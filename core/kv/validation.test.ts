@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { inRange } from './keyspace.js';
+import { inRange } from './data/keyspace.js';
 import { put, remove, txn } from './testing/driver.js';
 import type { Operation } from './types.js';
 import { executionClash, problemOf } from './validation.js';

@@ -1,6 +1,6 @@
 /** The files identity.json, vote.json and log/cut.json. Each has one sealed line. */
 import { logIndex, nodeId, term, type LogPosition, type Vote } from '../raft/index.js';
-import { FORMAT, isCount, members } from './note.js';
+import { FORMAT, isCount, members } from './log/note.js';
 import { seal, unsealFile } from './sealed.js';
 import type { Identity, Owner } from './types.js';
 

@@ -1,7 +1,7 @@
 export * from './types.js';
 export { Storage, type StorageOptions } from './storage.js';
-export { LogFollower, type FollowedEntry, type LogEvent } from './log-follower.js';
-export { bodyOf, contentOf, decodeLines, encodeEntries, LinesMalformed } from './record.js';
+export { LogFollower, type FollowedEntry, type LogEvent } from './log/log-tail.js';
+export { bodyOf, contentOf, decodeLines, encodeEntries, LinesMalformed } from './log/entry-line.js';
 export {
   COMMITTED,
   DATA,
@@ -15,11 +15,16 @@ export {
   UNFINISHED,
 } from './paths.js';
 export { committedFile } from './committed.js';
-export { placeFor } from './quarantine.js';
+export { placeFor } from './recovery/quarantine.js';
 export { RULES, type StorageRules } from './rules.js';
-export { backupReader, backupWriter, restoreDirectory, type BackupHeader } from './backup.js';
-export { LineTooLong, type LineFileReader, type LineFileWriter } from './line-file.js';
-export { Refused, type Steps } from './start.js';
+export {
+  backupReader,
+  backupWriter,
+  restoreDirectory,
+  type BackupHeader,
+} from './snapshot/backup.js';
+export { LineTooLong, type LineFileReader, type LineFileWriter } from './snapshot/line-file.js';
+export { Refused, type Steps } from './recovery/start.js';
 export {
   compare,
   inspect,
@@ -30,4 +35,4 @@ export {
   type EntryStatus as Standing,
 } from './inspect.js';
 export { crc32, useNativeCrc32 } from './crc32.js';
-export type { LineReader } from './old-lines.js';
+export type { LineReader } from './log/old-lines.js';

@@ -1,10 +1,10 @@
 /** Describes a data directory without changing it, and compares several directories. All results are plain data. */
 import { nodeId, type Membership } from '../raft/index.js';
-import { SnapshotReader, NO_READER } from './snapshot-file.js';
+import { SnapshotReader, NO_READER } from './snapshot/snapshot-file.js';
 import { crc32, hex } from './crc32.js';
 import { readCut, readIdentity, readVote } from './identity.js';
-import type { ChainPosition, Note } from './log-state.js';
-import { readNote } from './note.js';
+import type { ChainPosition, Note } from './log/log-state.js';
+import { readNote } from './log/note.js';
 import {
   snapshotPath,
   CUT,
@@ -15,10 +15,10 @@ import {
   segmentPath,
   VOTE,
 } from './paths.js';
-import { recover } from './recovery.js';
+import { recover } from './recovery/recovery.js';
 import { RULES } from './rules.js';
-import { headerOf, LogScanner, type BadLine, type Scan, type SegmentFile } from './scan.js';
-import { listDirectory, readFile, readParts, type Steps } from './start.js';
+import { headerOf, LogScanner, type BadLine, type Scan, type SegmentFile } from './log/scan.js';
+import { listDirectory, readFile, readParts, type Steps } from './recovery/start.js';
 import type { ExpectedIdentity, Identity, Owner, Recovered, StateReader } from './types.js';
 
 /**

@@ -8,18 +8,18 @@ import {
   type LogIndex,
   type Vote,
 } from '../raft/index.js';
-import { NO_READER, type SnapshotContents } from './snapshot-file.js';
-import { Snapshots, type SnapshotSource, type Marker } from './snapshots.js';
+import { NO_READER, type SnapshotContents } from './snapshot/snapshot-file.js';
+import { Snapshots, type SnapshotSource, type Marker } from './snapshot/snapshots.js';
 import { hex } from './crc32.js';
 import { identityFile, voteFile } from './identity.js';
-import { forget, initialise } from './initialise.js';
-import { SnapshotReceiver } from './snapshot-receiver.js';
-import { LogFile } from './log-file.js';
+import { forget, initialise } from './recovery/initialise.js';
+import { SnapshotReceiver } from './snapshot/snapshot-receiver.js';
+import { LogFile } from './log/log-writer.js';
 import { IDENTITY, VOTE } from './paths.js';
-import { recover } from './recovery.js';
+import { recover } from './recovery/recovery.js';
 import { submitAll, type Purpose, type Requests } from './requests.js';
 import { RULES, type StorageRules } from './rules.js';
-import { replaceFile, SEGMENT_BYTES } from './segments.js';
+import { replaceFile, SEGMENT_BYTES } from './log/segments.js';
 import type {
   Disk,
   DiskCompletion,

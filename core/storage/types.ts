@@ -1,6 +1,6 @@
 /** The two ports of the storage: the disk that it uses, and the events that it reports. */
 import type { SnapshotMeta, Entry, LogIndex, LogPosition, NodeId, Vote } from '../raft/index.js';
-import type { LogState } from './log-state.js';
+import type { LogState } from './log/log-state.js';
 
 /**
  * A disk works with requests and completion events. Paths are relative to the data directory, with forward slashes. The

@@ -1,14 +1,14 @@
 /** A client's configuration. */
 import { join, resolve } from 'node:path';
 import { clientProfile, identityFiles, plaintextProblem, type Profile } from '../tls/index.js';
-import { DATA_FOLDER, folderCluster, type FolderCluster } from './folder-cluster.js';
+import { DATA_FOLDER, folderCluster, type FolderCluster } from './sources/folder-cluster.js';
 import { freeze } from './freeze.js';
 import { endpointOf, URL_PARTS } from './parsers.js';
 import { Reader } from './reader.js';
 import { CLIENT_SETTINGS } from './settings/index.js';
-import type { Environment } from './environment.js';
+import type { Environment } from './sources/environment.js';
 import type { ValuesOf } from './setting.js';
-import { openSources } from './sources.js';
+import { openSources } from './sources/sources.js';
 
 type ClientValues = ValuesOf<typeof CLIENT_SETTINGS>;
 

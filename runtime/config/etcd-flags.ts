@@ -2,7 +2,7 @@
  * What takes the place of each flag of etcd 3.4 to 3.7, for people who start Relevo with etcd's flags or `ETCD_*` variables. Relevo never
  * takes their values, because most need a decision. The table in docs/moving.md is this one.
  */
-import type { Environment } from './environment.js';
+import type { Environment } from './sources/environment.js';
 
 export interface EtcdFlags {
   /** Without dashes in front. A `*` at the end stands for any rest. */

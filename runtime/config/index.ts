@@ -1,12 +1,12 @@
 /** Settings: reads flags, environment, .env and defaults into one validated, frozen object. */
-export { listenError, portHolder } from './busy-port.js';
+export { listenError, portHolder } from './host/busy-port.js';
 export { type ClientConfig, loadClientConfig } from './client.js';
-export { dataDirectorySetting } from './data-directory.js';
-export { settingsDirectory, invocationDirectory, misspeltVariables } from './dot-env.js';
+export { dataDirectorySetting } from './host/data-directory.js';
+export { settingsDirectory, invocationDirectory, misspeltVariables } from './sources/dot-env.js';
 export { envExample, nodeUsage, proxyUsage } from './env-example.js';
-export { DIRECTORY_MODE, FILE_MODE } from './file-modes.js';
-export { capacityOfHost, memoryFor } from './capacity.js';
-export { hostRole, type HostRole } from './host-role.js';
+export { DIRECTORY_MODE, FILE_MODE } from './host/file-modes.js';
+export { capacityOfHost, memoryFor } from './host/capacity.js';
+export { hostRole, type HostRole } from './host/host-role.js';
 export { loadNodeChoices, loadNodeConfig, type NodeConfig } from './node.js';
 export {
   clusterIdOf,
@@ -31,14 +31,14 @@ export {
   type DashboardConfig,
   type ProxyConfig,
 } from './proxy.js';
-export { DATA_FOLDER, noteRunning } from './folder-cluster.js';
+export { DATA_FOLDER, noteRunning } from './sources/folder-cluster.js';
 export {
   CHOSEN_FOR_EACH,
   OWN_CERTIFICATES,
   readLocalCluster,
   type LocalCluster,
 } from './local-cluster.js';
-export { prefixedName } from './names.js';
+export { prefixedName } from './sources/names.js';
 export type { SettingTable } from './setting.js';
 export { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from './settings/index.js';
-export { asksForHelp } from './sources.js';
+export { asksForHelp } from './sources/sources.js';

@@ -2,7 +2,7 @@
  * The settings that `npm start` reads itself, for the cluster as a whole: from the environment, then from .env. Its
  * processes read all others, except those that `npm start` must choose for each process.
  */
-import type { Environment } from './environment.js';
+import type { Environment } from './sources/environment.js';
 import type { NodeAddress } from './nodes.js';
 import type { Problem } from './problem.js';
 import { Reader } from './reader.js';
@@ -13,7 +13,7 @@ import {
   PROXY_SETTINGS,
 } from './settings/index.js';
 import { CLIENT_PORT_FILES, PEER_FILES, PEER_NAMES } from './settings/tls.js';
-import { openSources } from './sources.js';
+import { openSources } from './sources/sources.js';
 
 const READ = {
   ...CLUSTER_SETTINGS,

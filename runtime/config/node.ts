@@ -3,14 +3,14 @@ import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { isLoopback } from '../tls/index.js';
 import { freeze } from './freeze.js';
-import { isOn, thisMachine, type Machine } from './machine.js';
+import { isOn, thisMachine, type Machine } from './host/machine.js';
 import {
   foreignEntryText,
   listeningHost,
   noEntryText,
   ownEntry,
   publicHostText,
-} from './own-entry.js';
+} from './host/own-entry.js';
 import {
   clusterIdOf,
   DEFAULT_PORT,
@@ -19,13 +19,13 @@ import {
   quorumOf,
   type NodeAddress,
 } from './nodes.js';
-import { withFolderCluster } from './folder-cluster.js';
+import { withFolderCluster } from './sources/folder-cluster.js';
 import type { MsRange } from './parsers.js';
 import { Reader } from './reader.js';
 import { CLUSTER_SETTINGS, NODE_SETTINGS } from './settings/index.js';
 import type { ValuesOf } from './setting.js';
-import type { Environment } from './environment.js';
-import { openSources, type Sources } from './sources.js';
+import type { Environment } from './sources/environment.js';
+import { openSources, type Sources } from './sources/sources.js';
 import { checkNodeTls, tlsPaths } from './tls-check.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the folder. */

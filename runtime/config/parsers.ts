@@ -1,6 +1,6 @@
 /** Parsers for the values of settings. Each has a phrase that says what it expects. */
 import { isIP } from 'node:net';
-import { isPem } from '../../core/call/safe-text.js';
+import { isPem } from '../../core/text/safe-text.js';
 import type { Parser } from './setting.js';
 
 export interface MsRange {

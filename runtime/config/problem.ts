@@ -1,5 +1,5 @@
-import { escapeControl } from '../../core/call/safe-text.js';
-import { prefixedName } from './names.js';
+import { escapeControl } from '../../core/text/safe-text.js';
+import { prefixedName } from './sources/names.js';
 
 /** A setting with an invalid value. */
 export interface Problem {

@@ -3,17 +3,17 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { REQUEST_BYTES_CEILING } from '../../core/api/sizes.js';
 import { clientProfile, plaintextProblem, type Profile } from '../tls/index.js';
-import { withFolderCluster } from './folder-cluster.js';
+import { withFolderCluster } from './sources/folder-cluster.js';
 import { freeze } from './freeze.js';
-import { thisMachine, type Machine } from './machine.js';
+import { thisMachine, type Machine } from './host/machine.js';
 import { nodeListText } from './nodes.js';
-import { publicHostText } from './own-entry.js';
+import { publicHostText } from './host/own-entry.js';
 import { endpointText } from './parsers.js';
 import { Reader } from './reader.js';
 import { BACKEND_SETTINGS, PROXY_SETTINGS } from './settings/index.js';
-import type { Environment } from './environment.js';
+import type { Environment } from './sources/environment.js';
 import type { ValuesOf } from './setting.js';
-import { openSources } from './sources.js';
+import { openSources } from './sources/sources.js';
 import { checkProxyTls, tlsPaths } from './tls-check.js';
 
 /** etcd cuts the responses of watches at its largest request plus this. */

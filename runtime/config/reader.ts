@@ -1,8 +1,8 @@
 /** Reads a table of settings from its sources, and collects all problems. */
-import { withoutSecrets } from '../../core/call/safe-text.js';
+import { withoutSecrets } from '../../core/text/safe-text.js';
 import { ConfigError, type Problem } from './problem.js';
 import type { Setting, SettingTable, ValuesOf } from './setting.js';
-import type { Given, Sources } from './sources.js';
+import type { Given, Sources } from './sources/sources.js';
 
 export class Reader {
   readonly #sources: Sources;

@@ -1,5 +1,5 @@
 /** The description of a setting, as data. The reader, .env.example and --help use it. */
-import { PREFIX } from './names.js';
+import { PREFIX } from './sources/names.js';
 
 /** Converts a text to a value. Returns null if the text is invalid; `expected` describes a valid one. */
 export interface Parser<Value> {

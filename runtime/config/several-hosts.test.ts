@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { transformSync } from 'esbuild';
 import { ConfigError, envExample, loadNodeConfig, loadProxyConfig } from './index.js';
-import type { Machine } from './machine.js';
+import type { Machine } from './host/machine.js';
 
 const NODES = '172.31.0.11,172.31.0.12,172.31.0.13';
 const SHORT = { NODES, PLAINTEXT: 'all' };

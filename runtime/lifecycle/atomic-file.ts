@@ -15,7 +15,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
-import { FILE_MODE } from '../config/file-modes.js';
+import { FILE_MODE } from '../config/host/file-modes.js';
 
 /** A file or a stream could not be written. The message names it, and the cause. */
 export class WriteFailed extends Error {

@@ -1,4 +1,4 @@
-import { addDuration, noDurations } from '../../core/call/durations.js';
+import { addDuration, noDurations } from '../../core/diagnostics/durations.js';
 import { EventDurations, EVENT_BOUNDS_MS } from './event-durations.js';
 import { EventLoop } from './event-loop.js';
 

@@ -1,5 +1,5 @@
 /** Durations as metrics, which are made only when they are read. */
-import type { Durations } from '../../core/call/durations.js';
+import type { Durations } from '../../core/diagnostics/durations.js';
 import type { BucketReading, Metrics } from '../telemetry/index.js';
 
 /** For a histogram in seconds. */

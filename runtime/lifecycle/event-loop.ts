@@ -1,6 +1,6 @@
 /** Runs a state machine: passes events to it, and ticks at its deadline. */
 import { performance } from 'node:perf_hooks';
-import { addDuration, noDurations } from '../../core/call/durations.js';
+import { addDuration, noDurations } from '../../core/diagnostics/durations.js';
 import { EVENT_BOUNDS_MS, EventDurations } from './event-durations.js';
 import { UNDISPUTED, type DirectoryLease } from './lock/directory-lock.js';
 

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { getHeapStatistics } from 'node:v8';
-import type { ConnectionLimits } from '../rpc/transport/connection-limit.js';
+import type { ConnectionLimits } from '../rpc/limits/connection-limit.js';
 import { StartRefused } from './exit.js';
 
 export interface PortLimits {

@@ -3,7 +3,7 @@
  * sockets, so it runs `systemd-notify`; the unit needs `NotifyAccess=all`. Does nothing without NOTIFY_SOCKET.
  */
 import { execFile } from 'node:child_process';
-import type { Environment } from '../config/environment.js';
+import type { Environment } from '../config/sources/environment.js';
 
 const MICROSECONDS = 1_000;
 /** Time limit for one run of `systemd-notify`. */

@@ -1,7 +1,7 @@
 /** Runs a node or a proxy as a program: help, settings, log, systemd, and a clean stop on a signal. */
 import { basename, dirname } from 'node:path';
 import process from 'node:process';
-import { escapeLines } from '../../core/call/safe-text.js';
+import { escapeLines } from '../../core/text/safe-text.js';
 import { asksForHelp, ConfigError } from '../config/index.js';
 import { requestErrors } from '../rpc/request-errors.js';
 import { Logger, type LoggerOptions } from '../telemetry/logger.js';

@@ -7,7 +7,7 @@
  */
 import { Metadata, status } from '@grpc/grpc-js';
 import { errorRule } from '../../core/api/errors.js';
-import { Outcome } from '../../core/call/frames.js';
+import { Outcome } from '../../core/session/frames.js';
 
 export type OutcomeName = 'ok' | 'not-done' | 'refused' | 'unknown';
 

@@ -1,6 +1,6 @@
 /** The identity of the caller, in the metadata of a gRPC call. */
 import { Metadata, type ServerUnaryCall } from '@grpc/grpc-js';
-import type { Caller } from '../../core/call/frames.js';
+import type { Caller } from '../../core/session/frames.js';
 import type { CertificateNames } from '../tls/index.js';
 
 /** The same name as in etcd's clients. */

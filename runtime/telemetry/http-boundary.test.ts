@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import { INTERNAL_ERROR, requestErrors } from '../rpc/request-errors.js';
-import { listen } from '../rpc/transport/connection-gate.js';
+import { listen } from '../rpc/server/connection-gate.js';
 import { guardedHttp } from './http-boundary.js';
 
 const bug = (): never => {

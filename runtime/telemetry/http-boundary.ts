@@ -5,8 +5,8 @@
 import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../rpc/request-errors.js';
-import { placeOf } from '../rpc/transport/connection-limit.js';
-import { RequestMemory } from '../rpc/transport/request-memory.js';
+import { placeOf } from '../rpc/limits/connection-limit.js';
+import { RequestMemory } from '../rpc/limits/request-memory.js';
 
 /** How many requests of one connection may wait for the answers to earlier ones. */
 const PIPELINED_MAX = 1_024;

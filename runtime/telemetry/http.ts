@@ -5,9 +5,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { listen } from '../rpc/transport/connection-gate.js';
-import { http1Refusal } from '../rpc/transport/first-bytes.js';
-import { admit, type ConnectionLimit } from '../rpc/transport/connection-limit.js';
+import { listen } from '../rpc/server/connection-gate.js';
+import { http1Refusal } from '../rpc/server/first-bytes.js';
+import { admit, type ConnectionLimit } from '../rpc/limits/connection-limit.js';
 import { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 import type { TlsIdentity } from '../tls/index.js';
 import type { Metrics } from './metrics.js';

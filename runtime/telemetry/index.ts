@@ -10,7 +10,7 @@ export {
   startHttpPort,
 } from './http.js';
 export { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
-export { escapeControl } from '../../core/call/safe-text.js';
+export { escapeControl } from '../../core/text/safe-text.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';
 export { type BucketReading, Metrics, type MetricValue } from './metrics.js';
 export { addReflection, ETCD_FILES, protoDirectory } from './reflection.js';

@@ -2,7 +2,7 @@
 import type { Writable } from 'node:stream';
 import picocolors from 'picocolors';
 import winston from 'winston';
-import { escapeControl } from '../../core/call/safe-text.js';
+import { escapeControl } from '../../core/text/safe-text.js';
 import { toJson, type JsonValue } from './json-value.js';
 
 export type LogLevel = 'error' | 'warn' | 'info' | 'debug';

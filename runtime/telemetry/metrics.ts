@@ -8,7 +8,7 @@ import {
   type MetricValueWithName,
   Registry,
 } from 'prom-client';
-import { PROGRAM } from '../../core/call/versions.js';
+import { PROGRAM } from '../../core/session/versions.js';
 
 export type MetricValue = number | readonly { readonly labels: Labels; readonly value: number }[];
 export type Labels = Readonly<Record<string, string | number>>;

@@ -1,6 +1,6 @@
 // Keeps clones small: no recording, data directory or binary may get into the repository by accident.
 import { statSync } from 'node:fs';
-import { repositoryFiles } from '../../dist/testing/harness/repository.js';
+import { repositoryFiles } from '../../dist/testing/fault-injection/repository.js';
 
 const BYTES_MAX = 512 * 1024;
 

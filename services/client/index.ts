@@ -1,11 +1,11 @@
 /** Relevo's client library: `const relevo = await Relevo.connect('127.0.0.1:2379')`. */
-export * from './relevo.js';
-export type { Auth } from './auth.js';
-export type { Election, Leadership } from './election.js';
-export type { Leases } from './leases.js';
-export type { Namespace } from './namespace.js';
-export type { LockOptions, Ownership } from './ownership.js';
-export { callMethod } from './call-method.js';
+export * from './library/relevo.js';
+export type { Auth } from './library/auth.js';
+export type { Election, Leadership } from './library/election.js';
+export type { Leases } from './library/leases.js';
+export type { Namespace } from './library/namespace.js';
+export type { LockOptions, Ownership } from './library/ownership.js';
+export { callMethod } from './library/call-method.js';
 export { encodeRequest } from './core/encoded-request.js';
 export {
   Calls,
@@ -13,13 +13,18 @@ export {
   type CallSettings,
   type CancelSignal,
   type OpenWatch,
-} from './calls.js';
+} from './library/calls.js';
 export { ONCE } from './core/session-types.js';
-export { RelevoError } from './error.js';
-export { completeResponse, hasCode, keysOfLease, type Read } from './large-responses.js';
-export { logIn } from './login.js';
-export { parseRequestId, type Done } from './results.js';
-export { endOfPrefix } from './requests.js';
-export { networkTransport, type Link, type LinkEvents, type Transport } from './transport.js';
-export type * from './types.js';
+export { RelevoError } from './library/error.js';
+export { completeResponse, hasCode, keysOfLease, type Read } from './library/large-responses.js';
+export { logIn } from './library/login.js';
+export { parseRequestId, type Done } from './library/results.js';
+export { endOfPrefix } from './library/requests.js';
+export {
+  networkTransport,
+  type Link,
+  type LinkEvents,
+  type Transport,
+} from './library/transport.js';
+export type * from './library/types.js';
 export type { EncodedRequest } from './core/session-types.js';

@@ -1,5 +1,5 @@
 /** `npm run proxy`: runs a proxy until a signal stops it. */
 import process from 'node:process';
-import { runProxy } from './run.js';
+import { runProxy } from './process/run.js';
 
 await runProxy(process.argv.slice(2));

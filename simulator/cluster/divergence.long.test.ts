@@ -1,5 +1,5 @@
 /** One node gets a wrong state: for a moment, only this node refuses the puts that it applies. */
-import { quietPlan } from './availability.js';
+import { quietPlan } from './experiments/availability.js';
 import { capacityOf } from './node/config.js';
 import type { SimulatedNode } from './node/node.js';
 import { Trace } from './trace.js';

@@ -1,6 +1,6 @@
 /** The problems that nodes report, and when these end. */
-import { quietPlan } from './availability.js';
-import { oneWay, without } from './one-fault.js';
+import { quietPlan } from './experiments/availability.js';
+import { oneWay, without } from './experiments/one-fault.js';
 import type { SimulatedNode } from './node/node.js';
 import { Trace } from './trace.js';
 import { World } from './world.js';

@@ -8,7 +8,7 @@ export { drawPlan } from './plan.js';
 export type { Plan, PlanOverrides } from './plan.js';
 export { shrink } from './shrink.js';
 export type { Shrunk, ShrinkOptions } from './shrink.js';
-export { complaintOf, ONE_FAULTS } from './one-fault.js';
+export { complaintOf, ONE_FAULTS } from './experiments/one-fault.js';
 export { SOMETIMES } from './sometimes.js';
 export { Tally } from './tally.js';
 export { World } from './world.js';

@@ -1,17 +1,17 @@
 /** `npm run simulate`: runs seeds, and prints the failures with the commands that repeat them. */
-import { runWorkerPool } from './command/worker-pool.js';
-import { runDetectionTable } from './command/detection-table.js';
-import { runLife } from './command/life.js';
-import { readOptions, USAGE, type Options } from './command/options.js';
-import { runOverEtcdSeeds } from './command/over-etcd.js';
-import { Progress } from './command/progress.js';
-import { runSingle, tell } from './command/single.js';
-import type { Task } from './command/worker.js';
+import { runWorkerPool } from './cli/worker-pool.js';
+import { runDetectionTable } from './cli/detection-table.js';
+import { runLife } from './cli/life.js';
+import { readOptions, USAGE, type Options } from './cli/options.js';
+import { runOverEtcdSeeds } from './cli/over-etcd.js';
+import { Progress } from './cli/progress.js';
+import { runSingle, tell } from './cli/single.js';
+import type { Task } from './cli/worker.js';
 import { SEEDS_THAT_SHOW_ALL } from './sometimes.js';
 import { Tally } from './tally.js';
 import type { RunResult } from './run.js';
 
-const WORKER = new URL('./command/worker.js', import.meta.url);
+const WORKER = new URL('./cli/worker.js', import.meta.url);
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 /** One of this many seeds runs twice, to check determinism. */
 const TWICE_EVERY = 50;

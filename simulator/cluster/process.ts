@@ -12,8 +12,8 @@ import type {
   WorldRules,
 } from './state-machines.js';
 import type { NodeId } from '../../core/raft/index.js';
-import type { NodeState, Reply, Request, Welcome } from '../../core/call/frames.js';
-import type { Program, Versions } from '../../core/call/versions.js';
+import type { NodeState, Reply, Request, Welcome } from '../../core/session/frames.js';
+import type { Program, Versions } from '../../core/session/versions.js';
 import type { DiskCompletion } from '../../core/storage/index.js';
 import type { Candidates } from './etcd-api/candidates.js';
 import type { CallMessage } from './etcd-api/messages.js';

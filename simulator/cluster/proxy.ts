@@ -1,5 +1,5 @@
 /** A proxy process: runs the production router with its sessions to the nodes and the streams of its clients. */
-import type { Welcome } from '../../core/call/frames.js';
+import type { Welcome } from '../../core/session/frames.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
 import { checkUnanswered, requestsMaxOf } from './invariants/unanswered.js';
@@ -9,7 +9,7 @@ import type { Side, Stream } from './network.js';
 import type { SimulatedNode } from './node/node.js';
 import { Process } from './process.js';
 import type { WireMessage, Signal, Environment } from './process.js';
-import { PROGRAM } from '../../core/call/versions.js';
+import { PROGRAM } from '../../core/session/versions.js';
 
 interface NodeSession {
   readonly node: SimulatedNode;

@@ -1,6 +1,6 @@
 /** Clusters with two releases under faults. After its first crash, each node restarts with the later release. */
 import type { NodeId } from '../../core/raft/index.js';
-import { PROGRAM, type Program } from '../../core/call/versions.js';
+import { PROGRAM, type Program } from '../../core/session/versions.js';
 import { NODE_RULES } from '../../services/node/core/replica.js';
 import { run, type RunOptions } from './index.js';
 import { Replica } from './state-machines.js';

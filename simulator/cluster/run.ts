@@ -3,7 +3,7 @@
  * every call. At the end, the whole history is checked.
  */
 import type { RangeResult } from '../../core/kv/index.js';
-import { rangeOf, statusOf } from './actions.js';
+import { rangeOf, statusOf } from './clients/actions.js';
 import { judge } from './oracle/index.js';
 import type { Wire } from './codecs.js';
 import type { Status } from './oracle/index.js';

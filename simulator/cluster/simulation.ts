@@ -3,7 +3,7 @@
  * clients. The seed determines every step.
  */
 import type { NodeId } from '../../core/raft/index.js';
-import { PROGRAM } from '../../core/call/versions.js';
+import { PROGRAM } from '../../core/session/versions.js';
 import { EventQueue } from './event-queue.js';
 import type { Wire } from './codecs.js';
 import { Replica, type WorldRules } from './state-machines.js';

@@ -3,15 +3,15 @@
  * network and simulated disks, in simulated time. The seed determines every step.
  */
 import type { NodeId } from '../../core/raft/index.js';
-import { SimulatedClient, type ClientObserver } from './client.js';
+import { SimulatedClient, type ClientObserver } from './clients/client.js';
 import { kindsOf, ownRandom } from './plan.js';
 import { Candidates, makeApiClients, StreamWatcher, type ApiClient } from './etcd-api/index.js';
-import { Flooder } from './flooder.js';
+import { Flooder } from './clients/flooder.js';
 import { Faults } from './faults/faults.js';
 import type { FaultEvent } from './faults/fault-context.js';
 import { Invariants, type InvariantsOptions } from './invariants/index.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
-import { LeaseHolder } from './lease-holder.js';
+import { LeaseHolder } from './clients/lease-holder.js';
 import { Losses, type Memberships } from './faults/losses.js';
 import { namedNode } from './node/config.js';
 import type { SimulatedNode } from './node/node.js';
@@ -24,8 +24,8 @@ import { SimulatedProxy } from './proxy.js';
 import { Random } from './random.js';
 import { Simulation, type SimulationOptions } from './simulation.js';
 import type { Trace } from './trace.js';
-import { Watcher } from './watcher.js';
-import { Workload } from './workload.js';
+import { Watcher } from './clients/watcher.js';
+import { Workload } from './clients/workload.js';
 
 type WorldEvent = FaultEvent | { readonly type: 'examine' } | { readonly type: 'operate' };
 

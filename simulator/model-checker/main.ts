@@ -1,7 +1,7 @@
 /** `npm run proof -- model-check`: searches small worlds completely, and prints a counter-example if there is one. */
 import { boundText } from './bound.js';
-import type { Options } from './command/options.js';
-import { optionsOf, USAGE } from './command/options.js';
+import type { Options } from './cli/options.js';
+import { optionsOf, USAGE } from './cli/options.js';
 import type { Plan } from './plan.js';
 import type { Counters, Found } from './search.js';
 import { Search } from './search.js';

@@ -29,7 +29,7 @@ export interface SmallWorldHunt {
 export interface CrashStatesHunt {
   readonly by: 'crash states';
   readonly rules: Partial<StorageRules>;
-  /** The name of the sequence of operations (testing/storage/histories.ts). */
+  /** The name of the sequence of operations (testing/power-cuts/histories.ts). */
   readonly history: string;
 }
 
@@ -37,7 +37,7 @@ export interface CrashStatesHunt {
 export interface OneFaultHunt {
   readonly by: 'one fault';
   readonly rules: WorldRules;
-  /** The name of the fault (simulator/cluster/one-fault.ts or pauses.ts). */
+  /** The name of the fault (simulator/cluster/experiments/one-fault.ts or pauses.ts). */
   readonly fault: string;
 }
 

@@ -11,7 +11,10 @@ import type {
   CompactResult,
   RevokeResult,
 } from '../../core/kv/index.js';
-import type { EtcdCall, WriteCodec } from '../../services/proxy/core/once/types.js';
+import type {
+  EtcdCall,
+  WriteCodec,
+} from '../../services/proxy/backends/etcd/core/exactly-once/types.js';
 
 export type EtcdWrite = Operation | Grant | Revoke | Compact;
 export type EtcdRequest = EtcdWrite | { readonly kind: 'time-to-live'; readonly lease: LeaseId };

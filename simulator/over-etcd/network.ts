@@ -3,7 +3,12 @@
  * arrive later.
  */
 import type { RefusalCode } from '../../core/kv/index.js';
-import type { CallResult, Member, Reason, Step } from '../../services/proxy/core/once/types.js';
+import type {
+  CallResult,
+  Member,
+  Reason,
+  Step,
+} from '../../services/proxy/backends/etcd/core/exactly-once/types.js';
 import type { Random } from '../cluster/random.js';
 import type { EtcdWire } from './codecs.js';
 import type { ModelEtcd } from './etcd.js';

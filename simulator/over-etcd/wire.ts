@@ -1,11 +1,11 @@
 /** Converts between the operations of `core/kv` and etcd's messages, as far as the simulated clients and the proxy use them. */
 import type { MethodName } from '../../core/api/methods.js';
-import { NO_BYTES } from '../../core/call/frames.js';
+import { NO_BYTES } from '../../core/session/frames.js';
 import { fromBytes, toBytes } from '../../core/kv/index.js';
 import type { Compare, KeyRange, Operation, OperationResult, Pair } from '../../core/kv/index.js';
 import { int64Of } from '../../core/protobuf/index.js';
 import * as etcd from '../../proto/generated/etcd/rpc.js';
-import { EtcdWriteCodec } from '../../services/proxy/over-etcd/write-codec.js';
+import { EtcdWriteCodec } from '../../services/proxy/backends/etcd/write-codec.js';
 import type { EtcdRequest, EtcdResult, EtcdWire, EtcdWrite } from './codecs.js';
 
 type Request = NonNullable<etcd.RequestOp['request']>;

@@ -1,7 +1,10 @@
 /** One seed: the production protocol for writes in front of etcd, between random clients and a model of etcd. */
 import type { LeaseId } from '../../core/kv/index.js';
-import { OnceSession } from '../../services/proxy/core/once/session.js';
-import type { Member, OncePorts } from '../../services/proxy/core/once/types.js';
+import { OnceSession } from '../../services/proxy/backends/etcd/core/exactly-once/session.js';
+import type {
+  Member,
+  OncePorts,
+} from '../../services/proxy/backends/etcd/core/exactly-once/types.js';
 import { Random } from '../cluster/random.js';
 import type { EtcdWire } from './codecs.js';
 import { ModelEtcd } from './etcd.js';

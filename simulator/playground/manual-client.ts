@@ -1,7 +1,7 @@
 /** A client that sends requests on command, through one endpoint: the proxy or a node. */
 import type { Settlement } from '../../services/client/core/session.js';
-import { answerOf } from '../cluster/actions.js';
-import { ClientProcess } from '../cluster/client-process.js';
+import { answerOf } from '../cluster/clients/actions.js';
+import { ClientProcess } from '../cluster/clients/client-process.js';
 import type { Action, Answer } from '../cluster/oracle/history.js';
 import type { Process, Environment } from '../cluster/process.js';
 import { ONCE } from '../cluster/state-machines.js';

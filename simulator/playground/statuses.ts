@@ -7,7 +7,7 @@ import type {
   MemberStatus,
   ProxyStatus,
 } from '../../proto/generated/relevo/v1/status.js';
-import { Outcome } from '../../core/call/frames.js';
+import { Outcome } from '../../core/session/frames.js';
 import type { Flight } from '../cluster/network.js';
 import type { SimulatedNode } from '../cluster/node/node.js';
 import type { WireMessage } from '../cluster/process.js';

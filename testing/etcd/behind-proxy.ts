@@ -1,6 +1,6 @@
 /** One member of etcd behind a proxy of Relevo. */
 import { loadProxyConfig } from '../../runtime/config/index.js';
-import { startProxy } from '../../services/proxy/process.js';
+import { startProxy } from '../../services/proxy/process/start.js';
 import { choosePort } from '../../tools/cluster/ports.js';
 import type { EtcdMember } from './etcd-member.js';
 import { PASSWORD } from './program.js';

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import process from 'node:process';
 import { Command } from 'commander';
-import { GO_CROWD, HOW_TO_BUILD, NEWEST_ETCD } from '../../tools/bench/go-programs.js';
+import { GO_CROWD, HOW_TO_BUILD, NEWEST_ETCD } from '../../tools/bench/etcd/go-programs.js';
 import { withProxyOverEtcd, withRelevo } from './behaviours/servers.js';
 
 const CASES = ['watches', 'puts', 'cancels', 'locks', 'logins'];

@@ -1,7 +1,7 @@
 /** Plays the kept programs and then random ones, and reports what differs. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from '../harness/repository.js';
+import { REPOSITORY } from '../fault-injection/repository.js';
 import { compare, shrink, type Difference, type IsKnown } from './difference.js';
 import { operationsIn, type Program } from './program.js';
 import { randomProgram } from './random-program.js';

@@ -9,10 +9,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Client, credentials, type ClientDuplexStream } from '@grpc/grpc-js';
 import Table from 'cli-table3';
 import { Command, InvalidArgumentError } from 'commander';
-import { EtcdCluster } from '../../tools/bench/etcd-cluster.js';
+import { EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
 import { usageOf } from '../../tools/bench/process-usage.js';
 import { Cluster } from '../../tools/cluster/index.js';
-import { REPOSITORY } from '../harness/repository.js';
+import { REPOSITORY } from '../fault-injection/repository.js';
 import { definitionOf } from './connection.js';
 import type { WatchResponse } from './watches.js';
 

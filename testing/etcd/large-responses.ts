@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import process from 'node:process';
-import { GO_LARGE, HOW_TO_BUILD, NEWEST_ETCD } from '../../tools/bench/go-programs.js';
+import { GO_LARGE, HOW_TO_BUILD, NEWEST_ETCD } from '../../tools/bench/etcd/go-programs.js';
 import { withProxyOverEtcd, withRelevo } from './behaviours/servers.js';
 
 /** The default timers. Other tests have shorter ones. */

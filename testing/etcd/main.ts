@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { Command, InvalidArgumentError } from 'commander';
 import { Cluster } from '../../tools/cluster/index.js';
-import { REPOSITORY } from '../harness/repository.js';
+import { REPOSITORY } from '../fault-injection/repository.js';
 import { behindProxy } from './behind-proxy.js';
 import { check } from './check.js';
 import type { IsKnown } from './difference.js';

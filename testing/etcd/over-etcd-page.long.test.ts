@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { CertificateFolder } from '../../runtime/tls/authority/index.js';
 import { TERMS } from '../../runtime/tls/testing/certificates.js';
-import { EtcdCluster } from '../../tools/bench/etcd-cluster.js';
+import { EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
 import { choosePort } from '../../tools/cluster/ports.js';
-import { until } from '../cluster/temporary.js';
-import { REPOSITORY } from '../harness/repository.js';
+import { until } from '../end-to-end/temporary.js';
+import { REPOSITORY } from '../fault-injection/repository.js';
 import { EtcdMember } from './etcd-member.js';
 import { needs } from '../jest/needs.js';
 

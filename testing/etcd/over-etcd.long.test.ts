@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Client, credentials } from '@grpc/grpc-js';
-import { NO_BYTES, RequestKind } from '../../core/call/frames.js';
+import { NO_BYTES, RequestKind } from '../../core/session/frames.js';
 import { decode } from '../../core/protobuf/index.js';
 import {
   DeleteRangeResponse,
@@ -17,12 +17,12 @@ import {
 } from '../../proto/generated/etcd/rpc.js';
 import { Position } from '../../proto/generated/messages.js';
 import { loadProxyConfig } from '../../runtime/config/index.js';
-import { hasOrderedProgress } from '../../services/proxy/core/over-etcd/member-watch.js';
-import { startProxy, type Decorate } from '../../services/proxy/process.js';
-import { answers, EtcdCluster } from '../../tools/bench/etcd-cluster.js';
-import { EtcdConnection } from '../../tools/bench/etcd-connection.js';
+import { hasOrderedProgress } from '../../services/proxy/backends/etcd/core/member-watch.js';
+import { startProxy, type Decorate } from '../../services/proxy/process/start.js';
+import { answers, EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
+import { EtcdConnection } from '../../tools/bench/etcd/etcd-connection.js';
 import { choosePort } from '../../tools/cluster/ports.js';
-import { until } from '../cluster/temporary.js';
+import { until } from '../end-to-end/temporary.js';
 import { definitionOf } from './connection.js';
 import { Relay } from './relay.js';
 import { needs } from '../jest/needs.js';

@@ -56,6 +56,6 @@ describe('failpoints', () => {
 
   test('stand in a process that is otherwise the one that is shipped', () => {
     expect(reachedFrom(ENTRIES[0] ?? '')).toContain('services/node/process/run.ts');
-    expect(reachedFrom(ENTRIES[2] ?? '')).toContain('services/proxy/run.ts');
+    expect(reachedFrom(ENTRIES[2] ?? '')).toContain('services/proxy/process/run.ts');
   });
 });

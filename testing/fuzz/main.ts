@@ -3,7 +3,7 @@
  * targets and a summary. Exits with status 1 if a property was violated, and 2 for wrong arguments.
  */
 import process from 'node:process';
-import { Progress } from '../../simulator/cluster/command/progress.js';
+import { Progress } from '../../simulator/cluster/cli/progress.js';
 import { readOptions, USAGE, type Options } from './options.js';
 import { WorkerPool } from './run/worker-pool.js';
 import { examine, inputOf, kindOf } from './run/examine.js';

@@ -1,5 +1,5 @@
 // For `toEqual`, a pair that the store returns equals an ordinary object with the same key, value and numbers. It has getters for them
-// (core/kv/stored-pair.ts).
+// (core/kv/data/stored-pair.ts).
 import { expect } from '@jest/globals';
 
 const isStored = (value) => value?.constructor?.name === 'StoredPair';

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { packageJson, plantedTree } from '../form/tree.js';
+import { packageJson, plantedTree } from '../repository/tree.js';
 
 const PASSES = "test('passes', () => expect(1).toBe(1));";
 const SKIPS = `${PASSES} describe['skip']('etcd', () => { ${PASSES} });`;

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { until } from '../cluster/temporary.js';
+import { until } from '../end-to-end/temporary.js';
 import { execute, type Conditions } from './execution.js';
 import type { Result, Stage } from './stage.js';
 import { summaryOf } from './summary.js';

@@ -25,7 +25,7 @@ export const PROGRAMS: readonly Program[] = [
   },
   {
     name: 'checkers',
-    file: 'dist/testing/checkers/main.js',
+    file: 'dist/testing/linearizability/main.js',
     checks: 'the linearizability checker against the definition',
   },
   {
@@ -35,12 +35,12 @@ export const PROGRAMS: readonly Program[] = [
   },
   {
     name: 'storage-proof',
-    file: 'dist/testing/storage/main.js',
+    file: 'dist/testing/power-cuts/main.js',
     checks: 'crash states, damaged files and power failures',
   },
   {
     name: 'faults',
-    file: 'dist/testing/harness/main.js',
+    file: 'dist/testing/fault-injection/main.js',
     checks: 'real processes under load and faults',
   },
   {
@@ -50,17 +50,17 @@ export const PROGRAMS: readonly Program[] = [
   },
   {
     name: 'hostile',
-    file: 'dist/testing/hostile/main.js',
+    file: 'dist/testing/hostile-client/main.js',
     checks: 'generated requests to every port',
   },
   {
     name: 'abuse',
-    file: 'dist/testing/abuse/main.js',
+    file: 'dist/testing/denial-of-service/main.js',
     checks: 'floods and stalls, while a normal client continues',
   },
   {
     name: 'backup-check',
-    file: 'dist/testing/backups/main.js',
+    file: 'dist/testing/end-to-end/large-backups/main.js',
     checks: 'a large backup and its restore',
   },
   {
@@ -115,12 +115,12 @@ export const PROGRAMS: readonly Program[] = [
   },
   {
     name: 'page-check',
-    file: 'dist/testing/dashboard/main.js',
+    file: 'dist/testing/browser/main.js',
     checks: 'the dashboard and the playground in Chromium',
   },
   {
     name: 'page-cost',
-    file: 'dist/testing/dashboard/cost/main.js',
+    file: 'dist/testing/browser/cost/main.js',
     checks: 'what an open dashboard costs the cluster',
   },
   {

@@ -1,6 +1,6 @@
 import { execSync } from 'node:child_process';
 import { relative } from 'node:path';
-import { repositoryFiles, ROOT, textOf } from '../form/tree.js';
+import { repositoryFiles, ROOT, textOf } from '../repository/tree.js';
 import { STAGES } from './stages.js';
 
 const shortFormOf = (stage: string): string =>

@@ -1,4 +1,4 @@
-import { packageJson, textOf } from '../form/tree.js';
+import { packageJson, textOf } from '../repository/tree.js';
 import { PROGRAMS } from './programs.js';
 import { STAGES } from './stages.js';
 

@@ -1,5 +1,5 @@
 /** The clients of a benchmark. They have the same interface, so all systems get the same operations. */
-import { NO_BYTES } from '../../core/call/frames.js';
+import { NO_BYTES } from '../../core/session/frames.js';
 import {
   Compare_CompareResult,
   Compare_CompareTarget,

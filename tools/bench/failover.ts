@@ -7,7 +7,7 @@ import {
 } from '../../proto/generated/etcd/rpc.js';
 import { ClientConnection } from '../../runtime/rpc/session/index.js';
 import type { Cluster } from '../cluster/index.js';
-import { LoadRecord } from '../cluster/load-record.js';
+import { LoadRecord } from '../cluster/smoke/load-record.js';
 import { etcdClient, relevoClient, type BenchClient } from './clients.js';
 import type { Finding } from './finding.js';
 import { startRelevo } from './subject.js';

@@ -1,7 +1,7 @@
 /** `npm run bench -- speed`: the work that users of etcd do, with etcd's Go client. Each case has new clusters. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Round, Row } from './comparison.js';
-import { GoCallers, type GoLoad, type GoResult } from './go-callers.js';
+import { GoCallers, type GoLoad, type GoResult } from './etcd/go-callers.js';
 import { usageOf } from './process-usage.js';
 import { startEtcd, startProxyFor, startRelevo, type Subject } from './subject.js';
 

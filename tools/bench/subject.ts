@@ -2,8 +2,8 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cluster, until } from '../cluster/index.js';
-import { EtcdCluster, untilItAnswers } from './etcd-cluster.js';
-import { proxyFor } from './etcd-proxy.js';
+import { EtcdCluster, untilItAnswers } from './etcd/etcd-cluster.js';
+import { proxyFor } from './etcd/etcd-proxy.js';
 
 export interface Subject {
   readonly name: string;

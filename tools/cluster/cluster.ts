@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
 import { type LocalCluster } from '../../runtime/config/index.js';
-import { profileOf } from '../../services/client/security.js';
+import { profileOf } from '../../services/client/library/security.js';
 import { StatusClient, leaderOf, type ClusterView } from '../../services/client/cli/index.js';
 import { Relevo, type ConnectOptions } from '../../services/client/index.js';
 import { ensureCertificates, tlsFolder } from './certificates.js';

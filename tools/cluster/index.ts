@@ -1,13 +1,13 @@
 /** A cluster of real processes on one host, for `npm start`, tests and benchmarks. */
 export { Cluster, type ClusterNode, type ClusterOptions, type ClusterProxy } from './cluster.js';
-export { compareFiles, waitForEqualFiles } from './data-equality.js';
+export { compareFiles, waitForEqualFiles } from './smoke/data-equality.js';
 export { ControlSocket } from './control-socket.js';
 export type { Control } from './control.js';
 export { ClusterError, type ClusterErrorCode } from './error.js';
 export { describeEnd, endNode, type EndReport, type Takeover } from './failover.js';
 export type { LayoutOptions } from './layout.js';
-export { Load, type LoadOptions } from './load.js';
-export { LoadRecord, type Failure, type Gap } from './load-record.js';
+export { Load, type LoadOptions } from './smoke/load.js';
+export { LoadRecord, type Failure, type Gap } from './smoke/load-record.js';
 export { LogReader, type LogLine } from './log-reader.js';
 export type { PortChoice, PortRange } from './ports.js';
 export {
@@ -17,6 +17,6 @@ export {
   type ProcessExit,
   type ProcessState,
 } from './process.js';
-export { smoke, type SmokeOptions, type SmokeReport } from './smoke.js';
+export { smoke, type SmokeOptions, type SmokeReport } from './smoke/smoke.js';
 export { poll, until } from './until.js';
-export { judge, readReplica, type Replica, type Verdict } from './verdict.js';
+export { judge, readReplica, type Replica, type Verdict } from './smoke/verdict.js';

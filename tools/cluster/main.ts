@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CommanderError } from 'commander';
-import { escapeLines } from '../../core/call/safe-text.js';
+import { escapeLines } from '../../core/text/safe-text.js';
 import {
   DATA_FOLDER,
   noteRunning,
@@ -17,9 +17,9 @@ import { ControlSocket } from './control-socket.js';
 import type { Control } from './control.js';
 import { ClusterError, unwritable } from './error.js';
 import { parseStartOptions, type StartOptions } from './options.js';
-import { promptVerbs } from './prompt-verbs.js';
-import { smoke } from './smoke.js';
-import { smokeLines } from './smoke-report.js';
+import { promptVerbs } from './prompt-commands.js';
+import { smoke } from './smoke/smoke.js';
+import { smokeLines } from './smoke/smoke-report.js';
 import { wrapped } from './wrap.js';
 import { onSignals } from '../../runtime/lifecycle/signals.js';
 

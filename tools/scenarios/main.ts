@@ -2,9 +2,9 @@
 import process from 'node:process';
 import { CommanderError } from 'commander';
 import { invocationDirectory } from '../../runtime/config/index.js';
-import { listing } from './command/listing.js';
-import { parseScenarioOptions, type ScenarioOptions } from './command/options.js';
-import { show } from './command/show.js';
+import { listing } from './cli/listing.js';
+import { parseScenarioOptions, type ScenarioOptions } from './cli/options.js';
+import { show } from './cli/show.js';
 import { ScenarioProblem } from '../../simulator/scenarios/language/index.js';
 import { lessonOf, scenarioNames, scenarioSource, type Lesson } from './files.js';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { contentsOf } from '../../bbolt/testing/files.js';
-import { startOf } from '../history-position.js';
+import { startOf } from '../data/history-position.js';
 import type { Store } from '../store.js';
 import { Choices, someCommand } from '../testing/commands.js';
 import { Driver, EVERYTHING, put, range } from '../testing/driver.js';

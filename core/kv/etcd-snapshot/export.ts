@@ -14,16 +14,16 @@ import {
   type NewEntry,
 } from '../../bbolt/index.js';
 import { encode } from '../../protobuf/index.js';
-import type { AuthTables } from '../auth.js';
-import { fromText, toBytes } from '../byte-string.js';
-import { startOf } from '../history-position.js';
-import { isTombstone } from '../item.js';
-import type { Keyspace } from '../keyspace.js';
+import type { AuthTables } from '../auth/auth.js';
+import { fromText, toBytes } from '../text/byte-string.js';
+import { startOf } from '../data/history-position.js';
+import { isTombstone } from '../data/item.js';
+import type { Keyspace } from '../data/keyspace.js';
 import type { LeasesView } from '../lease-table.js';
 import { permissionMessage } from '../operations/auth-queries.js';
 import { refused } from '../refusal.js';
-import type { Handle } from '../slabs.js';
-import { StoredPair } from '../stored-pair.js';
+import type { Handle } from '../data/slabs.js';
+import { StoredPair } from '../data/stored-pair.js';
 import { memoryOf, type State } from '../state.js';
 import type { ByteString, LeaseView, Pair, Refused } from '../types.js';
 import { unitsOf, type Steps } from '../work.js';

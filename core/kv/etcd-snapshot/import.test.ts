@@ -5,7 +5,7 @@ import { FIRST_LEASE, RECORDS_PREFIX } from '../../api/reserved.js';
 import { DatabaseDamaged } from '../../bbolt/index.js';
 import { contentsOf, fileOf, stringOf, written, type Contents } from '../../bbolt/testing/files.js';
 import { encode } from '../../protobuf/index.js';
-import { startOf } from '../history-position.js';
+import { startOf } from '../data/history-position.js';
 import type { Store } from '../store.js';
 import { Driver, put, range, storeFrom } from '../testing/driver.js';
 import { EtcdImport } from './import.js';

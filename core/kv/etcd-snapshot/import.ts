@@ -1,12 +1,12 @@
 /** Turns etcd's database into the first state of a new cluster. Equal files give equal lines. */
 import { isOurLease } from '../../api/reserved.js';
 import { DatabaseDamaged, DatabaseReader, type FileBytes } from '../../bbolt/index.js';
-import type { Auth } from '../auth.js';
-import { movedHead, restoredHead, tableLines } from '../backup.js';
-import { BYTES_OF_ENTRY, BYTES_OF_VERSION } from '../change-log.js';
-import { MEMORY_OF_KEY } from '../keyspace.js';
+import type { Auth } from '../auth/auth.js';
+import { movedHead, restoredHead, tableLines } from '../snapshot/backup.js';
+import { BYTES_OF_ENTRY, BYTES_OF_VERSION } from '../data/change-log.js';
+import { MEMORY_OF_KEY } from '../data/keyspace.js';
 import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from '../lease-table.js';
-import { changedKeyLine, oldLine } from '../state-lines.js';
+import { changedKeyLine, oldLine } from '../snapshot/state-lines.js';
 import type { LeaseId } from '../types.js';
 import { StoredTables } from './stored-tables.js';
 import { pairOf, StoredVersions, stringOf, type StoredVersion } from './stored-versions.js';

@@ -7,8 +7,8 @@ import {
   StoredUser,
 } from '../../../proto/generated/messages.js';
 import { DatabaseDamaged, type StoredEntry } from '../../bbolt/index.js';
-import { Auth, type User } from '../auth.js';
-import { shownKey, toText } from '../byte-string.js';
+import { Auth, type User } from '../auth/auth.js';
+import { shownKey, toText } from '../text/byte-string.js';
 import { endFrom } from '../limits.js';
 import { ACCESSES, type LeaseId, type Permission } from '../types.js';
 import * as schema from './schema.js';

@@ -1,11 +1,11 @@
 /** Changes users and roles (`auth.ts`). The two methods with a password are in `passwords.ts`. */
 import type { Permission as PermissionRequest } from '../../../proto/generated/messages.js';
-import { Auth } from '../auth.js';
-import { PERMISSION_TEXT } from '../auth-lines.js';
-import { auditedKeys, describeKeys } from '../descriptions.js';
+import { Auth } from '../auth/auth.js';
+import { PERMISSION_TEXT } from '../snapshot/auth-lines.js';
+import { auditedKeys, describeKeys } from '../text/descriptions.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { endFrom } from '../limits.js';
-import * as text from '../log-text.js';
+import * as text from '../text/log-text.js';
 import { refused } from '../refusal.js';
 import { objectQuotaProblem } from '../state.js';
 import { ACCESSES, AUTH_CHANGES, type AuthChange, type Refused } from '../types.js';

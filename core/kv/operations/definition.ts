@@ -2,11 +2,11 @@
 import type { MemberDescription } from '../../../proto/generated/messages.js';
 import type { NewResponse, NodeMethodName, RequestOf } from '../../api/methods.js';
 import type { Alarm } from '../alarms.js';
-import type { Auth } from '../auth.js';
-import type { Remembered } from '../cached-answer.js';
+import type { Auth } from '../auth/auth.js';
+import type { Remembered } from '../sessions/cached-answer.js';
 import type { RequestLimits } from '../limits.js';
-import type { TextForm } from '../log-text.js';
-import type { Rights } from '../rights.js';
+import type { TextForm } from '../text/log-text.js';
+import type { Rights } from '../auth/rights.js';
 import type { State } from '../state.js';
 import type { ByteString, LeaseId, LeaseView, Refused } from '../types.js';
 import type { Steps } from '../work.js';

@@ -1,11 +1,11 @@
 /** Deletes a key, or a range of keys, in one revision. */
-import { auditedKeys, describeKeys } from '../descriptions.js';
+import { auditedKeys, describeKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
 import { endFrom, keyProblem } from '../limits.js';
-import * as text from '../log-text.js';
-import { outlineOf } from '../outline.js';
-import { encodable } from '../stored-pair.js';
+import * as text from '../text/log-text.js';
+import { outlineOf } from '../sessions/outline.js';
+import { encodable } from '../data/stored-pair.js';
 import type { Delete, DeleteResult } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 

@@ -1,12 +1,12 @@
 /**
  * The requests with a password. They never enter the log as they are: the leader first checks or hashes the password
- * (services/node/core/password-checks.ts).
+ * (services/leader/core/password-checks.ts).
  */
-import { fromBase64 } from '../base64.js';
-import { fromText } from '../byte-string.js';
+import { fromBase64 } from '../text/base64.js';
+import { fromText } from '../text/byte-string.js';
 import { loginFailed, refused } from '../refusal.js';
 import type { AuthChange, Refused } from '../types.js';
-import { BCRYPT_COST_MAX, BCRYPT_COST_MIN, costOf, PASSWORD_BYTES_MAX } from '../verifier.js';
+import { BCRYPT_COST_MAX, BCRYPT_COST_MIN, costOf, PASSWORD_BYTES_MAX } from '../auth/verifier.js';
 import { changeOf } from './auth-change.js';
 import type { RequestDefinition } from './definition.js';
 

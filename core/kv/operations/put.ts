@@ -1,14 +1,14 @@
 /** Sets one key. */
 import type { PutRequest } from '../../../proto/generated/messages.js';
-import { auditedKeys, describeKeys, describeValue } from '../descriptions.js';
+import { auditedKeys, describeKeys, describeValue } from '../text/descriptions.js';
 import { putKey, putProblem, transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
 import { keyProblem } from '../limits.js';
-import * as text from '../log-text.js';
-import { outlineOf } from '../outline.js';
+import * as text from '../text/log-text.js';
+import { outlineOf } from '../sessions/outline.js';
 import { mayNotAttach, refused } from '../refusal.js';
 import { quotaProblem, type State } from '../state.js';
-import { encodable } from '../stored-pair.js';
+import { encodable } from '../data/stored-pair.js';
 import type { Put, PutResult, Refused } from '../types.js';
 import { problemOf } from '../validation.js';
 import type { WriteDefinition } from './definition.js';

@@ -1,13 +1,13 @@
 /** Reads a key, or a range of keys. A range by itself is a read (`Store.read`); in a transaction it can be in the log. */
 import type { RangeRequest } from '../../../proto/generated/messages.js';
-import { auditedKeys, describeKeys } from '../descriptions.js';
+import { auditedKeys, describeKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
 import { endFrom, keyProblem } from '../limits.js';
-import * as text from '../log-text.js';
-import { outlineOf } from '../outline.js';
+import * as text from '../text/log-text.js';
+import { outlineOf } from '../sessions/outline.js';
 import { refused } from '../refusal.js';
-import { encodable, plainPair } from '../stored-pair.js';
+import { encodable, plainPair } from '../data/stored-pair.js';
 import type { Range, RangeResult, Refused } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 

@@ -1,12 +1,12 @@
 /** Evaluates comparisons, then executes one of two lists of operations, all at one revision. */
 import type { RequestOp, TxnRequest } from '../../../proto/generated/messages.js';
-import { auditedKeys } from '../descriptions.js';
+import { auditedKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
-import { Malformed } from '../json-members.js';
+import { Malformed } from '../text/json-members.js';
 import type { RequestLimits } from '../limits.js';
-import * as text from '../log-text.js';
-import { outlineOf } from '../outline.js';
+import * as text from '../text/log-text.js';
+import { outlineOf } from '../sessions/outline.js';
 import { refused } from '../refusal.js';
 import type {
   Compare,

@@ -1,10 +1,10 @@
-/** The changes of some keys, from a revision on. services/node/core/watches.ts serves it. */
+/** The changes of some keys, from a revision on. services/node/core/watches/watches.ts serves it. */
 import { EventType, FilterType } from '../../../proto/generated/messages.js';
-import { auditedKeys } from '../descriptions.js';
-import { startOf } from '../history-position.js';
+import { auditedKeys } from '../text/descriptions.js';
+import { startOf } from '../data/history-position.js';
 import { endFrom } from '../limits.js';
 import { refused } from '../refusal.js';
-import { encodable } from '../stored-pair.js';
+import { encodable } from '../data/stored-pair.js';
 import type { Change, Watch, WatchResult } from '../types.js';
 import type { GuardedDefinition, Response } from './definition.js';
 

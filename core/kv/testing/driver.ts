@@ -1,7 +1,7 @@
 /** A store and its log index, for tests. */
-import { encodeCommand } from '../command-encoding.js';
+import { encodeCommand } from '../text/command-encoding.js';
 import type { StateRules } from '../rules.js';
-import { SnapshotRestorer } from '../snapshot-restore.js';
+import { SnapshotRestorer } from '../snapshot/snapshot-restore.js';
 import { Store } from '../store.js';
 import type { Applied, Command } from '../command.js';
 import type {

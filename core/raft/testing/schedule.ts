@@ -1,4 +1,4 @@
-import { Heap } from '../../call/heap.js';
+import { Heap } from '../../collections/heap.js';
 
 /** Functions to run later, ordered by time. With equal times, the one that was added first runs first. */
 export class Schedule {

@@ -1,4 +1,4 @@
-# Alert rules for a Relevo cluster. Each has a test in alerts_test.yml (promtool test rules), and testing/ops checks
+# Alert rules for a Relevo cluster. Each has a test in alerts_test.yml (promtool test rules), and testing/end-to-end/monitoring checks
 # that each metric exists in a live /metrics. The label `job` distinguishes clusters.
 groups:
   - name: relevo

@@ -3,7 +3,7 @@ import { connect, isIP, Socket, type LookupFunction } from 'node:net';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { experimental, status } from '@grpc/grpc-js';
 import { CLIENT_LIMITS } from '../transport/channel.js';
-import { PREFACE } from '../transport/first-bytes.js';
+import { PREFACE } from '../server/first-bytes.js';
 import { HOST_NAMES, unresolved, type HostNames } from '../transport/host-names.js';
 import { Connection, LENT_DATA, statusOf } from './connection.js';
 import type { FrameReader } from './frame-reader.js';

@@ -1,7 +1,7 @@
 /** The header blocks of a gRPC call. Sources: "gRPC over HTTP2"; RFC 9113, section 8. */
 import { unescape } from 'node:querystring';
 import { Metadata, status } from '@grpc/grpc-js';
-import { sendableDetails } from '../transport/call-boundary.js';
+import { sendableDetails } from '../server/call-boundary.js';
 import { encodeFields, sizeOf, type Field } from './hpack.js';
 import type { CallStatus } from './stream.js';
 

@@ -1,4 +1,4 @@
-import { RequestMemory } from '../transport/request-memory.js';
+import { RequestMemory } from '../limits/request-memory.js';
 import { FRAME_BYTES_MAX } from './frames.js';
 import { httpExchange } from './http-stream.js';
 import type { CallOrigin } from './server-call.js';

@@ -1,7 +1,7 @@
 /** A stream whose request is not gRPC. Its bodies are bytes, and not messages. */
 import { Duplex } from 'node:stream';
-import { CallMemory } from '../transport/call-memory.js';
-import type { HttpExchange } from '../transport/http-bridge.js';
+import { CallMemory } from '../limits/call-memory.js';
+import type { HttpExchange } from '../server/http-bridge.js';
 import { NO_BYTES } from './frames.js';
 import { encodeFields, type Field } from './hpack.js';
 import type { CallOrigin } from './server-call.js';

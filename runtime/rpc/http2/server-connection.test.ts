@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { jest } from '@jest/globals';
-import { CALL_BYTES, ConnectionMemory } from '../transport/connection-memory.js';
+import { CALL_BYTES, ConnectionMemory } from '../limits/connection-memory.js';
 import { ErrorCode, Flag, FrameType } from './frames.js';
 import { encodeRequest } from './headers.js';
 import { StreamingCall, type Method } from './server-call.js';

@@ -3,13 +3,13 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Metadata } from '@grpc/grpc-js';
 import { hostOf } from '../login.js';
-import { Budget } from '../transport/budget.js';
-import { placeOf, type Place } from '../transport/connection-limit.js';
+import { Budget } from '../limits/token-bucket.js';
+import { placeOf, type Place } from '../limits/connection-limit.js';
 import {
   CALL_BYTES,
   UNSENT_BYTES_COUNTED_MAX,
   type HoldingConnection,
-} from '../transport/connection-memory.js';
+} from '../limits/connection-memory.js';
 import {
   FrameBudget,
   HALF_CLOSED_MS,
@@ -17,8 +17,8 @@ import {
   TOO_MANY_PINGS,
   type SessionLimits,
   type SessionPort,
-} from '../transport/session-limits.js';
-import type { HttpExchange } from '../transport/http-bridge.js';
+} from '../limits/session-limits.js';
+import type { HttpExchange } from '../server/http-bridge.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import { Connection, type Http2Limits } from './connection.js';
 import type { FrameReader } from './frame-reader.js';

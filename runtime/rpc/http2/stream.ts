@@ -3,8 +3,8 @@
  * 9113, sections 5.1 and 5.2; "gRPC over HTTP2" (PROTOCOL-HTTP2.md of gRPC).
  */
 import { status, type Metadata } from '@grpc/grpc-js';
-import { decompress } from '../transport/decompression.js';
-import { LongMessage, type EncodedMessage } from '../transport/long-message.js';
+import { decompress } from '../server/decompression.js';
+import { LongMessage, type EncodedMessage } from '../server/long-message.js';
 import { NOT_COMPRESSED } from '../transport/raw-messages.js';
 import {
   Flag,

@@ -1,5 +1,5 @@
 import { SERVER_OPTIONS, PEER_PORT_LIMITS } from '../transport/channel.js';
-import { GrpcServer } from '../transport/grpc-server.js';
+import { GrpcServer } from '../server/grpc-server.js';
 import { streamService, type IncomingCall } from '../transport/message-stream.js';
 import { ClientConnection } from './client-connection.js';
 

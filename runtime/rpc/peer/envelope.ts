@@ -1,8 +1,8 @@
 /**
  * A message between nodes (peer.proto, PeerMessage), as a list of fields: field 1 is at position 0. The generated codec needs
- * objects of its own, and one more copy of the bytes. services/node/wire/peer-codec.test.ts compares the two.
+ * objects of its own, and one more copy of the bytes. services/node/process/peers/peer-codec.test.ts compares the two.
  */
-import { NO_BYTES } from '../../../core/call/frames.js';
+import { NO_BYTES } from '../../../core/session/frames.js';
 import {
   fieldBytes,
   MalformedMessage,

@@ -1,8 +1,8 @@
 /** The handshake between two nodes: which nodes may talk to each other. */
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
-import { nodesProblem } from '../../../core/call/versions.js';
+import { nodesProblem } from '../../../core/session/versions.js';
 import { shortListText } from '../../config/nodes.js';
-import { escapeControl } from '../../../core/call/safe-text.js';
+import { escapeControl } from '../../../core/text/safe-text.js';
 
 /**
  * Compares the greetings of two nodes. Returns a sentence that names both values and the remedy, or null if they

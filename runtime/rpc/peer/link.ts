@@ -1,6 +1,6 @@
 /** This node's stream to one peer. The link reconnects whenever the stream breaks. */
 import { status } from '@grpc/grpc-js';
-import type { DialFailure } from '../../../core/call/outage.js';
+import type { DialFailure } from '../../../core/diagnostics/outage.js';
 import type { TlsIdentity } from '../../tls/index.js';
 import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { streamEnd, type StreamEnd } from '../transport/channel.js';

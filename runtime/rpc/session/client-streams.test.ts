@@ -1,7 +1,7 @@
 import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
-import type { Request } from '../../../core/call/frames.js';
+import type { Request } from '../../../core/session/frames.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../transport/channel.js';
-import { GrpcServer } from '../transport/grpc-server.js';
+import { GrpcServer } from '../server/grpc-server.js';
 import { ClientStreams } from './client-streams.js';
 import type { Sender } from './envelope.js';
 import { closeAll, closeLater, dial, GREETING, requestOf, WELCOME } from './testing/loopback.js';

@@ -11,8 +11,8 @@ import {
   type NodeState,
   type Reply,
   type Request,
-} from '../../../core/call/frames.js';
-import { RejectionLog, type RejectionReport } from '../transport/rejection-log.js';
+} from '../../../core/session/frames.js';
+import { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
 import { hostOf } from '../login.js';
 import { encodeState } from './codec.js';
 import { sealEnvelopes, type Sender } from './envelope.js';

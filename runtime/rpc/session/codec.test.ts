@@ -23,8 +23,8 @@ import {
   type Reply,
   type Request,
   RequestKind,
-} from '../../../core/call/frames.js';
-import { asBuffer, LongMessage, type EncodedMessage } from '../transport/long-message.js';
+} from '../../../core/session/frames.js';
+import { asBuffer, LongMessage, type EncodedMessage } from '../server/long-message.js';
 import { sized } from '../../../testing/jest/size.js';
 
 const wide = fc.oneof(

@@ -27,9 +27,9 @@ import {
   type NodeState as State,
   type Reply,
   type Request,
-} from '../../../core/call/frames.js';
+} from '../../../core/session/frames.js';
 import { BATCH_ITEMS_MAX, encodeBatches, ITEM_TAG } from '../transport/batches.js';
-import { LongMessage, type EncodedMessage } from '../transport/long-message.js';
+import { LongMessage, type EncodedMessage } from '../server/long-message.js';
 import { sendable } from './sendable.js';
 
 /** The content of one message from a client or proxy. */

@@ -3,7 +3,7 @@ import { status } from '@grpc/grpc-js';
 import type { TlsIdentity } from '../../tls/index.js';
 import type { Greeting, Welcome } from '../../../proto/generated/relevo/v1/session.js';
 import { REQUEST_BYTES_DEFAULT } from '../../../core/api/sizes.js';
-import { protocolProblem } from '../../../core/call/versions.js';
+import { protocolProblem } from '../../../core/session/versions.js';
 import {
   GREETING_TIMEOUT_MS,
   messageBytesMaxFor,
@@ -28,7 +28,7 @@ import {
   type Request,
   failure,
   sizeOf,
-} from '../../../core/call/frames.js';
+} from '../../../core/session/frames.js';
 import { SESSION_PATH } from './server.js';
 
 /** More than the fields of a request that `sizeOf` does not count. */

@@ -3,7 +3,7 @@
  * Behind it, all code believes the envelope of a request.
  */
 import { isIP } from 'node:net';
-import { ANONYMOUS, type Caller, type Request } from '../../../core/call/frames.js';
+import { ANONYMOUS, type Caller, type Request } from '../../../core/session/frames.js';
 import { boundedToken } from '../login.js';
 
 /**

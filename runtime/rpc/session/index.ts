@@ -1,4 +1,4 @@
-/** The session streams between clients, proxies and nodes. Their frames are in `core/call/frames.ts`. */
+/** The session streams between clients, proxies and nodes. Their frames are in `core/session/frames.ts`. */
 export { CallError, ClientConnection } from '../http2/client-connection.js';
 export {
   CHANNEL_OPTIONS,
@@ -8,16 +8,16 @@ export {
   SERVER_OPTIONS,
   SESSION_LIMITS,
 } from '../transport/channel.js';
-export { ConnectionLimit } from '../transport/connection-limit.js';
+export { ConnectionLimit } from '../limits/connection-limit.js';
 export {
   GrpcServer,
   type GrpcServerLimits,
   type GrpcServerOptions,
-} from '../transport/grpc-server.js';
+} from '../server/grpc-server.js';
 export { HostNames } from '../transport/host-names.js';
 export type { Security } from '../transport/security.js';
 export { openClient } from '../transport/target.js';
-export { RejectionLog, type RejectionReport } from '../transport/rejection-log.js';
+export { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
 export { ClientStreams } from './client-streams.js';
 export { type DialedSession, dialSession, type SessionEvents } from './dial.js';
 export { serveSession, type SessionConnection } from './server.js';

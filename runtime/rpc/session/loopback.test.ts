@@ -8,7 +8,7 @@ import {
 import { status } from '@grpc/grpc-js';
 import { encodeState } from './codec.js';
 import { dialSession, PeerKind } from './index.js';
-import { Outcome } from '../../../core/call/frames.js';
+import { Outcome } from '../../../core/session/frames.js';
 import {
   closeAll,
   closeLater,

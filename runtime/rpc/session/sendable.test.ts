@@ -5,9 +5,9 @@ import {
   failure,
   Outcome,
   type Reply,
-} from '../../../core/call/frames.js';
+} from '../../../core/session/frames.js';
 import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel.js';
-import { asBuffer } from '../transport/long-message.js';
+import { asBuffer } from '../server/long-message.js';
 import { decodeReplies, decodeRequests, encodeRequests, encodeSharedReplies } from './codec.js';
 
 function received(replies: readonly Reply[]): Reply[] {

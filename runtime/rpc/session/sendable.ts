@@ -2,7 +2,7 @@
  * Checks each reply before it is encoded. A reply that its receiver can't read would end the whole stream, with the requests of
  * all other clients in it.
  */
-import { failure, Outcome, type Reply } from '../../../core/call/frames.js';
+import { failure, Outcome, type Reply } from '../../../core/session/frames.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel.js';
 

@@ -10,7 +10,7 @@ import {
   PROGRAM,
   protocolProblem,
   type Versions,
-} from '../../../core/call/versions.js';
+} from '../../../core/session/versions.js';
 import { callerOf, certificateIn, type KnownCaller } from '../login.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel.js';
 import {
@@ -28,8 +28,8 @@ import {
   encodeWelcome,
   type RequestsMessage,
 } from './codec.js';
-import { isOfCluster } from '../../../core/call/cluster-id.js';
-import { isLimited, type Reply, type Request } from '../../../core/call/frames.js';
+import { isOfCluster } from '../../../core/session/cluster-id.js';
+import { isLimited, type Reply, type Request } from '../../../core/session/frames.js';
 
 export const SESSION_PATH = '/relevo.v1.Session/Connect';
 

@@ -7,8 +7,8 @@ import {
   type ServerOptions,
 } from '@grpc/grpc-js';
 import { receivedBytesMax, REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
-import type { GrpcServerLimits } from './grpc-server.js';
-import type { SessionLimits } from './session-limits.js';
+import type { GrpcServerLimits } from '../server/grpc-server.js';
+import type { SessionLimits } from '../limits/session-limits.js';
 
 // We log errors ourselves, from the gRPC statuses. grpc-js would log them a second time.
 setLogVerbosity(logVerbosity.NONE);

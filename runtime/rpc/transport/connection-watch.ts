@@ -1,8 +1,8 @@
 /** Finds out why a node or a proxy has no connection to a node, and tells the log and the cluster's status. */
 import { performance } from 'node:perf_hooks';
-import type { Cause, Destination } from '../../../core/call/connection-cause.js';
-import type { ConnectionProblems } from '../../../core/call/frames.js';
-import { Outage, type DialFailure } from '../../../core/call/outage.js';
+import type { Cause, Destination } from '../../../core/diagnostics/connection-cause.js';
+import type { ConnectionProblems } from '../../../core/session/frames.js';
+import { Outage, type DialFailure } from '../../../core/diagnostics/outage.js';
 import type { Log } from '../../telemetry/index.js';
 import type { HostNames } from './host-names.js';
 import { probeCause } from './port-probe.js';

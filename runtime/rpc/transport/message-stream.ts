@@ -12,8 +12,8 @@ import {
 } from '@grpc/grpc-js';
 import { ClientConnection } from '../http2/client-connection.js';
 import { StreamingCall } from '../http2/server-call.js';
-import { internalError } from './call-boundary.js';
-import { asBuffer, type EncodedMessage } from './long-message.js';
+import { internalError } from '../server/call-boundary.js';
+import { asBuffer, type EncodedMessage } from '../server/long-message.js';
 import { passThrough } from './raw-messages.js';
 import type { HostNames } from './host-names.js';
 import type { Security } from './security.js';

@@ -5,7 +5,7 @@ import {
   type Cause,
   type Destination,
   type PortState,
-} from '../../../core/call/connection-cause.js';
+} from '../../../core/diagnostics/connection-cause.js';
 import { HOST_NAMES, type HostNames } from './host-names.js';
 
 /** TCP repeats a lost first packet after one second. */

@@ -2,7 +2,7 @@
  * The connections of one command, or of a whole prompt. Each set of endpoints has one, which is opened on first use.
  */
 import type { ConnectOptions, RelevoClient } from '../index.js';
-import { StatusUnavailable } from './status-client.js';
+import { StatusUnavailable } from './cluster/status-client.js';
 import type { Settings } from './settings.js';
 import type { StatusReader, CliEnvironment } from './environment.js';
 

@@ -1,8 +1,8 @@
 /** Everything outside the program that the command line uses. A test can replace all of it. */
 import type { Profile } from '../../../runtime/tls/index.js';
 import type { ConnectOptions, RelevoClient } from '../index.js';
-import type { StatusClient } from './status-client.js';
-import type { Versions } from '../../../core/call/versions.js';
+import type { StatusClient } from './cluster/status-client.js';
+import type { Versions } from '../../../core/session/versions.js';
 
 export interface Output {
   write(data: string | Uint8Array): void;

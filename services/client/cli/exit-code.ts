@@ -2,9 +2,14 @@
 import { ConfigError } from '../../../runtime/config/index.js';
 import { WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
 import { RelevoError } from '../index.js';
-import type { EvaluatedCluster } from '../../../runtime/rpc/admin.js';
+import type { EvaluatedCluster } from '../../../runtime/rpc/admin/admin.js';
 import { TlsProblem } from '../../../runtime/tls/index.js';
-import { AdminUnknown, AdminRefused, StatusUnavailable, WrongCluster } from './status-client.js';
+import {
+  AdminUnknown,
+  AdminRefused,
+  StatusUnavailable,
+  WrongCluster,
+} from './cluster/status-client.js';
 
 export const ExitCode = {
   ok: 0,

@@ -1,14 +1,14 @@
 /** The command line and the prompt. The program that starts a cluster adds commands of its own to the prompt. */
-export type { ClusterView } from '../../../runtime/rpc/admin.js';
+export type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 export type { ClusterResponse, NodeView } from '../../../proto/generated/relevo/v1/admin.js';
 export type { NodeState } from '../../../proto/generated/relevo/v1/session.js';
 export { Invocation } from './invocation.js';
-export { StatusClient, leaderOf } from './status-client.js';
-export { newestStateFile } from './data-files.js';
+export { StatusClient, leaderOf } from './cluster/status-client.js';
+export { newestStateFile } from './files/data-files.js';
 export { ExitCode, exitCodeOf, PreconditionFailed } from './exit-code.js';
 export { terminalEnvironment } from './terminal.js';
-export { Prompt } from './prompt.js';
+export { Prompt } from './prompt/prompt.js';
 export { settingsFor } from './settings.js';
-export { optional, required, type Verb } from './verb.js';
-export { clusterVerb } from './verbs/cluster.js';
-export { VERBS } from './verbs/index.js';
+export { optional, required, type Verb } from './command.js';
+export { clusterVerb } from './commands/cluster.js';
+export { VERBS } from './commands/index.js';

@@ -2,12 +2,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { RequestKind } from '../../../core/call/frames.js';
+import { RequestKind } from '../../../core/session/frames.js';
 import { Relevo, RelevoError } from '../index.js';
 import { AgreeingServer } from '../testing/library-methods.js';
-import { readHistory, saveHistory } from './history.js';
+import { readHistory, saveHistory } from './prompt/history.js';
 import { OPTION_SCOPES } from './option-scopes.js';
-import { Printer } from './printer.js';
+import { Printer } from './output/printer.js';
 import { FORMS } from './settings.js';
 import { TestWorld } from './testing/test-world.js';
 

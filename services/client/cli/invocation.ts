@@ -1,5 +1,5 @@
 /** What a verb needs for its work: settings, connections and output. */
-import type { ClusterView } from '../../../runtime/rpc/admin.js';
+import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type {
   HashKeysRequest,
   HashKeysResponse,
@@ -8,10 +8,10 @@ import type {
   TransferLeadershipResponse,
 } from '../../../proto/generated/relevo/v1/admin.js';
 import type { CallOptions, ReadOptions, RelevoClient, WriteOptions } from '../index.js';
-import { argumentBytes } from './bytes.js';
+import { argumentBytes } from './output/bytes.js';
 import type { Connections } from './connections.js';
 import { Interrupted } from './exit-code.js';
-import { Printer } from './printer.js';
+import { Printer } from './output/printer.js';
 import type { Settings } from './settings.js';
 import type { StatusReader, CliEnvironment } from './environment.js';
 

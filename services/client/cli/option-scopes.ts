@@ -1,6 +1,6 @@
 /** Options that the parser accepts for more commands than use them. A command refuses an option that it would ignore. */
 import { UsageError } from './exit-code.js';
-import type { Options } from './verb.js';
+import type { Options } from './command.js';
 
 /** For each option: the commands that use it, as `verb` or `verb action`. `of`: it is an option of that verb, and not a global one. */
 export const OPTION_SCOPES: readonly { flag: string; of?: string; usedBy: string }[] = [

@@ -1,7 +1,7 @@
 /** Reads a range of any size in pages, which all have the same revision. */
 import { endOfPrefix } from '../index.js';
 import type { Pair, RangeOptions, RelevoClient } from '../index.js';
-import { keyAfter } from './bytes.js';
+import { keyAfter } from './output/bytes.js';
 
 const PAGE = 1_000;
 

@@ -1,10 +1,10 @@
 /** The program `relevo`, with the given commands. */
 import process from 'node:process';
-import { printable } from './escapes.js';
+import { printable } from './output/escapes.js';
 import { ExitCode, exitCodeOf } from './exit-code.js';
 import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
-import type { Verb } from './verb.js';
+import type { Verb } from './command.js';
 import { invocationDirectory, misspeltVariables } from '../../../runtime/config/index.js';
 import { onSignals } from '../../../runtime/lifecycle/signals.js';
 

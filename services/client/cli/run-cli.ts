@@ -3,11 +3,11 @@ import { Command, CommanderError } from 'commander';
 import { Connections } from './connections.js';
 import { ExitCode } from './exit-code.js';
 import { refuseUnusedOptions } from './option-scopes.js';
-import { Prompt } from './prompt.js';
+import { Prompt } from './prompt/prompt.js';
 import { runCommand } from './run-command.js';
-import { runLine } from './run-line.js';
+import { runLine } from './prompt/run-line.js';
 import { addGlobalOptions, settingsOf, type Settings } from './settings.js';
-import type { Verb } from './verb.js';
+import type { Verb } from './command.js';
 import type { CliEnvironment } from './environment.js';
 
 const SUMMARY = 'The client of a Relevo cluster. Without a command, it opens a prompt.';

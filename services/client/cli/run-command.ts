@@ -1,17 +1,17 @@
 /** Runs one command: parses the arguments, runs the verb, and explains errors. */
 import { isAnswerMissing } from '../../../core/api/errors.js';
 import { Command, CommanderError, Help } from 'commander';
-import { withoutSecrets } from '../../../core/call/safe-text.js';
+import { withoutSecrets } from '../../../core/text/safe-text.js';
 import { RelevoError } from '../index.js';
-import { printable } from './escapes.js';
+import { printable } from './output/escapes.js';
 import { Invocation } from './invocation.js';
 import type { Connections } from './connections.js';
 import { ExitCode, exitCodeOf, Interrupted, PreconditionFailed, UsageError } from './exit-code.js';
 import { refuseUnusedOptions } from './option-scopes.js';
-import { OutageWatch } from './outage-watch.js';
+import { OutageWatch } from './cluster/outage-watch.js';
 import { addGlobalOptions, settingsOf, type Form } from './settings.js';
-import { mayHavePassword, quoted } from './shell-words.js';
-import { examplesOf, optional, verbNamed, type Verb } from './verb.js';
+import { mayHavePassword, quoted } from './prompt/shell-words.js';
+import { examplesOf, optional, verbNamed, type Verb } from './command.js';
 import type { CliEnvironment } from './environment.js';
 
 export interface CommandContext {

@@ -5,10 +5,10 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { settingsDirectory, invocationDirectory } from '../../../runtime/config/index.js';
 import { Relevo } from '../index.js';
-import { PROGRAM } from '../../../core/call/versions.js';
-import { StatusClient } from './status-client.js';
+import { PROGRAM } from '../../../core/session/versions.js';
+import { StatusClient } from './cluster/status-client.js';
 import { ExitCode } from './exit-code.js';
-import { StandardStream } from './standard-stream.js';
+import { StandardStream } from './output/standard-stream.js';
 import type { CliEnvironment } from './environment.js';
 
 interface ProcessEnvironment extends CliEnvironment {

@@ -6,8 +6,8 @@ import {
   type Caller,
   type Reply,
   type Request,
-} from '../../../core/call/frames.js';
-import type { OutgoingCall } from '../../../core/call/outgoing-calls.js';
+} from '../../../core/session/frames.js';
+import type { OutgoingCall } from '../../../core/session/outgoing-calls.js';
 import type { NewCall, RequestId } from './session-types.js';
 
 /** `call`: a call of the program. The others are requests that the session makes for itself. */

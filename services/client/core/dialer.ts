@@ -2,8 +2,8 @@
  * The connection to one of several endpoints: which one to dial, when, and when to give up a peer that does not answer.
  * After a lost connection it dials the next endpoint immediately. When all have failed, it waits longer each time.
  */
-import type { Welcome } from '../../../core/call/frames.js';
-import { Stopwatch } from '../../../core/call/stopwatch.js';
+import type { Welcome } from '../../../core/session/frames.js';
+import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
 import type { SessionConfig, SessionPorts } from './session-types.js';
 
 /** `idle`: no connection is needed yet. `pausing`: waits for `dueAt`. */

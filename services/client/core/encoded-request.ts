@@ -6,7 +6,7 @@ import {
   type NodeMethodName,
   type Route,
 } from '../../../core/api/methods.js';
-import { RequestKind } from '../../../core/call/frames.js';
+import { RequestKind } from '../../../core/session/frames.js';
 import { encode } from '../../../core/protobuf/index.js';
 import type { EncodedRequest } from './session-types.js';
 

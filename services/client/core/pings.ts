@@ -2,7 +2,7 @@
  * Finds out whether a silent peer is still there. A host that vanishes closes no connection, and a call may take long at a healthy
  * peer. So the client sends a ping, which the peer answers at once. Times are ms.
  */
-import { Stopwatch } from '../../../core/call/stopwatch.js';
+import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
 
 /** The silence before a ping, while calls wait for their answers, and while only watches are open. */
 const CALLS_QUIET_MS = 200;

@@ -2,8 +2,8 @@
  * The calls that are not in flight, and the order in which they are sent. Calls that were sent before go first. New writes
  * follow as soon as there is a session to number them in, then reads. It also sends the session's own requests.
  */
-import { RequestKind } from '../../../core/call/frames.js';
-import type { OutgoingCalls } from '../../../core/call/outgoing-calls.js';
+import { RequestKind } from '../../../core/session/frames.js';
+import type { OutgoingCalls } from '../../../core/session/outgoing-calls.js';
 import { frameFor, housekeeping, type PendingCall } from './call.js';
 import type { SessionConfig } from './session-types.js';
 import type { WriteSession } from './write-session.js';

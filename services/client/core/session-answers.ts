@@ -1,5 +1,5 @@
 /** What the answers of the other side mean for a call. */
-import { Outcome, RequestKind, type Reply } from '../../../core/call/frames.js';
+import { Outcome, RequestKind, type Reply } from '../../../core/session/frames.js';
 import { mayHappen, type PendingCall } from './call.js';
 import type { Settlement } from './session-types.js';
 

@@ -1,5 +1,5 @@
 /** The rules of the client's session, each a named function. Production uses `SESSION_RULES`. */
-import { RequestKind } from '../../../core/call/frames.js';
+import { RequestKind } from '../../../core/session/frames.js';
 
 export interface SessionRules {
   /** A write keeps its number each time it is sent, because the state machine recognises it by this number. */

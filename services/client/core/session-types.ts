@@ -1,5 +1,5 @@
 /** The types of the client session: configuration, events and ports, and how calls end. */
-import type { Caller, Reply, Request, Welcome } from '../../../core/call/frames.js';
+import type { Caller, Reply, Request, Welcome } from '../../../core/session/frames.js';
 
 export interface SessionConfig {
   /** The number of endpoints. They are dialled by index, from 0 to `endpoints - 1`. */

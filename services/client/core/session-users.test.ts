@@ -1,4 +1,4 @@
-import { Outcome } from '../../../core/call/frames.js';
+import { Outcome } from '../../../core/session/frames.js';
 import { Bench } from '../testing/bench.js';
 
 test('a write that was sent twice and finds its login ended is unknown', () => {

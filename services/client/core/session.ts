@@ -12,9 +12,9 @@ import {
   RequestKind,
   type Reply,
   type Welcome,
-} from '../../../core/call/frames.js';
-import { IdMap } from '../../../core/call/id-map.js';
-import { OutgoingCalls } from '../../../core/call/outgoing-calls.js';
+} from '../../../core/session/frames.js';
+import { IdMap } from '../../../core/collections/id-map.js';
+import { OutgoingCalls } from '../../../core/session/outgoing-calls.js';
 import {
   PendingCall,
   creditFor,

@@ -3,7 +3,7 @@
  * machine recognises a write that is sent twice by these numbers. The session is opened for the first write, kept alive,
  * and forgotten when it has expired.
  */
-import { Outcome, RequestKind, type Caller, type Reply } from '../../../core/call/frames.js';
+import { Outcome, RequestKind, type Caller, type Reply } from '../../../core/session/frames.js';
 import type { PendingCall } from './call.js';
 import type { SessionRules } from './session-rules.js';
 

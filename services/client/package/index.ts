@@ -1,9 +1,9 @@
 /** What the npm package `relevo` exports. `npm run package` builds it. */
-export * from '../relevo.js';
-export type { Auth } from '../auth.js';
-export type { Election, Leadership } from '../election.js';
-export type { Leases } from '../leases.js';
-export type { Namespace } from '../namespace.js';
-export type { LockOptions, Ownership } from '../ownership.js';
-export { RelevoError, type FailureOutcome, type RelevoErrorCode } from '../error.js';
-export type * from '../types.js';
+export * from '../library/relevo.js';
+export type { Auth } from '../library/auth.js';
+export type { Election, Leadership } from '../library/election.js';
+export type { Leases } from '../library/leases.js';
+export type { Namespace } from '../library/namespace.js';
+export type { LockOptions, Ownership } from '../library/ownership.js';
+export { RelevoError, type FailureOutcome, type RelevoErrorCode } from '../library/error.js';
+export type * from '../library/types.js';

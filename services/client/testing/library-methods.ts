@@ -10,12 +10,12 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/call/frames.js';
+} from '../../../core/session/frames.js';
 import { encode } from '../../../core/protobuf/index.js';
-import { AuthCalls } from '../auth.js';
+import { AuthCalls } from '../library/auth.js';
 import { Relevo, type Transport } from '../index.js';
-import { Keyspace } from '../keyspace.js';
-import { LeaseCalls } from '../leases.js';
+import { Keyspace } from '../library/keyspace.js';
+import { LeaseCalls } from '../library/leases.js';
 
 /** One for each type of argument. */
 const SAMPLES: readonly unknown[] = [

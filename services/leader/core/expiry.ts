@@ -11,7 +11,7 @@ import type {
   LoginTable,
   SessionView,
 } from '../../../core/kv/index.js';
-import { Heap, type HeapEntry } from '../../../core/call/heap.js';
+import { Heap, type HeapEntry } from '../../../core/collections/heap.js';
 
 /** The id of a session, a lease or a login. Only that of a lease can be a bigint. */
 type Id = number | bigint;

@@ -3,11 +3,11 @@ import { encodeCommand, epochIdFrom, ROOT } from '../../../core/kv/index.js';
 import type { Raft } from '../../../core/raft/index.js';
 import type { Storage } from '../../../core/storage/index.js';
 import { LeaderDuties, type LeaderView } from '../../leader/core/index.js';
-import type { Applier } from './applier.js';
+import type { Applier } from './apply/applier.js';
 import type { Members } from './members.js';
 import type { Ports } from './ports.js';
 import type { ReplicaConfig, ReplicaCounters } from './replica-config.js';
-import type { RequestHandler } from './request-handler.js';
+import type { RequestHandler } from './requests/request-handler.js';
 import { NODE_RULES } from './rules.js';
 
 export interface LeadershipDependencies {

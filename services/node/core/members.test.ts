@@ -1,4 +1,4 @@
-import { PROGRAM } from '../../../core/call/versions.js';
+import { PROGRAM } from '../../../core/session/versions.js';
 import { encodeCommand, Store, type Command } from '../../../core/kv/index.js';
 import {
   logIndex,
@@ -9,7 +9,7 @@ import {
   type NodeId,
 } from '../../../core/raft/index.js';
 import { Members, type Directory } from './members.js';
-import { exclusionOf } from './node-health.js';
+import { exclusionOf } from './health/node-health.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { storeFrom } from '../../../core/kv/testing/driver.js';
 

@@ -17,7 +17,7 @@ import {
   type Member,
   type Store,
 } from '../../../core/kv/index.js';
-import { PROGRAM } from '../../../core/call/versions.js';
+import { PROGRAM } from '../../../core/session/versions.js';
 import {
   nodeId,
   type Entry,

@@ -1,8 +1,8 @@
 /** The ports of a replica, and the events that it handles. The node process and the simulator implement them. */
 import type { Member } from '../../../core/kv/index.js';
 import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
-import type { MoreRequests } from '../../../core/call/request-log.js';
-import type { NodeState, Reply, Request } from '../../../core/call/frames.js';
+import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
+import type { NodeState, Reply, Request } from '../../../core/session/frames.js';
 import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
 
 /** Identifies the stream of a client or a proxy. The process chooses the ids, and never uses one twice. */

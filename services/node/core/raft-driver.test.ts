@@ -1,5 +1,5 @@
 /** A leader whose disk and whose follower are played by the test. */
-import { LINE_BYTES_MAX } from '../../../core/storage/line-file.js';
+import { LINE_BYTES_MAX } from '../../../core/storage/snapshot/line-file.js';
 import { SnapshotRestorer } from '../../../core/kv/index.js';
 import {
   emptyRequest,
@@ -7,7 +7,7 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/call/frames.js';
+} from '../../../core/session/frames.js';
 import { logIndex, nodeId, term, type EntryBody, type Message } from '../../../core/raft/index.js';
 import type { DiskRequest } from '../../../core/storage/index.js';
 import { commandBody, StorageHarness } from '../../../simulator/cluster/index.js';

@@ -4,17 +4,17 @@
  */
 import type { Effect, EffectOf, Message, Raft, RaftEvent } from '../../../core/raft/index.js';
 import type { Storage, StorageEvent } from '../../../core/storage/index.js';
-import type { Applier } from './applier.js';
-import { OWN_READ } from './contact.js';
-import type { EventWork } from './event-work.js';
+import type { Applier } from './apply/applier.js';
+import { OWN_READ } from './health/contact.js';
+import type { EventWork } from './apply/event-work.js';
 import type { Leadership } from './leadership.js';
 import type { Members } from './members.js';
-import type { NodeHealth } from './node-health.js';
+import type { NodeHealth } from './health/node-health.js';
 import type { Ports } from './ports.js';
-import { acceptProposals } from './proposals.js';
+import { acceptProposals } from '../../leader/core/proposals.js';
 import type { ReplicaConfig, ReplicaCounters } from './replica-config.js';
-import type { RequestHandler } from './request-handler.js';
-import { SnapshotSender } from './snapshot-sender.js';
+import type { RequestHandler } from './requests/request-handler.js';
+import { SnapshotSender } from '../../leader/core/snapshot-sender.js';
 
 /** Raft, and the receivers of its effects. */
 export interface DriverDependencies {

@@ -2,7 +2,7 @@ import type { DetectorRules } from '../../../core/failure-detector/index.js';
 import type { StateRules } from '../../../core/kv/index.js';
 import type { LeaderConfig } from '../../leader/core/index.js';
 import type { NodeId, Rules } from '../../../core/raft/index.js';
-import type { Program } from '../../../core/call/versions.js';
+import type { Program } from '../../../core/session/versions.js';
 import type { StorageRules } from '../../../core/storage/index.js';
 import type { RequestLimits } from '../../../core/kv/index.js';
 import type { NodeRules } from './rules.js';

@@ -6,7 +6,7 @@
 import { SnapshotRestorer, type Store } from '../../../core/kv/index.js';
 import { logIndex, type NodeId, type Raft, type RaftEvent } from '../../../core/raft/index.js';
 import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
-import type { NodeState } from '../../../core/call/frames.js';
+import type { NodeState } from '../../../core/session/frames.js';
 import {
   Storage,
   type Blank,
@@ -19,17 +19,17 @@ import {
   type StorageRules,
 } from '../../../core/storage/index.js';
 import { isTimeToLead, LeadershipRetries } from '../../follower/core/index.js';
-import { Applier } from './applier.js';
-import { ApplyLoop } from './apply-loop.js';
-import { Backlog, unitsToRead } from './backlog.js';
-import { Completeness } from './completeness.js';
-import { OWN_READ } from './contact.js';
-import { DivergenceGuard } from './divergence-guard.js';
-import { EventWork, totalOf, type WorkDone } from './event-work.js';
+import { Applier } from './apply/applier.js';
+import { ApplyLoop } from './apply/apply-loop.js';
+import { Backlog, unitsToRead } from './requests/backlog.js';
+import { Completeness } from './health/completeness.js';
+import { OWN_READ } from './health/contact.js';
+import { DivergenceGuard } from './health/divergence-guard.js';
+import { EventWork, totalOf, type WorkDone } from './apply/event-work.js';
 import { Leadership } from './leadership.js';
-import { describeMembers } from './member-descriptions.js';
+import { describeMembers } from './status/member-descriptions.js';
 import { checkOrigin, learnerToPromote, Members, type Directory } from './members.js';
-import { NodeHealth, type Failure } from './node-health.js';
+import { NodeHealth, type Failure } from './health/node-health.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
 import { RaftDriver } from './raft-driver.js';
 import {
@@ -46,13 +46,13 @@ import {
   type ReplicaConfig,
   type ReplicaLoad,
 } from './replica-config.js';
-import type { RequestContext } from './request-context.js';
-import { RequestHandler } from './request-handler.js';
-import { Snapshots } from './snapshots.js';
-import { StateCheck } from './state-check.js';
-import { stateOf, statusOf, type StatusView } from './status.js';
+import type { RequestContext } from './requests/request-context.js';
+import { RequestHandler } from './requests/request-handler.js';
+import { Snapshots } from './apply/snapshots.js';
+import { StateCheck } from './health/state-check.js';
+import { stateOf, statusOf, type StatusView } from './status/status.js';
 
-export { named, describeReport, type ReportDescription } from './report-text.js';
+export { named, describeReport, type ReportDescription } from './status/report-text.js';
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
 export { NODE_RULES, type NodeRules } from './rules.js';
 export { formatOfDirectory, type RecoveredReplica } from './recovered-replica.js';

@@ -1,5 +1,5 @@
 import { logIndex } from '../../../core/raft/index.js';
-import { Reads, type WaitingRead } from './reads.js';
+import { Reads, type WaitingRead } from './reads/pending-reads.js';
 import { NODE_RULES } from './rules.js';
 
 const read: WaitingRead = {

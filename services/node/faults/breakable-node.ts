@@ -1,6 +1,6 @@
 /** Runs a normal node with a disk and a network into which faults can be injected. */
 import process from 'node:process';
-import { FileDisk } from '../process/disk.js';
+import { FileDisk } from '../process/files/disk.js';
 import { runNode } from '../process/run.js';
 import type { Environment } from '../process/environment.js';
 import { BreakableDisk } from './breakable-disk.js';

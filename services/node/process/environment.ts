@@ -2,14 +2,14 @@
  * The I/O of a node, which can be replaced. Production uses the real disk and network. Entry points for tests and
  * lessons wrap them to inject faults.
  */
-import type { Durations } from '../../../core/call/durations.js';
+import type { Durations } from '../../../core/diagnostics/durations.js';
 import type { DirectoryLease } from '../../../runtime/lifecycle/index.js';
 import type { NodeId } from '../../../core/raft/index.js';
 import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
 import type { Disk, DiskCompletion, Steps } from '../../../core/storage/index.js';
-import type { Program } from '../../../core/call/versions.js';
+import type { Program } from '../../../core/session/versions.js';
 import type { Ports, ReplicaEvent } from '../core/ports.js';
-import { FileDisk, type DiskWarning } from './disk.js';
+import { FileDisk, type DiskWarning } from './files/disk.js';
 
 /** A disk with the operations that only the process needs: recovery before the replica exists, and closing after it. */
 export interface NodeDisk extends Required<Disk> {

@@ -12,7 +12,7 @@ import {
   SESSION_LIMITS,
   type RejectionReport,
 } from '../../../runtime/rpc/session/index.js';
-import { requestShape } from '../../../runtime/rpc/transport/shapes.js';
+import { requestShape } from '../../../runtime/rpc/limits/shapes.js';
 import { HTTP_CONNECTIONS, type Log } from '../../../runtime/telemetry/index.js';
 import type { NodeProfiles, TlsIdentity } from '../../../runtime/tls/index.js';
 

@@ -8,7 +8,7 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/call/frames.js';
+} from '../../../core/session/frames.js';
 import { encodeCommand, SnapshotRestorer } from '../../../core/kv/index.js';
 import { logIndex, nodeId, term, type Entry, type Message } from '../../../core/raft/index.js';
 import type { DiskRequest } from '../../../core/storage/index.js';
@@ -16,14 +16,14 @@ import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverService, type NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
 import { commandBody, StorageHarness } from '../../../simulator/cluster/index.js';
 import { encodeRequest } from '../../client/core/encoded-request.js';
-import { LEADER_WAIT_MS } from '../core/completeness.js';
+import { LEADER_WAIT_MS } from '../core/health/completeness.js';
 import { Replica, type ReplicaConfig, type ReplicaEvent } from '../core/replica.js';
 import { WHOLE_HISTORY } from '../core/testing/leader.js';
-import { adminService } from './admin-service.js';
+import { adminService } from './admin/admin-service.js';
 import { digest } from './digest.js';
-import { Observation } from './observation.js';
-import { observerService } from './observer-service.js';
-import { Operators } from './operators.js';
+import { Observation } from './admin/observation.js';
+import { observerService } from './admin/observer-service.js';
+import { Operators } from './admin/operators.js';
 
 const TERM = term(1);
 const MEMBERSHIP = { voters: [1, 2].map(nodeId), learners: [] };

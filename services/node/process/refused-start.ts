@@ -12,7 +12,7 @@ import {
 import { StartRefused } from '../../../runtime/lifecycle/index.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 import type { Refusal } from '../../../core/storage/index.js';
-import { foreignFiles, makeDataDirectory, rootWarning } from './data-directory.js';
+import { foreignFiles, makeDataDirectory, rootWarning } from './files/data-directory.js';
 import { grpcServers, type Identities } from './grpc-servers.js';
 
 /** A proxy dials four times a second. */

@@ -27,11 +27,11 @@ import {
   type Log,
 } from '../../../runtime/telemetry/index.js';
 import { nodeProfiles } from '../../../runtime/tls/index.js';
-import { AuditLog } from './audit-log.js';
-import { hasRoom } from './disk-room.js';
+import { AuditLog } from './files/audit-log.js';
+import { hasRoom } from './files/free-space.js';
 import { connectionLimits } from './grpc-servers.js';
-import { inOrderOfChoice, isClusterRestart } from './local-nodes.js';
-import { addNodeMetrics } from './node-metrics.js';
+import { inOrderOfChoice, isClusterRestart } from './peers/local-nodes.js';
+import { addNodeMetrics } from './telemetry/node-metrics.js';
 import { startNode, type RunningNode, type StartOptions } from './start.js';
 import { PRODUCTION, type Environment } from './environment.js';
 

@@ -21,8 +21,8 @@ import {
 } from '../../../runtime/lifecycle/index.js';
 import { nodeId } from '../../../core/raft/index.js';
 import { ClientStreams, type RejectionReport } from '../../../runtime/rpc/session/index.js';
-import type { Request, Welcome } from '../../../core/call/frames.js';
-import { formatProblem, PROGRAM, type Program } from '../../../core/call/versions.js';
+import type { Request, Welcome } from '../../../core/session/frames.js';
+import { formatProblem, PROGRAM, type Program } from '../../../core/session/versions.js';
 import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '../../../proto/generated/relevo/v1/observe.js';
 import {
@@ -32,27 +32,27 @@ import {
   type DiskCompletion,
   type Refusal,
 } from '../../../core/storage/index.js';
-import { adminService, type AdminDependencies } from './admin-service.js';
-import { detachLog } from './detach-log.js';
-import { findCluster, isElsewhere, refuseLoneData } from './find-cluster.js';
-import { FileChecks } from './file-checks.js';
+import { adminService, type AdminDependencies } from './admin/admin-service.js';
+import { detachLog } from './files/detach-log.js';
+import { findCluster, isElsewhere, refuseLoneData } from './peers/find-cluster.js';
+import { FileChecks } from './files/file-checks.js';
 import { grpcServers, type GrpcServers, type Identities } from './grpc-servers.js';
-import { KeysFile } from './keys-file.js';
-import { LeadershipTransfers } from './leadership-transfers.js';
-import { Observation } from './observation.js';
-import { Operators } from './operators.js';
-import { observerService } from './observer-service.js';
-import { PasswordThreads } from './password-threads.js';
-import type { PeerTraffic } from '../core/peer-traffic.js';
-import { Peers } from './peers.js';
+import { KeysFile } from './files/keys-file.js';
+import { LeadershipTransfers } from '../../leader/leadership-transfers.js';
+import { Observation } from './admin/observation.js';
+import { Operators } from './admin/operators.js';
+import { observerService } from './admin/observer-service.js';
+import { PasswordThreads } from '../../leader/password-threads.js';
+import type { PeerTraffic } from '../core/status/peer-traffic.js';
+import { Peers } from './peers/peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent, Report } from '../core/ports.js';
 import { formatOfDirectory, Replica, type RecoveredReplica } from '../core/replica.js';
-import type { Names } from '../core/report-text.js';
+import type { Names } from '../core/status/report-text.js';
 import { prepareDirectory, startRefused } from './refused-start.js';
-import { rememberedNames } from './remembered-names.js';
-import { LogDeduplicator } from './log-deduplicator.js';
+import { rememberedNames } from './peers/remembered-names.js';
+import { LogDeduplicator } from './telemetry/log-deduplicator.js';
 import { replicaConfigOf } from './replica-settings.js';
-import { logReport } from './report-log.js';
+import { logReport } from './telemetry/report-log.js';
 import { PRODUCTION, type FaultInjector, type NodeDisk, type Environment } from './environment.js';
 import { digest } from './digest.js';
 import type { Log } from '../../../runtime/telemetry/index.js';

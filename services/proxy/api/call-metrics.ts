@@ -1,7 +1,7 @@
 /** Counts the calls of the API under the names of etcd's metrics. As in etcd, calls through the JSON gateway count too. */
 import { Status } from '../../../core/api/errors.js';
 import type { Method } from '../../../core/api/methods.js';
-import { addDuration, noDurations } from '../../../core/call/durations.js';
+import { addDuration, noDurations } from '../../../core/diagnostics/durations.js';
 import { bucketReading } from '../../../runtime/lifecycle/index.js';
 import type { Metrics } from '../../../runtime/telemetry/index.js';
 import type { Endpoint } from './dispatch.js';

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { METHODS, type MethodName } from '../../../core/api/methods.js';
-import { NO_BYTES } from '../../../core/call/frames.js';
+import { NO_BYTES } from '../../../core/session/frames.js';
 import type { CutOffReason } from '../core/types.js';
 import { CutOffCalls, NotBegun } from './cut-off-calls.js';
 import { failureOf } from './errors.js';

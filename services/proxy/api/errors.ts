@@ -1,7 +1,7 @@
 /** Turns errors into what a client of the API gets. The statuses and etcd's texts are in core/api/errors.ts. */
 import { errorRule, Status, type ErrorCode, ERRORS } from '../../../core/api/errors.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
-import { AdminFailed } from '../../../runtime/rpc/admin.js';
+import { AdminFailed } from '../../../runtime/rpc/admin/admin.js';
 import { OUTCOME_TRAILER, statusOf, type Failure } from '../../../runtime/rpc/errors.js';
 import { INTERNAL_ERROR, requestErrors } from '../../../runtime/rpc/request-errors.js';
 import { RelevoError } from '../../client/index.js';

@@ -9,7 +9,7 @@ import type {
 import { grpcStatus, unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
 import { StreamingCall } from '../../../runtime/rpc/http2/server-call.js';
 import { callerOf } from '../../../runtime/rpc/login.js';
-import { asBuffer, type EncodedMessage } from '../../../runtime/rpc/transport/long-message.js';
+import { asBuffer, type EncodedMessage } from '../../../runtime/rpc/server/long-message.js';
 import { NotBegun } from './cut-off-calls.js';
 import type { Endpoint } from './dispatch.js';
 import { failureOf } from './errors.js';

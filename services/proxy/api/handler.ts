@@ -5,8 +5,8 @@
 import type { Method, MethodName, METHODS } from '../../../core/api/methods.js';
 import type { ResponseHeader } from '../../../proto/generated/messages.js';
 import type { KnownCaller } from '../../../runtime/rpc/login.js';
-import type { EncodedMessage } from '../../../runtime/rpc/transport/long-message.js';
-import type { MessageReader } from '../../client/calls.js';
+import type { EncodedMessage } from '../../../runtime/rpc/server/long-message.js';
+import type { MessageReader } from '../../client/library/calls.js';
 import type { CallSettings, CancelSignal, OpenWatch } from '../../client/index.js';
 
 /** The caller and the time limit of a call. `{ ...call, signal }` is a call for the same client with another end. */

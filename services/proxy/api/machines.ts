@@ -1,6 +1,6 @@
 /** Runs the state machines of core/api as handlers. It only turns promises and signals into events; the machines decide. */
 import { performance } from 'node:perf_hooks';
-import { NO_BYTES } from '../../../core/call/frames.js';
+import { NO_BYTES } from '../../../core/session/frames.js';
 import { RelevoError, type Done, type OpenWatch } from '../../client/index.js';
 import {
   LoginCall,
@@ -13,7 +13,7 @@ import {
   type MachineMethodName,
   type UnreadLimit,
   type WatchConfig,
-} from '../core/api/index.js';
+} from './core/index.js';
 import { failureOf, WithoutStatus } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
 import { CallEnd } from './open-call.js';

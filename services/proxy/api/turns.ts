@@ -1,7 +1,7 @@
 /** Runs requests when `CallTurns` lets them. */
 import type { Method } from '../../../core/api/methods.js';
 import { RelevoError } from '../../client/index.js';
-import { CallTurns } from '../core/api/index.js';
+import { CallTurns } from './core/index.js';
 import { apiError } from './errors.js';
 import type { ApiCall } from './handler.js';
 

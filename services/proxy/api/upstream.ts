@@ -3,9 +3,9 @@
  * a write that is in flight when the leader dies is sent again under its number, and applied once.
  */
 import type { Method, Route } from '../../../core/api/methods.js';
-import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/call/frames.js';
+import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/session/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
-import { detached } from '../../../runtime/rpc/transport/long-message.js';
+import { detached } from '../../../runtime/rpc/server/long-message.js';
 import type { Calls, CallSettings, Done, EncodedRequest, OpenWatch } from '../../client/index.js';
 import type { NeedRoom, UnreadResponses } from './unread-responses.js';
 import type { ApiCall, Cluster } from './handler.js';

@@ -1,4 +1,4 @@
-import { NodeRole, Outcome, RequestKind, type Request } from '../../../core/call/frames.js';
+import { NodeRole, Outcome, RequestKind, type Request } from '../../../core/session/frames.js';
 import { Bench, codes, read, reply, sequences, trio, write } from '../testing/bench.js';
 
 describe('bounds', () => {

@@ -1,4 +1,4 @@
-import { emptyRequest, NodeRole, RequestKind } from '../../../core/call/frames.js';
+import { emptyRequest, NodeRole, RequestKind } from '../../../core/session/frames.js';
 import { trio, write, type Bench } from '../testing/bench.js';
 
 const ALL = [1, 2, 3];

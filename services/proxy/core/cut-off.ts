@@ -2,8 +2,8 @@
  * Decides whether this proxy is cut off from the cluster, so that its clients should try another one. An election does not count,
  * however long its timers are.
  */
-import { NodeRole } from '../../../core/call/frames.js';
-import { Stopwatch } from '../../../core/call/stopwatch.js';
+import { NodeRole } from '../../../core/session/frames.js';
+import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
 import type { NodeConnection } from './node-connection.js';
 import type { Routes } from './routes.js';
 import type { CutOffReason } from './types.js';

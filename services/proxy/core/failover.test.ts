@@ -1,4 +1,4 @@
-import { NodeRole, Outcome } from '../../../core/call/frames.js';
+import { NodeRole, Outcome } from '../../../core/session/frames.js';
 import { ROUTER_RULES } from './rules.js';
 import { Bench, codes, read, reply, sequences, trio, write } from '../testing/bench.js';
 

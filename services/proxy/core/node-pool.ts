@@ -2,7 +2,7 @@
 import { CutOff } from './cut-off.js';
 import { NodeConnection } from './node-connection.js';
 import { AdaptiveSilence, FixedSilence } from './node-silence.js';
-import type { RequestType } from './request-type.js';
+import type { RequestType } from './requests/request-type.js';
 import { findRoutes, NO_ROUTES, type Routes } from './routes.js';
 import type { RouterRules } from './rules.js';
 import type { RouterConfig, RouterReport } from './types.js';

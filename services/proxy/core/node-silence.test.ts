@@ -1,5 +1,5 @@
 /** NODE_SILENCE=auto. */
-import { NodeRole } from '../../../core/call/frames.js';
+import { NodeRole } from '../../../core/session/frames.js';
 import { read, trio, write, type Bench } from '../testing/bench.js';
 
 const AUTO = { nodeSilenceMs: 'auto' } as const;

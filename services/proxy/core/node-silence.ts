@@ -1,5 +1,5 @@
 /** When a silent node counts as failed: after a fixed time, or after one that follows the measured delays. */
-import { STATE_EVERY_MS } from '../../../core/call/frames.js';
+import { STATE_EVERY_MS } from '../../../core/session/frames.js';
 import * as detection from '../../../core/failure-detector/index.js';
 
 /** All times are in ms. */

@@ -1,5 +1,5 @@
 /** Nodes that are heard and answer nothing, leaders that can't be reached from here. */
-import { Outcome, RequestKind } from '../../../core/call/frames.js';
+import { Outcome, RequestKind } from '../../../core/session/frames.js';
 import { Bench, read, reply, trio, write } from '../testing/bench.js';
 
 const count = (bench: Bench, node: number): number => bench.takeSent(node).length;

@@ -12,8 +12,8 @@ import {
   type NodeState,
   type Reply,
   type Request,
-} from '../../../core/call/frames.js';
-import { CREDIT_MAX } from '../../../core/call/outgoing-calls.js';
+} from '../../../core/session/frames.js';
+import { CREDIT_MAX } from '../../../core/session/outgoing-calls.js';
 import {
   cancelled,
   shouldRedispatch,
@@ -24,17 +24,17 @@ import {
   timedOut,
   unknownKind,
   tooManyLongWatches,
-} from './answers.js';
-import { ClientCalls } from './client-calls.js';
-import { FailoverMeter } from './failover-meter.js';
-import { hasLostTooOften, mustWait } from './lost-attempts.js';
+} from './requests/answers.js';
+import { ClientCalls } from './requests/client-calls.js';
+import { FailoverMeter } from './metrics/failover-meter.js';
+import { hasLostTooOften, mustWait } from './requests/lost-attempts.js';
 import type { NodeConnection } from './node-connection.js';
 import { NodePool } from './node-pool.js';
-import { PendingRequest, readdressed, type ClientLink } from './pending-request.js';
-import { REQUEST_TYPES, typeOf, type RequestType } from './request-type.js';
-import { Redispatcher } from './redispatcher.js';
-import { RequestLog } from '../../../core/call/request-log.js';
-import { RequestQueue } from './request-queue.js';
+import { PendingRequest, readdressed, type ClientLink } from './requests/pending-request.js';
+import { REQUEST_TYPES, typeOf, type RequestType } from './requests/request-type.js';
+import { Redispatcher } from './requests/retries.js';
+import { RequestLog } from '../../../core/diagnostics/request-log.js';
+import { RequestQueue } from './election-queue.js';
 import { ROUTER_RULES, type RouterRules } from './rules.js';
 import type {
   RequestReport,

@@ -1,4 +1,4 @@
-import { NO_BYTES, NodeRole, Outcome, RequestKind } from '../../../core/call/frames.js';
+import { NO_BYTES, NodeRole, Outcome, RequestKind } from '../../../core/session/frames.js';
 import { type Bench, codes, read, reply, trio, write } from '../testing/bench.js';
 
 describe('routing', () => {

@@ -1,5 +1,5 @@
 /** Each rule of the router: what holds with production's, and what breaks without it. */
-import { NodeRole, Outcome, RequestKind } from '../../../core/call/frames.js';
+import { NodeRole, Outcome, RequestKind } from '../../../core/session/frames.js';
 import { Bench, codes, read, reply, sequences, write } from '../testing/bench.js';
 import { ROUTER_RULES, type RouterRules } from './rules.js';
 

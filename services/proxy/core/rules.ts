@@ -2,8 +2,8 @@
  * The rules of the router, each a named function. Production uses `ROUTER_RULES`. Tests and lessons replace a rule to
  * show what breaks without it.
  */
-import { NodeRole, RequestKind, type NodeState } from '../../../core/call/frames.js';
-import type { NextId } from '../../../core/call/outgoing-calls.js';
+import { NodeRole, RequestKind, type NodeState } from '../../../core/session/frames.js';
+import type { NextId } from '../../../core/session/outgoing-calls.js';
 
 export interface NodeAvailability {
   readonly connected: boolean;

@@ -1,9 +1,9 @@
 /** The router's types: configuration, events, ports, reports and view. */
-import type { NodeState, Outcome, Reply, Request, Welcome } from '../../../core/call/frames.js';
-import type { MoreRequests } from '../../../core/call/request-log.js';
-import type { MeasuredFailover } from './failover-meter.js';
-import type { RequestType } from './request-type.js';
-import type { RequestMetrics } from './request-metrics.js';
+import type { NodeState, Outcome, Reply, Request, Welcome } from '../../../core/session/frames.js';
+import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
+import type { MeasuredFailover } from './metrics/failover-meter.js';
+import type { RequestType } from './requests/request-type.js';
+import type { RequestMetrics } from './metrics/request-metrics.js';
 
 export interface RouterConfig {
   /** Ids of the nodes that the proxy dials at first, ascending. */

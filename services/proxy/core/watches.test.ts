@@ -1,4 +1,4 @@
-import { Outcome, RequestKind, type Reply, type Request } from '../../../core/call/frames.js';
+import { Outcome, RequestKind, type Reply, type Request } from '../../../core/session/frames.js';
 import { Bench, read, reply, trio } from '../testing/bench.js';
 
 const watch = (id: number, change: Partial<Request> = {}): Request =>

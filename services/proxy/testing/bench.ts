@@ -7,7 +7,7 @@ import {
   type NodeState,
   type Reply,
   type Request,
-} from '../../../core/call/frames.js';
+} from '../../../core/session/frames.js';
 import { Router } from '../core/router.js';
 import type { RouterRules } from '../core/rules.js';
 import {

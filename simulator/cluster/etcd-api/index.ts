@@ -4,7 +4,7 @@ import type { History, ReferenceStore } from '../oracle/index.js';
 import { ownRandom } from '../plan.js';
 import type { Environment } from '../process.js';
 import type { Replica } from '../state-machines.js';
-import type { Workload } from '../workload.js';
+import type { Workload } from '../clients/workload.js';
 import { Administrator } from './administrator.js';
 import { ApiCaller } from './caller.js';
 import type { Candidates } from './candidates.js';

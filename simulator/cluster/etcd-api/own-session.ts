@@ -1,8 +1,8 @@
-/** A session inside a proxy. It calls the router directly, as services/proxy/own-client.ts does. */
+/** A session inside a proxy. It calls the router directly, as services/proxy/process/own-client.ts does. */
 import { errorRule } from '../../../core/api/errors.js';
 import { METHODS, type Method } from '../../../core/api/methods.js';
 import { mayOmitPairs, withPairs, type Reads } from '../../../core/api/omitted-pairs.js';
-import { RequestKind, type Caller, type Welcome } from '../../../core/call/frames.js';
+import { RequestKind, type Caller, type Welcome } from '../../../core/session/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
 import { Inbox } from '../../../services/client/core/inbox.js';
 import type {
@@ -10,7 +10,7 @@ import type {
   SessionEvent,
   Settlement,
 } from '../../../services/client/core/session-types.js';
-import type { Result } from '../../../services/proxy/core/api/index.js';
+import type { Result } from '../../../services/proxy/api/core/index.js';
 import type { RouterEvent } from '../../../services/proxy/core/types.js';
 import type { Environment } from '../process.js';
 import { ClientSession, SESSION_DEFAULTS } from '../state-machines.js';
@@ -141,7 +141,7 @@ export class OwnSession {
     } else this.host.soon(() => call.result(resultOf(settlement)));
   }
 
-  /** Reads the pairs that a response lacks, as services/proxy/over-nodes/large-responses.ts does. */
+  /** Reads the pairs that a response lacks, as services/proxy/backends/nodes/large-responses.ts does. */
   private complete(call: OwnCall, reads: Reads<Uint8Array | null>, next = reads.next()): void {
     if (next.done === true) {
       call.result(next.value === null ? READ_GONE : { outcome: 'ok', payload: next.value });

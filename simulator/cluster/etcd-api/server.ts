@@ -1,6 +1,6 @@
-/** etcd's API at one proxy: what all its calls share. The machines of services/proxy/core/api decide. */
+/** etcd's API at one proxy: what all its calls share. The machines of services/proxy/api/core decide. */
 import { METHODS, type MethodName } from '../../../core/api/methods.js';
-import type { Caller, Reply } from '../../../core/call/frames.js';
+import type { Caller, Reply } from '../../../core/session/frames.js';
 import {
   isMachineMethod,
   LoginCall,
@@ -10,8 +10,8 @@ import {
   type CallMachine,
   type CallPorts,
   type MachineDependencies,
-} from '../../../services/proxy/core/api/index.js';
-import { ProcedureCall } from '../../../services/proxy/core/api/procedure.js';
+} from '../../../services/proxy/api/core/index.js';
+import { ProcedureCall } from '../../../services/proxy/api/core/procedure.js';
 import type { RouterView } from '../../../services/proxy/core/types.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { Environment, Signal } from '../process.js';
@@ -19,7 +19,7 @@ import { LoginPauses } from './login-pauses.js';
 import { WATCH_CONFIG } from './messages.js';
 import { OwnSession, type SessionHost } from './own-session.js';
 import { ServedCall } from './served-call.js';
-import { KnownRevisions } from '../../../services/proxy/core/known-revisions.js';
+import { KnownRevisions } from '../../../services/proxy/api/core/known-revisions.js';
 
 /** Small, so that slow clients reach it. */
 const UNREAD_BYTES_MAX = 20_000;

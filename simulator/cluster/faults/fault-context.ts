@@ -1,6 +1,6 @@
 /** The processes that faults can affect, and the scheduling of later effects. */
-import type { SimulatedClient } from '../client.js';
-import type { Flooder } from '../flooder.js';
+import type { SimulatedClient } from '../clients/client.js';
+import type { Flooder } from '../clients/flooder.js';
 import type { SimulatedNode } from '../node/node.js';
 import type { Process, Environment } from '../process.js';
 import type { SimulatedProxy } from '../proxy.js';

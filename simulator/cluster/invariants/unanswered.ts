@@ -2,7 +2,7 @@
  * No process has more unanswered requests than the other side allowed in its Welcome. Otherwise the connection would be
  * closed.
  */
-import { isLimited, type Request } from '../../../core/call/frames.js';
+import { isLimited, type Request } from '../../../core/session/frames.js';
 import { ROUTER_DEFAULTS } from '../state-machines.js';
 import type { Plan } from '../plan.js';
 import { PropertyBroken } from './broken.js';

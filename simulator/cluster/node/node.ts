@@ -2,8 +2,8 @@
 import { productionRules } from '../../../core/kv/index.js';
 import type { MembershipChange, NodeId } from '../../../core/raft/index.js';
 import type { Refusal } from '../../../core/storage/index.js';
-import type { NodeState } from '../../../core/call/frames.js';
-import { formatProblem, PROGRAM, type Program } from '../../../core/call/versions.js';
+import type { NodeState } from '../../../core/session/frames.js';
+import { formatProblem, PROGRAM, type Program } from '../../../core/session/versions.js';
 import { SimulatedDisk } from '../disk/disk.js';
 import { formatOfDirectory, describeReport } from '../state-machines.js';
 import type { PeerMessage, RecoveredReplica, Replica, Report } from '../state-machines.js';

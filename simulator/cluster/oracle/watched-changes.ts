@@ -2,8 +2,8 @@
  * Compares what a watch gets with the committed history: each change of its keys once, in order, and with its values. All
  * changes of a revision come in one message, unless the message says that more follow.
  */
-import { isBefore, startOf } from '../../../core/kv/history-position.js';
-import { inRange } from '../../../core/kv/keyspace.js';
+import { isBefore, startOf } from '../../../core/kv/data/history-position.js';
+import { inRange } from '../../../core/kv/data/keyspace.js';
 import type {
   Change,
   HistoryChange,

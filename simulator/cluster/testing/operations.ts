@@ -1,7 +1,7 @@
 /** For tests that write a log by hand. */
 import { isWrite, type WriteOperation } from '../../../core/kv/index.js';
-import { admit } from '../../../services/node/core/admission.js';
-import { requestOf } from '../actions.js';
+import { admit } from '../../../services/node/core/requests/admission.js';
+import { requestOf } from '../clients/actions.js';
 import type { Action } from '../oracle/history.js';
 
 const LIMITS = {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from '../../harness/repository.js';
+import { REPOSITORY } from '../../fault-injection/repository.js';
 import { AREAS } from './areas/index.js';
 import { isThrown, recorded, runAreas, type Results } from './run.js';
 import { withRelevo } from './servers.js';

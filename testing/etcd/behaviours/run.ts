@@ -1,7 +1,7 @@
 /** Runs behaviours on a server, and reads and writes the record. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from '../../harness/repository.js';
+import { REPOSITORY } from '../../fault-injection/repository.js';
 import { Connection } from '../connection.js';
 import type { Fields, Json } from '../program.js';
 import { reset } from '../reset.js';

@@ -1,9 +1,9 @@
 /** Starts the three kinds of servers that are compared. Each function stops them when `body` ends. */
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { EtcdCluster, untilItAnswers } from '../../../tools/bench/etcd-cluster.js';
-import { proxyFor } from '../../../tools/bench/etcd-proxy.js';
-import { withCluster } from '../../cluster/temporary.js';
+import { EtcdCluster, untilItAnswers } from '../../../tools/bench/etcd/etcd-cluster.js';
+import { proxyFor } from '../../../tools/bench/etcd/etcd-proxy.js';
+import { withCluster } from '../../end-to-end/temporary.js';
 import { PASSWORD } from '../program.js';
 import type { Setup } from './behaviour.js';
 

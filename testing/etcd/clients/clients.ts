@@ -1,7 +1,7 @@
 /** The clients: how to get each of them, and how to start its program. */
 import { execSync } from 'node:child_process';
 import { join } from 'node:path';
-import { REPOSITORY } from '../../harness/repository.js';
+import { REPOSITORY } from '../../fault-injection/repository.js';
 
 export const SOURCES = join(REPOSITORY, 'testing', 'etcd', 'clients');
 
@@ -34,7 +34,7 @@ const GO: Kit = {
   download: 'go mod download',
   build: `${GO_BUILD} ./...`,
 };
-/** Only the program for testing/harness, which takes much less time to build than etcd. */
+/** Only the program for testing/fault-injection, which takes much less time to build than etcd. */
 export const GO_FOR_HARNESS: Kit = {
   ...GO,
   download: 'go list -deps ./harness',

@@ -1,7 +1,7 @@
 /** The examples in docs/etcd.md are parts of the programs that run. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from '../../harness/repository.js';
+import { REPOSITORY } from '../../fault-injection/repository.js';
 import { SOURCES } from './clients.js';
 
 const PROGRAMS = {

@@ -2,7 +2,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from '../../harness/repository.js';
+import { REPOSITORY } from '../../fault-injection/repository.js';
 import { SOURCES, type Client, type Kit } from './clients.js';
 import type { Report } from './verdict.js';
 

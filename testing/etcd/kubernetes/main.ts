@@ -9,12 +9,12 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
-import { REPOSITORY } from '../../harness/repository.js';
-import { CASES } from '../../harness/cases.js';
-import { nodeThatIs } from '../../harness/faults/fault.js';
-import { Hardware } from '../../harness/hosts/hardware.js';
-import { startSystem } from '../../harness/systems/index.js';
-import type { System } from '../../harness/systems/system.js';
+import { REPOSITORY } from '../../fault-injection/repository.js';
+import { CASES } from '../../fault-injection/cases.js';
+import { nodeThatIs } from '../../fault-injection/faults/fault.js';
+import { Hardware } from '../../fault-injection/hosts/hardware.js';
+import { startSystem } from '../../fault-injection/systems/index.js';
+import type { System } from '../../fault-injection/systems/system.js';
 import { ApiServer, TOKEN } from './api-server.js';
 import { Load, type Report } from './load.js';
 

@@ -1,7 +1,7 @@
 /** The commands and the configuration in docs/patroni.md. The test runs them with its own addresses and folders. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path/posix';
-import { REPOSITORY } from '../../harness/repository.js';
+import { REPOSITORY } from '../../fault-injection/repository.js';
 
 export interface DatabasePlace {
   readonly name: string;

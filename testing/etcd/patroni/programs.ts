@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { REPOSITORY } from '../../harness/repository.js';
+import { REPOSITORY } from '../../fault-injection/repository.js';
 import type { Kit } from '../clients/clients.js';
 import { prepare } from '../clients/program.js';
 

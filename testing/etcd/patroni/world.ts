@@ -6,7 +6,7 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import type { Relevo } from '../../../services/client/index.js';
 import { Cluster } from '../../../tools/cluster/index.js';
-import { REPOSITORY } from '../../harness/repository.js';
+import { REPOSITORY } from '../../fault-injection/repository.js';
 import { DatabaseHost } from './database-host.js';
 import { Databases } from './databases.js';
 import { connectionOf, exampleOf, type Places } from './page.js';

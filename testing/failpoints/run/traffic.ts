@@ -6,7 +6,7 @@ import {
   type Cluster,
   type LoadRecord,
 } from '../../../tools/cluster/index.js';
-import { judge, readReplica, type Verdict } from '../../../tools/cluster/verdict.js';
+import { judge, readReplica, type Verdict } from '../../../tools/cluster/smoke/verdict.js';
 import { TransientClients } from './transient-clients.js';
 
 const CALLERS = 12;

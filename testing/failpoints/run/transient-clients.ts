@@ -6,9 +6,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { RelevoError, type Relevo } from '../../../services/client/index.js';
 import type { Cluster } from '../../../tools/cluster/index.js';
 import { dialSession, PeerKind } from '../../../runtime/rpc/session/index.js';
-import { PROGRAM, greetingVersions } from '../../../core/call/versions.js';
-import { emptyReply, NO_BYTES, Outcome, RequestKind } from '../../../core/call/frames.js';
-import { LoadRecord } from '../../../tools/cluster/load-record.js';
+import { PROGRAM, greetingVersions } from '../../../core/session/versions.js';
+import { emptyReply, NO_BYTES, Outcome, RequestKind } from '../../../core/session/frames.js';
+import { LoadRecord } from '../../../tools/cluster/smoke/load-record.js';
 
 const VISIT_EVERY_MS = 100;
 /** One of this many clients leaves without closing its session. */

@@ -4,7 +4,7 @@
  */
 import { decodeCommand, type Command } from '../../../core/kv/index.js';
 import type { Entry } from '../../../core/raft/index.js';
-import { Applier } from '../../../services/node/core/applier.js';
+import { Applier } from '../../../services/node/core/apply/applier.js';
 import type { StepName } from '../catalogue.js';
 import type { Trigger } from './trigger.js';
 

@@ -12,7 +12,7 @@ import type {
   DiskResult,
   Steps,
 } from '../../../core/storage/index.js';
-import { FileDisk } from '../../../services/node/process/disk.js';
+import { FileDisk } from '../../../services/node/process/files/disk.js';
 import type { StepName } from '../catalogue.js';
 import { diskStep, startStep } from './disk-steps.js';
 import type { Trigger } from './trigger.js';

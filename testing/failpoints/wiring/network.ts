@@ -1,7 +1,7 @@
 /** The network of a node with a failpoint before and after each kind of message. */
 import type { ConnectionId, Network, PeerMessage, Unsent } from '../../../services/node/index.js';
 import type { Message, NodeId } from '../../../core/raft/index.js';
-import type { NodeState, Reply } from '../../../core/call/frames.js';
+import type { NodeState, Reply } from '../../../core/session/frames.js';
 import type { StepName } from '../catalogue.js';
 import { Stream, type Sending } from './sending.js';
 import type { Trigger } from './trigger.js';

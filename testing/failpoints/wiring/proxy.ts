@@ -1,7 +1,7 @@
 /** A proxy whose ports have failpoints; otherwise it is started as it is shipped. */
 import process from 'node:process';
-import { RequestKind, type Request } from '../../../core/call/frames.js';
-import { runProxy } from '../../../services/proxy/run.js';
+import { RequestKind, type Request } from '../../../core/session/frames.js';
+import { runProxy } from '../../../services/proxy/process/run.js';
 import { Stream } from './sending.js';
 import { Trigger } from './trigger.js';
 

@@ -10,7 +10,7 @@ import {
   type ErrorCode,
   type Request,
   type Welcome,
-} from '../../../core/call/frames.js';
+} from '../../../core/session/frames.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { noise } from '../mutations/bytes.js';
 import { someBytes, someEncodedRequest, someResponseBytes } from './payloads.js';

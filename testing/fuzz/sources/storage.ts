@@ -1,11 +1,11 @@
 /** Valid files of data directories, and functions that give changed files valid checksums again. */
 import { logIndex, nodeId, term, type Entry, type EntryBody } from '../../../core/raft/index.js';
 import { encodeEntries, type Identity } from '../../../core/storage/index.js';
-import { snapshotHeader } from '../../../core/storage/snapshot-file.js';
-import { footerOf } from '../../../core/storage/line-file.js';
+import { snapshotHeader } from '../../../core/storage/snapshot/snapshot-file.js';
+import { footerOf } from '../../../core/storage/snapshot/line-file.js';
 import { crc32, hex } from '../../../core/storage/crc32.js';
 import { cutFile, identityFile, voteFile } from '../../../core/storage/identity.js';
-import { headerLine, noteLine } from '../../../core/storage/note.js';
+import { headerLine, noteLine } from '../../../core/storage/log/note.js';
 import { TAIL_BYTES } from '../../../core/storage/sealed.js';
 import { Store } from '../../../core/kv/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';

@@ -5,8 +5,8 @@ import {
   RangeResponse,
   TxnResponse,
 } from '../../../proto/generated/messages.js';
-import { RelevoError } from '../../../services/client/error.js';
-import * as results from '../../../services/client/results.js';
+import { RelevoError } from '../../../services/client/library/error.js';
+import * as results from '../../../services/client/library/results.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../mutations/wire.js';
 import { someResponseBytes } from '../sources/payloads.js';

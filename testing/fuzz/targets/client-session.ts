@@ -7,7 +7,7 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '../../../core/call/frames.js';
+} from '../../../core/session/frames.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { ClientSession } from '../../../services/client/core/session.js';
 import {

@@ -2,9 +2,9 @@
 import { Connections } from '../../../services/client/cli/connections.js';
 import { ExitCode, UsageError } from '../../../services/client/cli/exit-code.js';
 import { runCommand } from '../../../services/client/cli/run-command.js';
-import { quoted, splitWords } from '../../../services/client/cli/shell-words.js';
+import { quoted, splitWords } from '../../../services/client/cli/prompt/shell-words.js';
 import { TestWorld } from '../../../services/client/cli/testing/test-world.js';
-import { VERBS } from '../../../services/client/cli/verbs/index.js';
+import { VERBS } from '../../../services/client/cli/commands/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { hostileText } from '../mutations/hostile.js';
 import { mutateText } from '../mutations/text.js';

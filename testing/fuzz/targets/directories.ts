@@ -6,11 +6,11 @@ import {
   smallDirectories,
   startOn,
   type Files,
-} from '../../storage/small-directories.js';
-import { Volume } from '../../storage/volume.js';
+} from '../../power-cuts/small-directories.js';
+import { Volume } from '../../power-cuts/volume.js';
 import { joined, mutateBytes, shuffleSome, splice } from '../mutations/bytes.js';
 import { rechained, resealed } from '../sources/storage.js';
-import { linesOf } from '../../storage/alterations.js';
+import { linesOf } from '../../power-cuts/alterations.js';
 import {
   bytesOf,
   checkCounts,

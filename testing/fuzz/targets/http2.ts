@@ -19,7 +19,7 @@ import {
   serveInMemory,
   uint32,
 } from '../../../runtime/rpc/http2/testing/memory-socket.js';
-import { ConnectionMemory } from '../../../runtime/rpc/transport/connection-memory.js';
+import { ConnectionMemory } from '../../../runtime/rpc/limits/connection-memory.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { joined, mutateBytes, noise, shuffleSome } from '../mutations/bytes.js';
 import { holds, type Input, type Target, type Verdict } from '../target.js';

@@ -12,7 +12,7 @@ import {
   type WriteOperation,
 } from '../../../core/kv/index.js';
 import { decode, type MessageType } from '../../../core/protobuf/index.js';
-import { admit } from '../../../services/node/core/admission.js';
+import { admit } from '../../../services/node/core/requests/admission.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../mutations/wire.js';
 import { someEncodedRequest } from '../sources/payloads.js';

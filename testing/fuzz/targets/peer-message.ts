@@ -2,7 +2,7 @@
 import { decodeEnvelope, fromWire } from '../../../services/node/index.js';
 import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { LinesMalformed } from '../../../core/storage/index.js';
-import { PROGRAM } from '../../../core/call/versions.js';
+import { PROGRAM } from '../../../core/session/versions.js';
 import type { PeerMessage } from '../../../services/node/core/ports.js';
 import { MalformedMessage } from '../../../runtime/rpc/transport/wire.js';
 import { messageFlaw } from '../../../core/raft/message-flaw.js';

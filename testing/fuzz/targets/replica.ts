@@ -6,7 +6,7 @@ import {
   type ReplicaEvent,
 } from '../../../services/node/index.js';
 import { InvariantBroken, nodeId } from '../../../core/raft/index.js';
-import { awaitsReply, RequestKind } from '../../../core/call/frames.js';
+import { awaitsReply, RequestKind } from '../../../core/session/frames.js';
 import { Storage, type DiskCompletion } from '../../../core/storage/index.js';
 import {
   decodeRequests,

@@ -6,7 +6,7 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '../../../core/call/frames.js';
+} from '../../../core/session/frames.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { Router } from '../../../services/proxy/core/router.js';
 import { ROUTER_DEFAULTS, type RouterEvent } from '../../../services/proxy/core/types.js';

@@ -1,9 +1,12 @@
 /** Snapshots: the file, and the state that its lines make. */
 import { CommandMalformed, SnapshotMalformed } from '../../../core/kv/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
-import { SnapshotReader, type SnapshotContents } from '../../../core/storage/snapshot-file.js';
-import { parseAnyLine, parseStateLine } from '../../../core/kv/state-lines.js';
-import { Malformed } from '../../../core/kv/json-members.js';
+import {
+  SnapshotReader,
+  type SnapshotContents,
+} from '../../../core/storage/snapshot/snapshot-file.js';
+import { parseAnyLine, parseStateLine } from '../../../core/kv/snapshot/state-lines.js';
+import { Malformed } from '../../../core/kv/text/json-members.js';
 import { mutateBytes, splice } from '../mutations/bytes.js';
 import { mutateJson } from '../mutations/json.js';
 import { mutateLines } from '../mutations/text.js';

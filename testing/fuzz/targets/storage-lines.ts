@@ -1,7 +1,10 @@
 /** The lines of the storage, one by one. */
 import { decodeLines, encodeEntries, LinesMalformed } from '../../../core/storage/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
-import { snapshotHeader, readSnapshotHeader } from '../../../core/storage/snapshot-file.js';
+import {
+  snapshotHeader,
+  readSnapshotHeader,
+} from '../../../core/storage/snapshot/snapshot-file.js';
 import {
   cutFile,
   identityFile,
@@ -16,7 +19,7 @@ import {
   noteLine,
   readHeader,
   readNote,
-} from '../../../core/storage/note.js';
+} from '../../../core/storage/log/note.js';
 import { mutateBytes, splice } from '../mutations/bytes.js';
 import { pooled } from '../sources/pool.js';
 import {

@@ -1,8 +1,8 @@
 /** Recovers every state that a power cut may leave of one history's files, and compares it with what was acknowledged. */
 import { RULES } from '../../../core/storage/index.js';
-import { crashRun } from '../../storage/crash-run.js';
-import { historyOf, SCRIPTED, type History } from '../../storage/histories.js';
-import { PromiseBroken } from '../../storage/recoveries.js';
+import { crashRun } from '../../power-cuts/crash-run.js';
+import { historyOf, SCRIPTED, type History } from '../../power-cuts/histories.js';
+import { PromiseBroken } from '../../power-cuts/recoveries.js';
 import type { CrashStatesHunt, Finding } from '../../../simulator/mutants/bug.js';
 
 /** `order`: the order of the lanes' steps. The history stays the same. */
@@ -42,7 +42,7 @@ function scriptOf(name: string): History {
     if (history.name === name) return history;
   }
   throw new RangeError(
-    `there is no history ${JSON.stringify(name)} in testing/storage/histories.ts`,
+    `there is no history ${JSON.stringify(name)} in testing/power-cuts/histories.ts`,
   );
 }
 

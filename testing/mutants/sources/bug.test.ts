@@ -1,4 +1,4 @@
-import { textOf } from '../../form/tree.js';
+import { textOf } from '../../repository/tree.js';
 import { plant } from './bug.js';
 import { SOURCE_BUGS } from './bugs/index.js';
 

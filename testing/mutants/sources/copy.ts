@@ -5,7 +5,7 @@ import { cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } 
 import { join } from 'node:path';
 import { plant, type NamedTest, type SourceBug } from './bug.js';
 import type { Report } from './outcome.js';
-import { repositoryFiles } from '../../harness/repository.js';
+import { repositoryFiles } from '../../fault-injection/repository.js';
 
 /** Copies the sources with their uncommitted changes, and the build. The packages are shared. */
 export function copyRepository(root: string, copy: string): void {

@@ -1,6 +1,6 @@
 /** Injects faults into links, timers and disks of running nodes. They must run the entry point with fault injection. */
 import type { Cluster } from '../../cluster/index.js';
-import { NodeObserver } from '../../../runtime/rpc/observer.js';
+import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
 import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
 import type { StageAct, StageResult } from '../../../simulator/scenarios/language/index.js';
 

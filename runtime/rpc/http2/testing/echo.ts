@@ -9,7 +9,7 @@ import {
   type ServerUnaryCall,
 } from '@grpc/grpc-js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../../transport/channel.js';
-import { GrpcServer, type GrpcServerOptions } from '../../transport/grpc-server.js';
+import { GrpcServer, type GrpcServerOptions } from '../../server/grpc-server.js';
 import { StreamingCall } from '../server-call.js';
 
 type Unary = (call: ServerUnaryCall<Buffer, Buffer>, respond: sendUnaryData<Buffer>) => void;

@@ -2,9 +2,9 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { CLIENT_LIMITS, SESSION_LIMITS } from '../../transport/channel.js';
-import { ConnectionMemory } from '../../transport/connection-memory.js';
-import type { SessionPort } from '../../transport/session-limits.js';
-import { RequestMemory } from '../../transport/request-memory.js';
+import { ConnectionMemory } from '../../limits/connection-memory.js';
+import type { SessionPort } from '../../limits/session-limits.js';
+import { RequestMemory } from '../../limits/request-memory.js';
 import { FrameReader } from '../frame-reader.js';
 import { FrameBuffer, INT31_MAX, NO_BYTES } from '../frames.js';
 import type { Method } from '../server-call.js';

@@ -11,7 +11,7 @@ import {
   servePeers,
   PEER_SERVER_OPTIONS,
 } from '../index.js';
-import { PROGRAM, greetingVersions } from '../../../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';
 import { Journal } from '../../transport/testing/journal.js';
 
 const NODE_LIST = '1=127.0.0.1:1,2=127.0.0.1:2';

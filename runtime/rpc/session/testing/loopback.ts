@@ -1,9 +1,9 @@
 /** A session server and its callers in one process, over real sockets. The tests in this folder use it. */
 import { Journal } from '../../transport/testing/journal.js';
 import { SERVER_OPTIONS, SESSION_LIMITS, type StreamEnd } from '../../transport/channel.js';
-import { GrpcServer } from '../../transport/grpc-server.js';
+import { GrpcServer } from '../../server/grpc-server.js';
 import { PeerKind } from '../../../../proto/generated/relevo/v1/session.js';
-import { PROGRAM, greetingVersions } from '../../../../core/call/versions.js';
+import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';
 import { type DialedSession, dialSession } from '../dial.js';
 import {
   emptyReply,
@@ -14,7 +14,7 @@ import {
   type Request,
   RequestKind,
   type Welcome,
-} from '../../../../core/call/frames.js';
+} from '../../../../core/session/frames.js';
 import { serveSession, type ServeLimits, type SessionConnection } from '../server.js';
 
 export const WELCOME: Welcome = {

@@ -1,4 +1,4 @@
-import { evaluateHealth, unheardState } from '../../../../runtime/rpc/admin.js';
+import { evaluateHealth, unheardState } from '../../../../runtime/rpc/admin/admin.js';
 import { healthFindings } from './cluster.js';
 
 const MIB = 1024 * 1024;

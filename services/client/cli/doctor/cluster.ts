@@ -1,23 +1,23 @@
 /** Asks the processes, and checks their clocks and the health of the cluster. */
-import { isOfCluster } from '../../../../core/call/cluster-id.js';
+import { isOfCluster } from '../../../../core/session/cluster-id.js';
 import {
   listsConflict,
   nodeListOf,
   nodeListText,
   type NodeAddress,
 } from '../../../../runtime/config/index.js';
-import { connectionCauses } from '../../../../runtime/rpc/connection-causes.js';
+import { connectionCauses } from '../../../../runtime/rpc/admin/connection-causes.js';
 import {
   healthText,
   evaluateHealth,
   unheardState,
   type ClusterView,
-} from '../../../../runtime/rpc/admin.js';
+} from '../../../../runtime/rpc/admin/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { releaseOf, normalizeVersions } from '../../../../core/call/versions.js';
-import { quotaUsageOf } from '../quota-usage.js';
+import { releaseOf, normalizeVersions } from '../../../../core/session/versions.js';
+import { quotaUsageOf } from '../cluster/quota-usage.js';
 import { ExitCode, exitCodeOfHealth } from '../exit-code.js';
-import { problemAmong } from '../compatibility.js';
+import { problemAmong } from '../cluster/compatibility.js';
 import type { StatusReader } from '../environment.js';
 import { bad, poor, well, type Finding } from './finding.js';
 

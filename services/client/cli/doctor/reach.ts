@@ -1,6 +1,6 @@
 /** Checks the way from this host to the others: their names and their ports. */
 import { lookup } from 'node:dns/promises';
-import type { Destination } from '../../../../core/call/connection-cause.js';
+import type { Destination } from '../../../../core/diagnostics/connection-cause.js';
 import { endpointText } from '../../../../runtime/config/index.js';
 import { probeCause, probePort } from '../../../../runtime/rpc/transport/port-probe.js';
 import { bad, poor, well, type Finding } from './finding.js';

@@ -1,5 +1,5 @@
-import { unheardState } from '../../../../runtime/rpc/admin.js';
-import { AdminRefused, StatusUnavailable } from '../status-client.js';
+import { unheardState } from '../../../../runtime/rpc/admin/admin.js';
+import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';
 import { TestWorld, type Ran } from '../testing/test-world.js';
 
 interface Node {

@@ -5,7 +5,7 @@
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
-import { AdminRefused, StatusUnavailable } from '../status-client.js';
+import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';
 
 /** A node that needs longer only to say its revision counts as unreachable. */
 const REVISION_MS_MAX = 5_000;

@@ -4,7 +4,7 @@ import { join, relative } from 'node:path';
 import process from 'node:process';
 import { IDENTITY, KEYS, LOG, Refused, type Steps } from '../../../../core/storage/index.js';
 import { DATA_FOLDER, dataDirectorySetting } from '../../../../runtime/config/index.js';
-import { readDirectory } from '../directory.js';
+import { readDirectory } from '../files/directory.js';
 import type { CliEnvironment } from '../environment.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
 

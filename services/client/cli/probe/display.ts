@@ -1,10 +1,10 @@
 /** The output of `relevo probe`: a line for each event, a summary, and on a terminal a last line that changes. */
-import type { KeyState, NodeName, ProbeEvent, Violation } from '../../core/probe/events.js';
-import type { WriteCounts } from '../../core/probe/ledger.js';
-import { PAUSE_MS_MIN } from '../../core/probe/pauses.js';
+import type { KeyState, NodeName, ProbeEvent, Violation } from './core/events.js';
+import type { WriteCounts } from './core/ledger.js';
+import { PAUSE_MS_MIN } from './core/pauses.js';
 import type { Invocation } from '../invocation.js';
-import { rendered } from '../printer.js';
-import { quoted } from '../shell-words.js';
+import { rendered } from '../output/printer.js';
+import { quoted } from '../prompt/shell-words.js';
 import type { Summary } from './run.js';
 
 const CLEAR_LINE = '\r\x1b[K';

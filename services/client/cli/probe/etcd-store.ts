@@ -6,10 +6,10 @@ import { metadataOf } from '../../../../runtime/rpc/login.js';
 import { dialSecurity } from '../../../../runtime/rpc/transport/security.js';
 import { openClient } from '../../../../runtime/rpc/transport/target.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import type { KeyState } from '../../core/probe/events.js';
+import type { KeyState } from './core/events.js';
 import { RelevoError, type User } from '../../index.js';
-import { keysOf } from '../../requests.js';
-import { identityOf } from '../../security.js';
+import { keysOf } from '../../library/requests.js';
+import { identityOf } from '../../library/security.js';
 import type { Settings } from '../settings.js';
 import type { Limit, ProbeStore } from './store.js';
 

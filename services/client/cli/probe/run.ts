@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
-import { ClusterChanges, type SeenNode } from '../../core/probe/cluster-changes.js';
-import type { ProbeEvent } from '../../core/probe/events.js';
-import { Ledger, type WriteCounts } from '../../core/probe/ledger.js';
-import { Pauses } from '../../core/probe/pauses.js';
+import { ClusterChanges, type SeenNode } from './core/cluster-changes.js';
+import type { ProbeEvent } from './core/events.js';
+import { Ledger, type WriteCounts } from './core/ledger.js';
+import { Pauses } from './core/pauses.js';
 import { RelevoError } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { exitCodeOf, Interrupted } from '../exit-code.js';

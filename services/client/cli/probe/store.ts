@@ -1,5 +1,5 @@
 /** The three requests of a probe, and their form in the client library. */
-import type { KeyState } from '../../core/probe/events.js';
+import type { KeyState } from './core/events.js';
 import type { RelevoClient } from '../../index.js';
 
 export interface Limit {

@@ -8,7 +8,7 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../../core/call/frames.js';
+} from '../../../../core/session/frames.js';
 import { encode } from '../../../../core/protobuf/index.js';
 import { nodeId, term } from '../../../../core/raft/index.js';
 import { Storage, type DiskCompletion } from '../../../../core/storage/index.js';

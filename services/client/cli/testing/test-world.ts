@@ -1,9 +1,9 @@
 /** The `CliEnvironment` for tests: a node in memory, and outputs that the test can read. */
 import { Relevo } from '../../index.js';
 import { runCli, type Terminal } from '../run-cli.js';
-import { VERBS } from '../verbs/index.js';
+import { VERBS } from '../commands/index.js';
 import type { Failover } from '../../../../proto/generated/relevo/v1/status.js';
-import { evaluateHealth, type ReportedNode } from '../../../../runtime/rpc/admin.js';
+import { evaluateHealth, type ReportedNode } from '../../../../runtime/rpc/admin/admin.js';
 import type {
   HashKeysRequest,
   HashKeysResponse,
@@ -11,10 +11,10 @@ import type {
   MemberList,
   TransferLeadershipResponse,
 } from '../../../../proto/generated/relevo/v1/admin.js';
-import { PROGRAM } from '../../../../core/call/versions.js';
+import { PROGRAM } from '../../../../core/session/versions.js';
 import type { ExitCode } from '../exit-code.js';
-import { StatusUnavailable } from '../status-client.js';
-import type { Verb } from '../verb.js';
+import { StatusUnavailable } from '../cluster/status-client.js';
+import type { Verb } from '../command.js';
 import type { Output, CliEnvironment } from '../environment.js';
 import { MemoryNode } from './memory-node.js';
 

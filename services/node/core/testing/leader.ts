@@ -4,15 +4,15 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../../core/call/frames.js';
+} from '../../../../core/session/frames.js';
 import { encodeCommand, Store, type AuthChange } from '../../../../core/kv/index.js';
 import { nodeId } from '../../../../core/raft/index.js';
 import { LeaderDuties, type LeaderConfig } from '../../../leader/core/index.js';
 import type { AuditRecord, Ports, Report } from '../ports.js';
-import { acceptProposals } from '../proposals.js';
+import { acceptProposals } from '../../../leader/core/proposals.js';
 import { CLIENT_BOUNDS, ReplicaCounters, type ReplicaConfig } from '../replica-config.js';
-import type { RequestContext } from '../request-context.js';
-import { RequestHandler } from '../request-handler.js';
+import type { RequestContext } from '../requests/request-context.js';
+import { RequestHandler } from '../requests/request-handler.js';
 
 export const WHOLE_HISTORY = { revisions: Infinity, sparedMs: 0, bytesMax: Infinity, recentMs: 0 };
 const LEADER = { sessionTimeoutMs: 60_000, history: WHOLE_HISTORY } as LeaderConfig;

@@ -10,7 +10,7 @@ import {
   type Consistency,
   type HealthPage,
   type Probe,
-} from '../../core/health-checks.js';
+} from '../core/health-endpoints.js';
 import { failureOf } from '../errors.js';
 import type { ApiCall } from '../handler.js';
 import { OpenCall } from '../open-call.js';

@@ -4,8 +4,8 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { WebSocketServer } from 'ws';
-import type { GrpcServer } from '../../../../runtime/rpc/transport/grpc-server.js';
-import { requestShape } from '../../../../runtime/rpc/transport/shapes.js';
+import type { GrpcServer } from '../../../../runtime/rpc/server/grpc-server.js';
+import { requestShape } from '../../../../runtime/rpc/limits/shapes.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '../../../../runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
 import { answerCall, refusal } from './calls.js';

@@ -3,8 +3,8 @@ import { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { guardListeners, requestErrors } from '../../../../runtime/rpc/request-errors.js';
-import { CallMemory } from '../../../../runtime/rpc/transport/call-memory.js';
-import { placeOf } from '../../../../runtime/rpc/transport/connection-limit.js';
+import { CallMemory } from '../../../../runtime/rpc/limits/call-memory.js';
+import { placeOf } from '../../../../runtime/rpc/limits/connection-limit.js';
 import { answerCall, type Exchange } from './calls.js';
 import { writePieces, type Failure, type Output, type StalledReaders } from './responses.js';
 

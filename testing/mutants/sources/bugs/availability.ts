@@ -20,7 +20,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
   {
     name: 'leases-wait-for-all',
     what: 'A new cluster refuses leases until all of its members have met.',
-    file: 'services/node/core/request-handler.ts',
+    file: 'services/node/core/requests/request-handler.ts',
     edits: [
       {
         text: 'const { session, sequence, lowestAwaited, caller = ANONYMOUS } = request;',
@@ -31,24 +31,24 @@ export const AVAILABILITY: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'services/node/core/request-handler.test.ts',
+      file: 'services/node/core/requests/request-handler.test.ts',
       name: 'a lease outlives an election, and a new cluster grants it at once',
     },
   },
   {
     name: 'operators-do-not-wait',
     what: 'Calls of operators fail while an election runs.',
-    file: 'services/proxy/ask-leader.ts',
+    file: 'services/proxy/process/ask-leader.ts',
     edits: [{ text: 'waiting >= WAITING_MAX', replacement: 'true' }],
     test: {
-      file: 'testing/cluster/interruptions.long.test.ts',
+      file: 'testing/end-to-end/commands/interruptions.long.test.ts',
       name: 'calls of operators wait for the next leader',
     },
   },
   {
     name: 'stop-cancels-watches',
     what: "A proxy that stops cancels the watches of etcd's clients, which then do not go on at another proxy.",
-    file: 'services/proxy/core/api/watch-stream.ts',
+    file: 'services/proxy/api/core/watches/watch-stream.ts',
     edits: [
       {
         text: "this.#close(failureWith('watch-interrupted', message));",
@@ -58,14 +58,14 @@ export const AVAILABILITY: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'testing/cluster/interruptions.long.test.ts',
+      file: 'testing/end-to-end/commands/interruptions.long.test.ts',
       name: 'a proxy that stops ends the stream of an etcd watch, and does not cancel the watch',
     },
   },
   {
     name: 'postponed-writes-fail',
     what: 'A new leader with users refuses the writes that it has no room to postpone.',
-    file: 'services/node/core/request-handler.ts',
+    file: 'services/node/core/requests/request-handler.ts',
     edits: [
       {
         text: "notDone(origin, 'leader-changed', message)",
@@ -73,7 +73,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'services/node/core/request-handler.test.ts',
+      file: 'services/node/core/requests/request-handler.test.ts',
       name: 'keeps only so many, and has the others sent again',
     },
   },
@@ -83,14 +83,14 @@ export const AVAILABILITY: readonly SourceBug[] = [
     file: 'services/proxy/core/types.ts',
     edits: [{ text: 'detourPatienceMs: 400', replacement: 'detourPatienceMs: 1_500' }],
     test: {
-      file: 'simulator/cluster/availability.long.test.ts',
+      file: 'simulator/cluster/experiments/availability.long.test.ts',
       name: 'five nodes, of which only the last receives from the proxy',
     },
   },
   {
     name: 'unlimited-sessions',
     what: 'The cluster opens any number of sessions.',
-    file: 'services/node/core/session-requests.ts',
+    file: 'services/node/core/requests/session-requests.ts',
     edits: [
       {
         text: 'hasRoom(open, sessionsMax)',
@@ -98,7 +98,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'services/node/core/request-handler.test.ts',
+      file: 'services/node/core/requests/request-handler.test.ts',
       name: 'sessions in all, those that are being opened included',
     },
   },
@@ -115,7 +115,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
   {
     name: 'base64-in-a-loop',
     what: 'A loop in JavaScript encodes binary values, and blocks the node.',
-    file: 'core/kv/base64.ts',
+    file: 'core/kv/text/base64.ts',
     edits: [
       {
         text: 'return btoa(bytes);',
@@ -129,17 +129,17 @@ export const AVAILABILITY: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'core/kv/base64.test.ts',
+      file: 'core/kv/text/base64.test.ts',
       name: 'a large value takes about as much processor time as with btoa',
     },
   },
   {
     name: 'snapshot-slices-in-lines',
     what: 'A slice of a snapshot has a limit in lines, but none in bytes.',
-    file: 'core/storage/snapshots.ts',
+    file: 'core/storage/snapshot/snapshots.ts',
     edits: [{ text: 'next(asked, CHARS)', replacement: 'next(asked, Infinity)' }],
     test: {
-      file: 'core/storage/log-memory.test.ts',
+      file: 'core/storage/log/log-memory.test.ts',
       name: 'a slice of a snapshot is bounded in bytes, however long its lines are',
     },
   },
@@ -156,12 +156,12 @@ export const AVAILABILITY: readonly SourceBug[] = [
   {
     name: 'emfile-fails-the-disk',
     what: 'A lack of file descriptors counts as a failed disk.',
-    file: 'services/node/process/disk.ts',
+    file: 'services/node/process/files/disk.ts',
     edits: [
       { text: 'if (!isOutOfDescriptors(error)) return failure;', replacement: 'return failure;' },
     ],
     test: {
-      file: 'services/node/process/disk.test.ts',
+      file: 'services/node/process/files/disk.test.ts',
       name: 'without a file descriptor an operation waits until there is one, and fails nothing',
     },
   },

@@ -16,7 +16,7 @@ export const ETCD_API: readonly SourceBug[] = [
   {
     name: 'progress-ahead-of-events',
     what: 'A stream reports the newest revision of the cluster as its progress, although a watch is behind.',
-    file: 'services/proxy/core/api/watch-progress.ts',
+    file: 'services/proxy/api/core/watches/watch-progress.ts',
     edits: [
       {
         text: 'this.#answer(round.limit);',
@@ -29,7 +29,7 @@ export const ETCD_API: readonly SourceBug[] = [
   {
     name: 'progress-behind-events',
     what: 'A stream reports the revision of its slowest watch, although another has sent later events.',
-    file: 'services/proxy/core/api/watch-progress.ts',
+    file: 'services/proxy/api/core/watches/watch-progress.ts',
     edits: [
       { text: 'round.chooseLimit(begun, responses.newest);', replacement: 'void begun;' },
       { text: 'revision < responses.newest || ', replacement: '' },
@@ -39,7 +39,7 @@ export const ETCD_API: readonly SourceBug[] = [
   {
     name: 'full-stream-stalls-watch',
     what: 'A watch gets no credit for the message that fills its stream, so it stops after a few of them.',
-    file: 'services/proxy/core/api/watch-stream.ts',
+    file: 'services/proxy/api/core/watches/watch-stream.ts',
     edits: [
       {
         text: 'this.#ports.taken(watch.callId);',
@@ -51,7 +51,7 @@ export const ETCD_API: readonly SourceBug[] = [
   {
     name: 'revision-sent-in-pieces',
     what: 'The parts of a large revision reach the client as separate responses.',
-    file: 'services/proxy/core/api/served-watch.ts',
+    file: 'services/proxy/api/core/watches/served-watch.ts',
     edits: [
       {
         text: 'update.fragment ? update.revision - 1 : update.revision',
@@ -63,42 +63,42 @@ export const ETCD_API: readonly SourceBug[] = [
   {
     name: 'fragments-too-large',
     what: 'A fragment has more events than fit into it.',
-    file: 'services/proxy/core/api/watch-updates.ts',
+    file: 'services/proxy/api/core/watches/watch-updates.ts',
     edits: [{ text: 'bytes + event.length >= bytesMax', replacement: 'bytes > bytesMax' }],
     test: WATCHES,
   },
   {
     name: 'unread-events-count-forever',
     what: 'What a client has not read still counts after its stream has ended.',
-    file: 'services/proxy/core/api/watch-stream.ts',
+    file: 'services/proxy/api/core/watches/watch-stream.ts',
     edits: [{ text: 'this.#backlog.clear();', replacement: '' }],
     test: WATCHES,
   },
   {
     name: 'lock-won-out-of-turn',
     what: 'The candidates are ordered by their keys, and not by their age.',
-    file: 'services/proxy/core/api/ownership.ts',
+    file: 'services/proxy/api/core/ownership.ts',
     edits: [{ text: 'SortTarget.CREATE', replacement: 'SortTarget.KEY' }],
     test: LOCKS,
   },
   {
     name: 'cancelled-candidate-stays',
     what: 'The request that deletes the key of a cancelled candidate is cancelled too.',
-    file: 'services/proxy/core/api/ownership.ts',
+    file: 'services/proxy/api/core/ownership.ts',
     edits: [{ text: '{ key } }] }, true);', replacement: '{ key } }] });' }],
     test: LOCKS,
   },
   {
     name: 'candidate-not-woken',
     what: 'A candidate misses the first change after its read, and waits forever.',
-    file: 'services/proxy/core/api/ownership.ts',
+    file: 'services/proxy/api/core/ownership.ts',
     edits: [{ text: 'startRevision: revision + 1', replacement: 'startRevision: revision + 2' }],
     test: LOCKS,
   },
   {
     name: 'observer-misses-values',
     what: 'Observe sends each leader, but not its new values.',
-    file: 'services/proxy/core/api/ownership.ts',
+    file: 'services/proxy/api/core/ownership.ts',
     edits: [
       {
         text: 'leader !== undefined && kv?.key !== leader.key) continue;',
@@ -111,28 +111,28 @@ export const ETCD_API: readonly SourceBug[] = [
   {
     name: 'guesses-do-not-wait',
     what: 'In front of etcd, the next login does not wait after a wrong password.',
-    file: 'services/proxy/core/api/logins.ts',
+    file: 'services/proxy/api/core/logins.ts',
     edits: [{ text: 'done(turn, wasWrong, now)', replacement: 'done(turn, false, now)' }],
     test: LOGINS,
   },
   {
     name: 'cancelled-guess-not-counted',
     what: 'A guesser can cancel a login before it counts as wrong.',
-    file: 'services/proxy/core/api/logins.ts',
+    file: 'services/proxy/api/core/logins.ts',
     edits: [{ text: 'request, true);', replacement: 'request, false);' }],
     test: LOGINS,
   },
   {
     name: 'own-login-not-renewed',
     what: 'The proxy logs in at etcd only once.',
-    file: 'services/proxy/core/over-etcd/own-user.ts',
+    file: 'services/proxy/backends/etcd/core/own-user.ts',
     edits: [{ text: 'this.#token === token', replacement: "this.#token === ''" }],
     test: LOGINS,
   },
   {
     name: 'login-outlives-password',
     what: 'A login goes on after the password is set again.',
-    file: 'core/kv/auth.ts',
+    file: 'core/kv/auth/auth.ts',
     edits: [{ text: " || change === 'set-password';", replacement: ';' }],
     test: LOGINS,
   },

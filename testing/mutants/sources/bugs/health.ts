@@ -5,7 +5,7 @@ export const HEALTH: readonly SourceBug[] = [
   {
     name: 'refused-node-healthy',
     what: 'A node does not report that its peers refuse it.',
-    file: 'services/node/core/node-health.ts',
+    file: 'services/node/core/health/node-health.ts',
     edits: [
       {
         text: 'if (first === undefined || admitted + 1 > voters / 2) return null;',
@@ -53,14 +53,14 @@ export const HEALTH: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'testing/cluster/health.long.test.ts',
+      file: 'testing/end-to-end/failover/health.long.test.ts',
       name: 'a killed leader is reported, however long the election takes',
     },
   },
   {
     name: 'doctor-needs-endpoints',
     what: 'doctor asks RELEVO_ENDPOINTS even on a host that has only NODES.',
-    file: 'services/client/cli/verbs/doctor.ts',
+    file: 'services/client/cli/commands/doctor.ts',
     edits: [
       {
         text: 'addresses: nodes.map(({ host, port }) => endpointText(host, port)),',
@@ -68,14 +68,14 @@ export const HEALTH: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'testing/cluster/doctor.long.test.ts',
+      file: 'testing/end-to-end/commands/doctor.long.test.ts',
       name: 'the settings that a proxy has are enough, with TLS as well',
     },
   },
   {
     name: 'doctor-skips-clocks',
     what: 'doctor does not check the clocks if the cluster uses TLS.',
-    file: 'services/client/cli/verbs/doctor.ts',
+    file: 'services/client/cli/commands/doctor.ts',
     edits: [
       {
         text: 'answerFindings({ targets, expected }',
@@ -88,7 +88,7 @@ export const HEALTH: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'testing/cluster/doctor.long.test.ts',
+      file: 'testing/end-to-end/commands/doctor.long.test.ts',
       name: 'the settings that a proxy has are enough, with TLS as well',
     },
   },
@@ -101,7 +101,7 @@ export const HEALTH: readonly SourceBug[] = [
       { text: 'key_file:', replacement: '# key_file:' },
     ],
     test: {
-      file: 'testing/ops/scrape.long.test.ts',
+      file: 'testing/end-to-end/monitoring/scrape.long.test.ts',
       name: 'scrape-tls.yml reads the metrics of a cluster that is with certificates',
     },
   },
@@ -111,14 +111,14 @@ export const HEALTH: readonly SourceBug[] = [
     file: 'runtime/telemetry/http.ts',
     edits: [{ text: '!HEALTH_PATHS.has(path) && isRefused', replacement: 'isRefused' }],
     test: {
-      file: 'testing/security/who-may-connect.test.ts',
+      file: 'testing/end-to-end/security/who-may-connect.test.ts',
       name: 'tells nobody whether the process is healthy, and nothing else',
     },
   },
   {
     name: 'old-term-in-watch',
     what: 'A watch that repeats old events gets them with the term of that time.',
-    file: 'services/proxy/core/api/watch-responses.ts',
+    file: 'services/proxy/api/core/watches/watch-responses.ts',
     edits: [
       {
         text: '[this.#encode(fields, revision), ...events]',
@@ -127,7 +127,7 @@ export const HEALTH: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'services/proxy/core/api/watch-stream.test.ts',
+      file: 'services/proxy/api/core/watches/watch-stream.test.ts',
       name: 'watches share equal events, and each response has the current term',
     },
   },

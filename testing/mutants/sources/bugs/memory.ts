@@ -5,7 +5,7 @@ export const MEMORY: readonly SourceBug[] = [
   {
     name: 'unary-answer-collected-first',
     what: 'The proxy collects a whole answer before it checks the size.',
-    file: 'services/proxy/dashboard/answer-limit.ts',
+    file: 'dashboard/server/answer-limit.ts',
     edits: [
       {
         text: 'reply.outcome === Outcome.ok &&',
@@ -13,34 +13,34 @@ export const MEMORY: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'services/proxy/dashboard/answer-limit.test.ts',
+      file: 'dashboard/server/answer-limit.test.ts',
       name: 'an answer that is too long is refused and cancelled as soon as it is, and the rest is dropped',
     },
   },
   {
     name: 'unlimited-timeout',
     what: 'A request may wait for 49 days.',
-    file: 'core/call/frames.ts',
+    file: 'core/session/frames.ts',
     edits: [{ text: 'ownMs, max)', replacement: 'ownMs, Infinity)' }],
     test: {
-      file: 'services/node/core/request-handler.test.ts',
+      file: 'services/node/core/requests/request-handler.test.ts',
       name: 'no read waits for longer than ten minutes',
     },
   },
   {
     name: 'abandoned-range-stays',
     what: 'A range that nobody reads keeps old versions until its timeout.',
-    file: 'services/node/core/long-ranges.ts',
+    file: 'services/node/core/reads/long-ranges.ts',
     edits: [{ text: 'Math.min(read.dueAt, movedAt + stallMsOf(read))', replacement: 'read.dueAt' }],
     test: {
-      file: 'services/node/core/long-ranges.test.ts',
+      file: 'services/node/core/reads/long-ranges.test.ts',
       name: 'one whose parts nobody takes is ended, and lets the history go',
     },
   },
   {
     name: 'waiting-reads-scanned',
     what: 'Each event checks all reads that wait for a revision.',
-    file: 'services/node/core/reads.ts',
+    file: 'services/node/core/reads/pending-reads.ts',
     edits: [
       {
         text: 'if (first !== undefined && first.key <= revision) return this.#takeWaiter(first.item);',
@@ -50,26 +50,26 @@ export const MEMORY: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'services/node/core/reads.test.ts',
+      file: 'services/node/core/reads/pending-reads.test.ts',
       name: 'an event does not check the reads that wait for a later revision',
     },
   },
   {
     name: 'log-file-decoded-at-once',
     what: 'A restart decodes each log file at once, and keeps it as one piece.',
-    file: 'core/storage/scan.ts',
+    file: 'core/storage/log/scan.ts',
     edits: [
       { text: 'const BLOCK_BYTES = 256 * 1024;', replacement: 'const BLOCK_BYTES = Infinity;' },
     ],
     test: {
-      file: 'core/storage/log-memory.test.ts',
+      file: 'core/storage/log/log-memory.test.ts',
       name: 'a start keeps the log in pieces that can be let go one by one',
     },
   },
   {
     name: 'backup-decoded-at-once',
     what: 'A backup or snapshot is decoded into one string, which fails above 512 MiB.',
-    file: 'core/storage/line-file.ts',
+    file: 'core/storage/snapshot/line-file.ts',
     edits: [
       {
         text: 'feed(bytes: Uint8Array): void {',
@@ -83,24 +83,24 @@ export const MEMORY: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'core/storage/backup.test.ts',
+      file: 'core/storage/snapshot/backup.test.ts',
       name: 'the reader keeps only the last line, so a file may be larger than any string',
     },
   },
   {
     name: 'large-change-to-all-at-once',
     what: 'A node sends a large change to hundreds of watches in one event.',
-    file: 'services/node/core/watch-feed.ts',
+    file: 'services/node/core/watches/watch-feed.ts',
     edits: [{ text: 'Math.max(1, bytes / MESSAGE_BYTES)', replacement: '1' }],
     test: {
-      file: 'services/node/core/watches.test.ts',
+      file: 'services/node/core/watches/watches.test.ts',
       name: 'get a large value a few at a time',
     },
   },
   {
     name: 'late-entries-kept',
     what: 'Entries that become durable after their snapshot stay in memory.',
-    file: 'services/node/core/snapshots.ts',
+    file: 'services/node/core/apply/snapshots.ts',
     edits: [{ text: 'raft.durableIndex < keepAfter', replacement: 'false' }],
     test: {
       file: 'services/node/core/raft-driver.test.ts',

@@ -10,7 +10,7 @@ export const OVER_ETCD: readonly SourceBug[] = [
   {
     name: 'applied-again-after-recall',
     what: 'If the read that rebuilds a lost answer is lost too, the write is sent with a new guard.',
-    file: 'services/proxy/core/once/records.ts',
+    file: 'services/proxy/backends/etcd/core/exactly-once/records.ts',
     edits: [
       {
         text: 'const { result } = yield* repeat({ method: TXN, token, message: recall.reads });',
@@ -23,14 +23,14 @@ export const OVER_ETCD: readonly SourceBug[] = [
   {
     name: 'forged-record-believed',
     what: 'A record has only the number of its write, which any writer of etcd can guess.',
-    file: 'services/proxy/core/once/records.ts',
+    file: 'services/proxy/backends/etcd/core/exactly-once/records.ts',
     edits: [{ text: 'this.#ports.sign(`${name} ${branch}`)', replacement: '`${name} ${branch}`' }],
     test: SIMULATOR,
   },
   {
     name: 'one-put-fails-its-batch',
     what: 'If etcd refuses a batch that is sent again, the outcome of all its puts is unknown.',
-    file: 'services/proxy/core/once/records.ts',
+    file: 'services/proxy/backends/etcd/core/exactly-once/records.ts',
     edits: [{ text: 'yield* this.#fence(write, state, wasLost)', replacement: 'UNKNOWN' }],
     test: SIMULATOR,
   },

@@ -38,14 +38,14 @@ export const WRITES: readonly SourceBug[] = [
     file: 'runtime/config/client.ts',
     edits: [{ text: 'folderCluster(join(folder, DATA_FOLDER))', replacement: "{ type: 'none' }" }],
     test: {
-      file: 'runtime/config/folder-cluster.test.ts',
+      file: 'runtime/config/sources/folder-cluster.test.ts',
       name: 'uses the cluster that runs in its folder, and checks its id',
     },
   },
   {
     name: 'aborted-put-sent',
     what: 'The client sends a put whose signal is already aborted.',
-    file: 'services/client/calls.ts',
+    file: 'services/client/library/calls.ts',
     edits: [
       {
         text: 'if (signal?.aborted) return Promise.reject(neverSent(requestId));',
@@ -53,16 +53,16 @@ export const WRITES: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'services/client/signals.test.ts',
+      file: 'services/client/library/signals.test.ts',
       name: 'nothing is sent, and it was not done',
     },
   },
   {
     name: 'json-loses-quotes',
     what: 'The prompt removes the quotes inside a word.',
-    file: 'services/client/cli/shell-words.ts',
+    file: 'services/client/cli/prompt/shell-words.ts',
     edits: [{ text: ': bareWord(line, from)', replacement: ': shellWord(line, from)' }],
-    test: { file: 'services/client/cli/shell-words.test.ts', name: 'set json {"a":1}' },
+    test: { file: 'services/client/cli/prompt/shell-words.test.ts', name: 'set json {"a":1}' },
   },
   {
     name: 'start-ignores-environment',
@@ -79,7 +79,7 @@ export const WRITES: readonly SourceBug[] = [
   {
     name: 'service-link-as-setting',
     what: 'PROXY_PORT=tcp://... from Kubernetes is read as a setting.',
-    file: 'runtime/config/names.ts',
+    file: 'runtime/config/sources/names.ts',
     edits: [{ text: "if (name.endsWith('_PORT'))", replacement: 'if (false)' }],
     test: { file: 'runtime/config/config.test.ts', name: 'are ignored, with a remark' },
   },

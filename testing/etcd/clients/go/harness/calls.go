@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// The types are those of testing/harness/clients/go-store.ts.
+// The types are those of testing/fault-injection/clients/go-store.ts.
 type request struct {
 	ID        int
 	TimeoutMs int

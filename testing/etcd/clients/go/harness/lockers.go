@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
 
-// The same names and steps as in testing/harness/procedures/locks.ts.
+// The same names and steps as in testing/fault-injection/procedures/locks.ts.
 const (
 	lockName      = "lock"
 	fencedKey     = "fenced"

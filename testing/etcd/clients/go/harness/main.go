@@ -1,4 +1,4 @@
-// Package main is etcd's Go client for testing/harness. It ends when its standard input is closed.
+// Package main is etcd's Go client for testing/fault-injection. It ends when its standard input is closed.
 //
 //	harness calls ENDPOINTS
 //	harness holders ENDPOINTS CLIENTS TTL

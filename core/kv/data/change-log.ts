@@ -1,0 +1,234 @@
+/**
+ * All changes from the compacted revision on, ordered by revision and sub-revision. Compaction uses it to find what to remove, the size of
+ * the history is computed from it, and watches read their changes here.
+ */
+import { Column } from './column.js';
+import { isTombstone, type Item, type Items } from './item.js';
+import { KeyIndex } from './key-index.js';
+import { startOf } from './history-position.js';
+import { firstPlace } from './search.js';
+import type { Handle } from './slabs.js';
+import { dataBytesOf } from './stored-pair.js';
+import type { ByteString, ChangesRead, HistoryChange, HistoryPosition } from '../types.js';
+import { unitsOf, type WorkCounter } from '../work.js';
+
+/** Approximate size of an entry in this log, and of a version without key and value, in bytes. */
+export const BYTES_OF_ENTRY = 32;
+export const BYTES_OF_VERSION = 104;
+/** Fewer keys are sorted again for each read. */
+const SORTED_KEPT_FROM = 256;
+
+/** The key that changed, or all the keys that one large deletion removed. */
+export type Changed = Handle | KeyIndex;
+
+export class ChangeLog {
+  readonly #items: Items;
+  /** The item that changed, or 0 for a tree. `#revisions` and `#subs` have the revision and the sub-revision at the same position. */
+  readonly #changed = new Column();
+  /** By position. */
+  readonly #trees = new Map<number, KeyIndex>();
+  readonly #revisions = new Column();
+  readonly #subs = new Column();
+  /** For each change: how many bytes a compaction up to it frees, in total since the log began. */
+  readonly #freed = new Column();
+  #first = 0;
+  #freedInAll = 0;
+  /** Compacted changes are no longer counted, even if they are not removed yet. */
+  #freedByCompaction = 0;
+  /** What the changes before `#first` have freed. */
+  #freedByRemoval = 0;
+  /** The keys of the last sub-revision with several entries that was read. A watch reads a large one in many parts. */
+  #sorted: { revision: number; sub: number; items: KeyIndex } | null = null;
+
+  constructor(items: Items) {
+    this.#items = items;
+  }
+
+  /** Adds a put. `superseded` is the number of bytes of the pair before it; 0 if the key did not exist. */
+  addPut(item: Handle, revision: number, sub: number, superseded: number): void {
+    this.#add(item, revision, sub, superseded === 0 ? 0 : BYTES_OF_VERSION + superseded, 1);
+  }
+
+  /** Adds the deletion of one or many keys, whose pairs had so many bytes. */
+  addDeletion(deleted: Changed, revision: number, sub: number, bytes: number): void {
+    const keys = deleted instanceof KeyIndex ? deleted.size : 1;
+    this.#add(deleted, revision, sub, bytes + 2 * BYTES_OF_VERSION * keys, keys);
+  }
+
+  #add(changed: Changed, revision: number, sub: number, bytes: number, keys: number): void {
+    this.#freedInAll += BYTES_OF_ENTRY * keys + bytes;
+    if (changed instanceof KeyIndex) this.#trees.set(this.#changed.length, changed);
+    this.#changed.push(changed instanceof KeyIndex ? 0 : changed);
+    this.#revisions.push(revision);
+    this.#subs.push(sub);
+    this.#freed.push(this.#freedInAll);
+  }
+
+  /** Approximately how many bytes a compaction of all changes would free. */
+  get bytes(): number {
+    return this.#freedInAll - this.#freedByCompaction;
+  }
+
+  compact(revision: number): void {
+    this.#freedByCompaction = this.#freedUpTo(revision);
+  }
+
+  /** The share of the revisions from `first` to `last` in what a compaction frees, in bytes. */
+  bytesBetween(first: number, last: number): number {
+    return first > last ? 0 : this.#freedUpTo(last) - this.#freedUpTo(first - 1);
+  }
+
+  /** The lowest revision after which the changes have at most `bytes`; 0 if all have. */
+  revisionLeaving(bytes: number): number {
+    const wanted = this.#freedInAll - bytes;
+    return wanted <= this.#freedByCompaction ? 0 : this.#revisionFreeing(wanted);
+  }
+
+  /** The lowest revision after which the changes up to `last` have at most `bytes`; 0 if all have that are not removed. */
+  revisionHolding(bytes: number, last: number): number {
+    const wanted = this.#freedUpTo(last) - bytes;
+    return wanted <= this.#freedByRemoval ? 0 : this.#revisionFreeing(wanted);
+  }
+
+  #revisionFreeing(bytes: number): number {
+    const isEnough = (at: number): boolean => this.#freed.get(at) >= bytes;
+    const { length } = this.#freed;
+    return this.#first < length
+      ? this.#revisions.get(firstPlace(this.#first, length - 1, isEnough))
+      : 0;
+  }
+
+  #freedUpTo(revision: number): number {
+    const place = this.#placeAfter(revision);
+    return place > this.#first ? this.#freed.get(place - 1) : this.#freedByRemoval;
+  }
+
+  /** The oldest change, if it is not newer than `revision`. */
+  oldest(revision: number): Changed | undefined {
+    return this.oldestRevision <= revision ? this.#changedAt(this.#first) : undefined;
+  }
+
+  /** The revision of the oldest change. Infinity: there is none. */
+  get oldestRevision(): number {
+    return this.#revisionAt(this.#first);
+  }
+
+  removeOldest(): void {
+    if (this.#sorted?.revision === this.oldestRevision) this.#sorted = null;
+    this.#trees.delete(this.#first);
+    this.#freedByRemoval = this.#freed.get(this.#first++);
+    for (const column of [this.#changed, this.#revisions, this.#subs, this.#freed])
+      column.dropBefore(this.#first);
+  }
+
+  /** The number of entries after this revision. */
+  countAfter(revision: number): number {
+    return this.#revisions.length - this.#placeAfter(revision);
+  }
+
+  /** By how many keys [from, to) has grown since this revision. It visits each entry after it. */
+  growthAfter(revision: number, from: ByteString, to: ByteString | null): number {
+    const items = this.#items;
+    let growth = 0;
+    for (let at = this.#placeAfter(revision); at < this.#revisions.length; at++) {
+      const changed = this.#changedAt(at);
+      if (changed instanceof KeyIndex) growth -= changed.count(from, to);
+      else if (
+        items.compare(changed, from) >= 0 &&
+        (to === null || items.compare(changed, to) < 0)
+      ) {
+        const [item, changedAt] = [items.get(changed), this.#revisions.get(at)];
+        growth +=
+          Number(item.asOf(changedAt) !== undefined) -
+          Number(item.asOf(changedAt - 1) !== undefined);
+      }
+    }
+    return growth;
+  }
+
+  /**
+   * Reads the changes from `place` on, in order, up to revision `newest`: at least one if there is one, and then as many as
+   * fit into `units` of work.
+   */
+  read(place: HistoryPosition, newest: number, work: WorkCounter, units: number): ChangesRead {
+    const changes: HistoryChange[] = [];
+    const end = work.total + units;
+    for (let at = this.#placeFrom(place.revision, place.sub); ;) {
+      const revision = this.#revisionAt(at);
+      if (revision > newest) break;
+      const sub = this.#subs.get(at);
+      const isStart = revision !== changes.at(-1)?.pair.modRevision;
+      if (isStart && work.total >= end && changes.length > 0)
+        return { changes, next: startOf(revision) };
+      const isAlone = this.#revisionAt(at + 1) !== revision || this.#subs.get(at + 1) !== sub;
+      const after = isAlone ? at + 1 : this.#placeFrom(revision, sub + 1);
+      const from = revision === place.revision && sub === place.sub ? place.key : '';
+      for (const item of this.#itemsOf(at, after, from)) {
+        if (work.total >= end && changes.length > 0) {
+          return { changes, next: { revision, sub, key: item.key } };
+        }
+        const change = changeOf(item, revision, sub);
+        const { pair, previous } = change;
+        work.total +=
+          1 + unitsOf(dataBytesOf(pair) + (previous === null ? 0 : dataBytesOf(previous)));
+        changes.push(change);
+      }
+      at = after;
+    }
+    return { changes, next: startOf(Math.max(place.revision, newest + 1)) };
+  }
+
+  /** The keys of the entries [at, after), which are one sub-revision, in order from `key` on. */
+  *#itemsOf(at: number, after: number, key: string): Generator<Item> {
+    const changed = after === at + 1 ? this.#changedAt(at) : this.#sort(at, after);
+    if (!(changed instanceof KeyIndex)) {
+      if (this.#items.compare(changed, key) >= 0) yield this.#items.get(changed);
+      return;
+    }
+    const walk = changed.walk(key, null);
+    while (walk.id !== undefined) {
+      yield this.#items.get(walk.id);
+      walk.advance();
+    }
+  }
+
+  /** A tree is always alone in its sub-revision, so these entries are single keys. */
+  #sort(first: number, after: number): KeyIndex {
+    const [revision, sub] = [this.#revisions.get(first), this.#subs.get(first)];
+    if (this.#sorted?.revision === revision && this.#sorted.sub === sub) return this.#sorted.items;
+    const items = new KeyIndex(this.#items);
+    for (let at = first; at < after; at++) {
+      const id = this.#changed.get(at);
+      items.set(this.#items.keyOf(id), id);
+    }
+    if (items.size >= SORTED_KEPT_FROM) this.#sorted = { revision, sub, items };
+    return items;
+  }
+
+  #changedAt(at: number): Changed {
+    return this.#changed.get(at) || (this.#trees.get(at) as KeyIndex);
+  }
+
+  /** Infinity after the last change. */
+  #revisionAt(at: number): number {
+    return at < this.#revisions.length ? this.#revisions.get(at) : Infinity;
+  }
+
+  /** The place of the first change that is not before this revision and sub-revision. */
+  #placeFrom(revision: number, sub: number): number {
+    return firstPlace(this.#first, this.#revisions.length, (at) => {
+      const other = this.#revisions.get(at);
+      return other === revision ? this.#subs.get(at) >= sub : other > revision;
+    });
+  }
+
+  #placeAfter(revision: number): number {
+    return this.#placeFrom(revision, Infinity);
+  }
+}
+
+function changeOf(item: Item, revision: number, sub: number): HistoryChange {
+  const at = item.placeOf(revision);
+  const before = at > 0 ? item.versionAt(at - 1) : null;
+  return { pair: item.versionAt(at), previous: before && isTombstone(before) ? null : before, sub };
+}

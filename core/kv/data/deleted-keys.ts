@@ -1,0 +1,66 @@
+/**
+ * The deleted keys whose versions are still in the history. A large deletion adds all its keys at once, as the tree that
+ * was cut out of the current keys. So it does not have to move a million keys from one tree to another.
+ */
+import type { KeyIndex, Walk } from './key-index.js';
+import type { Handle } from './slabs.js';
+import type { ByteString } from '../types.js';
+
+/** A deletion keeps its tree if it has this many keys for each tree that is kept already. So there are never many. */
+const KEYS_PER_TREE = 16;
+
+export class DeletedKeys {
+  readonly #single: KeyIndex;
+  /** The keys of large deletions. Some may exist again, and some may be in several trees, with the same item. */
+  readonly #trees = new Set<KeyIndex>();
+  /** Most states have no deleted keys, and then nothing has to be looked up here. */
+  isEmpty: boolean;
+
+  constructor(keys: KeyIndex) {
+    this.#single = keys;
+    this.isEmpty = keys.size === 0;
+  }
+
+  keepsTree(keys: number): boolean {
+    return keys > KEYS_PER_TREE * this.#trees.size;
+  }
+
+  add(key: ByteString, id: Handle): void {
+    this.#single.set(key, id);
+    this.isEmpty = false;
+  }
+
+  addTree(items: KeyIndex): void {
+    this.#trees.add(items);
+    this.isEmpty = false;
+  }
+
+  /** Removes a key that exists again, or whose history has been compacted. */
+  delete(key: ByteString): void {
+    this.#single.delete(key);
+    this.isEmpty = this.#single.size + this.#trees.size === 0;
+  }
+
+  /** Removes the tree of a deletion that has been compacted. */
+  deleteTree(items: KeyIndex): void {
+    this.#trees.delete(items);
+    this.isEmpty = this.#single.size + this.#trees.size === 0;
+  }
+
+  get(key: ByteString): Handle | undefined {
+    let item = this.#single.get(key);
+    for (const tree of this.#trees) item ??= tree.get(key);
+    return item;
+  }
+
+  /** The number of keys in [from, to). Keys that are in several trees count several times. */
+  count(from: ByteString, to: ByteString | null): number {
+    let count = this.#single.count(from, to);
+    for (const tree of this.#trees) count += tree.count(from, to);
+    return count;
+  }
+
+  walks(from: ByteString, to: ByteString | null): Walk[] {
+    return [this.#single, ...this.#trees].map((tree) => tree.walk(from, to));
+  }
+}

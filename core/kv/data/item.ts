@@ -1,0 +1,255 @@
+/**
+ * The keys with their versions, in slabs. Each version is one block: a head, and the encoded pair. The handle of the newest
+ * version names the key, so a key with one version is one block. A deletion among the older versions is a pair with version 0.
+ * Each version also has a sub-revision (`HistoryPosition`), which only watches need.
+ */
+import type { KeysOfItems } from './key-index.js';
+import { firstPlace } from './search.js';
+import { lengthAt, Slabs, type Handle } from './slabs.js';
+import { compareKeyAt, dataBytesOf, encodedBytesOf, StoredPair, writePair } from './stored-pair.js';
+import type { ByteString, LeaseId, Pair } from '../types.js';
+
+/** Where the parts of a version are. Only the newest version uses `older`, `deletedAt` and `deletedSub`. */
+const Version = { sub: 0, older: 4, deletedAt: 8, deletedSub: 16, pair: 20 } as const;
+/** The block `older` has the handles of the older versions, the oldest first. They are at the positions [first, end). */
+const Older = { first: 0, end: 4, handles: 8 } as const;
+const HANDLE_BYTES = 4;
+
+/** A deletion. Only its key and its revision have a meaning. */
+function tombstone(key: ByteString, revision: number): Pair {
+  return { key, value: '', createRevision: 0, modRevision: revision, version: 0, lease: 0 };
+}
+
+export function isTombstone(version: Pair): boolean {
+  return version.version === 0;
+}
+
+/** All items of one store. */
+export class Items implements KeysOfItems {
+  readonly slabs = new Slabs();
+
+  /** A key with one version. If that is a deletion, the history is compacted at its revision. */
+  add(version: Pair, sub: number): Item {
+    if (!isTombstone(version)) return this.get(newVersion(this.slabs, version, sub));
+    const item = this.get(newVersion(this.slabs, tombstone(version.key, 0), 0));
+    item.delete(version.modRevision, sub);
+    return item;
+  }
+
+  get(id: Handle): Item {
+    return new Item(this.slabs, id);
+  }
+
+  keyOf(id: Handle): ByteString {
+    return pairOf(this.slabs, id).key;
+  }
+
+  compare(id: Handle, key: ByteString): number {
+    return compareKeyAt(this.slabs.slabOf(id).bytes, this.slabs.startOf(id) + Version.pair, key);
+  }
+}
+
+/** Gives access to one key, until `free`. It holds no data, so keep only its `id` for long. */
+export class Item {
+  readonly id: Handle;
+  readonly #slabs: Slabs;
+
+  constructor(slabs: Slabs, id: Handle) {
+    this.#slabs = slabs;
+    this.id = id;
+  }
+
+  get key(): ByteString {
+    return this.newest.key;
+  }
+
+  /** The newest pair, which may be deleted. */
+  get newest(): StoredPair {
+    return pairOf(this.#slabs, this.id);
+  }
+
+  /** The size of key and value of the newest pair. */
+  get bytes(): number {
+    return dataBytesOf(this.newest);
+  }
+
+  /** The revision at which the key was deleted after its newest pair; 0 if it exists. One deletion may remove a million keys, so it copies nothing. */
+  get deletedAt(): number {
+    const slabs = this.#slabs;
+    return slabs
+      .slabOf(this.id)
+      .numbers.getFloat64(slabs.startOf(this.id) + Version.deletedAt, true);
+  }
+
+  /** The revision of the newest version, which may be a deletion. */
+  get changedAt(): number {
+    return this.deletedAt || this.newest.modRevision;
+  }
+
+  /** The number of versions, including the current one. */
+  get count(): number {
+    return this.#olderCount + (this.deletedAt === 0 ? 1 : 2);
+  }
+
+  /** Sets the value at `revision`. `key` is that of this item. Returns the pair before, or undefined if the key did not exist. */
+  put(
+    key: ByteString,
+    value: ByteString,
+    lease: LeaseId,
+    revision: number,
+    sub: number,
+  ): StoredPair | undefined {
+    const before = this.deletedAt === 0 ? this.newest : undefined;
+    const createRevision = before?.createRevision ?? revision;
+    const version = (before?.version ?? 0) + 1;
+    this.supersede({ key, value, createRevision, modRevision: revision, version, lease }, sub);
+    return before;
+  }
+
+  delete(revision: number, sub: number): void {
+    const slabs = this.#slabs;
+    slabs
+      .slabOf(this.id)
+      .numbers.setFloat64(slabs.startOf(this.id) + Version.deletedAt, revision, true);
+    this.#write(this.id, Version.deletedSub, sub);
+  }
+
+  /** Makes the newer `pair` the current version. */
+  supersede(pair: Pair, sub: number): void {
+    const { deletedAt } = this;
+    const other = newVersion(this.#slabs, pair, sub);
+    this.#slabs.swap(this.id, other);
+    this.#write(this.id, Version.older, this.#read(other, Version.older));
+    this.#addOlder(other);
+    if (deletedAt !== 0)
+      this.precede(tombstone(pair.key, deletedAt), this.#read(other, Version.deletedSub));
+  }
+
+  /** Adds an old version that is newer than the other old ones. */
+  precede(version: Pair, sub: number): void {
+    this.#addOlder(newVersion(this.#slabs, version, sub));
+  }
+
+  /** The version at position `at`: 0 is the oldest, count - 1 the current one. */
+  versionAt(at: number): Pair {
+    const handle = this.#handleAt(at);
+    return handle === 0 ? tombstone(this.key, this.deletedAt) : pairOf(this.#slabs, handle);
+  }
+
+  /** The sub-revision of the version at position `at`. */
+  subAt(at: number): number {
+    const handle = this.#handleAt(at);
+    return handle === 0 ? this.#read(this.id, Version.deletedSub) : this.#read(handle, Version.sub);
+  }
+
+  /** The position of the newest version that is not newer than `revision`; -1 if there is none. */
+  placeOf(revision: number): number {
+    const count = this.#olderCount;
+    const { deletedAt } = this;
+    if (deletedAt !== 0 && deletedAt <= revision) return count + 1;
+    if (this.newest.modRevision <= revision) return count;
+    return firstPlace(0, count, (at) => this.versionAt(at).modRevision > revision) - 1;
+  }
+
+  /** The pair at `revision`, or undefined if the key did not exist then. */
+  asOf(revision: number): StoredPair | undefined {
+    const { deletedAt } = this;
+    if (deletedAt !== 0 && deletedAt <= revision) return undefined;
+    let version = this.newest;
+    if (version.modRevision > revision) {
+      const place = this.placeOf(revision);
+      if (place < 0) return undefined;
+      version = pairOf(this.#slabs, this.#handleAt(place));
+    }
+    return isTombstone(version) ? undefined : version;
+  }
+
+  /** Removes the versions before the newest pair that are older than `revision`, and also a deletion at `revision`. */
+  forgetBefore(revision: number): void {
+    const older = this.#read(this.id, Version.older);
+    if (older === 0) return;
+    let count = this.#olderCount;
+    for (; count > 0; count--) {
+      const handle = this.#handleAt(0);
+      const version = pairOf(this.#slabs, handle);
+      if (version.modRevision >= revision + (isTombstone(version) ? 1 : 0)) break;
+      this.#slabs.free(handle);
+      this.#write(older, Older.first, this.#read(older, Older.first) + 1);
+    }
+    if (4 * count < this.#capacityOf(older)) this.#resizeOlder(2 * count);
+  }
+
+  /** Removes all that is left of the key. Its id may then name another one. */
+  free(): void {
+    this.forgetBefore(Infinity);
+    this.#slabs.free(this.id);
+  }
+
+  get #olderCount(): number {
+    const older = this.#read(this.id, Version.older);
+    return older === 0 ? 0 : this.#read(older, Older.end) - this.#read(older, Older.first);
+  }
+
+  /** 0 for the deletion after the newest pair. */
+  #handleAt(at: number): Handle {
+    const count = this.#olderCount;
+    if (at >= count) return at === count ? this.id : 0;
+    const older = this.#read(this.id, Version.older);
+    return this.#read(older, offsetOf(this.#read(older, Older.first) + at));
+  }
+
+  #addOlder(version: Handle): void {
+    let older = this.#read(this.id, Version.older);
+    if (older === 0 || this.#read(older, Older.end) === this.#capacityOf(older)) {
+      older = this.#resizeOlder(2 * this.#olderCount + 2);
+    }
+    const end = this.#read(older, Older.end);
+    this.#write(older, offsetOf(end), version);
+    this.#write(older, Older.end, end + 1);
+  }
+
+  #capacityOf(older: Handle): number {
+    return (this.#slabs.lengthOf(older) - Older.handles) / HANDLE_BYTES;
+  }
+
+  /** Moves the handles of the older versions to a new block, and returns that; 0 if `capacity` is 0. */
+  #resizeOlder(capacity: number): Handle {
+    const slabs = this.#slabs;
+    const [before, count] = [this.#read(this.id, Version.older), this.#olderCount];
+    const older = capacity === 0 ? 0 : slabs.allocate(offsetOf(capacity));
+    if (count > 0) {
+      const start = slabs.startOf(before) + offsetOf(this.#read(before, Older.first));
+      const handles = slabs.slabOf(before).bytes.subarray(start, start + count * HANDLE_BYTES);
+      slabs.slabOf(older).bytes.set(handles, slabs.startOf(older) + Older.handles);
+      this.#write(older, Older.end, count);
+    }
+    if (before !== 0) slabs.free(before);
+    this.#write(this.id, Version.older, older);
+    return older;
+  }
+
+  #read(block: Handle, offset: number): number {
+    return this.#slabs.slabOf(block).numbers.getUint32(this.#slabs.startOf(block) + offset, true);
+  }
+
+  #write(block: Handle, offset: number, value: number): void {
+    this.#slabs.slabOf(block).numbers.setUint32(this.#slabs.startOf(block) + offset, value, true);
+  }
+}
+
+const offsetOf = (position: number): number => Older.handles + position * HANDLE_BYTES;
+
+function newVersion(slabs: Slabs, pair: Pair, sub: number): Handle {
+  const handle = slabs.allocate(Version.pair + encodedBytesOf(pair));
+  const { bytes, numbers } = slabs.slabOf(handle);
+  const start = slabs.startOf(handle);
+  numbers.setUint32(start + Version.sub, sub, true);
+  writePair(bytes, start + Version.pair, pair);
+  return handle;
+}
+
+function pairOf(slabs: Slabs, version: Handle): StoredPair {
+  const slab = slabs.slabOf(version);
+  const start = slabs.startOf(version);
+  return new StoredPair(slab.bytes, start + Version.pair, start + lengthAt(slab, start));
+}

@@ -1,0 +1,420 @@
+/**
+ * Items in the order of their keys: a B+-tree whose leaves are linked from left to right. A leaf has only the ids of up to 64
+ * items, so a key takes about 12 bytes of the JavaScript heap, and the garbage collector has no object to visit for it.
+ */
+import { flattened } from '../text/byte-string.js';
+import type { Handle } from './slabs.js';
+
+/** Knows the key of each item. Keys are byte-strings. */
+export interface KeysOfItems {
+  keyOf(id: Handle): string;
+  /** Below 0 if the key of the item is before `key`, and 0 if they are equal. */
+  compare(id: Handle, key: string): number;
+}
+
+const FAN_OUT = 64;
+/** A node with fewer keys than this is merged with a neighbour, if both fit into one node. */
+const MERGE_BELOW = 16;
+/** Separators are strings in the heap, and stay when their key is deleted. So they are only the start of a long key. */
+const SEPARATOR_BYTES_MAX = 128;
+
+interface Leaf {
+  readonly kind: 'leaf';
+  readonly ids: Handle[];
+  next: Leaf | null;
+}
+
+interface Branch {
+  readonly kind: 'branch';
+  /** In ascending order. Child i has the keys below `keys[i]`, child i+1 has `keys[i]` and the keys after it. See `isAtOrAfter` for long ones. */
+  readonly keys: string[];
+  /** One more than `keys`. */
+  readonly children: Node[];
+  /** The number of entries in all leaves below this node. */
+  size: number;
+}
+
+type Node = Leaf | Branch;
+
+/** The right half of a node that was split, and its smallest possible key. */
+interface Split {
+  readonly separator: string;
+  readonly right: Node;
+}
+
+/** Walks through items in the order of their keys. Do not use it after the index has changed. */
+export class Walk {
+  readonly #keys: KeysOfItems;
+  readonly #to: string | null;
+  #leaf: Leaf | null = null;
+  #at = 0;
+  /** Where the walk ends in this leaf. */
+  #end = 0;
+
+  constructor(keys: KeysOfItems, leaf: Leaf, at: number, to: string | null) {
+    this.#keys = keys;
+    this.#to = to;
+    this.#enter(leaf);
+    this.#at = at;
+    this.#settle();
+  }
+
+  /** Undefined at the end. */
+  get id(): Handle | undefined {
+    return this.#leaf?.ids[this.#at];
+  }
+
+  /** Undefined at the end. */
+  get key(): string | undefined {
+    const { id } = this;
+    return id === undefined ? undefined : this.#keys.keyOf(id);
+  }
+
+  advance(): void {
+    this.#at++;
+    this.#settle();
+  }
+
+  /** Up to `limit` items from the current one on, all from one leaf. Goes on after them. Empty at the end. */
+  take(limit: number): readonly Handle[] {
+    if (this.#leaf === null) return [];
+    const taken = this.#leaf.ids.slice(this.#at, Math.min(this.#end, this.#at + limit));
+    this.#at += taken.length;
+    this.#settle();
+    return taken;
+  }
+
+  #settle(): void {
+    while (this.#leaf !== null && this.#at >= this.#end) {
+      this.#enter(this.#end < this.#leaf.ids.length ? null : this.#leaf.next);
+    }
+  }
+
+  #enter(leaf: Leaf | null): void {
+    this.#leaf = leaf;
+    this.#at = 0;
+    if (leaf === null) return;
+    const last = leaf.ids.at(-1);
+    const to = this.#to;
+    const endsHere = to !== null && last !== undefined && this.#keys.compare(last, to) >= 0;
+    this.#end = endsHere ? lowerBound(this.#keys, leaf, to) : leaf.ids.length;
+  }
+}
+
+export class KeyIndex {
+  readonly #keys: KeysOfItems;
+  #root: Node = { kind: 'leaf', ids: [], next: null };
+  #size = 0;
+
+  constructor(keys: KeysOfItems) {
+    this.#keys = keys;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get(key: string): Handle | undefined {
+    const leaf = this.#leafOf(key);
+    return leaf.ids[placeIn(this.#keys, leaf, key)];
+  }
+
+  /** `key` must be that of the item. */
+  set(key: string, id: Handle): void {
+    const split = this.#insert(this.#root, key, id);
+    if (split !== null) this.#root = parentOf(this.#root, split);
+  }
+
+  /** Like `set`, but mostly without a search. `key` must come after all keys that the index ever had. */
+  append(key: string, id: Handle): void {
+    let last = this.#root;
+    while (last.kind === 'branch') last = last.children.at(-1) as Node;
+    if (last.ids.length === FAN_OUT) {
+      this.set(key, id);
+      return;
+    }
+    last.ids.push(id);
+    this.#size++;
+    for (let node = this.#root; node.kind === 'branch'; node = node.children.at(-1) as Node)
+      node.size++;
+  }
+
+  delete(key: string): boolean {
+    return this.#remove(key, 1);
+  }
+
+  /**
+   * Removes up to `limit` entries from the first one in [from, to) on, all of one leaf, and returns their ids. Empty
+   * if the range is empty.
+   */
+  take(from: string, to: string | null, limit: number): readonly Handle[] {
+    const walk = this.walk(from, to);
+    const first = walk.key;
+    const taken = walk.take(limit);
+    if (first !== undefined) this.#remove(first, taken.length);
+    return taken;
+  }
+
+  /** Removes all entries in [from, to) and returns them as an index. Takes O(log size) time. */
+  cut(from: string, to: string | null): KeyIndex {
+    const taken = new KeyIndex(this.#keys);
+    if (to !== null && to <= from) return taken;
+    const root = splitAt(this.#keys, this.#root, from);
+    if (to !== null) {
+      const split = join(this.#root, splitAt(this.#keys, root, to), separatorOf(to));
+      if (split !== null) this.#root = parentOf(this.#root, split);
+    }
+    taken.#setRoot(root);
+    this.#setRoot(this.#root);
+    return taken;
+  }
+
+  #setRoot(root: Node): void {
+    this.#root = withoutSingleChildren(root);
+    this.#size = entriesIn(root);
+  }
+
+  /** Removes `count` entries of one leaf, from `key` on. Returns true if `key` existed. */
+  #remove(key: string, count: number): boolean {
+    const removed = remove(this.#keys, this.#root, key, count);
+    if (removed) this.#size -= count;
+    this.#root = withoutSingleChildren(this.#root);
+    return removed;
+  }
+
+  /** Walks through the keys from `from` up to but not including `to`. If `to` is null, up to the last key. */
+  walk(from: string, to: string | null): Walk {
+    const leaf = this.#leafOf(from);
+    return new Walk(this.#keys, leaf, lowerBound(this.#keys, leaf, from), to);
+  }
+
+  /** The number of keys in [from, to). Takes O(log size) time. */
+  count(from: string, to: string | null): number {
+    const end = to === null ? this.#size : this.#rank(to);
+    return Math.max(0, end - this.#rank(from));
+  }
+
+  /** The number of keys below `key`. */
+  #rank(key: string): number {
+    let rank = 0;
+    let node = this.#root;
+    while (node.kind === 'branch') {
+      const at = childFor(this.#keys, node, key);
+      for (let left = 0; left < at; left++) rank += entriesIn(node.children[left] as Node);
+      node = node.children[at] as Node;
+    }
+    return rank + lowerBound(this.#keys, node, key);
+  }
+
+  /** The number of nodes in the tree, which shows how full they are. */
+  get nodeCount(): number {
+    return nodesIn(this.#root);
+  }
+
+  #leafOf(key: string): Leaf {
+    let node = this.#root;
+    while (node.kind === 'branch') node = node.children[childFor(this.#keys, node, key)] as Node;
+    return node;
+  }
+
+  #insert(node: Node, key: string, id: Handle): Split | null {
+    if (node.kind === 'leaf') return this.#insertInLeaf(node, key, id);
+    const at = childFor(this.#keys, node, key);
+    const before = this.#size;
+    const split = this.#insert(node.children[at] as Node, key, id);
+    node.size += this.#size - before;
+    if (split === null) return null;
+    node.keys.splice(at, 0, split.separator);
+    node.children.splice(at + 1, 0, split.right);
+    return node.children.length > FAN_OUT ? splitBranch(node) : null;
+  }
+
+  #insertInLeaf(leaf: Leaf, key: string, id: Handle): Split | null {
+    const { ids } = leaf;
+    const at = lowerBound(this.#keys, leaf, key);
+    const found = ids[at];
+    if (found !== undefined && this.#keys.compare(found, key) === 0) {
+      ids[at] = id;
+      return null;
+    }
+    this.#size++;
+    ids.splice(at, 0, id);
+    if (ids.length <= FAN_OUT) return null;
+    // If keys arrive in ascending order, the full leaf stays full, and only the newest keys go into the next one.
+    const appended = leaf.next === null && at + 1 === ids.length;
+    const right: Leaf = {
+      kind: 'leaf',
+      ids: ids.splice(appended ? FAN_OUT : ids.length >>> 1),
+      next: leaf.next,
+    };
+    leaf.next = right;
+    return { separator: separatorOf(this.#keys.keyOf(right.ids[0] as Handle)), right };
+  }
+}
+
+function parentOf(left: Node, { separator, right }: Split): Branch {
+  return branchOf([separator], [left, right]);
+}
+
+function branchOf(keys: string[], children: Node[]): Branch {
+  return { kind: 'branch', keys, children, size: sum(children) };
+}
+
+function sum(nodes: readonly Node[]): number {
+  return nodes.reduce((total, node) => total + entriesIn(node), 0);
+}
+
+function withoutSingleChildren(root: Node): Node {
+  let node = root;
+  while (node.kind === 'branch' && node.children.length === 1) node = node.children[0] as Node;
+  return node;
+}
+
+/** Removes the keys from `key` on and returns them as a tree of the same height. */
+function splitAt(keys: KeysOfItems, node: Node, key: string): Node {
+  if (node.kind === 'leaf') {
+    const at = lowerBound(keys, node, key);
+    const { next } = node;
+    node.next = null;
+    return { kind: 'leaf', ids: node.ids.splice(at), next };
+  }
+  const at = childFor(keys, node, key);
+  const half = splitAt(keys, node.children[at] as Node, key);
+  const right = branchOf(node.keys.splice(at), [half, ...node.children.splice(at + 1)]);
+  node.size = sum(node.children);
+  return right;
+}
+
+/**
+ * Adds a tree of the same height to the end of `left`. All keys of `left` are below `separator`, all others are not.
+ * Returns what does not fit.
+ */
+function join(left: Node, right: Node, separator: string): Split | null {
+  if (left.kind === 'leaf' && right.kind === 'leaf') {
+    left.next = right;
+    return merge(left, right, separator) ? null : { separator, right };
+  }
+  if (left.kind === 'leaf' || right.kind === 'leaf') throw new Error('the heights differ.');
+  const seam = join(left.children.at(-1) as Node, right.children[0] as Node, separator);
+  let between = seam?.separator;
+  if (seam === null) {
+    right.children.shift();
+    between = right.keys.shift();
+  }
+  left.size = sum(left.children);
+  right.size = sum(right.children);
+  if (between === undefined || merge(left, right, between)) return null;
+  return { separator: between, right };
+}
+
+/** The number of keys below `key`. */
+function lowerBound(keys: KeysOfItems, { ids }: Leaf, key: string): number {
+  let low = 0;
+  let high = ids.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const order = keys.compare(ids[middle] as Handle, key);
+    if (order === 0) return middle;
+    if (order < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** The position of the key, or the length of the leaf if it is not there. */
+function placeIn(keys: KeysOfItems, leaf: Leaf, key: string): number {
+  const at = lowerBound(keys, leaf, key);
+  const id = leaf.ids[at];
+  return id !== undefined && keys.compare(id, key) === 0 ? at : leaf.ids.length;
+}
+
+function separatorOf(key: string): string {
+  return key.length <= SEPARATOR_BYTES_MAX ? key : flattened(key.slice(0, SEPARATOR_BYTES_MAX));
+}
+
+/** The position of the child that has this key, or would get it. */
+function childFor(keys: KeysOfItems, branch: Branch, key: string): number {
+  let low = 0;
+  let high = branch.keys.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isAtOrAfter(keys, branch, middle, key)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Whether the key belongs after the separator `at`. Keys that begin with a shortened one are on both sides, and the first item after it decides. */
+function isAtOrAfter(keys: KeysOfItems, branch: Branch, at: number, key: string): boolean {
+  const separator = branch.keys[at] as string;
+  if (separator.length < SEPARATOR_BYTES_MAX || !key.startsWith(separator)) return separator <= key;
+  let node = branch.children[at + 1] as Node;
+  while (node.kind === 'branch') node = node.children[0] as Node;
+  const { id } = new Walk(keys, node, 0, null);
+  return id !== undefined && keys.compare(id, key) <= 0;
+}
+
+function splitBranch(branch: Branch): Split {
+  const at = branch.children.length >>> 1;
+  const children = branch.children.splice(at);
+  const keys = branch.keys.splice(at);
+  // The separator between the halves moves up to the parent, in front of the right half.
+  const separator = branch.keys.pop() as string;
+  const right = branchOf(keys, children);
+  branch.size -= right.size;
+  return { separator, right };
+}
+
+/** Removes `count` entries from `key` on, all of them in one leaf. Does nothing if `key` does not exist. */
+function remove(keys: KeysOfItems, node: Node, key: string, count: number): boolean {
+  if (node.kind === 'leaf') {
+    const at = placeIn(keys, node, key);
+    return node.ids.splice(at, count).length > 0;
+  }
+  const at = childFor(keys, node, key);
+  const child = node.children[at] as Node;
+  if (!remove(keys, child, key, count)) return false;
+  node.size -= count;
+  if (sizeOf(child) < MERGE_BELOW) {
+    if (!mergeAt(node, at - 1)) mergeAt(node, at);
+  }
+  return true;
+}
+
+function nodesIn(node: Node): number {
+  if (node.kind === 'leaf') return 1;
+  return node.children.reduce((sum, child) => sum + nodesIn(child), 1);
+}
+
+function sizeOf(node: Node): number {
+  return node.kind === 'leaf' ? node.ids.length : node.children.length;
+}
+
+function entriesIn(node: Node): number {
+  return node.kind === 'leaf' ? node.ids.length : node.size;
+}
+
+/** Merges the children `at` and `at + 1`, if both exist and fit into one node. */
+function mergeAt(parent: Branch, at: number): boolean {
+  const left = parent.children[at];
+  const right = parent.children[at + 1];
+  if (left === undefined || right === undefined) return false;
+  if (!merge(left, right, parent.keys[at] as string)) return false;
+  parent.keys.splice(at, 1);
+  parent.children.splice(at + 1, 1);
+  return true;
+}
+
+/** Adds the entries of the next node to `left`, if they fit. */
+function merge(left: Node, right: Node, separator: string): boolean {
+  if (sizeOf(left) + sizeOf(right) > FAN_OUT) return false;
+  if (left.kind === 'leaf' && right.kind === 'leaf') {
+    left.ids.push(...right.ids);
+    left.next = right.next;
+  } else if (left.kind === 'branch' && right.kind === 'branch') {
+    left.keys.push(separator, ...right.keys);
+    left.children.push(...right.children);
+    left.size += right.size;
+  }
+  return true;
+}

@@ -1,0 +1,389 @@
+/**
+ * All keys with their versions: the newest state, and the history from the compacted revision on. A key changes only once
+ * per revision.
+ */
+import { ChangeLog } from './change-log.js';
+import { DeletedKeys } from './deleted-keys.js';
+import { Items, type Item } from './item.js';
+import { ItemWalk } from './item-walk.js';
+import { KeyIndex } from './key-index.js';
+import { restoreChanges } from '../snapshot/restored-changes.js';
+import type { Handle } from './slabs.js';
+import { bytesOfPair, dataBytesOf, type StoredPair } from './stored-pair.js';
+import type {
+  ByteString,
+  ChangesRead,
+  KeyRange,
+  LeaseId,
+  Pair,
+  HistoryPosition,
+} from '../types.js';
+import { BYTES_OF_UNIT, KEYS_DELETED_PER_UNIT, unitsOf, WorkCounter, type Steps } from '../work.js';
+
+export interface PairsFound {
+  /** Empty if the pairs have more bytes than `bytesMax`. */
+  readonly pairs: readonly Pair[];
+  /** The number of pairs in the range, regardless of the limit. */
+  readonly count: number;
+  /** The size of the requested pairs, even if they are left out. */
+  readonly bytes: number;
+}
+
+interface RangeQuery {
+  /** Read the state at this revision, which must not be compacted; 0 for the newest. */
+  readonly at: number;
+  /** Maximum number of pairs; 0 for no limit. */
+  readonly limit: number;
+  /** If the pairs have more bytes than this, they are only counted. */
+  readonly bytesMax: number;
+  /** Values do not count for `bytesMax`. */
+  readonly keysOnly: boolean;
+}
+
+/** The parts of a restored keyspace that do not follow from its keys in a short time. */
+export interface KeyspaceState {
+  readonly revision: number;
+  readonly compacted: number;
+  /** The size of the current keys and values. */
+  readonly bytes: number;
+}
+
+/** What a key takes besides the bytes of key and value, with its place in the list of older versions. */
+export const MEMORY_OF_KEY = 200;
+
+/** `countAsOf` visits this many changes in one unit of work. */
+const CHANGES_COUNTED_PER_UNIT = 4;
+
+export class Keyspace {
+  /** The current and the deleted keys. */
+  readonly all: Items;
+  /** The current keys. */
+  #live: KeyIndex;
+  #deleted: DeletedKeys;
+  readonly #changes: ChangeLog;
+  #revision = 1;
+  /** The number of keys at `#revision`. */
+  #size = 0;
+  /** The size of the current keys and values, in bytes. */
+  #bytes = 0;
+  /** compacted <= revision. */
+  #compacted = 0;
+  #oldestHeld = 0;
+  readonly counter: WorkCounter;
+
+  constructor(counter = new WorkCounter(), all = new Items()) {
+    this.counter = counter;
+    this.all = all;
+    this.#live = new KeyIndex(all);
+    this.#deleted = new DeletedKeys(new KeyIndex(all));
+    this.#changes = new ChangeLog(all);
+  }
+
+  get revision(): number {
+    return this.#revision;
+  }
+
+  get compacted(): number {
+    return this.#compacted;
+  }
+
+  /**
+   * The oldest revision whose pairs are all still in memory, with all later changes. It is at most `compacted`, and differs between
+   * replicas.
+   */
+  get oldestHeld(): number {
+    return this.#oldestHeld;
+  }
+
+  /** The number of keys at the newest revision, without changes that are still in progress. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** The size of the current keys and values, in bytes. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Approximately how much memory the keys and their history take, in bytes. The same on all replicas. */
+  get memory(): number {
+    return this.#bytes + this.#live.size * MEMORY_OF_KEY + this.#changes.bytes;
+  }
+
+  /** Approximately how many bytes a compaction of the whole history would free. */
+  get historyBytes(): number {
+    return this.#changes.bytes;
+  }
+
+  /**
+   * About how many bytes the compacted revision still takes. A watch may begin with it, so they are freed by the next compaction.
+   * They are not part of `memory`: a deletion and a compaction must make room, also if no other write is possible.
+   */
+  get compactedBytes(): number {
+    return this.#changes.bytesBetween(this.#compacted, this.#compacted);
+  }
+
+  /** The lowest revision for which the changes between it and the compacted revision take at most `bytes`; 0: all fit. */
+  revisionHolding(bytes: number): number {
+    return this.#changes.revisionHolding(bytes, this.#compacted - 1);
+  }
+
+  /** The lowest revision whose compaction leaves at most `bytes` of history; 0 if there are no more than that. */
+  revisionLeaving(bytes: number): number {
+    return Math.min(this.#revision, this.#changes.revisionLeaving(bytes));
+  }
+
+  get(key: ByteString): StoredPair | undefined {
+    const id = this.#live.get(key);
+    return id === undefined ? undefined : this.all.get(id).newest;
+  }
+
+  /** The pair of `key` at `revision`, which must not be compacted. */
+  getAsOf(key: ByteString, revision: number): StoredPair | undefined {
+    return this.find(key)?.asOf(revision);
+  }
+
+  /** A current or a deleted key. */
+  find(key: ByteString): Item | undefined {
+    const id = this.#live.get(key) ?? (this.#deleted.isEmpty ? undefined : this.#deleted.get(key));
+    return id === undefined ? undefined : this.all.get(id);
+  }
+
+  /** Sets a key as part of `revision`, which becomes visible when `changed` is called. Returns the previous pair. */
+  put(
+    key: ByteString,
+    value: ByteString,
+    lease: LeaseId,
+    revision: number,
+    sub = 0,
+  ): StoredPair | undefined {
+    this.counter.total += 1 + unitsOf(value.length) + Math.floor(key.length / BYTES_OF_UNIT);
+    const item = this.find(key);
+    const previous = item?.put(key, value, lease, revision, sub);
+    const { id } = item ?? this.all.add(firstPair(key, value, lease, revision), sub);
+    const replaced = previous === undefined ? 0 : dataBytesOf(previous);
+    this.#bytes += key.length + value.length - replaced;
+    this.#changes.addPut(id, revision, sub, replaced);
+    if (previous === undefined) {
+      if (item !== undefined) this.#deleted.delete(key);
+      this.#live.set(key, id);
+    }
+    return previous;
+  }
+
+  /** Deletes the keys of the range as part of `revision`. Returns how many. */
+  *remove(range: KeyRange, revision: number, sub = 0): Steps<number> {
+    const [from, to] = [range.key, endOf(range)];
+    if (this.counter.left <= 0) yield;
+    const keys = this.#live.count(from, to);
+    if (keys > 1 && this.#deleted.keepsTree(keys)) {
+      yield* this.#removeTree(this.#live.cut(from, to), revision, sub);
+      return keys;
+    }
+    for (let left = keys; left > 0;) {
+      if (this.counter.left <= 0) yield;
+      const ids = this.#live.take(from, to, this.#deletedInSlice);
+      for (const id of ids) {
+        this.#deleted.add(this.all.keyOf(id), id);
+        this.#changes.addDeletion(id, revision, sub, this.#markDeleted(id, revision, sub));
+      }
+      left -= ids.length;
+    }
+    return keys;
+  }
+
+  /** Deletes the keys of a tree that was cut out. Until all are marked, reads of earlier revisions still find them. */
+  *#removeTree(items: KeyIndex, revision: number, sub: number): Steps<void> {
+    this.#deleted.addTree(items);
+    const before = this.#bytes;
+    const walk = items.walk('', null);
+    while (walk.id !== undefined) {
+      if (this.counter.left <= 0) yield;
+      for (const id of walk.take(this.#deletedInSlice)) this.#markDeleted(id, revision, sub);
+    }
+    this.#changes.addDeletion(items, revision, sub, before - this.#bytes);
+  }
+
+  /** How many keys may be deleted in the rest of the slice, at least one. */
+  get #deletedInSlice(): number {
+    return Math.max(1, Math.ceil(this.counter.left * KEYS_DELETED_PER_UNIT));
+  }
+
+  /** Returns the size of the key and its value. */
+  #markDeleted(id: Handle, revision: number, sub: number): number {
+    const item = this.all.get(id);
+    const { bytes } = item;
+    item.delete(revision, sub);
+    this.#bytes -= bytes;
+    this.counter.total += 1 / KEYS_DELETED_PER_UNIT;
+    return bytes;
+  }
+
+  /** Completes `revision`: its changes become visible. */
+  changed(revision: number): void {
+    this.#revision = revision;
+    this.#size = this.#live.size;
+  }
+
+  /** Finds the pairs of a range. Nothing may change before it is finished. */
+  *pairs(range: KeyRange, query: RangeQuery): Steps<PairsFound> {
+    const { at, limit, bytesMax, keysOnly } = query;
+    if (range.end === null) return this.#onePair(range.key, query);
+    let pairs: Pair[] = [];
+    let count = 0;
+    let bytes = 0;
+    const items = this.items(range.key, endOf(range), at === 0);
+    for (let item = items.next(); item !== null; item = items.next()) {
+      if (this.counter.left <= 0) yield;
+      const pair = versionIn(item, at);
+      if (pair === undefined) continue;
+      const isWanted = limit === 0 || count < limit;
+      // For the newest state, the tree knows the count.
+      if (at === 0 && !isWanted) return { pairs, count: this.count(range), bytes };
+      count++;
+      if (!isWanted) continue;
+      const size = sizeOf(pair, keysOnly);
+      this.counter.total += unitsOf(size) - 1;
+      bytes += size;
+      if (bytes <= bytesMax) pairs.push(pair);
+      else if (pairs.length > 0) pairs = [];
+    }
+    return { pairs, count, bytes };
+  }
+
+  #onePair(key: ByteString, { at, bytesMax, keysOnly }: RangeQuery): PairsFound {
+    const pair = at === 0 ? this.get(key) : this.getAsOf(key, at);
+    this.counter.total++;
+    if (pair === undefined) return { pairs: [], count: 0, bytes: 0 };
+    const bytes = sizeOf(pair, keysOnly);
+    this.counter.total += unitsOf(bytes);
+    return { pairs: bytes <= bytesMax ? [pair] : [], count: 1, bytes };
+  }
+
+  count(range: KeyRange): number {
+    return this.#live.count(range.key, endOf(range));
+  }
+
+  /**
+   * The number of keys in the range at `revision`, from the changes since then; null if that takes more than `units` of work. No
+   * revision may be in progress.
+   */
+  countAsOf(range: KeyRange, revision: number, units: number): number | null {
+    const bounds = 1 + Math.floor((range.key.length + (range.end?.length ?? 0)) / BYTES_OF_UNIT);
+    const work = (bounds * this.#changes.countAfter(revision)) / CHANGES_COUNTED_PER_UNIT;
+    if (work > units) return null;
+    this.counter.total += work;
+    return this.count(range) - this.#changes.growthAfter(revision, range.key, endOf(range));
+  }
+
+  /** The number of keys in the range, including deleted keys that are not removed yet. */
+  span(range: KeyRange): number {
+    return this.count(range) + this.#deleted.count(range.key, endOf(range));
+  }
+
+  /** Current and deleted keys in order, or only current ones. Do not use the result after a change. */
+  items(from: ByteString, to: ByteString | null, isLiveOnly = false): ItemWalk {
+    const deleted = isLiveOnly ? [] : this.#deleted.walks(from, to);
+    return new ItemWalk([this.#live.walk(from, to), ...deleted], this.all, this.counter);
+  }
+
+  /** Compacts the history up to `revision`, which must be after `compacted`. */
+  compact(revision: number): void {
+    this.#compacted = revision;
+    this.#changes.compact(revision);
+  }
+
+  /** Goes on at a higher revision. All earlier ones count as compacted, so that no watch takes the gap for a quiet time. */
+  skipTo(revision: number): void {
+    this.#revision = this.#oldestHeld = revision;
+    this.compact(revision);
+  }
+
+  /**
+   * Removes compacted versions from memory, in at most `steps` short steps, but none that a read or a watch
+   * from revision `floor` on needs. Then it makes their space usable again. Returns true if there is more to do.
+   */
+  work(steps: number, floor: number): boolean {
+    const goal = Math.min(this.#compacted, floor) - 1;
+    this.#oldestHeld = Math.max(this.#oldestHeld, goal);
+    for (let left = steps; ; left--) {
+      const changed = this.#changes.oldest(goal);
+      if (changed === undefined) {
+        this.counter.total += this.all.slabs.work(left);
+        return this.all.slabs.hasWork;
+      }
+      if (left === 0) return true;
+      this.counter.total++;
+      const revision = this.#changes.oldestRevision;
+      if (changed instanceof KeyIndex) {
+        for (const id of changed.take('', null, KEYS_DELETED_PER_UNIT))
+          this.#forget(id, revision, false);
+        if (changed.size > 0) continue;
+        this.#deleted.deleteTree(changed);
+      } else this.#forget(changed, revision, true);
+      this.#changes.removeOldest();
+    }
+  }
+
+  /** Removes the versions that the change at `revision` replaced, or the whole key if that was its last change and deleted it. */
+  #forget(id: Handle, revision: number, isSingle: boolean): void {
+    const item = this.all.get(id);
+    if (item.deletedAt !== revision) {
+      item.forgetBefore(revision);
+      return;
+    }
+    if (isSingle) this.#deleted.delete(item.key);
+    item.free();
+  }
+
+  /** The changes from `place` on. They must not have been removed by `work`. */
+  changesFrom(place: HistoryPosition, units: number): ChangesRead {
+    return this.#changes.read(place, this.#revision, this.counter, units);
+  }
+
+  /**
+   * Restores a keyspace from its current and deleted keys, each with its versions from `compacted` on.
+   */
+  static *restored(
+    all: Items,
+    live: KeyIndex,
+    deleted: KeyIndex,
+    { revision, compacted, bytes }: KeyspaceState,
+    counter: WorkCounter,
+  ): Steps<Keyspace> {
+    const keyspace = new Keyspace(counter, all);
+    keyspace.#revision = revision;
+    keyspace.#compacted = keyspace.#oldestHeld = compacted;
+    keyspace.#live = live;
+    keyspace.#size = live.size;
+    keyspace.#bytes = bytes;
+    keyspace.#deleted = new DeletedKeys(deleted);
+    yield* restoreChanges(keyspace.#changes, compacted, keyspace.items('', null), counter);
+    keyspace.#changes.compact(compacted);
+    return keyspace;
+  }
+}
+
+function sizeOf(pair: StoredPair, keysOnly: boolean): number {
+  return bytesOfPair(pair) - (keysOnly ? pair.valueLength : 0);
+}
+
+/** The pair that a read at `at` sees, if any. For `at` 0, the key must exist. */
+export function versionIn(item: Item, at: number): StoredPair | undefined {
+  return at === 0 ? item.newest : item.asOf(at);
+}
+
+function firstPair(key: ByteString, value: ByteString, lease: LeaseId, revision: number): Pair {
+  return { key, value, createRevision: revision, modRevision: revision, version: 1, lease };
+}
+
+/** The first key after the range, or null if the range has no end. */
+export function endOf(range: KeyRange): ByteString | null {
+  if (range.end === null) return `${range.key}\0`;
+  return range.end === '\0' ? null : range.end;
+}
+
+export function inRange(key: ByteString, range: KeyRange): boolean {
+  if (range.end === null) return key === range.key;
+  return key >= range.key && (range.end === '\0' || key < range.end);
+}

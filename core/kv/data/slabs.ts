@@ -1,0 +1,192 @@
+/**
+ * Memory outside the JavaScript heap, for millions of blocks of any size. Blocks are appended to large slabs. When a fifth of a slab
+ * is free, `work` moves its other blocks away, and the slab is dropped. So a block is known by a handle, which stays the same.
+ * Source: Rumble, Kejriwal and Ousterhout, "Log-structured Memory for DRAM-based Storage" (FAST 2014).
+ *
+ * The space of a block is never given to another one. So a view of its bytes stays valid after it is moved or freed.
+ */
+import { Column } from './column.js';
+import { unitsOf } from '../work.js';
+
+/** Names a block; 0: none. The handle of a freed block is used again. */
+export type Handle = number;
+
+const SLAB_BYTES_MIN = 1024;
+const SLAB_BYTES_MAX = 1024 * 1024;
+/** A new slab has this share of the bytes in use, within the limits. A block above this share of it gets a slab of its own. */
+const SHARE = 1 / 16;
+/** Below this share of bytes in use, a slab is emptied. So the slabs take at most 1.25 times as much as their blocks. */
+const USED_SHARE_MIN = 0.8;
+/** Before each block: its handle, or 0 if it is free; and its length. */
+const HEAD_BYTES = 8;
+
+export class Slab {
+  readonly bytes: Uint8Array;
+  readonly numbers: DataView;
+  /** Blocks were appended up to here. */
+  end = 0;
+  usedBytes = 0;
+  /** No block before this place is in use. */
+  emptied = 0;
+
+  constructor(
+    readonly id: number,
+    length: number,
+  ) {
+    this.bytes = new Uint8Array(length);
+    this.numbers = new DataView(this.bytes.buffer);
+  }
+}
+
+export class Slabs {
+  /** By id. */
+  readonly #slabs: (Slab | null)[] = [];
+  readonly #freeIds: number[] = [];
+  /** For each handle: the id of its slab times SLAB_BYTES_MAX, plus its start there. For a free handle: the next free one. */
+  readonly #places = new Column();
+  #freeHandle: Handle = 0;
+  /** New blocks go here. */
+  #current: Slab | null = null;
+  /** Those that `work` empties. */
+  readonly #sparse = new Set<Slab>();
+  #usedBytes = 0;
+  #bytes = 0;
+
+  constructor() {
+    this.#places.push(0);
+  }
+
+  /** The size of all slabs. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** The size of all blocks, with their heads. */
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  /** Returns a new block, which is filled with zeros. */
+  allocate(length: number): Handle {
+    let handle = this.#freeHandle;
+    if (handle !== 0) this.#freeHandle = this.#places.get(handle);
+    else {
+      handle = this.#places.length;
+      this.#places.push(0);
+    }
+    this.#append(handle, length);
+    return handle;
+  }
+
+  free(handle: Handle): void {
+    this.#release(this.slabOf(handle), this.startOf(handle));
+    this.#places.set(handle, this.#freeHandle);
+    this.#freeHandle = handle;
+  }
+
+  /** Each of the two blocks gets the handle of the other. */
+  swap(one: Handle, other: Handle): void {
+    const [slab, start] = [this.slabOf(one), this.startOf(one)];
+    this.#assign(one, this.slabOf(other), this.startOf(other));
+    this.#assign(other, slab, start);
+  }
+
+  /** Where the block is now. `work` may move it. */
+  slabOf(handle: Handle): Slab {
+    return this.#slabs[Math.floor(this.#places.get(handle) / SLAB_BYTES_MAX)] as Slab;
+  }
+
+  startOf(handle: Handle): number {
+    return this.#places.get(handle) & (SLAB_BYTES_MAX - 1);
+  }
+
+  lengthOf(handle: Handle): number {
+    return lengthAt(this.slabOf(handle), this.startOf(handle));
+  }
+
+  /** Whether `work` has something to do. */
+  get hasWork(): boolean {
+    return this.#sparse.size > 0;
+  }
+
+  /** Moves blocks out of sparse slabs, until about `units` of work are done. Returns the work, in units. */
+  work(units: number): number {
+    let done = 0;
+    for (const slab of this.#sparse) {
+      while (slab.usedBytes > 0) {
+        if (done >= units) return done;
+        const start = slab.emptied + HEAD_BYTES;
+        const length = lengthAt(slab, start);
+        const handle = slab.numbers.getUint32(slab.emptied, true);
+        slab.emptied = start + length;
+        done += handle === 0 ? 1 : unitsOf(length);
+        if (handle === 0) continue;
+        this.#append(handle, length);
+        this.slabOf(handle).bytes.set(
+          slab.bytes.subarray(start, start + length),
+          this.startOf(handle),
+        );
+        this.#release(slab, start);
+      }
+    }
+    return done;
+  }
+
+  #append(handle: Handle, length: number): void {
+    const bytes = HEAD_BYTES + length;
+    const slab = this.#slabFor(bytes);
+    slab.numbers.setUint32(slab.end + 4, length, true);
+    this.#assign(handle, slab, slab.end + HEAD_BYTES);
+    slab.end += bytes;
+    slab.usedBytes += bytes;
+    this.#usedBytes += bytes;
+  }
+
+  #assign(handle: Handle, slab: Slab, start: number): void {
+    slab.numbers.setUint32(start - HEAD_BYTES, handle, true);
+    this.#places.set(handle, slab.id * SLAB_BYTES_MAX + start);
+  }
+
+  #slabFor(bytes: number): Slab {
+    const full = this.#current;
+    if (full !== null && full.end + bytes < full.bytes.length) return full;
+    const length = Math.min(
+      SLAB_BYTES_MAX,
+      Math.max(SLAB_BYTES_MIN, Math.floor(this.#usedBytes * SHARE)),
+    );
+    if (bytes > length * SHARE) return this.#newSlab(bytes);
+    this.#current = this.#newSlab(length);
+    if (full !== null) this.#judge(full);
+    return this.#current;
+  }
+
+  #newSlab(length: number): Slab {
+    const slab = new Slab(this.#freeIds.pop() ?? this.#slabs.length, length);
+    this.#slabs[slab.id] = slab;
+    this.#bytes += length;
+    return slab;
+  }
+
+  #release(slab: Slab, start: number): void {
+    const bytes = HEAD_BYTES + lengthAt(slab, start);
+    slab.numbers.setUint32(start - HEAD_BYTES, 0, true);
+    slab.usedBytes -= bytes;
+    this.#usedBytes -= bytes;
+    if (slab !== this.#current) this.#judge(slab);
+  }
+
+  /** Drops an empty slab, and notes a sparse one. */
+  #judge(slab: Slab): void {
+    if (slab.usedBytes === 0) {
+      this.#sparse.delete(slab);
+      this.#slabs[slab.id] = null;
+      this.#freeIds.push(slab.id);
+      this.#bytes -= slab.bytes.length;
+    } else if (slab.usedBytes < slab.bytes.length * USED_SHARE_MIN) this.#sparse.add(slab);
+  }
+}
+
+/** The length of the block that begins at `start`. */
+export function lengthAt({ numbers }: Slab, start: number): number {
+  return numbers.getUint32(start - 4, true);
+}

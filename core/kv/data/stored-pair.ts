@@ -1,0 +1,185 @@
+/** A pair as the store keeps it: encoded as etcd's KeyValue (proto/etcd/kv.proto), so that a response only copies it. */
+import { KeyValue } from '../../../proto/generated/messages.js';
+import { copies, decodeViews, encode } from '../../protobuf/index.js';
+import type { ByteString, LeaseId, Pair } from '../types.js';
+
+const Tag = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a } as const;
+
+/** Approximate size of the numbers of a pair, in bytes. */
+export const BYTES_OF_NUMBERS = 40;
+/** Up to this length, a loop compares faster than a native function. */
+const SHORT_BYTES = 128;
+
+/** Reads key and value only when they are used. A spread would lose them: use `plainPair`. It stays valid whatever the store does. */
+export class StoredPair implements Pair {
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly keyLength: number;
+  readonly valueLength: number;
+  readonly #bytes: Uint8Array;
+  readonly #start: number;
+  readonly #end: number;
+  readonly #keyStart: number;
+  /** While the constructor reads, and then the start of the value. */
+  #at: number;
+
+  /** `writePair` has written the bytes [start, end). */
+  constructor(bytes: Uint8Array, start: number, end: number) {
+    this.#bytes = bytes;
+    this.#start = this.#at = start;
+    this.#end = end;
+    this.keyLength = this.#readNumber(Tag.key);
+    this.#keyStart = this.#at;
+    this.#at += this.keyLength;
+    this.createRevision = this.#readNumber(Tag.create);
+    this.modRevision = this.#readNumber(Tag.mod);
+    this.version = this.#readNumber(Tag.version);
+    this.valueLength = this.#readNumber(Tag.value);
+  }
+
+  get key(): ByteString {
+    return copies.read(this.#bytes, this.#keyStart, this.#keyStart + this.keyLength);
+  }
+
+  get value(): ByteString {
+    return copies.read(this.#bytes, this.#at, this.#at + this.valueLength);
+  }
+
+  get lease(): LeaseId {
+    const rest = this.#at + this.valueLength;
+    return rest === this.#end
+      ? 0
+      : decodeViews(KeyValue, this.#bytes.subarray(rest, this.#end)).lease;
+  }
+
+  /** The message KeyValue. Like the next two, it is a view that must not be changed. */
+  get encoded(): Uint8Array {
+    return this.#bytes.subarray(this.#start, this.#end);
+  }
+
+  get keyBytes(): Uint8Array {
+    return this.#bytes.subarray(this.#keyStart, this.#keyStart + this.keyLength);
+  }
+
+  get valueBytes(): Uint8Array {
+    return this.#bytes.subarray(this.#at, this.#at + this.valueLength);
+  }
+
+  /** Below 0 if this key is before the other, and 0 if they are equal. */
+  compareKey(other: StoredPair): number {
+    const common = Math.min(this.keyLength, other.keyLength);
+    if (common > SHORT_BYTES) return copies.compare(this.keyBytes, other.keyBytes);
+    for (let at = 0; at < common; at++) {
+      const difference =
+        (this.#bytes[this.#keyStart + at] as number) -
+        (other.#bytes[other.#keyStart + at] as number);
+      if (difference !== 0) return difference;
+    }
+    return this.keyLength - other.keyLength;
+  }
+
+  toJSON(): Pair {
+    return plainPair(this);
+  }
+
+  /** A field with the value 0 is left out. */
+  #readNumber(tag: number): number {
+    const bytes = this.#bytes;
+    if (this.#at === this.#end || bytes[this.#at] !== tag) return 0;
+    let value = 0;
+    for (let scale = 1; ; scale *= 0x80) {
+      const byte = bytes[++this.#at] as number;
+      value += (byte & 0x7f) * scale;
+      if (byte < 0x80) break;
+    }
+    this.#at++;
+    return value;
+  }
+}
+
+/** Below 0 if the key of the pair at `start` is before `key`, and 0 if they are equal. It makes no object, because each search calls it. */
+export function compareKeyAt(bytes: Uint8Array, start: number, key: ByteString): number {
+  let keyStart = start + 1;
+  let length = 0;
+  for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
+    byte = bytes[keyStart++] as number;
+    length |= (byte & 0x7f) << shift;
+  }
+  const common = Math.min(length, key.length);
+  if (common > SHORT_BYTES) {
+    const own = copies.read(bytes, keyStart, keyStart + Math.min(length, common + 1));
+    return own < key ? -1 : Number(own !== key);
+  }
+  for (let at = 0; at < common; at++) {
+    const difference = (bytes[keyStart + at] as number) - key.charCodeAt(at);
+    if (difference !== 0) return difference;
+  }
+  return length - key.length;
+}
+
+/** How many bytes `writePair` writes. */
+export function encodedBytesOf({
+  key,
+  value,
+  createRevision,
+  modRevision,
+  version,
+  lease,
+}: Pair): number {
+  const lengths = fieldBytes(key.length) + key.length + fieldBytes(value.length) + value.length;
+  const numbers = fieldBytes(createRevision) + fieldBytes(modRevision) + fieldBytes(version);
+  return lengths + numbers + (lease === 0 ? 0 : encode(KeyValue, { lease }).length);
+}
+
+/** Writes the same bytes as `encode(KeyValue, pair)`, without a copy between. The key must not be empty. */
+export function writePair(bytes: Uint8Array, start: number, pair: Pair): void {
+  const { key, value, lease } = pair;
+  let at = writeField(bytes, start, Tag.key, key.length);
+  copies.write(bytes, at, key);
+  at = writeField(bytes, at + key.length, Tag.create, pair.createRevision);
+  at = writeField(bytes, at, Tag.mod, pair.modRevision);
+  at = writeField(bytes, at, Tag.version, pair.version);
+  at = writeField(bytes, at, Tag.value, value.length);
+  if (value !== '') copies.write(bytes, at, value);
+  if (lease !== 0) bytes.set(encode(KeyValue, { lease }), at + value.length);
+}
+
+function fieldBytes(number: number): number {
+  let bytes = number === 0 ? 0 : 2;
+  for (let limit = 0x80; number >= limit; limit *= 0x80) bytes++;
+  return bytes;
+}
+
+/** Returns the place after the field. */
+function writeField(bytes: Uint8Array, start: number, tag: number, number: number): number {
+  if (number === 0) return start;
+  bytes[start] = tag;
+  let at = start + 1;
+  let rest = number;
+  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes[at++] = (rest & 0x7f) | 0x80;
+  bytes[at] = rest;
+  return at + 1;
+}
+
+/** The pair as an ordinary object, with another value if one is given. */
+export function plainPair(pair: Pair, value = pair.value): Pair {
+  const { key, createRevision, modRevision, version, lease } = pair;
+  return { key, value, createRevision, modRevision, version, lease };
+}
+
+/** The pair as `encode` takes it fastest. */
+export function encodable(pair: Pair): Pair | Uint8Array {
+  return pair instanceof StoredPair ? pair.encoded : pair;
+}
+
+/** The size of key and value, without reading them. */
+export function dataBytesOf(pair: Pair): number {
+  return pair instanceof StoredPair
+    ? pair.keyLength + pair.valueLength
+    : pair.key.length + pair.value.length;
+}
+
+export function bytesOfPair(pair: Pair): number {
+  return dataBytesOf(pair) + BYTES_OF_NUMBERS;
+}

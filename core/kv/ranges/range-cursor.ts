@@ -1,0 +1,237 @@
+/**
+ * Reads a long range at one revision, in slices, while writes continue. The versions visible at that revision stay in
+ * memory until the cursor is closed. It closes itself at the end of the range.
+ */
+import { endOf, type Keyspace } from '../data/keyspace.js';
+import {
+  needsSelection,
+  select,
+  selectedPair,
+  shownPair,
+  type Selection,
+} from './range-selection.js';
+import { bytesOfPair, type StoredPair } from '../data/stored-pair.js';
+import type { ByteString, Pair, Range, RangeProgress, RangeResult } from '../types.js';
+import type { Steps } from '../work.js';
+
+/**
+ * Limits for one slice: the keys that it visits, and the approximate bytes of its pairs. This takes about 2 ms,
+ * including the encoding.
+ */
+const KEYS_AT_ONCE = 1_000;
+const BYTES_AT_ONCE = 256 * 1024;
+/** While a slice only selects, it encodes nothing. So it visits this many times as many keys. */
+export const SELECTING_FACTOR = 10;
+/** The most pairs that one pass through a range selects. They take 16 bytes each, so 2 MiB in all. */
+const SELECTED_AT_ONCE = 128 * 1024;
+
+/** A range with fewer keys than this is read without slices. */
+export const LONG_RANGE_KEYS = KEYS_AT_ONCE;
+
+/** One part of the answer. Only the last one has `more`, and a `count` that is sure to be complete. */
+interface Slice extends Pick<RangeResult, 'pairs' | 'more' | 'count'> {
+  readonly isLast: boolean;
+}
+
+/** How far the pairs of a range are read. */
+type Place = Omit<RangeProgress, 'revision' | 'messages'>;
+
+/** Finds the pairs of an answer, part by part. */
+interface Scan {
+  readonly place: Place;
+  next(keysAtOnce: number, selectedAtOnce: number): Slice;
+}
+
+export class RangeCursor {
+  /** Versions that are visible from this revision on stay in memory while the cursor is open. */
+  readonly compacted: number;
+  /** The revision of the store when the read began. */
+  readonly #revision: number;
+  readonly #scan: Scan;
+  readonly #closed: (cursor: RangeCursor) => void;
+  #parts: number;
+  #isOpen = true;
+
+  /** Begins at the start of the range, or after its `progress`. `asOf`: the revision to read; 0: now. `isUnderway`: the next revision is in progress. */
+  constructor(
+    keyspace: Keyspace,
+    range: Range,
+    asOf: number,
+    isUnderway: boolean,
+    closed: (cursor: RangeCursor) => void,
+  ) {
+    const { progress } = range;
+    this.compacted = asOf === 0 ? keyspace.revision : asOf;
+    this.#revision = progress?.revision ?? keyspace.revision;
+    this.#parts = progress?.messages ?? 0;
+    this.#closed = closed;
+    const mayCount = progress === undefined && !isUnderway;
+    // Otherwise each page of a list would have to visit all later keys.
+    const count = mayCount ? keyspace.countAsOf(range, this.compacted, KEYS_AT_ONCE) : null;
+    const place = progress ?? { nextKey: range.key, sent: 0, counted: 0, count };
+    this.#scan = needsSelection(range)
+      ? new SelectingScan(keyspace, range, this.compacted, place)
+      : new KeyOrderScan(keyspace, range, this.compacted, place);
+  }
+
+  /** With this, another node can continue. */
+  get progress(): RangeProgress {
+    return { revision: this.#revision, messages: this.#parts, ...this.#scan.place };
+  }
+
+  /** How many parts were returned, by all nodes together. 0: the read begins, perhaps again. */
+  get parts(): number {
+    return this.#parts;
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /**
+   * The next part, which may have no pairs. When `isOpen` becomes false, it was the last one. Only the last part has
+   * a valid `count`. No other has `more`, because in joined protobuf messages a later false does not replace a true.
+   */
+  next(keysAtOnce = KEYS_AT_ONCE, selectedAtOnce = SELECTED_AT_ONCE): RangeResult {
+    const { pairs, more, count, isLast } = this.#scan.next(keysAtOnce, selectedAtOnce);
+    this.#parts++;
+    if (isLast) this.close();
+    return { kind: 'range', revision: this.#revision, pairs, more, count };
+  }
+
+  /** Ends the read early. */
+  close(): void {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    this.#closed(this);
+  }
+}
+
+/** Walks through the range once, and returns the pairs as it finds them. */
+class KeyOrderScan implements Scan {
+  readonly #keyspace: Keyspace;
+  readonly #range: Range;
+  readonly #at: number;
+  /** The count of the whole range, if it was known at the start. */
+  readonly #count: number | null;
+  #nextKey: ByteString;
+  #sent: number;
+  #counted: number;
+
+  constructor(keyspace: Keyspace, range: Range, at: number, place: Place) {
+    this.#keyspace = keyspace;
+    this.#range = range;
+    this.#at = at;
+    this.#count = place.count;
+    this.#nextKey = place.nextKey;
+    this.#sent = place.sent;
+    this.#counted = place.counted;
+  }
+
+  get place(): Place {
+    return { nextKey: this.#nextKey, sent: this.#sent, counted: this.#counted, count: this.#count };
+  }
+
+  next(keysAtOnce: number): Slice {
+    const range = this.#range;
+    const pairs: Pair[] = [];
+    const items = this.#keyspace.items(this.#nextKey, endOf(range));
+    let looked = 0;
+    let bytes = 0;
+    for (let item = items.next(); item !== null; item = items.next()) {
+      if (looked++ === keysAtOnce || bytes >= BYTES_AT_ONCE) {
+        this.#nextKey = item.key;
+        return { pairs, more: false, count: this.#count ?? this.#counted, isLast: false };
+      }
+      const pair = item.asOf(this.#at);
+      if (pair === undefined) continue;
+      this.#counted++;
+      if (range.countOnly || (range.limit !== 0 && this.#sent >= range.limit)) {
+        if (this.#count !== null) break;
+        continue;
+      }
+      this.#sent++;
+      bytes += bytesOfPair(pair);
+      pairs.push(shownPair(pair, range));
+    }
+    const count = this.#count ?? this.#counted;
+    return { pairs, more: !range.countOnly && count > this.#sent, count, isLast: true };
+  }
+}
+
+/**
+ * For a range with an order or with filters. It selects the next pairs in a pass through the whole range, returns them,
+ * and begins another pass. So a long answer costs several passes, but no more memory. During a pass the parts are empty.
+ * They are sent all the same: they show that the node works, and that the client still reads.
+ */
+class SelectingScan implements Scan {
+  readonly #keyspace: Keyspace;
+  readonly #range: Range;
+  readonly #at: number;
+  #sent: number;
+  /** The last pair that was returned, with its value. */
+  #last: StoredPair | undefined;
+  #pass: Steps<Selection> | null = null;
+  #selection: Selection | null = null;
+  /** How many items of the selection were returned. */
+  #taken = 0;
+
+  constructor(keyspace: Keyspace, range: Range, at: number, { nextKey, sent }: Place) {
+    this.#keyspace = keyspace;
+    this.#range = range;
+    this.#at = at;
+    this.#sent = sent;
+    this.#last = sent === 0 ? undefined : keyspace.getAsOf(nextKey, at);
+  }
+
+  /** It names the last pair only by its key, because a value may be too large for a position. */
+  get place(): Place {
+    const nextKey = this.#last?.key ?? this.#range.key;
+    return { nextKey, sent: this.#sent, counted: this.#sent, count: null };
+  }
+
+  next(keysAtOnce: number, selectedAtOnce: number): Slice {
+    const selection = (this.#selection ??= this.#continuePass(keysAtOnce, selectedAtOnce));
+    if (selection === null) return { pairs: [], more: false, count: 0, isLast: false };
+    const { items, more, count } = selection;
+    const pairs = this.#take(selection, keysAtOnce);
+    const isUsedUp = this.#taken === items.length;
+    if (isUsedUp) this.#selection = null;
+    const isLast = isUsedUp && (!more || this.#wanted === 0);
+    return { pairs, more: isLast && more, count, isLast };
+  }
+
+  /** How many more pairs the limit allows. */
+  get #wanted(): number {
+    const { limit } = this.#range;
+    return limit === 0 ? Infinity : Math.max(0, limit - this.#sent);
+  }
+
+  /** Does one slice of a pass. Returns null if the pass is not finished. */
+  #continuePass(keysAtOnce: number, selectedAtOnce: number): Selection | null {
+    const size = Math.min(this.#wanted, selectedAtOnce);
+    this.#pass ??= select(this.#keyspace, this.#range, { at: this.#at, after: this.#last, size });
+    this.#keyspace.counter.beginSlice(keysAtOnce * SELECTING_FACTOR);
+    const step = this.#pass.next();
+    if (step.done !== true) return null;
+    this.#pass = null;
+    this.#taken = 0;
+    return step.value;
+  }
+
+  #take({ items }: Selection, keysAtOnce: number): Pair[] {
+    const pairs: Pair[] = [];
+    let bytes = 0;
+    for (const item of items.slice(this.#taken, this.#taken + keysAtOnce)) {
+      this.#last = selectedPair(this.#keyspace, item, this.#at);
+      const pair = shownPair(this.#last, this.#range);
+      pairs.push(pair);
+      bytes += bytesOfPair(pair);
+      if (bytes >= BYTES_AT_ONCE) break;
+    }
+    this.#keyspace.counter.total += pairs.length;
+    this.#taken += pairs.length;
+    this.#sent += pairs.length;
+    return pairs;
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * Finds the ranges that contain a key. Single keys and prefixes are looked up, so their number does not matter. Other
+ * ranges are rare, and are compared one by one.
+ */
+import { inRange } from '../data/keyspace.js';
+import type { ByteString, KeyRange } from '../types.js';
+
+export class RangeMap<Value> {
+  readonly #keys = new Map<ByteString, Set<Value>>();
+  readonly #prefixes = new Map<ByteString, Set<Value>>();
+  /** How many prefixes have this length. */
+  readonly #lengths = new Map<number, number>();
+  readonly #others = new Map<Value, KeyRange>();
+
+  add(range: KeyRange, value: Value): void {
+    const prefix = prefixOf(range);
+    if (range.end === null) addTo(this.#keys, range.key, value);
+    else if (prefix === null) this.#others.set(value, range);
+    else if (addTo(this.#prefixes, prefix, value)) {
+      this.#lengths.set(prefix.length, (this.#lengths.get(prefix.length) ?? 0) + 1);
+    }
+  }
+
+  /** `range` must be the one that the value was added with. */
+  delete(range: KeyRange, value: Value): void {
+    const prefix = prefixOf(range);
+    if (range.end === null) deleteFrom(this.#keys, range.key, value);
+    else if (prefix === null) this.#others.delete(value);
+    else if (deleteFrom(this.#prefixes, prefix, value)) {
+      const left = (this.#lengths.get(prefix.length) ?? 0) - 1;
+      if (left > 0) this.#lengths.set(prefix.length, left);
+      else this.#lengths.delete(prefix.length);
+    }
+  }
+
+  /** The values whose range contains the key, in no particular order. */
+  containing(key: ByteString): Value[] {
+    const found = [...(this.#keys.get(key) ?? [])];
+    for (const length of this.#lengths.keys()) {
+      if (length > key.length) continue;
+      const values = this.#prefixes.get(key.slice(0, length));
+      if (values !== undefined) found.push(...values);
+    }
+    for (const [value, range] of this.#others) if (inRange(key, range)) found.push(value);
+    return found;
+  }
+}
+
+/** The prefix that all keys of the range have, and no others; null if there is none. */
+function prefixOf({ key, end }: KeyRange): ByteString | null {
+  // No key is empty, so these are all keys.
+  if (end === '\0' && key <= '\0') return '';
+  return end !== null && key !== '' && end === afterPrefix(key) ? key : null;
+}
+
+/** The first key after all keys with this prefix. */
+function afterPrefix(prefix: ByteString): ByteString {
+  let last = prefix.length - 1;
+  while (last >= 0 && prefix.charCodeAt(last) === 0xff) last -= 1;
+  if (last < 0) return '\0';
+  return prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
+}
+
+/** Returns true if the key is new. */
+function addTo<Value>(map: Map<ByteString, Set<Value>>, key: ByteString, value: Value): boolean {
+  const values = map.get(key);
+  values?.add(value);
+  if (values === undefined) map.set(key, new Set([value]));
+  return values === undefined;
+}
+
+/** Returns true if nothing is left at the key. */
+function deleteFrom<Value>(
+  map: Map<ByteString, Set<Value>>,
+  key: ByteString,
+  value: Value,
+): boolean {
+  const values = map.get(key);
+  if (values?.delete(value) !== true || values.size > 0) return false;
+  map.delete(key);
+  return true;
+}

@@ -1,0 +1,302 @@
+/**
+ * The sessions of the clients. They remember the executed writes and their answers, so that a write that is sent again
+ * is not executed again (dissertation, 6.3). They are part of the replicated state.
+ */
+import { placeAfter } from '../data/search.js';
+import { memoryOfAnswer, type StoredAnswer } from './cached-answer.js';
+import type { SessionView } from '../types.js';
+
+/** Maximum number of unconfirmed answers per session, so that one blocked request cannot fill the memory. */
+export const OUTSTANDING_MAX = 4096;
+const MIB = 1024 * 1024;
+/** How much memory the answers of one session may take. This also limits its line in a snapshot. */
+const SESSION_BYTES_MAX = 4 * MIB;
+/** What a session may always keep, also at the quota: enough for a transaction of 128 deletes, which frees space. */
+const SESSION_BYTES_MIN = 2 * 1024;
+
+/** The smallest result of `budgetOf`. */
+const BUDGET_MIN = MIB;
+
+/** The owner of the sessions in which proxies write for many clients. */
+export const PROXY_OWNER = 'proxy';
+
+/**
+ * Until the sessions take this much memory together, each one may use its maximum. Above it, each one gets an equal share.
+ * A session keeps what it got while there were fewer, so n sessions can reach about ln(n) times the budget. The sessions of
+ * proxies share a second budget, so that a client with many sessions can't take the room of all clients of etcd's API.
+ */
+function budgetOf(quota: number): number {
+  return Math.max(BUDGET_MIN, Math.min(32 * MIB, quota / 16));
+}
+
+/** How much memory the whole state takes, and how much it may take, in bytes. */
+export interface Space {
+  readonly memory: number;
+  readonly quota: number;
+}
+
+export interface Session extends SessionView {
+  lastActivity: number;
+  /** The client has received all answers below this sequence number. It only increases. */
+  lowestAwaited: number;
+  /** The stored answers by sequence number, none below `lowestAwaited`. */
+  readonly answers: Map<number, StoredAnswer>;
+  /** How much memory the stored answers take, in bytes. */
+  bytes: number;
+}
+
+/** A session as in a snapshot. */
+export type SessionState = Readonly<Omit<Session, 'answers' | 'bytes'>> & {
+  readonly answers: readonly (readonly [number, StoredAnswer])[];
+};
+
+/** The number and the memory of the answers that remain if those below `lowest` are removed. */
+function outstandingFrom({ answers }: Session, lowest: number): { count: number; bytes: number } {
+  const outstanding = { count: 0, bytes: 0 };
+  for (const [sequence, { answer }] of answers) {
+    if (sequence < lowest) continue;
+    outstanding.count++;
+    outstanding.bytes += memoryOfAnswer(answer);
+  }
+  return outstanding;
+}
+
+const MEMORY_OF_SESSION = 400;
+
+/** Ended sessions are removed from the list of ids when there are more of them than open ones plus this number. */
+const ENDED_MAX = 1_024;
+
+/**
+ * All sessions, in the order in which they were opened. Their number in this order is the index of the entry that opened
+ * them.
+ */
+export class SessionTable {
+  /** By `opened`. */
+  readonly #sessions = new Map<number, Session>();
+  /** The `opened` of the sessions with another id, by id. */
+  readonly #openedAt = new Map<number, number>();
+  /** `opened` of each, ascending, with some ended sessions. Views read this array, so it is only appended to or replaced. */
+  #order: number[] = [];
+  readonly #views = new Set<SessionsView>();
+  /** How much memory the stored answers of all sessions take, in bytes. */
+  #answerBytes = 0;
+  /** The number of sessions of each owner, and how much memory the names of their owners take, in bytes. */
+  readonly #ofOwner = new Map<string, number>();
+  #ownerBytes = 0;
+
+  get(id: number): Session | undefined {
+    const session = this.#sessions.get(this.#openedAt.get(id) ?? id);
+    return session?.session === id ? session : undefined;
+  }
+
+  /** Returns a session that the caller will change. Open views first copy it, if they have not read it yet. */
+  toChange(id: number): Session | undefined {
+    const session = this.get(id);
+    if (this.#views.size === 0 || session === undefined) return session;
+    for (const view of this.#views) view.keep(session);
+    return session;
+  }
+
+  /** Opens a session in entry `index`, and returns its id: the wanted one if it is free, otherwise the index. */
+  open(index: number, wanted = index, owner?: string): number {
+    const session = this.get(wanted) === undefined ? wanted : index;
+    this.add({ session, opened: index, lastActivity: index, lowestAwaited: 1, answers: [], owner });
+    return session;
+  }
+
+  /** Adds a session. It must be the last one in the order. */
+  add({ session, opened, lastActivity, lowestAwaited, answers, owner }: SessionState): void {
+    const added = {
+      session,
+      opened,
+      lastActivity,
+      lowestAwaited,
+      answers: new Map(),
+      bytes: 0,
+      owner,
+    };
+    this.#countOwner(owner, 1);
+    this.#sessions.set(opened, added);
+    if (session !== opened) this.#openedAt.set(session, opened);
+    this.#order.push(opened);
+    for (const [sequence, answer] of answers) this.remember(added, sequence, answer);
+  }
+
+  end(id: number): void {
+    const session = this.toChange(id);
+    if (session === undefined) return;
+    this.#sessions.delete(session.opened);
+    this.#openedAt.delete(id);
+    this.#answerBytes -= session.bytes;
+    this.#countOwner(session.owner, -1);
+    if (this.#order.length < 2 * this.#sessions.size + ENDED_MAX) return;
+    this.#order = this.#order.filter((each) => this.#sessions.has(each));
+  }
+
+  /** The number of open sessions with this owner. */
+  countOf(owner: string): number {
+    return this.#ofOwner.get(owner) ?? 0;
+  }
+
+  #countOwner(owner: string | undefined, change: number): void {
+    if (owner === undefined) return;
+    const count = this.countOf(owner) + change;
+    if (count > 0) this.#ofOwner.set(owner, count);
+    else this.#ofOwner.delete(owner);
+    this.#ownerBytes += change * 2 * owner.length;
+  }
+
+  /** Stores the answer to a write. The session must come from `toChange`. */
+  remember(session: Session, sequence: number, stored: StoredAnswer): void {
+    const bytes = memoryOfAnswer(stored.answer);
+    session.answers.set(sequence, stored);
+    session.bytes += bytes;
+    this.#answerBytes += bytes;
+  }
+
+  /**
+   * Records a write in entry `index`. Removes the answers below `lowest`, because the client has received them. The session
+   * must come from `toChange`.
+   */
+  recordActivity(session: Session, index: number, lowest: number): void {
+    const { lowestAwaited: from, answers } = session;
+    session.lastActivity = index;
+    if (lowest <= from) return;
+    session.lowestAwaited = lowest;
+    if (lowest - from <= answers.size) {
+      for (let sequence = from; sequence < lowest; sequence++) this.#forget(session, sequence);
+      return;
+    }
+    for (const sequence of answers.keys()) if (sequence < lowest) this.#forget(session, sequence);
+  }
+
+  #forget(session: Session, sequence: number): void {
+    const stored = session.answers.get(sequence);
+    if (stored === undefined) return;
+    const bytes = memoryOfAnswer(stored.answer);
+    session.answers.delete(sequence);
+    session.bytes -= bytes;
+    this.#answerBytes -= bytes;
+  }
+
+  /** True if `hasRoom` is true at any quota. This is the usual case, and needs no look at the rest of the state. */
+  isFarFromLimits({ answers }: Session, bytes: number): boolean {
+    return answers.size < OUTSTANDING_MAX && this.memory + bytes <= BUDGET_MIN;
+  }
+
+  /** Whether the session may store another answer of `bytes`, after it has removed those below `lowest`. */
+  hasRoom(session: Session, lowest: number, bytes: number, space: Space): boolean {
+    // Else one user could take the room of all users of a proxy. `OUTSTANDING_MAX` limits these answers to 8 MiB.
+    const isAssured =
+      session.owner === PROXY_OWNER && bytes <= SESSION_BYTES_MIN && space.memory < space.quota;
+    const room = isAssured ? Infinity : this.#allowance(session, bytes, space) - bytes;
+    if (session.answers.size < OUTSTANDING_MAX && session.bytes <= room) return true;
+    if (lowest <= session.lowestAwaited) return false;
+    const outstanding = outstandingFrom(session, lowest);
+    return outstanding.count < OUTSTANDING_MAX && outstanding.bytes <= room;
+  }
+
+  /** How much memory the answers of a session may take, if it adds one of `bytes`. */
+  #allowance({ owner }: Session, bytes: number, { memory, quota }: Space): number {
+    const budget = budgetOf(quota);
+    if (this.memory + bytes <= budget) return SESSION_BYTES_MAX;
+    const sharers = owner === PROXY_OWNER ? this.countOf(owner) : this.#sessions.size;
+    const share = memory < quota ? budget / sharers : 0;
+    return Math.max(SESSION_BYTES_MIN, Math.min(SESSION_BYTES_MAX, share));
+  }
+
+  /** A client needs a session to free space. So at the quota, sessions are still opened until their budget is used. */
+  mayOpen({ memory, quota }: Space): boolean {
+    return memory < quota || this.memory < budgetOf(quota);
+  }
+
+  /** Up to `max` sessions that were opened after the entry `after`. */
+  following(after: number, max: number): Session[] {
+    const found: Session[] = [];
+    for (let at = placeAfter(this.#order, after); at < this.#order.length; at++) {
+      if (found.length === max) break;
+      const session = this.#sessions.get(this.#order[at] as number);
+      if (session !== undefined) found.push(session);
+    }
+    return found;
+  }
+
+  /** Approximately how much memory the sessions take, in bytes. */
+  get memory(): number {
+    return this.#sessions.size * MEMORY_OF_SESSION + this.#answerBytes + this.#ownerBytes;
+  }
+
+  get size(): number {
+    return this.#sessions.size;
+  }
+
+  /** A view of the present sessions, which can be read in slices while they change. Close it when you stop early. */
+  view(): SessionsView {
+    const view: SessionsView = new SessionsView(this.#sessions, this.#order, () =>
+      this.#views.delete(view),
+    );
+    this.#views.add(view);
+    return view;
+  }
+}
+
+/**
+ * The sessions at one moment, in the order in which they were opened. A session that changes before the view has read it is copied first, once.
+ * So neither the creation of a view nor a later change takes long.
+ */
+export class SessionsView {
+  /** The number of sessions at that moment. */
+  readonly size: number;
+  readonly #sessions: ReadonlyMap<number, Session>;
+  readonly #order: readonly number[];
+  readonly #length: number;
+  readonly #closed: () => void;
+  #at = 0;
+  /** Copies of sessions that changed or ended before they were read. */
+  readonly #kept = new Map<number, Session>();
+
+  constructor(
+    sessions: ReadonlyMap<number, Session>,
+    order: readonly number[],
+    closed: () => void,
+  ) {
+    this.#sessions = sessions;
+    this.#order = order;
+    this.#length = order.length;
+    this.#closed = closed;
+    this.size = sessions.size;
+  }
+
+  /** The next session, or undefined after the last one. */
+  next(): Session | undefined {
+    while (this.#at < this.#length) {
+      const session = this.#find(this.#at++);
+      if (session === undefined) continue;
+      this.#kept.delete(session.opened);
+      return session;
+    }
+    this.close();
+    return undefined;
+  }
+
+  /** Copies a session that is about to change, if the view has not read it yet. */
+  keep(session: Session): void {
+    const { opened } = session;
+    const isToCome = this.#at < this.#length && opened >= (this.#order[this.#at] as number);
+    const isNewer = opened > (this.#order[this.#length - 1] as number);
+    if (!isToCome || isNewer || this.#kept.has(opened)) return;
+    this.#kept.set(opened, { ...session, answers: new Map(session.answers) });
+  }
+
+  /** Ends the view. No more sessions are read. */
+  close(): void {
+    this.#at = this.#length;
+    this.#kept.clear();
+    this.#closed();
+  }
+
+  #find(at: number): Session | undefined {
+    const opened = this.#order[at] as number;
+    return this.#kept.get(opened) ?? this.#sessions.get(opened);
+  }
+}

@@ -1,0 +1,149 @@
+/** The lines of a snapshot about users, roles and logins. */
+import { Auth, type AuthContents, type User } from '../auth/auth.js';
+import * as text from '../text/log-text.js';
+import { ACCESSES } from '../types.js';
+import {
+  asMembers,
+  countMember,
+  flagMember,
+  listMember,
+  Malformed,
+  optionalCount,
+  textMember,
+  type Members,
+} from '../text/json-members.js';
+import { LoginTable, type Login } from '../auth/login-table.js';
+import type { Permission } from '../types.js';
+
+export const PERMISSION_TEXT = text.record<Permission>({
+  key: text.bytes('key'),
+  end: text.bytesOrNull('end'),
+  access: text.choice('access', ACCESSES),
+});
+
+const permissionText = (permission: Permission): string => `{${PERMISSION_TEXT.write(permission)}}`;
+
+/** The settings come first, then the users, the roles and the logins. */
+export type AuthLine =
+  | { readonly kind: 'auth'; readonly enabled: boolean; readonly revision: number }
+  | { readonly kind: 'user'; readonly name: string; readonly user: User }
+  | { readonly kind: 'role'; readonly name: string; readonly permissions: readonly Permission[] }
+  | { readonly kind: 'login'; readonly login: Login };
+
+/** A user with more roles, or a role with more permissions, has several lines. So no line grows without a bound. */
+const ITEMS_PER_LINE = 16;
+
+/** A permission with longer keys makes its role take one line for each permission. */
+const SHORT_KEYS_BYTES_MAX = 64 * 1024;
+
+type Item = string | Permission;
+
+const isLong = (item: Item): boolean =>
+  typeof item !== 'string' && item.key.length + (item.end?.length ?? 0) > SHORT_KEYS_BYTES_MAX;
+
+const itemsPerLine = (list: readonly Item[]): number => (list.some(isLong) ? 1 : ITEMS_PER_LINE);
+
+const partCount = (list: readonly Item[]): number =>
+  Math.ceil(list.length / itemsPerLine(list)) || 1;
+
+function* partsOf<Each extends Item>(list: readonly Each[]): Iterable<readonly Each[]> {
+  const [size, parts] = [itemsPerLine(list), partCount(list)];
+  for (let part = 0; part < parts; part++) yield list.slice(part * size, (part + 1) * size);
+}
+
+/** All lines about users and roles; none if there never was a change. */
+export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
+  const { enabled, revision, users, roles } = tables;
+  if (revision === 1) return;
+  yield `{"auth":{"enabled":${enabled},"revision":${revision}}}`;
+  for (const [name, user] of users) {
+    const since = user.passwordRevision === 0 ? '' : `,"since":${user.passwordRevision}`;
+    const password = `"verifier":${JSON.stringify(user.verifier)}${since}`;
+    for (const part of partsOf(user.roles)) {
+      yield `{"user":${JSON.stringify(name)},${password},"roles":${JSON.stringify(part)}}`;
+    }
+  }
+  for (const [name, permissions] of roles) {
+    for (const part of partsOf(permissions)) {
+      yield `{"role":${JSON.stringify(name)},"permissions":[${part.map(permissionText).join()}]}`;
+    }
+  }
+  for (const { digest, user, index } of logins) {
+    yield `{"login":${JSON.stringify(digest)},"of":${JSON.stringify(user)},"at":${index}}`;
+  }
+}
+
+export function authLineCount({ tables, logins }: AuthContents): number {
+  const { revision, users, roles } = tables;
+  if (revision === 1) return 0;
+  let lines = 1 + logins.length;
+  for (const user of users.values()) lines += partCount(user.roles);
+  for (const permissions of roles.values()) lines += partCount(permissions);
+  return lines;
+}
+
+/** Returns null if the line is about something else. Throws `Malformed`. */
+export function authLineOf(members: Members): AuthLine | null {
+  const { auth, user, role, login } = members;
+  if (auth !== undefined) {
+    const settings = asMembers(auth, '"auth"');
+    const revision = countMember(settings, 'revision');
+    return { kind: 'auth', enabled: flagMember(settings, 'enabled'), revision };
+  }
+  if (user !== undefined) {
+    const roles = listMember(members, 'roles').map((name) => textMember({ name }, 'name'));
+    const passwordRevision = optionalCount(members, 'since', 0);
+    const verifier = textMember(members, 'verifier');
+    return {
+      kind: 'user',
+      name: textMember(members, 'user'),
+      user: { verifier, passwordRevision, roles },
+    };
+  }
+  if (role !== undefined) {
+    const permissions = listMember(members, 'permissions').map((each) =>
+      PERMISSION_TEXT.read(asMembers(each, 'a permission'), 0),
+    );
+    return { kind: 'role', name: textMember(members, 'role'), permissions };
+  }
+  if (login === undefined) return null;
+  const [digest, index] = [textMember(members, 'login'), countMember(members, 'at')];
+  return { kind: 'login', login: { index, digest, user: textMember(members, 'of') } };
+}
+
+export class AuthReader {
+  lines = 0;
+  #settings = { enabled: false, revision: 1 };
+  readonly #users = new Map<string, User & { readonly roles: string[] }>();
+  readonly #roles = new Map<string, Permission[]>();
+  readonly #logins: Login[] = [];
+
+  /** Throws `Malformed` if the settings are not the first line, or a login is not newer than the one before. */
+  add(line: AuthLine): void {
+    if ((this.lines === 0) !== (line.kind === 'auth')) throw new Malformed('is out of order');
+    this.lines += 1;
+    switch (line.kind) {
+      case 'auth':
+        this.#settings = { enabled: line.enabled, revision: line.revision };
+        return;
+      case 'user':
+        if (!this.#users.has(line.name)) this.#users.set(line.name, { ...line.user, roles: [] });
+        for (const role of line.user.roles) this.#users.get(line.name)?.roles.push(role);
+        return;
+      case 'role':
+        if (!this.#roles.has(line.name)) this.#roles.set(line.name, []);
+        for (const each of line.permissions) this.#roles.get(line.name)?.push(each);
+        return;
+      case 'login':
+        if (line.login.index <= (this.#logins.at(-1)?.index ?? 0)) {
+          throw new Malformed('is out of order');
+        }
+        this.#logins.push(line.login);
+    }
+  }
+
+  get auth(): Auth {
+    const tables = { users: this.#users, roles: this.#roles };
+    return new Auth({ ...this.#settings, ...tables }, new LoginTable(this.#logins));
+  }
+}

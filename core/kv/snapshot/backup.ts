@@ -1,0 +1,203 @@
+/** The lines of a backup, and the lines that a new cluster starts with when it is restored from one. */
+import { Auth } from '../auth/auth.js';
+import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
+import { SnapshotMalformed } from './snapshot-restore.js';
+import { NO_EPOCHS, RESTORED_REVISION_MAX } from '../epoch.js';
+import { FIRST_FORMAT, FIRST_RELEASE_FORMAT } from '../format-level.js';
+import { Malformed } from '../text/json-members.js';
+import { MEMORY_OF_KEY } from '../data/keyspace.js';
+import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from '../lease-table.js';
+import {
+  headLine,
+  keyLine,
+  leaseLine,
+  parseStateLine,
+  type StateHead,
+  type StateLine,
+} from './state-lines.js';
+import type { ByteString, LeaseId } from '../types.js';
+
+/** What a backup has besides the keys. */
+export interface BackupTables {
+  /** Seconds to live by id. */
+  readonly leases: ReadonlyMap<LeaseId, number>;
+  /** Users and roles. Their logins are left out. */
+  readonly auth: Auth;
+}
+
+const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
+
+/**
+ * The first line of a state that has only current keys, leases and users: no history, no sessions and no members. If there
+ * are only keys, every release can read it. A backup of a running cluster does not count the others here, because they are
+ * read after the keys.
+ */
+export function backupHead(revision: number, keys: number | null, tables = NO_TABLES): string {
+  return headLine({ ...headOf(revision, keys, tables), epochs: NO_EPOCHS });
+}
+
+/** The same for the first state of a new cluster, whose leader then begins an epoch (`epoch.ts`). `highestMember`: see `Store`. */
+export function restoredHead(
+  revision: number,
+  keys: number,
+  tables: BackupTables,
+  highestMember = 0,
+): string {
+  const epochs = { ...NO_EPOCHS, source: 'restored' } as const;
+  return headLine({ ...headOf(revision, keys, tables), epochs, highestMember });
+}
+
+/** The same for a new cluster that goes on at the revision of a stopped one, with its history. */
+export function movedHead(
+  { revision, compacted, keys }: Pick<StateHead, 'revision' | 'compacted' | 'keys'>,
+  tables: BackupTables,
+): string {
+  const epochs = { ...NO_EPOCHS, source: 'moved' } as const;
+  return headLine({ ...headOf(revision, keys, tables), compacted, epochs });
+}
+
+function headOf(
+  revision: number,
+  keys: number | null,
+  tables: BackupTables,
+): Omit<StateHead, 'epochs'> {
+  const [leases, auth] = [tables.leases.size, authLineCount(tables.auth.withoutLogins())];
+  const formatLevel = leases + auth === 0 ? FIRST_FORMAT : FIRST_RELEASE_FORMAT;
+  const others = { sessions: 0, members: 0, highestMember: 0, leases, auth, formatLevel };
+  return { revision, compacted: revision, keys, ...others };
+}
+
+/** The log index before the first entry of a new cluster. All leases of a backup count as granted there. */
+const GRANTED = 1;
+
+/** The lines after those of the keys. */
+export function tableLines({ leases, auth }: BackupTables): string[] {
+  const lines = [...leases]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([lease, ttl]) => leaseLine({ lease, ttl, granted: GRANTED }));
+  return [...lines, ...authLines(auth.withoutLogins())];
+}
+
+/** The tables have the last lines of the new state (`tableLines`). */
+export interface RestoredHead extends BackupTables {
+  /** The first line of the new state. */
+  readonly line: string;
+  readonly keys: number;
+  /** See `Store.highestMember`. Only a node's snapshot has it. */
+  readonly highestMember: number;
+  /** The revision of the backup. */
+  readonly revision: number;
+  /** At most how many bytes the new state takes, as the quota counts them. */
+  readonly memory: number;
+  /** The largest key with its value, in bytes. */
+  readonly pairBytesMax: number;
+}
+
+/**
+ * Checks the lines of a backup or of a snapshot, without storing them, and computes the head of the new state.
+ *
+ * The new cluster gets the current keys. Older versions, sessions and members of the old cluster are left out.
+ * Its users and roles are kept. Its leases are kept, and get a full term. A key whose lease is missing is left out: the
+ * lease ended, and the key was deleted with it, while the backup was taken.
+ */
+export class BackupCheck {
+  #lines = 0;
+  #fault: string | null = null;
+  #head: StateHead | null = null;
+  #keys = 0;
+  #memoryOfKeys = 0;
+  #pairBytesMax = 0;
+  readonly #leases = new Map<LeaseId, number>();
+  readonly #auth = new AuthReader();
+  /** How many keys each lease has. */
+  readonly #keysOf = new Map<LeaseId, number>();
+  #lastKey: ByteString = '';
+  #isPastKeys = false;
+
+  add(line: string): void {
+    if (this.#fault !== null) return;
+    this.#lines += 1;
+    try {
+      this.#look(line);
+    } catch (error) {
+      if (!(error instanceof Malformed)) throw error;
+      this.#fault = error.message;
+    }
+  }
+
+  /** The head of the new state. Call it after the last line. Throws SnapshotMalformed. */
+  restored(): RestoredHead {
+    if (this.#fault !== null) throw new SnapshotMalformed(this.#lines, this.#fault);
+    const head = this.#head;
+    if (head === null) throw new SnapshotMalformed(1, 'is missing: the head comes first');
+    if (head.keys !== null && this.#keys !== head.keys) {
+      const problem = `is missing: the head tells of ${head.keys} keys, not ${this.#keys}`;
+      throw new SnapshotMalformed(this.#lines + 1, problem);
+    }
+    const { revision } = head;
+    if (revision > RESTORED_REVISION_MAX) {
+      const problem = `has revision ${revision}; a cluster can't go on from one above ${RESTORED_REVISION_MAX}`;
+      throw new SnapshotMalformed(1, problem);
+    }
+    if (head.leases !== 0 && head.leases !== this.#leases.size) {
+      const problem = `is missing: the head tells of ${head.leases} leases, not ${this.#leases.size}`;
+      throw new SnapshotMalformed(this.#lines + 1, problem);
+    }
+    let keys = this.#keys;
+    for (const [lease, count] of this.#keysOf) if (!this.#leases.has(lease)) keys -= count;
+    const tables = { leases: this.#leases, auth: this.#auth.auth };
+    const line = restoredHead(revision, keys, tables);
+    const memory = this.#memoryOfKeys + tables.leases.size * MEMORY_OF_LEASE + tables.auth.memory;
+    return {
+      line,
+      keys,
+      highestMember: head.highestMember,
+      ...tables,
+      revision,
+      memory,
+      pairBytesMax: this.#pairBytesMax,
+    };
+  }
+
+  #look(text: string): void {
+    const line = parseStateLine(text);
+    if (line.kind === 'head') {
+      if (this.#head !== null) throw new Malformed('is a second head');
+      this.#head = line.head;
+      return;
+    }
+    if (this.#head === null) throw new Malformed('comes before the head');
+    if (line.kind === 'lease') this.#leases.set(line.lease.lease, line.lease.ttl);
+    if (isAboutAuth(line)) this.#auth.add(line);
+    if (line.kind !== 'key') {
+      this.#isPastKeys = true;
+      return;
+    }
+    const { key, value, modRevision, lease } = line.pair;
+    if (key === '') throw new Malformed('has an empty key');
+    if (this.#isPastKeys || key <= this.#lastKey) throw new Malformed('is out of order');
+    if (modRevision > this.#head.revision) throw new Malformed('is newer than the state');
+    this.#lastKey = key;
+    this.#keys += 1;
+    const bytes = key.length + value.length;
+    this.#pairBytesMax = Math.max(this.#pairBytesMax, bytes);
+    this.#memoryOfKeys += MEMORY_OF_KEY + bytes + (lease === 0 ? 0 : MEMORY_OF_ATTACHMENT);
+    if (lease !== 0) this.#keysOf.set(lease, (this.#keysOf.get(lease) ?? 0) + 1);
+  }
+}
+
+const isAboutAuth = (line: StateLine): line is AuthLine =>
+  line.kind === 'auth' || line.kind === 'user' || line.kind === 'role' || line.kind === 'login';
+
+/**
+ * The line of a key for the new cluster, or null if the line is left out. `BackupCheck` must have accepted the line.
+ */
+export function restoredLine(
+  text: string,
+  { leases }: Pick<RestoredHead, 'leases'>,
+): string | null {
+  const line = parseStateLine(text);
+  if (line.kind !== 'key') return null;
+  const { lease } = line.pair;
+  return lease === 0 || leases.has(lease) ? keyLine(line.pair) : null;
+}

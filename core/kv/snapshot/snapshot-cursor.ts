@@ -1,0 +1,228 @@
+/**
+ * Reads the state at one moment, the marker, in slices, while writes continue. Keys are read at the revision of the
+ * marker, and sessions through a view. The small tables are copied at the marker.
+ */
+import type { Alarm } from '../alarms.js';
+import type { AuthContents } from '../auth/auth.js';
+import { authLineCount, authLines } from './auth-lines.js';
+import type { Epochs } from '../epoch.js';
+import { isTombstone, type Item } from '../data/item.js';
+import { Malformed } from '../text/json-members.js';
+import type { Keyspace } from '../data/keyspace.js';
+import type { LeasesView } from '../lease-table.js';
+import type { SessionsView } from '../sessions/session-table.js';
+import {
+  changedKeyLine,
+  headLine,
+  leaseLine,
+  memberLine,
+  oldLine,
+  parseStateLine,
+  sessionLine,
+} from './state-lines.js';
+import { SnapshotMalformed } from './snapshot-restore.js';
+import type { Member } from '../members.js';
+import type { ByteString, Pair } from '../types.js';
+import { unitsOf } from '../work.js';
+
+/** How many keys without a line a slice may skip, for each line that was requested. */
+const PASSED_PER_LINE = 8;
+
+/** The lines of one slice. It is full at `linesMax` lines, or after the line that reaches `charsMax` characters. */
+interface Slice {
+  readonly lines: string[];
+  readonly linesMax: number;
+  readonly charsMax: number;
+  chars: number;
+}
+
+const isFull = ({ lines, linesMax, chars, charsMax }: Slice): boolean =>
+  lines.length >= linesMax || chars >= charsMax;
+
+function add(slice: Slice, line: string): void {
+  slice.lines.push(line);
+  slice.chars += line.length;
+}
+
+type Section = 'head' | 'keys' | 'old' | 'tables' | 'end';
+
+/** What a cursor reads: the state at the marker. */
+export interface MarkedState {
+  readonly revision: number;
+  /** Versions that are visible from this revision on stay in memory while the cursor is open. */
+  readonly compacted: number;
+  readonly nextCompact: number;
+  readonly keys: number;
+  readonly sessions: SessionsView;
+  readonly leases: LeasesView;
+  readonly auth: AuthContents;
+  readonly alarms: readonly Alarm[];
+  /** Ordered by id. */
+  readonly members: readonly (readonly [number, Member])[];
+  readonly formatLevel: number;
+  readonly epochs: Epochs;
+  readonly highestMember: number;
+}
+
+function* tableLines({ sessions, leases, auth, members }: MarkedState): Generator<string, void> {
+  for (let each = sessions.next(); each !== undefined; each = sessions.next()) {
+    yield sessionLine(each);
+  }
+  for (let each = leases.next(); each !== undefined; each = leases.next()) yield leaseLine(each);
+  yield* authLines(auth);
+  for (const member of members) yield memberLine(...member);
+}
+
+export class SnapshotCursor {
+  readonly #keyspace: Keyspace;
+  readonly #state: MarkedState;
+  readonly #tables: Iterator<string>;
+  readonly #closed: (cursor: SnapshotCursor) => void;
+  #section: Section = 'head';
+  /** The next slice of a section with keys begins at this key, with its versions after the revision `#after`. */
+  #from: ByteString = '';
+  #after = 0;
+  /** How many lines the earlier slices had. */
+  #lines = 0;
+
+  constructor(keyspace: Keyspace, state: MarkedState, closed: (cursor: SnapshotCursor) => void) {
+    this.#keyspace = keyspace;
+    this.#state = state;
+    this.#tables = tableLines(state);
+    this.#closed = closed;
+  }
+
+  get compacted(): number {
+    return this.#state.compacted;
+  }
+
+  /**
+   * The next lines, or null at the end. The result may be empty before the end. It has at most `linesMax` lines, and
+   * ends with the line that makes its length reach `charsMax` characters. Throws `SnapshotMalformed` instead of
+   * returning a line that cannot be read.
+   */
+  next(linesMax: number, charsMax = Infinity): string[] | null {
+    const slice: Slice = { lines: [], linesMax, charsMax, chars: 0 };
+    while (slice.lines.length === 0 && this.#section !== 'end') {
+      if (!this.#fill(slice)) break;
+    }
+    this.#lines += slice.lines.length;
+    this.#keyspace.counter.total += unitsOf(slice.chars);
+    if (this.#section === 'end' && slice.lines.length === 0) {
+      this.close();
+      return null;
+    }
+    return slice.lines;
+  }
+
+  /** Ends the read early. */
+  close(): void {
+    this.#section = 'end';
+    this.#state.sessions.close();
+    this.#closed(this);
+  }
+
+  /** Adds lines of the current section. Returns true at the end of the section. */
+  #fill(slice: Slice): boolean {
+    switch (this.#section) {
+      case 'head':
+        this.#addChecked(slice, this.#head());
+        return this.#enter('keys');
+      case 'keys':
+        return this.#walk(slice) && this.#enter('old');
+      case 'old':
+        return this.#walk(slice) && this.#enter('tables');
+      case 'tables':
+        return this.#addTables(slice) && this.#enter('end');
+      case 'end':
+        return true;
+    }
+  }
+
+  #enter(section: Section): true {
+    this.#section = section;
+    this.#from = '';
+    this.#after = 0;
+    return true;
+  }
+
+  #head(): string {
+    const { sessions, leases, auth, members } = this.#state;
+    return headLine({
+      ...this.#state,
+      sessions: sessions.size,
+      leases: leases.size,
+      auth: authLineCount(auth),
+      members: members.length,
+    });
+  }
+
+  #addTables(slice: Slice): boolean {
+    while (!isFull(slice)) {
+      const line = this.#tables.next();
+      if (line.done === true) return true;
+      this.#addChecked(slice, line.value);
+    }
+    return false;
+  }
+
+  /** The lines of keys are not checked, because they are many, and their texts have read back as commands. */
+  #addChecked(slice: Slice, line: string): void {
+    add(slice, line);
+    try {
+      parseStateLine(line);
+    } catch (error) {
+      if (!(error instanceof Malformed)) throw error;
+      throw new SnapshotMalformed(this.#lines + slice.lines.length, error.message);
+    }
+  }
+
+  /** Continues to walk through the keys. Returns true after the last key. */
+  #walk(slice: Slice): boolean {
+    const items = this.#keyspace.items(this.#from, null);
+    let passed = 0;
+    for (let item = items.next(); item !== null; item = items.next()) {
+      const { key } = item;
+      if (key !== this.#from) {
+        this.#from = key;
+        this.#after = 0;
+      }
+      if (isFull(slice) || passed++ === slice.linesMax * PASSED_PER_LINE) return false;
+      if (this.#section === 'keys') {
+        const pair = item.asOf(this.#state.revision);
+        if (pair !== undefined) add(slice, changedKeyLine(pair, this.#subOf(item, pair)));
+      } else if (!this.#oldLines(item, slice)) return false;
+    }
+    return true;
+  }
+
+  /**
+   * Adds the versions that are visible between the compacted revision and the marker, except the current one. Returns
+   * true if all of them are added.
+   */
+  #oldLines(item: Item, slice: Slice): boolean {
+    const last = item.placeOf(this.#state.revision);
+    for (let place = this.#firstPlace(item); place <= last; place++) {
+      const version: Pair = item.versionAt(place);
+      if (place === last && !isTombstone(version)) break;
+      if (isFull(slice)) return false;
+      add(slice, oldLine(version, this.#subOf(item, version)));
+      this.#after = version.modRevision;
+    }
+    return true;
+  }
+
+  #firstPlace(item: Item): number {
+    if (this.#after > 0) return item.placeOf(this.#after) + 1;
+    const base = item.placeOf(this.#state.compacted);
+    if (base < 0) return 0;
+    // A watch that begins at the compacted revision gets its deletions.
+    const version = item.versionAt(base);
+    return isTombstone(version) && version.modRevision < this.#state.compacted ? base + 1 : base;
+  }
+
+  /** No watch sees changes before the compacted revision, so their order is left out. */
+  #subOf(item: Item, { modRevision }: Pair): number {
+    return modRevision < this.#state.compacted ? 0 : item.subAt(item.placeOf(modRevision));
+  }
+}

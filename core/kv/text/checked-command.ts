@@ -1,0 +1,80 @@
+/**
+ * Checks the text of a command before it enters the log. A node stops at a committed entry that it cannot read, and the
+ * leader applies its own object instead of the text. Without this check, one bug in the codec would stop all followers, or
+ * give them another state than the leader's.
+ */
+import { REQUEST_BYTES_CEILING } from '../../api/sizes.js';
+import { fromText } from './byte-string.js';
+import { decodeCommand } from './command-decoding.js';
+import { encodeCommand } from './command-encoding.js';
+import type { Command } from '../command.js';
+
+/**
+ * The longest text of a command, in bytes of UTF-8. The keys and values of the largest request take up to twice their size, and the
+ * rest is for the names of the fields. An entry must fit into one message between nodes.
+ */
+export const COMMAND_BYTES_MAX = 3 * REQUEST_BYTES_CEILING;
+
+/** Why a command must not enter the log. `unreadable` is a bug of ours. The message quotes no key, value or name. */
+export interface CommandProblem {
+  readonly code: 'too-large' | 'unreadable';
+  readonly message: string;
+}
+
+/** The text of the command, if every node will read the same command from it. Never throws. */
+export function checkedText(command: Command): string | CommandProblem {
+  try {
+    const text = encodeCommand(command);
+    return sizeProblem(text) ?? readProblem(command, text) ?? text;
+  } catch (error) {
+    return unreadable(command, String(error).slice(0, 120));
+  }
+}
+
+function sizeProblem(text: string): CommandProblem | null {
+  // A character has at most three bytes.
+  if (3 * text.length <= COMMAND_BYTES_MAX) return null;
+  const bytes = fromText(text).length;
+  if (bytes <= COMMAND_BYTES_MAX) return null;
+  const message = `the request takes ${bytes} bytes in the log, the limit is ${COMMAND_BYTES_MAX}. Split it.`;
+  return { code: 'too-large', message };
+}
+
+function readProblem(command: Command, text: string): CommandProblem | null {
+  if (text.includes('\n') || !text.isWellFormed()) {
+    return unreadable(command, 'it is not one line of UTF-8');
+  }
+  const path = difference(command, decodeCommand(text));
+  return path === null ? null : unreadable(command, `command${path} differs`);
+}
+
+function unreadable(command: Command, why: string): CommandProblem {
+  const { kind } = command.kind === 'write' ? command.operation : command;
+  return {
+    code: 'unreadable',
+    message: `the text of a ${kind} command does not read back: ${why}`,
+  };
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/**
+ * The path to the first field that differs, such as `.operation.key`; null if there is none. It knows no field by name, so
+ * it also finds a new one that the codec forgets. A missing field equals an undefined one.
+ */
+function difference(one: unknown, other: unknown): string | null {
+  if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) {
+    return one === other ? null : '';
+  }
+  let fields = 0;
+  for (const name in one) {
+    const own = (one as Fields)[name];
+    const others = (other as Fields)[name];
+    const path = own === others ? null : difference(own, others);
+    if (path !== null) return `.${name}${path}`;
+    if (own !== undefined) fields++;
+  }
+  // Counting is faster than looking each name up.
+  for (const name in other) if ((other as Fields)[name] !== undefined) fields--;
+  return fields === 0 ? null : '';
+}

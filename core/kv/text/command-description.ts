@@ -1,0 +1,34 @@
+/** Commands for people, such as `put x = 1`. They leave out the bookkeeping of sessions, and all secrets. */
+import type { Command } from '../command.js';
+import { writeDefinition } from '../operations/index.js';
+
+/** One line. Keys and values are escaped as in keys.txt; names are not escaped. */
+export function describeCommand(command: Command): string {
+  switch (command.kind) {
+    case 'write':
+      return (
+        writeDefinition(command.operation).describe(command.operation) +
+        (command.user === undefined ? '' : ` (by ${command.user})`)
+      );
+    case 'open-session':
+      return `open a session${command.owner === undefined ? '' : ` for ${command.owner}`}`;
+    case 'close-session':
+      return 'close a session';
+    case 'expire-session':
+      return 'expire an idle session';
+    case 'expire-lease':
+      return `expire lease ${command.lease}`;
+    case 'login':
+      return `log in ${command.user}`;
+    case 'expire-login':
+      return `expire the login of entry ${command.login}`;
+    case 'member': {
+      const name = command.name === '' ? '' : ` ${command.name}`;
+      return `member ${command.node} is${name}${command.address === '' ? '' : ` at ${command.address}`}`;
+    }
+    case 'begin-epoch':
+      return `begin epoch ${command.id}`;
+    case 'raise-format':
+      return `raise the format level to ${command.level}`;
+  }
+}

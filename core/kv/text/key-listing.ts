@@ -1,0 +1,66 @@
+/**
+ * The text of keys.txt: the line `# revision 42`, and then `key = value` for each key, in the order of their bytes. It
+ * depends on nothing but the keys and values of that revision, so it is the same on all nodes.
+ */
+import type { RangeCursor } from '../ranges/range-cursor.js';
+import { ReadableBytes } from './readable-bytes.js';
+import type { Store } from '../store.js';
+import { StoredPair } from '../data/stored-pair.js';
+
+/** About 1 ms of work. A slice also ends after 256 KiB of keys and values. */
+const KEYS_AT_ONCE = 1_000;
+
+const ALL_KEYS = {
+  kind: 'range',
+  key: '\0',
+  end: '\0',
+  limit: 0,
+  keysOnly: false,
+  countOnly: false,
+} as const;
+
+/** Reads one revision in slices, while writes and compactions continue. Close it when you stop early. */
+export class KeyListing {
+  readonly revision: number;
+  readonly #cursor: RangeCursor;
+  readonly #text = new ReadableBytes();
+  #keys = 0;
+
+  private constructor(cursor: RangeCursor, revision: number) {
+    this.#cursor = cursor;
+    this.revision = revision;
+    this.#text.addAscii(`# revision ${revision}\n`);
+  }
+
+  /** Null if the store has not reached this revision, or has compacted it. */
+  static at(store: Store, revision: number): KeyListing | null {
+    const cursor = store.beginRange({ ...ALL_KEYS, revision });
+    return 'kind' in cursor ? null : new KeyListing(cursor, revision);
+  }
+
+  /** The number of keys so far. */
+  get keys(): number {
+    return this.#keys;
+  }
+
+  /** The next lines as UTF-8, or null at the end. They may be empty, and are valid until the next call. */
+  next(keysAtOnce = KEYS_AT_ONCE): Uint8Array | null {
+    if (!this.#cursor.isOpen) return null;
+    const text = this.#text;
+    const { pairs } = this.#cursor.next(keysAtOnce);
+    for (const pair of pairs) {
+      if (!(pair instanceof StoredPair))
+        throw new TypeError('a range with values has only stored pairs.');
+      text.addKey(pair.keyBytes);
+      text.addAscii(' = ');
+      text.addValue(pair.valueBytes);
+      text.addAscii('\n');
+    }
+    this.#keys += pairs.length;
+    return text.take();
+  }
+
+  close(): void {
+    this.#cursor.close();
+  }
+}

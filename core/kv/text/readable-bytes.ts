@@ -1,0 +1,184 @@
+/**
+ * Writes keys and values for people: on one line, safe for a terminal, and without ambiguity. Text stays as it is, in any
+ * language. The escapes are `\\`, `\n`, `\r`, `\t`, and `\xNN` for one byte, so `printf %b` returns the original bytes.
+ */
+import { toBytes } from './byte-string.js';
+import type { ByteString } from '../types.js';
+
+const SPACE = 0x20;
+const EQUALS = 0x3d;
+const BACKSLASH = 0x5c;
+const DELETE = 0x7f;
+const LETTER_X = 0x78;
+const DIGITS = '0123456789abcdef';
+/** The longest escape of one byte. */
+const ESCAPE_BYTES = 4;
+
+/** For each byte, the character after the backslash; 0: it has no short escape. */
+const SHORT_ESCAPES = new Uint8Array(256);
+for (const [byte, letter] of Object.entries({ '\\': '\\', '\n': 'n', '\r': 'r', '\t': 't' })) {
+  SHORT_ESCAPES[byte.charCodeAt(0)] = letter.charCodeAt(0);
+}
+
+/**
+ * Characters beyond ASCII that control a terminal, break a line, change the direction of text, or are invisible. The two
+ * joiners (U+200C, U+200D) are not among them, because Persian, Indic scripts and emoji need them. This is a fixed list
+ * and not a Unicode category, so that all versions of Node write the same bytes.
+ */
+function isHidden(code: number): boolean {
+  if (code < 0x2000) return code <= 0x9f || code === 0xad || code === 0x61c;
+  if (code > 0x206f) return code === 0xfeff || (code >= 0xfff9 && code <= 0xfffb);
+  if (code >= 0x2060 || (code >= 0x2028 && code <= 0x202e)) return true;
+  return code === 0x200b || code === 0x200e || code === 0x200f;
+}
+
+/** For each byte, what stands for it in ASCII or in binary data: up to four bytes, and their number. */
+const ESCAPED = new DataView(new ArrayBuffer(256 * ESCAPE_BYTES));
+const ESCAPED_LENGTHS = Uint8Array.from({ length: 256 }, (_, byte) => {
+  const [bytes, at] = [new Uint8Array(ESCAPED.buffer), byte * ESCAPE_BYTES];
+  if (byte < SPACE || byte >= DELETE || byte === BACKSLASH)
+    return writeEscape(bytes, at, byte) - at;
+  bytes[at] = byte;
+  return 1;
+});
+
+/** Collects UTF-8 text. It escapes into bytes, because binary values would need a string for each byte. */
+export class ReadableBytes {
+  #bytes = new Uint8Array(256);
+  #words = new DataView(this.#bytes.buffer);
+  #length = 0;
+
+  /** Adds ASCII without escaping it. */
+  addAscii(text: string): void {
+    this.#reserve(text.length);
+    for (let at = 0; at < text.length; at++) this.#bytes[this.#length++] = text.charCodeAt(at);
+  }
+
+  /** An `=` after a space is escaped, so that the first ` = ` of a line always ends the key. */
+  addKey(key: Uint8Array): void {
+    if (key.includes(SPACE) || !this.#addByTable(key)) this.#addEscaped(key, true);
+  }
+
+  addValue(value: Uint8Array): void {
+    const hasOuterSpace = value[0] === SPACE || value[value.length - 1] === SPACE;
+    if (hasOuterSpace || !this.#addByTable(value)) this.#addEscaped(value, false);
+  }
+
+  /** Returns what was added, and begins again. The result is valid until the next addition. */
+  take(): Uint8Array {
+    const taken = this.#bytes.subarray(0, this.#length);
+    this.#length = 0;
+    return taken;
+  }
+
+  /** A fast path for ASCII and for binary data, without a branch for each byte. Returns false, and adds nothing, for other text. */
+  #addByTable(source: Uint8Array): boolean {
+    this.#reserve(source.length * ESCAPE_BYTES);
+    const [words, escaped, lengths] = [this.#words, ESCAPED, ESCAPED_LENGTHS];
+    let length = this.#length;
+    let allBits = 0;
+    for (let at = 0, end = source.length; at < end; at++) {
+      const byte = source[at] as number;
+      allBits |= byte;
+      words.setInt32(length, escaped.getInt32(byte * ESCAPE_BYTES, true), true);
+      length += lengths[byte] as number;
+    }
+    if (allBits > DELETE && isUtf8(source, 0)) return false;
+    this.#length = length;
+    return true;
+  }
+
+  #addEscaped(source: Uint8Array, isKey: boolean): void {
+    this.#reserve(source.length * ESCAPE_BYTES);
+    const bytes = this.#bytes;
+    const last = source.length - 1;
+    let length = this.#length;
+    let isText: boolean | null = null;
+    /** The bytes before this place belong to a character that is escaped. */
+    let hiddenEnd = 0;
+    for (let at = 0; at <= last; at++) {
+      const byte = source[at] as number;
+      let isLiteral: boolean;
+      if (byte > DELETE) {
+        isText ??= isUtf8(source, at);
+        if (isText && byte >= 0xc0) hiddenEnd = at + hiddenLength(source, at);
+        isLiteral = isText && at >= hiddenEnd;
+      } else if (byte > SPACE) {
+        const isSeparator = isKey && byte === EQUALS && (source[at - 1] ?? 0) === SPACE;
+        isLiteral = byte !== BACKSLASH && byte !== DELETE && !isSeparator;
+      } else {
+        // A space at either end could not be seen.
+        isLiteral = byte === SPACE && at > 0 && at < last;
+      }
+      if (isLiteral) bytes[length++] = byte;
+      else length = writeEscape(bytes, length, byte);
+    }
+    this.#length = length;
+  }
+
+  #reserve(more: number): void {
+    const needed = this.#length + more;
+    if (needed <= this.#bytes.length) return;
+    const larger = new Uint8Array(Math.max(needed, 2 * this.#bytes.length));
+    larger.set(this.#bytes.subarray(0, this.#length));
+    this.#bytes = larger;
+    this.#words = new DataView(larger.buffer);
+  }
+}
+
+/** Whether the bytes from `from` on are valid UTF-8 (Unicode standard, table 3-7). Unlike a decoder, it copies nothing. */
+function isUtf8(bytes: Uint8Array, from: number): boolean {
+  for (let at = from; at < bytes.length; at++) {
+    const first = bytes[at] as number;
+    if (first <= DELETE) continue;
+    if (first < 0xc2 || first > 0xf4 || !mayFollow(first, bytes[at + 1] ?? 0)) return false;
+    const last = at + (first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1);
+    while (at < last) if (((bytes[++at] ?? 0) & 0xc0) !== 0x80) return false;
+  }
+  return true;
+}
+
+/** Excludes forms that are too long, surrogates, and codes beyond U+10FFFF. */
+function mayFollow(first: number, second: number): boolean {
+  if (first === 0xe0) return second >= 0xa0;
+  if (first === 0xed) return second < 0xa0;
+  if (first === 0xf0) return second >= 0x90;
+  return first !== 0xf4 || second < 0x90;
+}
+
+/** The number of bytes of the UTF-8 character at `at` if it is hidden; otherwise 0. */
+function hiddenLength(text: Uint8Array, at: number): number {
+  const first = text[at] as number;
+  if (first >= 0xf0) return 0;
+  const second = (text[at + 1] ?? 0) & 0x3f;
+  if (first < 0xe0) return isHidden(((first & 0x1f) << 6) | second) ? 2 : 0;
+  const third = (text[at + 2] ?? 0) & 0x3f;
+  return isHidden(((first & 0x0f) << 12) | (second << 6) | third) ? 3 : 0;
+}
+
+/** Returns the place after the escape. */
+function writeEscape(bytes: Uint8Array, at: number, byte: number): number {
+  const letter = SHORT_ESCAPES[byte] ?? 0;
+  bytes[at] = BACKSLASH;
+  bytes[at + 1] = letter || LETTER_X;
+  if (letter !== 0) return at + 2;
+  bytes[at + 2] = DIGITS.charCodeAt(byte >> 4);
+  bytes[at + 3] = DIGITS.charCodeAt(byte & 0xf);
+  return at + ESCAPE_BYTES;
+}
+
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+/** The key as it appears in keys.txt. */
+export function readableKey(key: ByteString): string {
+  const text = new ReadableBytes();
+  text.addKey(toBytes(key));
+  return decoder.decode(text.take());
+}
+
+/** The value as it appears in keys.txt. */
+export function readableValue(value: ByteString): string {
+  const text = new ReadableBytes();
+  text.addValue(toBytes(value));
+  return decoder.decode(text.take());
+}

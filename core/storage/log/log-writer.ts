@@ -1,0 +1,292 @@
+/**
+ * Writes the files of the log: group commit, notes, new segments and truncation. At most one write is in progress.
+ * Entries that are appended in the meantime go into the next write, and share one sync.
+ */
+import type { Entry } from '../../raft/index.js';
+import type { ChainPosition, LogProgress, LogState, Note, Piece, Segment } from './log-state.js';
+import { LogCache } from './log-cache.js';
+import { noteLine } from './note.js';
+import { readPiece } from './old-lines.js';
+import { LOG, segmentPath } from '../paths.js';
+import { submit, submitAll, type Requests } from '../requests.js';
+import type { StorageRules } from '../rules.js';
+import {
+  lastOf,
+  newSegment,
+  replacement,
+  SEGMENT_BYTES,
+  syncDirectory,
+  truncation,
+} from './segments.js';
+import type { Disk, DiskOperation, Owner } from '../types.js';
+
+/** If no other write comes for this time, the note about synced entries is written alone. */
+export const LONE_NOTE_MS = 20;
+
+/** At the marker of a snapshot, a new segment starts if the current one has 1/16 of its full size: 1 MiB. */
+const MARKED_SHARE = 16;
+
+export class LogFile {
+  readonly #requests: Requests;
+  readonly #rules: StorageRules;
+  readonly #owner: Owner;
+  readonly #segmentBytes: number;
+  readonly cache: LogCache;
+  #segments: Segment[];
+  #markers: number[];
+  #progress: LogProgress;
+  /** Delays all appends until `uncork`, so that all appends of one turn of the event loop go out in one write. */
+  corked = false;
+
+  constructor(
+    requests: Requests,
+    rules: StorageRules,
+    owner: Owner,
+    { lines, segments, markers, ...progress }: LogState,
+    segmentBytes = SEGMENT_BYTES,
+  ) {
+    this.#requests = requests;
+    this.#rules = rules;
+    this.#owner = owner;
+    this.#segmentBytes = segmentBytes;
+    this.cache = new LogCache(lines, {
+      pieceAt: (index) => this.#readPiece(index),
+      positionBefore: (index) => this.#segments.find(({ after }) => after.index === index)?.after,
+    });
+    this.#segments = [...segments];
+    this.#markers = [...markers];
+    this.#progress = progress;
+  }
+
+  get committed(): number {
+    return this.#progress.committed;
+  }
+
+  get durable(): number {
+    return this.#progress.durable;
+  }
+
+  get notedCommit(): number {
+    return this.#progress.noted.committed;
+  }
+
+  /** When a note must be written alone, or Infinity. */
+  get deadline(): number {
+    // While a write is in progress, the note waits for its end.
+    const { writing, noteAt } = this.#progress;
+    return writing === null ? (noteAt ?? Infinity) : Infinity;
+  }
+
+  append(entries: readonly Entry[]): void {
+    this.cache.append(entries);
+    for (const entry of entries) {
+      if (entry.body.kind === 'snapshot') this.#markers.push(entry.index);
+    }
+    this.#flush();
+  }
+
+  truncate(from: number): void {
+    if (from <= this.#progress.committed) {
+      throw new Error(
+        `entry ${from} is committed and can't be cut (committed: ${this.#progress.committed})`,
+      );
+    }
+    if (from > this.cache.last.index) return;
+    this.cache.truncate(from);
+    this.#markers = this.#markers.filter((marker) => marker < from);
+    if (from <= this.#progress.submitted) {
+      submitAll(this.#requests, 'log', truncation(this.#owner, this.#segments, from, this.#rules));
+    }
+    const progress = this.#progress;
+    progress.submitted = Math.min(progress.submitted, from - 1);
+    progress.durable = Math.min(progress.durable, from - 1);
+    if (progress.writing !== null) {
+      progress.writing = this.#rules.reportsAfterCut(progress.writing, from);
+    }
+    // Notes about removed entries came after these entries in the file, so they are removed too.
+    progress.noted = { ...progress.noted, synced: Math.min(progress.noted.synced, from - 1) };
+  }
+
+  noteCommit(index: number): void {
+    const progress = this.#progress;
+    progress.committed = Math.max(progress.committed, Math.min(index, this.cache.last.index));
+    this.#arm();
+  }
+
+  uncork(): void {
+    this.corked = false;
+    this.#flush();
+  }
+
+  tick(now: number): void {
+    const progress = this.#progress;
+    progress.now = now;
+    if (now < this.deadline || this.corked) return;
+    progress.noteAt = null;
+    const note = this.#note();
+    const active = this.#segments.at(-1);
+    if (note === null || active === undefined) return;
+    const data = noteLine(note);
+    // The note of synced entries must survive a power failure. The commit index in it is not essential.
+    const op = note.synced > progress.noted.synced ? 'append-sync' : 'append';
+    const path = segmentPath(active.first);
+    progress.writing = progress.durable;
+    progress.unsynced = op === 'append';
+    submit(this.#requests, 'log', { op, path, size: active.size, data }, { for: 'log-write' });
+    active.size += data.length;
+    progress.noted = note;
+  }
+
+  /** The write in progress is done. Returns the last position that became durable, or null if there is none. */
+  written(now: number): ChainPosition | null {
+    const progress = this.#progress;
+    const last = progress.writing ?? 0;
+    progress.now = now;
+    progress.writing = null;
+    const position = last > progress.durable ? this.cache.position(last) : null;
+    progress.durable = Math.max(progress.durable, last);
+    this.#flush();
+    this.#arm();
+    return position;
+  }
+
+  /** Starts the log again after a snapshot that it does not contain. */
+  reset(after: ChainPosition): void {
+    const { segment, operations } = replacement(this.#owner, this.#segments, after, this.#rules);
+    submitAll(this.#requests, 'log', operations);
+    this.#segments = [segment];
+    this.cache.reset(after);
+    this.#markers = [];
+    const { index } = after;
+    this.#progress = {
+      ...this.#progress,
+      durable: index,
+      submitted: index,
+      committed: index,
+      noted: { synced: index, committed: index },
+      writing: this.#progress.writing === null ? null : 0,
+      noteAt: null,
+    };
+  }
+
+  /** Removes the files of entries up to `index`, only complete segments, and removes their lines from memory. */
+  release(index: number): void {
+    const upTo = Math.min(index, this.#progress.durable);
+    const operations: DiskOperation[] = [];
+    for (let old = this.#segments[0]; old !== undefined; old = this.#segments[0]) {
+      if (this.#segments.length === 1 || lastOf(old) > upTo) break;
+      this.#segments.shift();
+      operations.push({ op: 'remove', path: segmentPath(old.first) });
+    }
+    if (operations.length > 0) operations.push(...syncDirectory(LOG, this.#rules));
+    // First, because it may read a line.
+    this.cache.evict(upTo);
+    submitAll(this.#requests, 'log', operations);
+  }
+
+  /** Keeps at most `bytesMax` bytes of lines in memory, or more if they are after `applied` or not durable. */
+  evict(applied: number, bytesMax: number): void {
+    if (this.#requests.disk.readNow === undefined) return;
+    // The newest durable line is followed by bytes that are perhaps not written yet, so it is never read.
+    this.cache.evict(Math.min(applied, this.#progress.durable - 1), bytesMax);
+  }
+
+  /** The lowest index for which the lines after it, up to `last`, have at most `bytesMax` bytes. On disk, their notes count too. */
+  reach(last: number, bytesMax: number): number {
+    let [index, left] = this.cache.reach(last, bytesMax);
+    if (index > this.cache.evicted || this.#requests.disk.readNow === undefined) return index;
+    for (const { first, positions, size } of this.#segments.toReversed()) {
+      for (; index >= first; index--) {
+        left -= (positions[index - first + 1] ?? size) - (positions[index - first] ?? 0);
+        if (left < 0) return index;
+      }
+    }
+    return index;
+  }
+
+  #readPiece(index: number): Piece {
+    const { disk } = this.#requests;
+    const segment = this.#segments.findLast(({ first }) => first <= index);
+    const { evicted } = this.cache;
+    if (segment === undefined || index > evicted || disk.readNow === undefined) {
+      throw new Error(`entry ${index} is not in the log`);
+    }
+    return readPiece(disk as Required<Disk>, segment, index, evicted);
+  }
+
+  #note(): Note | null {
+    const { durable, committed: known, noted } = this.#progress;
+    const committed = Math.min(known, durable);
+    if (durable <= noted.synced && committed <= noted.committed) return null;
+    return { synced: durable, committed };
+  }
+
+  #arm(): void {
+    const progress = this.#progress;
+    if (progress.writing !== null || progress.noteAt !== null || this.#note() === null) return;
+    progress.noteAt = progress.now + LONE_NOTE_MS;
+  }
+
+  #flush(): void {
+    const progress = this.#progress;
+    const last = this.cache.last.index;
+    if (this.corked || progress.writing !== null || progress.submitted === last) return;
+    const note = this.#note();
+    const operations: DiskOperation[] = [];
+    let front: Uint8Array[] = [];
+    if (note !== null) {
+      front = [noteLine(note)];
+      progress.noted = note;
+    }
+    progress.noteAt = null;
+    while (progress.submitted < last) {
+      operations.push(...this.#fill(front));
+      front = [];
+    }
+    progress.writing = last;
+    submitAll(this.#requests, 'log', operations, { for: 'log-write' });
+  }
+
+  /** Writes `front`, and as many entries as fit into one segment: the newest one, or a new one. */
+  #fill(front: readonly Uint8Array[]): DiskOperation[] {
+    const after = this.cache.position(this.#progress.submitted);
+    const operations: DiskOperation[] = [];
+    let active = this.#segments.at(-1);
+    let parts = front;
+    let start = active?.size ?? 0;
+    const isNew = active === undefined || this.#isFull(active);
+    if (active === undefined || isNew) {
+      // The header of a segment confirms all entries before it, so the previous segment must be synced completely.
+      if (active !== undefined && this.#progress.unsynced) {
+        operations.push({ op: 'sync', path: segmentPath(active.first) });
+      }
+      const made = newSegment(this.#owner, after);
+      active = made.segment;
+      parts = [made.header, ...front];
+      start = 0;
+      this.#segments.push(active);
+    }
+    if (this.#markers[0] === after.index) this.#markers.shift();
+    const offset = parts.reduce((size, part) => size + part.length, start);
+    const last = Math.min(this.cache.last.index, this.#markers[0] ?? Infinity);
+    // Every segment gets at least one entry, even if its header and its note already fill it.
+    const limit = Math.max(this.#segmentBytes, offset + 1);
+    const placed = this.cache.place(after.index + 1, last, offset, limit, active.positions);
+    const data = this.cache.lines(after.index + 1, placed, parts);
+    active.size = start + data.length;
+    this.#progress.submitted = placed;
+    this.#progress.unsynced = false;
+    const op = this.#rules.syncsBeforeReporting() ? 'append-sync' : 'append';
+    operations.push({ op, path: segmentPath(active.first), size: start, data });
+    if (isNew) operations.push(...syncDirectory(LOG, this.#rules));
+    return operations;
+  }
+
+  #isFull(active: Segment): boolean {
+    if (active.size >= this.#segmentBytes) return true;
+    // After a snapshot, complete segments can be removed. But a minimum size avoids a large number of small files.
+    const isMarked =
+      this.#markers[0] === this.#progress.submitted && active.first <= this.#progress.submitted;
+    return isMarked && active.size >= this.#segmentBytes / MARKED_SHARE;
+  }
+}

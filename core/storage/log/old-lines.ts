@@ -1,0 +1,101 @@
+/**
+ * Reads lines of the log that are no longer in memory from their segment. The log may be half as large as the data, and only a
+ * follower that is far behind needs its older part. docs/decisions/slabs.md says why this read blocks.
+ */
+import { copies } from '../../protobuf/index.js';
+import { readHex } from '../crc32.js';
+import type { Piece, Segment } from './log-state.js';
+import { segmentPath } from '../paths.js';
+import { chained } from './entry-line.js';
+import { checksumAt, LINE_FEED, TAIL_BYTES } from '../sealed.js';
+import type { Disk } from '../types.js';
+
+export type LineReader = Pick<Required<Disk>, 'readNow'>;
+
+/** One read has this many bytes, or one line. */
+const READ_BYTES = 256 * 1024;
+
+/**
+ * The lines from the entry `first` on, at most up to `last`, without the notes between them. They must be synced. Throws if they cannot
+ * be read, or if a checksum does not hold.
+ */
+export function readPiece(
+  disk: LineReader,
+  segment: Segment,
+  first: number,
+  last: number,
+  bytesMax = READ_BYTES,
+): Piece {
+  const { positions } = segment;
+  const from = first - segment.first;
+  const startOf = (line: number): number => positions[line] ?? segment.size;
+  let end = from + 1;
+  const endMax = Math.min(positions.length, last + 1 - segment.first);
+  while (end < endMax && startOf(end + 1) - startOf(from) <= bytesMax) end++;
+  // The line before has the checksum that the first one is based on.
+  const offset = startOf(Math.max(0, from - 1));
+  const path = segmentPath(segment.first);
+  const file = disk.readNow(path, offset, startOf(end) - offset);
+  const bytes = new Uint8Array(startOf(end) - startOf(from));
+  const starts = [0];
+  let chain =
+    from === 0
+      ? segment.after.chain
+      : readHex(file, copies.indexOf(file, LINE_FEED, 0) - TAIL_BYTES + 8);
+  for (let line = from, filled = 0; line < end; line++) {
+    const start = startOf(line) - offset;
+    const feed = copies.indexOf(file, LINE_FEED, start);
+    chain = feed < 0 ? NaN : chained(chain, file, start, feed - TAIL_BYTES);
+    if (chain !== checksumAt(file, start, feed)) {
+      throw new Error(
+        `${path}: the checksum of entry ${segment.first + line} does not hold any more; the disk is damaged`,
+      );
+    }
+    bytes.set(file.subarray(start, feed + 1), filled);
+    starts.push((filled += feed + 1 - start));
+  }
+  return { first, bytes, starts };
+}
+
+/** Reads the lines of pieces again. It keeps the last ones, because entries are used in order. */
+export class PieceReader {
+  readonly #disk: LineReader;
+  #last: Piece | null = null;
+
+  constructor(disk: LineReader) {
+    this.#disk = disk;
+  }
+
+  bytesOf(segment: Segment, { first, starts }: Piece): Uint8Array {
+    if (this.#last?.first !== first)
+      this.#last = readPiece(this.#disk, segment, first, first + starts.length - 2, Infinity);
+    return this.#last.bytes;
+  }
+}
+
+/** Lines that recovery has read. The log may be larger than the free memory, so committed ones are read again when they are applied. */
+export class RecoveredPiece implements Piece {
+  readonly starts = [0];
+  readonly #segment: Segment;
+  #source: Uint8Array | PieceReader;
+
+  /** `length`: the most bytes that the lines have. */
+  constructor(
+    segment: Segment,
+    readonly first: number,
+    length: number,
+  ) {
+    this.#segment = segment;
+    this.#source = new Uint8Array(length);
+  }
+
+  /** After `evict` it may throw, like `readPiece`. */
+  get bytes(): Uint8Array {
+    const source = this.#source;
+    return source instanceof PieceReader ? source.bytesOf(this.#segment, this) : source;
+  }
+
+  evict(reader: PieceReader): void {
+    this.#source = reader;
+  }
+}

@@ -1,0 +1,335 @@
+/**
+ * Reads the segments of a log. Finds the valid entries, the first invalid line, and how far the notes confirm the log.
+ */
+import { logIndex, term, type Entry } from '../../raft/index.js';
+import type { ChainPosition, Segment } from './log-state.js';
+import { BEGINNING, isOtherFormat, readHeader, readNote, type SegmentHeader } from './note.js';
+import { RecoveredPiece, type PieceReader } from './old-lines.js';
+import { segmentPath } from '../paths.js';
+import { readEntry, skipLine, StoredEntry, withoutText, type LineCursor } from './entry-line.js';
+import { LINE_FEED, TAIL_BYTES } from '../sealed.js';
+
+export interface SegmentFile {
+  /** The index in its name. */
+  readonly first: number;
+  readonly bytes: Uint8Array;
+}
+
+/** The first invalid line of the log. */
+export interface BadLine {
+  readonly path: string;
+  /** The position of its file in the order of the files. */
+  readonly file: number;
+  /** The number of the line in its file, from 1. */
+  readonly line: number;
+  /** Start of the line in its file, in bytes. */
+  readonly offset: number;
+  /** The index of the entry that should be here, or that should come next. */
+  readonly expected: number;
+  readonly why: string;
+  /** True if no crash can cause this, whatever the notes say. */
+  readonly isImpossible: boolean;
+  /** True if a truncation from this entry on was in progress. */
+  readonly isCut: boolean;
+}
+
+/** What the files contain. */
+export class Scan {
+  base = BEGINNING;
+  last = BEGINNING;
+  /** The valid segments. The last one ends before the invalid line. */
+  segments: Segment[] = [];
+  pieces: RecoveredPiece[] = [];
+  entries: Entry[] = [];
+  bad: BadLine | null = null;
+  /** Valid notes and headers, anywhere in the files, confirm that entries up to here were synced. */
+  confirmed = 0;
+  committed = 0;
+  /** How many files, from the first on, belong to a log that a snapshot has replaced. */
+  superseded = 0;
+}
+
+/** How many bytes are decoded, and kept as one piece, at a time. */
+const BLOCK_BYTES = 256 * 1024;
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+/** The header of a segment, or null if it is not a valid header of this format. */
+export function headerOf(bytes: Uint8Array): SegmentHeader | null {
+  const feed = bytes.indexOf(LINE_FEED);
+  return feed < 0 ? null : readHeader(bytes, 0, feed);
+}
+
+/** Reads the files of a log one by one, in the order of their names. It keeps only their entries. */
+export class LogScanner {
+  readonly #snapshot: ChainPosition | null;
+  readonly #cutFrom: number | null;
+  readonly scan = new Scan();
+  readonly #reader: PieceReader | null;
+  #files = 0;
+  /** How many pieces, from the first on, are not in memory. */
+  #evicted = 0;
+
+  /**
+   * `snapshot` is the position of the newest valid snapshot. `cutFrom` is the start of an interrupted truncation, or
+   * null. With a `reader`, most committed lines do not stay in memory.
+   */
+  constructor(
+    snapshot: ChainPosition | null,
+    cutFrom: number | null,
+    reader: PieceReader | null = null,
+  ) {
+    this.#reader = reader;
+    this.#snapshot = snapshot;
+    this.#cutFrom = cutFrom;
+  }
+
+  /** True until the first valid segment was found. */
+  get #isFirst(): boolean {
+    return this.scan.segments.length === 0;
+  }
+
+  take(file: SegmentFile): void {
+    const number = this.#files++;
+    if (this.scan.bad === null || this.#isReplacedBy(file)) this.#read(number, file);
+    else if (!this.scan.bad.isCut) this.#confirm(file.bytes, 0);
+  }
+
+  /**
+   * True if the invalid line belongs to a log that a snapshot had replaced, and a crash interrupted the removal of its
+   * files. Then `file` begins the new log, directly after the snapshot. The end of the old log may be incomplete, if
+   * none of its notes confirms it.
+   */
+  #isReplacedBy(file: SegmentFile): boolean {
+    const [after, snapshot] = [headerOf(file.bytes)?.after ?? null, this.#snapshot];
+    if (this.scan.bad === null || this.scan.bad.isImpossible || this.scan.bad.isCut) return false;
+    if (this.scan.confirmed >= this.scan.bad.expected) return false;
+    if (after === null || snapshot === null || after.index + 1 !== file.first) return false;
+    return after.index > this.scan.last.index && samePosition(after, snapshot);
+  }
+
+  #read(number: number, file: SegmentFile): void {
+    this.scan.bad = null;
+    const feed = file.bytes.indexOf(LINE_FEED);
+    const after = headerOf(file.bytes)?.after ?? null;
+    const why = this.#faultOfHeader(file, feed, after);
+    if (why !== null) {
+      // A crash may leave a new segment incomplete, which is created with one write. The first one was synced long ago.
+      const isImpossible = this.#isFirst || after !== null;
+      this.#reject(number, file, 0, 1, why, isImpossible);
+      return;
+    }
+    if (after === null) return;
+    this.#begin(number, after);
+    this.scan.confirmed = Math.max(this.scan.confirmed, after.index);
+    this.#readLines(number, file, feed + 1);
+  }
+
+  #faultOfHeader(file: SegmentFile, feed: number, after: ChainPosition | null): string | null {
+    if (after === null) {
+      return isOtherFormat(file.bytes, 0, feed)
+        ? 'its format is of another version of this program'
+        : 'it is no segment header whose checksum holds';
+    }
+    if (after.index + 1 !== file.first) return `it begins with entry ${after.index + 1}`;
+    const last = this.scan.last;
+    if (this.#isFirst || samePosition(after, last) || this.#supersedes(after)) return null;
+    if (after.index > last.index) return `entries ${last.index + 1} to ${after.index} are missing`;
+    if (after.index < last.index) return `entry ${file.first} stands in the segment before too`;
+    return `it continues another entry ${last.index} than the segment before ends with`;
+  }
+
+  /**
+   * True if `after` starts a log that follows a snapshot, and the files before it remain from an interrupted removal.
+   */
+  #supersedes(after: ChainPosition): boolean {
+    const snapshot = this.#snapshot;
+    // That snapshot may be removed already. A newer one covers everything that it covered.
+    if (snapshot === null || after.index > snapshot.index) return false;
+    return after.index < snapshot.index || samePosition(after, snapshot);
+  }
+
+  #begin(number: number, after: ChainPosition): void {
+    if (!this.#isFirst && samePosition(after, this.scan.last)) return;
+    this.scan.base = after;
+    this.scan.last = after;
+    this.scan.superseded = number;
+    this.scan.segments = [];
+    this.scan.pieces = [];
+    this.#evicted = 0;
+    this.scan.entries = [];
+  }
+
+  #readLines(number: number, file: SegmentFile, header: number): void {
+    const segment: Segment = {
+      first: file.first,
+      after: this.scan.last,
+      size: header,
+      positions: [],
+    };
+    this.scan.segments.push(segment);
+    let line = 2;
+    while (segment.size < file.bytes.length && this.scan.bad === null) {
+      line += this.#readBlock(number, file, segment, line);
+    }
+  }
+
+  /**
+   * Reads some complete lines from `segment.size` on, and returns how many. Each block becomes its own piece, so memory
+   * can be released in small steps, and no decoded text is longer than a block and a line.
+   */
+  #readBlock(number: number, file: SegmentFile, segment: Segment, first: number): number {
+    const { bytes } = file;
+    const from = segment.size;
+    const block = bytes.subarray(from, endOfBlock(bytes, from));
+    const text = decoder.decode(block);
+    const cursor = { bytes: block, text, at: 0, textAt: 0, chain: this.scan.last.chain };
+    const run = new RecoveredPiece(segment, this.scan.last.index + 1, block.length);
+    let filled = 0;
+    let line = first;
+    for (; cursor.at < block.length; line++) {
+      const start = from + cursor.at;
+      if (this.#isCutAt(bytes, start)) {
+        this.#reject(number, file, start, line, underWay(this.scan.last.index + 1), false);
+        break;
+      }
+      if (isNoteAt(bytes, start)) {
+        if (!this.#takeNote(bytes, start, cursor)) {
+          this.#reject(number, file, start, line, 'it is no note whose checksum holds', false);
+          break;
+        }
+      } else {
+        const entry = readEntry(cursor);
+        const why = typeof entry === 'string' ? entry : this.#faultOfIndex(entry.index);
+        if (typeof entry === 'string' || why !== null) {
+          this.#reject(number, file, start, line, why ?? '', false);
+          break;
+        }
+        run.bytes.set(bytes.subarray(start, from + cursor.at), filled);
+        filled += from + cursor.at - start;
+        this.scan.entries.push(
+          new StoredEntry(
+            logIndex(entry.index),
+            term(entry.term),
+            entry.body,
+            run,
+            run.starts.length - 1,
+          ),
+        );
+        run.starts.push(filled);
+        segment.positions.push(start);
+        this.scan.last = { index: entry.index, term: entry.term, chain: cursor.chain };
+      }
+      segment.size = from + cursor.at;
+    }
+    if (run.starts.length > 1) this.#addPiece(run);
+    return line - first;
+  }
+
+  #addPiece(piece: RecoveredPiece): void {
+    const { entries, pieces } = this.scan;
+    pieces.push(piece);
+    for (let at = entries.length - piece.starts.length + 1; at < entries.length; at++) {
+      const entry = entries[at];
+      if (entry !== undefined) entries[at] = withoutText(entry, piece);
+    }
+    // Committed lines are never cut, so their files keep them. The newest piece stays, because its file is being written.
+    while (
+      this.#reader !== null &&
+      (pieces[this.#evicted + 1]?.first ?? Infinity) <= this.scan.committed
+    )
+      pieces[this.#evicted++]?.evict(this.#reader);
+  }
+
+  /**
+   * True at the first entry that was being removed: its bytes may be partly cleared. A valid note before it is kept.
+   */
+  #isCutAt(bytes: Uint8Array, start: number): boolean {
+    if (this.scan.last.index + 1 !== this.#cutFrom) return false;
+    const feed = bytes.indexOf(LINE_FEED, start);
+    return feed < 0 || readNote(bytes, start, feed) === null;
+  }
+
+  #faultOfIndex(index: number): string | null {
+    const expected = this.scan.last.index + 1;
+    return index === expected ? null : `it is entry ${index}, and entry ${expected} has to follow`;
+  }
+
+  #takeNote(bytes: Uint8Array, start: number, cursor: LineCursor): boolean {
+    const feed = bytes.indexOf(LINE_FEED, start);
+    const note = feed < 0 ? null : readNote(bytes, start, feed);
+    if (note === null || note.synced > this.scan.last.index) return false;
+    this.scan.confirmed = Math.max(this.scan.confirmed, note.synced);
+    this.scan.committed = Math.max(this.scan.committed, note.committed);
+    skipLine(cursor);
+    return true;
+  }
+
+  #reject(
+    file: number,
+    { first, bytes }: SegmentFile,
+    offset: number,
+    line: number,
+    why: string,
+    isImpossible: boolean,
+  ): void {
+    const expected = this.scan.last.index + 1;
+    const path = segmentPath(first);
+    const isCut = expected === this.#cutFrom;
+    this.scan.bad = { path, file, line, offset, expected, why, isImpossible, isCut };
+    if (!isCut) this.#confirm(bytes, offset);
+  }
+
+  /**
+   * Searches the whole rest for notes and headers, not only at the start of lines, because a line feed may be missing.
+   */
+  #confirm(bytes: Uint8Array, from: number): void {
+    for (let at = bytes.indexOf(BRACE, from); at >= 0; at = bytes.indexOf(BRACE, at + 1)) {
+      const isNote = isNoteAt(bytes, at);
+      if (!isNote && !isHeaderAt(bytes, at)) continue;
+      const end = endOfSealed(bytes, at);
+      const synced = isNote
+        ? readNote(bytes, at, end)?.synced
+        : readHeader(bytes, at, end)?.after.index;
+      this.scan.confirmed = Math.max(this.scan.confirmed, synced ?? 0);
+    }
+  }
+}
+
+/** The end of the last line that fits completely into a block. A longer line forms its own block. */
+function endOfBlock(bytes: Uint8Array, from: number): number {
+  const within = bytes.lastIndexOf(LINE_FEED, from + BLOCK_BYTES - 1);
+  const feed = within >= from ? within : bytes.indexOf(LINE_FEED, from + BLOCK_BYTES);
+  return feed < 0 ? bytes.length : feed + 1;
+}
+
+const underWay = (from: number): string => `a cut of the entries from ${from} on was under way`;
+
+const BRACE = 123;
+const encoder = new TextEncoder();
+const NOTE_START = encoder.encode('{"note":');
+const HEADER_START = encoder.encode('{"log":');
+const CHECKSUM_START = encoder.encode(',"crc":"');
+/** More than the size of any note or header, in bytes. */
+const SEALED_BYTES_MAX = 512;
+
+function startsWith(bytes: Uint8Array, at: number, start: Uint8Array): boolean {
+  for (let place = 0; place < start.length; place++) {
+    if (bytes[at + place] !== start[place]) return false;
+  }
+  return true;
+}
+
+const isNoteAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes, at, NOTE_START);
+const isHeaderAt = (bytes: Uint8Array, at: number): boolean => startsWith(bytes, at, HEADER_START);
+
+/** The end of a sealed line that starts at `at`, without its line feed. */
+function endOfSealed(bytes: Uint8Array, at: number): number {
+  const limit = Math.min(bytes.length, at + SEALED_BYTES_MAX);
+  for (let place = at; place < limit; place++) {
+    if (startsWith(bytes, place, CHECKSUM_START)) return place + TAIL_BYTES;
+  }
+  return at;
+}
+
+const samePosition = (one: ChainPosition, other: ChainPosition): boolean =>
+  one.index === other.index && one.term === other.term && one.chain === other.chain;

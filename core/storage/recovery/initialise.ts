@@ -1,0 +1,92 @@
+/** Creates a new data directory. identity.json is written last, because a directory without it counts as blank. */
+import { term, type Vote } from '../../raft/index.js';
+import { identityFile, voteFile } from '../identity.js';
+import { BEGINNING } from '../log/note.js';
+import { DATA, IDENTITY, LOG, QUARANTINE, README, segmentPath, VOTE } from '../paths.js';
+import { RULES } from '../rules.js';
+import { newFile, newSegment, replaceFile } from '../log/segments.js';
+import { performAll, type Steps } from './start.js';
+import type { ChainPosition } from '../log/log-state.js';
+import type { DiskOperation, Identity } from '../types.js';
+
+const EXPLANATION = `This is the data directory of one Relevo node. Everything in it is text.
+
+  cat keys.txt       the current keys and values
+  relevo inspect     the log in words; --follow shows new entries, --cluster compares the nodes
+
+keys.txt        "# revision N", then "key = value" for each key. When writes have stopped, it is equal on
+                all nodes. It is only for you: the node never reads it.
+log/            the Raft log. The name of a file is the index of its first entry. The entries are equal on
+                all nodes; the files are not, because of their first line and their notes.
+  {"log":         the first line of a file
+  {"note":        how far this node had synced its log, and which entries it knew to be committed
+  {"index":       an entry. Its kind follows the term:
+                    keys       "put": "delete": "txn": "range": "compact":
+                    leases     "grant": "revoke": "expire-lease":
+                    sessions   "open-session": "close-session": "expire-session":
+                    users      "auth": "login": "expire-login":
+                    cluster    "empty": "snapshot": "membership": "member": "format": "begin-epoch":
+  {"cut":         in cut.json, while entries are being removed
+data/           a snapshot: the whole state after the entry that its name gives. Snapshots with the same
+                name are equal on all nodes. Under steady writes, it can be minutes or hours old.
+  {"snapshot": {"state": {"end":   its first two lines, and its last
+  {"key": {"key64":                a current key
+  {"old":                          an earlier value of a key, or a deletion
+  {"session": {"lease": {"member": a session of a client, a lease, a node
+  {"auth": {"user": {"role": {"login":   users and their rights
+identity.json   {"identity": the ids of the cluster, of the node and of this directory
+vote.json       {"vote": the current term, and the vote in it
+committed.json  {"committed": an entry that the log must reach
+lock.json       {"lock": the process that uses this directory, or used it last; it answers on lock-*.sock
+addresses.json  the last IP addresses of other nodes, if they have host names
+quarantine/     files that recovery removed or another program changed, each with the reason
+
+docs/files.md in Relevo's source explains each line.
+
+Change nothing here by hand: log, snapshot, identity and vote have checksums, and the node refuses to start
+if one is wrong. Do not copy this directory to make a second node.
+`;
+
+/**
+ * `contents` writes the first files of the log and, for a restored backup, of the data. Default: a log without entries.
+ */
+export function* initialise(
+  identity: Identity,
+  vote: Vote,
+  contents: () => Steps<void> = () => performAll(emptyLog(identity, BEGINNING)),
+): Steps<void> {
+  const readme = new TextEncoder().encode(EXPLANATION);
+  yield* performAll([
+    { op: 'make-directory', path: '.' },
+    { op: 'make-directory', path: LOG },
+    { op: 'make-directory', path: DATA },
+    { op: 'make-directory', path: QUARANTINE },
+    ...newFile(README, readme),
+  ]);
+  yield* contents();
+  yield* performAll([
+    { op: 'sync-directory', path: LOG },
+    { op: 'sync-directory', path: DATA },
+    ...replaceFile(VOTE, voteFile({ owner: identity, vote }), '.', RULES),
+    ...replaceFile(IDENTITY, identityFile(identity), '.', RULES),
+  ]);
+}
+
+/**
+ * Makes the directory of a node without data blank, so that it can be initialised for another cluster. The vote goes first,
+ * because a directory with a vote is not blank.
+ */
+export function* forget(identity: Identity): Steps<void> {
+  const vote = { term: term(0), votedFor: null };
+  yield* performAll([
+    ...replaceFile(VOTE, voteFile({ owner: identity, vote }), '.', RULES),
+    { op: 'remove', path: IDENTITY },
+    { op: 'sync-directory', path: '.' },
+  ]);
+}
+
+/** The operations that create a log whose first entry follows `after`. */
+export function emptyLog(identity: Identity, after: ChainPosition): readonly DiskOperation[] {
+  const { header, segment } = newSegment(identity, after);
+  return newFile(segmentPath(segment.first), header);
+}

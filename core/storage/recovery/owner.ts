@@ -1,0 +1,40 @@
+/** Checks which cluster and node the files in a directory belong to. The files of another owner are refused. */
+import { readSnapshotHeader, type SnapshotHeader } from '../snapshot/snapshot-file.js';
+import { LINE_FEED } from '../sealed.js';
+import { perform, Refused, type Steps } from './start.js';
+import type { Identity, Owner } from '../types.js';
+
+const REMEDY =
+  'Nothing was changed. Put back the file that this directory had, or remove the directory and let the node join as a new member with a new id.';
+
+/** A snapshot has the same bytes on every node, so it contains only the id of the cluster. */
+export function checkCluster(path: string, clusterId: string, identity: Identity): void {
+  if (clusterId === identity.clusterId) return;
+  throw new Refused({
+    code: 'other-cluster',
+    message: `${path}, line 1: the file belongs to cluster ${shownId(clusterId)}, and this directory to cluster ${identity.clusterId}. ${REMEDY}`,
+  });
+}
+
+export function checkOwner(path: string, { clusterId, storeId }: Owner, identity: Identity): void {
+  checkCluster(path, clusterId, identity);
+  if (storeId === identity.storeId) return;
+  throw new Refused({
+    code: 'other-node',
+    message: `${path}, line 1: the file was written in another directory of this cluster (store ${shownId(storeId)}), and this one is store ${identity.storeId}. ${REMEDY}`,
+  });
+}
+
+/** More than the size of any header, in bytes. */
+const HEADER_BYTES_MAX = 64 * 1024;
+
+/** The header of a snapshot, or null if it is not valid. */
+export function* readHeaderOf(path: string): Steps<SnapshotHeader | null> {
+  const { data } = yield* perform({ op: 'read', path, offset: 0, length: HEADER_BYTES_MAX });
+  const feed = data?.indexOf(LINE_FEED) ?? -1;
+  return data === undefined || data === null || feed < 0 ? null : readSnapshotHeader(data, 0, feed);
+}
+
+/** An id from a foreign file may be any text. It is shown only if it is valid, to keep control characters out. */
+export const shownId = (id: string): string =>
+  /^[\p{L}\p{N}._-]{1,64}$/u.test(id) ? id : 'whose id is no id';

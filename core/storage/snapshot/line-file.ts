@@ -1,0 +1,223 @@
+/**
+ * The file format of snapshots and backups: a sealed header, lines, and a footer with the number of lines and the
+ * checksum of everything before it. Files are written and read in parts, so they may have any size.
+ */
+import { crc32, fromHex, hex } from '../crc32.js';
+import { concatenate } from '../log/log-cache.js';
+import { LINE_FEED, textOf, bytesOfLines } from '../sealed.js';
+import type { StateReader } from '../types.js';
+
+const encoder = new TextEncoder();
+
+/** Lines are collected up to about this number of characters before they are encoded. */
+const PART_CHARS = 64 * 1024;
+/** Limit for one line with its line feed, in bytes. The largest key and value take 64 MiB. V8 does not support strings of 512 MiB. */
+export const LINE_BYTES_MAX = 72 * 1024 * 1024;
+/** The reader holds the last complete line, and the beginning of the next one. */
+const REST_BYTES_MAX = 2 * LINE_BYTES_MAX;
+
+/** The writer was given a line that the reader would refuse. */
+export class LineTooLong extends Error {
+  override readonly name = 'LineTooLong';
+}
+
+export const footerOf = (lines: number, crc: number): Uint8Array =>
+  encoder.encode(`{"end":{"lines":${lines},"crc":"${hex(crc)}"}}\n`);
+
+/** Writes such a file line by line, and returns its parts as they become full. */
+export class LineFileWriter {
+  #text = '';
+  /** Null after the header was returned. */
+  #header: Uint8Array | null;
+  #crc: number;
+  #lines = 0;
+
+  constructor(header: Uint8Array) {
+    this.#header = header;
+    this.#crc = crc32(header);
+  }
+
+  /** Adds a line. Returns the next part of the file if it is full. Throws `LineTooLong`. */
+  add(line: string): Uint8Array | null {
+    // A character has at most three bytes.
+    if (3 * line.length >= LINE_BYTES_MAX) this.#checkLength(line);
+    this.#lines += 1;
+    this.#text += `${line}\n`;
+    return this.#text.length < PART_CHARS ? null : this.#part();
+  }
+
+  #checkLength(line: string): void {
+    const bytes = bytesOfLines(line).length;
+    if (bytes < LINE_BYTES_MAX) return;
+    const limit = `the limit is ${LINE_BYTES_MAX - 1}`;
+    throw new LineTooLong(`line ${this.#lines + 2} has ${bytes} bytes, ${limit}`);
+  }
+
+  /** After `end`: the checksum in the footer. */
+  get crc(): number {
+    return this.#crc;
+  }
+
+  /** Returns the rest of the file. */
+  end(): Uint8Array {
+    return concatenate([this.#part(), footerOf(this.#lines, this.#crc)]);
+  }
+
+  #part(): Uint8Array {
+    const lines = bytesOfLines(this.#text);
+    const header = this.#header;
+    this.#crc = crc32(lines, 0, lines.length, this.#crc);
+    this.#header = null;
+    this.#text = '';
+    return header === null ? lines : concatenate([header, lines]);
+  }
+}
+
+/** The bytes of a file, in parts. */
+export function* lineFile(
+  header: Uint8Array,
+  stateLines: Iterable<string>,
+): Generator<Uint8Array, void> {
+  const writer = new LineFileWriter(header);
+  for (const line of stateLines) {
+    const part = writer.add(line);
+    if (part !== null) yield part;
+  }
+  yield writer.end();
+}
+
+/** How the header of a file is parsed. */
+export interface HeaderForm<Header> {
+  /** Returns null if the bytes [start, end) are not a valid header. */
+  read(bytes: Uint8Array, start: number, end: number): Header | null;
+  /** The kind of file, for messages: `snapshot`. */
+  readonly name: string;
+}
+
+/** How far the file was read. */
+class ReadProgress {
+  /** The bytes from the last complete line on, which may be the footer. They are joined only when another line ends. */
+  rest: Uint8Array[] = [];
+  /** The size of `rest`. */
+  restBytes = 0;
+  /** The checksum of all bytes before `rest`. */
+  crc = 0;
+  /** How many bytes and how many lines of the state were read. */
+  size = 0;
+  lines = 0;
+  /** The first problem that was found. */
+  fault: string | null = null;
+}
+
+export interface LineFile<Header> {
+  readonly header: Header;
+  /** Size of the whole file, in bytes. */
+  readonly size: number;
+  /** The checksum in the footer. */
+  readonly crc: number;
+}
+
+export class LineFileReader<Header> {
+  readonly #form: HeaderForm<Header>;
+  readonly #lines: StateReader;
+  readonly #state = new ReadProgress();
+  /** Null until it is complete. */
+  #header: Header | null = null;
+
+  constructor(form: HeaderForm<Header>, lines: StateReader) {
+    this.#form = form;
+    this.#lines = lines;
+    lines.begin?.();
+  }
+
+  /** Reads the next bytes of the file. They may end in the middle of a line, or of a character. */
+  feed(bytes: Uint8Array): void {
+    const state = this.#state;
+    state.size += bytes.length;
+    if (state.fault !== null) return;
+    if (bytes.includes(LINE_FEED)) {
+      const joined = concatenate([...state.rest, bytes]);
+      const end = joined.lastIndexOf(LINE_FEED);
+      const start = end <= 0 ? 0 : joined.lastIndexOf(LINE_FEED, end - 1) + 1;
+      state.rest = [joined.slice(start)];
+      state.restBytes = joined.length - start;
+      this.#take(joined.subarray(0, start));
+    } else {
+      // Constant work for each part: a long line may come in very many.
+      state.rest.push(bytes.slice());
+      state.restBytes += bytes.length;
+    }
+    if (state.restBytes > REST_BYTES_MAX) this.#fail(`line ${this.#next} has no end`);
+  }
+
+  /** The number of the next line in the file, from 1. */
+  get #next(): number {
+    return this.#header === null ? 1 : this.#state.lines + 2;
+  }
+
+  #fail(why: string): void {
+    this.#state.fault ??= why;
+    this.#state.rest = [];
+    this.#state.restBytes = 0;
+  }
+
+  /** Reads complete lines. The footer must not be among them. */
+  #take(bytes: Uint8Array): void {
+    const state = this.#state;
+    if (bytes.length === 0) return;
+    state.crc = crc32(bytes, 0, bytes.length, state.crc);
+    let from = 0;
+    if (this.#header === null) {
+      from = bytes.indexOf(LINE_FEED) + 1;
+      this.#header = this.#form.read(bytes, 0, from - 1);
+      if (this.#header === null) {
+        this.#fail(`line 1 is no ${this.#form.name} header of this format whose checksum holds`);
+        return;
+      }
+    }
+    const lines = bytes.subarray(from);
+    const text = textOf(lines);
+    if (text === null) {
+      this.#fail(`line ${this.#next + linesBeforeFault(lines)} is not UTF-8`);
+      return;
+    }
+    let start = 0;
+    for (let feed = text.indexOf('\n'); feed >= 0; feed = text.indexOf('\n', start)) {
+      this.#lines.add(text.slice(start, feed));
+      state.lines += 1;
+      start = feed + 1;
+    }
+  }
+
+  /** Call it at the end of the file. Returns the result, or what is wrong with the file. */
+  end(): LineFile<Header> | string {
+    const header = this.#header;
+    const { fault, rest, lines, crc, size } = this.#state;
+    if (fault !== null) return fault;
+    if (header === null) return 'it has no footer: its end is missing';
+    const footer = textOf(concatenate(rest));
+    if (footer !== textOf(footerOf(lines, crc))) return faultOfFooter(footer, lines, crc);
+    return { header, size, crc };
+  }
+}
+
+/** The number of lines before the first one that is not UTF-8. */
+function linesBeforeFault(bytes: Uint8Array): number {
+  let lines = 0;
+  for (let start = 0; start < bytes.length; lines++) {
+    const end = bytes.indexOf(LINE_FEED, start) + 1;
+    if (textOf(bytes.subarray(start, end)) === null) break;
+    start = end;
+  }
+  return lines;
+}
+
+function faultOfFooter(footer: string | null, lines: number, crc: number): string {
+  const match = /^\{"end":\{"lines":([0-9]+),"crc":"([0-9a-f]{8})"\}\}\n$/.exec(footer ?? '');
+  if (match === null) return `line ${lines + 2} is no footer: the end of the file is missing`;
+  if (Number(match[1]) !== lines) return `its footer counts ${match[1]} lines, and it has ${lines}`;
+  const written = match[2] ?? '';
+  if (fromHex(written) === crc)
+    return `its footer (line ${lines + 2}) is not written as it has to be`;
+  return `its checksum is ${hex(crc)}, and its footer (line ${lines + 2}) says ${written}`;
+}

@@ -1,0 +1,81 @@
+/**
+ * The part of etcd's JSON gateway that the data browser uses. Each call has the login of the browser, so the cluster decides
+ * what the user may read and change.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { MethodName } from '../../core/api/methods.js';
+import { decode } from '../../core/protobuf/index.js';
+import { AlarmRequest } from '../../proto/generated/messages.js';
+import type { Endpoint } from '../../services/proxy/api/dispatch.js';
+import { apiError } from '../../services/proxy/api/errors.js';
+import { answerCall, type Exchange } from '../../services/proxy/api/gateway/calls.js';
+import {
+  GatewayResponse,
+  type StalledReaders,
+} from '../../services/proxy/api/gateway/responses.js';
+import type { UnaryHandler } from '../../services/proxy/api/handler.js';
+
+export const DATA_PATH = '/api/v3/';
+
+const READING: ReadonlySet<MethodName> = new Set([
+  'Authenticate',
+  'Range',
+  'Watch',
+  'LeaseLeases',
+  'LeaseTimeToLive',
+  'MemberList',
+  'UserList',
+  'UserGet',
+  'RoleList',
+  'RoleGet',
+  'Alarm',
+]);
+const CHANGING: ReadonlySet<MethodName> = new Set(['Txn']);
+/** AlarmRequest.action GET. */
+const LIST_ALARMS = 0;
+
+/** The methods and the limits of the port for clients. */
+export interface ClientPort extends Pick<Exchange, 'limits' | 'bodyBytesMax'> {
+  readonly endpoints: readonly Endpoint[];
+  readonly stalled: StalledReaders;
+}
+
+export class DataApi {
+  readonly #port: ClientPort;
+  readonly #byPath: ReadonlyMap<string, Endpoint>;
+
+  constructor(port: ClientPort) {
+    this.#port = port;
+    this.#byPath = new Map(
+      port.endpoints
+        .filter(({ method }) => READING.has(method.name) || CHANGING.has(method.name))
+        .map(withoutAlarmChanges)
+        .flatMap((each) => (each.method.http ?? []).map((path) => [DATA_PATH + path, each])),
+    );
+  }
+
+  /** Whether a call of this path can change the data. */
+  changes(path: string): boolean {
+    const endpoint = this.#byPath.get(path);
+    return endpoint !== undefined && !READING.has(endpoint.method.name);
+  }
+
+  /** Returns false if there is no such method. */
+  answer(path: string, request: IncomingMessage, response: ServerResponse): boolean {
+    const endpoint = this.#byPath.get(path);
+    if (endpoint === undefined) return false;
+    const output = new GatewayResponse(response, this.#port.stalled);
+    answerCall({ ...this.#port, origins: [], endpoint, request, body: request, response, output });
+    return true;
+  }
+}
+
+/** etcd has one method that lists, raises and ends alarms. */
+function withoutAlarmChanges(endpoint: Endpoint): Endpoint {
+  if (endpoint.method.name !== 'Alarm' || endpoint.kind !== 'unary') return endpoint;
+  const handle: UnaryHandler = async (request, call) => {
+    if (decode(AlarmRequest, request).action === LIST_ALARMS) return endpoint.handle(request, call);
+    throw apiError('invalid', 'the dashboard only lists alarms; use etcdctl alarm');
+  };
+  return { ...endpoint, handle };
+}

@@ -1,0 +1,142 @@
+import { jest } from '@jest/globals';
+import { EventEmitter } from 'node:events';
+import type { ServerResponse } from 'node:http';
+import { evaluateHealth, type ClusterView } from '../../runtime/rpc/admin/admin.js';
+import { noMetrics } from '../../services/proxy/core/metrics/request-metrics.js';
+import type { RouterView } from '../../services/proxy/core/types.js';
+import { ClusterWatch } from './cluster-watch.js';
+import { EventStreams } from './event-streams.js';
+
+const MINUTE_MS = 60_000;
+const VIEW: RouterView = {
+  nodes: [],
+  leader: 0,
+  readers: [],
+  clients: 0,
+  queued: 0,
+  queuedBytes: 0,
+  watches: 0,
+  inFlight: 0,
+  resends: 0,
+  overloaded: 0,
+  timedOut: 0,
+  failovers: 0,
+  lastFailover: null,
+  served: noMetrics(),
+};
+
+const CLUSTER: ClusterView = {
+  ...evaluateHealth([]),
+  clusterId: 'c',
+  servedBy: 'proxy',
+  queued: 0,
+  clockMs: 0,
+};
+
+/** Takes all that it is sent. */
+class OpenViewer extends EventEmitter {
+  events = 0;
+
+  isOver = false;
+
+  lastText = '';
+
+  end(text = ''): void {
+    this.lastText = text;
+    this.isOver = true;
+  }
+
+  write(text: string): boolean {
+    if (text.includes('\ndata: ')) this.events += 1;
+    return true;
+  }
+
+  get response(): ServerResponse {
+    return this as unknown as ServerResponse;
+  }
+}
+
+let watch: ClusterWatch;
+let streams: EventStreams;
+let needsUser: boolean;
+
+beforeEach(() => {
+  needsUser = false;
+  jest.useFakeTimers();
+  watch = new ClusterWatch({
+    isOverEtcd: false,
+    // Nobody listens there: what counts is whether somebody is asked.
+    nodes: () => [{ id: 1, address: '127.0.0.1:1' }],
+    identity: null,
+    proxyName: 'proxy',
+    supervisor: null,
+    token: () => undefined,
+    view: () => VIEW,
+    cluster: () => CLUSTER,
+    nameOf: String,
+  });
+  streams = new EventStreams(watch, () => needsUser);
+});
+
+afterEach(() => {
+  watch.end();
+  jest.useRealTimers();
+});
+
+test('one page is told for as long as it is open, and nobody is asked once it is closed', () => {
+  const viewer = new OpenViewer();
+  streams.add(viewer.response, '');
+  jest.advanceTimersByTime(MINUTE_MS);
+  expect(viewer.events).toBeGreaterThan(500);
+  expect(watch.isWatching).toBe(true);
+
+  viewer.emit('close');
+  const told = viewer.events;
+  jest.advanceTimersByTime(MINUTE_MS);
+  expect(viewer.events).toBe(told);
+  expect(watch.isWatching).toBe(false);
+});
+
+test('who asks for the state alone, once, has the cluster watched for a few seconds', () => {
+  streams.snapshot();
+  expect(watch.isWatching).toBe(true);
+  jest.advanceTimersByTime(MINUTE_MS);
+  expect(watch.isWatching).toBe(false);
+});
+
+test('what one page saw, the next one is told: ten minutes of it at most', () => {
+  streams.add(new OpenViewer().response, '');
+  const seen = (): readonly { readonly atMs: number }[] =>
+    JSON.parse(streams.past.toString()) as readonly { readonly atMs: number }[];
+  expect(seen()).toEqual([]);
+  jest.advanceTimersByTime(MINUTE_MS);
+  const minute = seen();
+  expect(minute.length).toBeGreaterThanOrEqual(28);
+  expect(minute.length).toBeLessThanOrEqual(30);
+  jest.advanceTimersByTime(20 * MINUTE_MS);
+  const [oldest, newest] = [seen()[0]?.atMs ?? 0, seen().at(-1)?.atMs ?? 0];
+  expect(newest - oldest).toBeGreaterThan(9 * MINUTE_MS);
+  expect(newest - oldest).toBeLessThan(11 * MINUTE_MS);
+});
+
+test('a page that comes back soon finds the watch going on', () => {
+  const viewer = new OpenViewer();
+  streams.add(viewer.response, '');
+  viewer.emit('close');
+  jest.advanceTimersByTime(1_000);
+  const again = new OpenViewer();
+  streams.add(again.response, '');
+  jest.advanceTimersByTime(MINUTE_MS);
+  expect(again.events).toBeGreaterThan(500);
+});
+
+test('when authentication is enabled, pages without a user end', () => {
+  const before = new OpenViewer();
+  streams.add(before.response, '');
+  needsUser = true;
+  const after = new OpenViewer();
+  streams.add(after.response, '');
+  jest.advanceTimersByTime(1_000);
+  expect([before.isOver, after.isOver]).toEqual([true, false]);
+  expect(before.lastText).toMatch(/^event: renew\n/);
+});

@@ -1,0 +1,170 @@
+/**
+ * The cluster of a folder. `npm start` keeps its cluster in `data`, and describes it in `cluster.json`. While the
+ * cluster runs, a file in `data/.running` contains the addresses of its proxies. A proxy started by hand there also
+ * writes one. Commands in that folder use this cluster, unless a setting names another.
+ */
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { DIRECTORY_MODE, FILE_MODE } from '../host/file-modes.js';
+import { nodeListText, PEER_PORT_OFFSET } from '../nodes.js';
+import type { Given, Sources } from './sources.js';
+
+/** The default folder of the cluster of `npm start`. */
+export const DATA_FOLDER = 'data';
+const CLUSTER_FILE = 'cluster.json';
+const RUNNING_FOLDER = '.running';
+
+/** The running proxies of a cluster, and the process that started them. */
+export interface RunningProxies {
+  readonly processId: number;
+  /** The id or the name of the cluster. */
+  readonly clusterId: string;
+  /** Each is `host:port`. */
+  readonly endpoints: readonly string[];
+  /** For clients on this host; null: plaintext connections. */
+  readonly tlsDirectory: string | null;
+}
+
+export type FolderCluster =
+  | { readonly type: 'none' }
+  /** The cluster can't be asked. `problem`: the reason and the remedy. */
+  | { readonly type: 'silent'; readonly problem: string }
+  | ({ readonly type: 'running' } & Omit<RunningProxies, 'processId'>);
+
+/** Writes the file of a running cluster. Returns a function that removes it. Throws errors of the file system. */
+export function noteRunning(dataFolder: string, running: RunningProxies): () => void {
+  const folder = join(dataFolder, RUNNING_FOLDER);
+  const made = mkdirSync(folder, { recursive: true, mode: DIRECTORY_MODE });
+  const file = join(folder, `${running.processId}.json`);
+  writeFileSync(file, `${JSON.stringify(running)}\n`, { mode: FILE_MODE });
+  return () => {
+    rmSync(file, { force: true });
+    removeIfEmpty(folder);
+    if (made !== undefined && made !== folder) removeIfEmpty(dataFolder);
+  };
+}
+
+function removeIfEmpty(folder: string): void {
+  try {
+    rmdirSync(folder);
+  } catch {
+    // Another process has a file there, or has already removed the folder.
+  }
+}
+
+/** Finds the cluster of `npm start`, or of a proxy that was started by hand. */
+export function folderCluster(dataFolder: string): FolderCluster {
+  const running = runningIn(join(dataFolder, RUNNING_FOLDER));
+  const [first] = running;
+  if (first === undefined) {
+    if (savedCluster(dataFolder) === null) return { type: 'none' };
+    const problem =
+      `the cluster of this folder (${dataFolder}) is not running; start it with npm start, or name the proxy of ` +
+      'another cluster with --endpoints HOST:PORT';
+    return { type: 'silent', problem };
+  }
+  const endpoints = running.flatMap((each) => each.endpoints);
+  if (running.some(({ clusterId }) => clusterId !== first.clusterId)) {
+    const problem =
+      `proxies of several clusters run in this folder (${endpoints.join(', ')}); choose one with ` +
+      '--endpoints HOST:PORT';
+    return { type: 'silent', problem };
+  }
+  const { clusterId, tlsDirectory } = first;
+  return { type: 'running', clusterId, endpoints, tlsDirectory };
+}
+
+/** For services started by hand: adds the settings of the folder's cluster, unless a setting in `others` is given. */
+export function withFolderCluster(
+  sources: Sources,
+  directory: string,
+  others: readonly string[],
+): Sources {
+  const dataFolder = join(directory, DATA_FOLDER);
+  const isNamed = others.some((name) => sources.given(name) !== undefined);
+  const saved = isNamed ? null : savedCluster(dataFolder, sources.given('NODE_ID')?.text);
+  if (saved === null) return sources;
+  const from = join(dataFolder, CLUSTER_FILE);
+  return {
+    ...sources,
+    given: (name): Given | undefined => {
+      const text = saved.get(name);
+      return sources.given(name) ?? (text === undefined ? undefined : { text, from });
+    },
+  };
+}
+
+/** The saved settings by name; null if there is no valid file. `nodeId`: the node whose name is wanted. */
+function savedCluster(
+  dataFolder: string,
+  nodeId?: string,
+): ReadonlyMap<string, string | undefined> | null {
+  const saved = contentOf(join(dataFolder, CLUSTER_FILE)) as Partial<SavedCluster> | null;
+  if (typeof saved?.clusterName !== 'string' || typeof saved.host !== 'string') return null;
+  const { host, nodes: list = [] } = saved;
+  if (!isFilledList(list)) return null;
+  const nodes = list.map(({ id, port, peerPort = port + PEER_PORT_OFFSET }) => ({
+    id,
+    host,
+    port,
+    peerPort,
+  }));
+  return new Map([
+    ['NODES', nodeListText(nodes)],
+    ['CLUSTER_NAME', saved.clusterName],
+    ['NODE_NAME', list.find(({ id }) => String(id) === nodeId)?.name],
+  ]);
+}
+
+function isFilledList(value: unknown): boolean {
+  return Array.isArray(value) && value.length > 0;
+}
+
+/** The parts of the file that are needed here. tools/cluster/record.ts writes and checks the whole file. */
+interface SavedCluster {
+  readonly clusterName: string;
+  readonly host: string;
+  readonly nodes: readonly {
+    readonly id: number;
+    readonly name?: string;
+    readonly port: number;
+    readonly peerPort?: number;
+  }[];
+}
+
+/** Ignores files of processes that ended without removing them. */
+function runningIn(folder: string): readonly RunningProxies[] {
+  if (!existsSync(folder)) return [];
+  return readdirSync(folder)
+    .sort()
+    .map((name) => contentOf(join(folder, name)) as RunningProxies | null)
+    .filter((each) => each !== null)
+    .filter(({ processId }) => isAlive(processId));
+}
+
+/** Null: unreadable, or not JSON. Another program may have a folder called `data` too. */
+function contentOf(file: string): unknown {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8'));
+  } catch {
+    return null;
+  }
+}
+
+function isAlive(processId: number): boolean {
+  try {
+    process.kill(processId, 0);
+    return true;
+  } catch (error) {
+    // The process exists, but belongs to another user.
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
+  }
+}

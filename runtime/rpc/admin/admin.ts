@@ -1,0 +1,167 @@
+/** What nodes and proxies share of relevo.v1.Admin: the state of a silent node, and forwarding leadership transfers. */
+import {
+  connectivityState,
+  status,
+  type Metadata,
+  type ServerUnaryCall,
+  type ServiceError,
+} from '@grpc/grpc-js';
+import type { TlsIdentity } from '../../tls/index.js';
+import {
+  AdminClient,
+  type NodeView,
+  type MemberList,
+} from '../../../proto/generated/relevo/v1/admin.js';
+import { NodeState } from '../../../proto/generated/relevo/v1/session.js';
+import { unaryError, type UnaryError } from '../errors.js';
+import { ANONYMOUS, NO_BYTES } from '../../../core/session/frames.js';
+import { callerOf, metadataOf, type Caller } from '../login.js';
+import { dialSecurity } from '../transport/security.js';
+import { openClient } from '../transport/target.js';
+
+/** The time limit of a leadership transfer if the caller sets no deadline, ms. */
+export const HAND_OVER_MS_MAX = 10_000;
+
+/** Metadata key that a node sets when it forwards a request. The receiver must not forward the request again. */
+export const PASSED_ON = 'relevo-passed-on';
+
+/** The state of a node that has not reported yet: only its id, and perhaps its name, are known. */
+export function unheardState(nodeId: number, name: string): NodeState {
+  return { ...NodeState.decode(NO_BYTES), nodeId, name };
+}
+
+export type { NodeView };
+export {
+  healthText,
+  evaluateHealth,
+  isHalted,
+  type ClusterView,
+  type ReportedNode,
+  type EvaluatedCluster,
+} from './cluster-health.js';
+
+export interface ForwardOptions {
+  /** The client that asked; absent: this process itself. */
+  readonly caller?: Caller;
+  /** `host:port` of the leader. */
+  readonly address: string;
+  readonly timeoutMs: number;
+  /** The TLS identity that this process presents; null: a plaintext connection. */
+  readonly identity: TlsIdentity | null;
+  /** True if a node forwards the request. The leader then must not forward it again. */
+  readonly lastHop: boolean;
+}
+
+/** Connects to the Admin service at `address`. The caller must close the client. `identity` null: plaintext. */
+export function adminClient(address: string, identity: TlsIdentity | null): AdminClient {
+  return openClient(AdminClient, address, dialSecurity(identity, address));
+}
+
+/** Calls one method of the service. */
+export type AdminCall<Response> = (
+  client: AdminClient,
+  metadata: Metadata,
+  options: { readonly deadline: number },
+  done: (error: ServiceError | null, response: Response) => void,
+) => unknown;
+
+/** Forwards a request to the leader, and returns its answer or its error. `address` empty: there is no leader. */
+function passOn<Response>(
+  call: AdminCall<Response>,
+  { address, timeoutMs, identity, lastHop, caller = ANONYMOUS }: ForwardOptions,
+  callback: (error: UnaryError | null, response?: Response) => void,
+): void {
+  if (address === '') {
+    callback(noLeaderError());
+    return;
+  }
+  const client = adminClient(address, identity);
+  const metadata = metadataOf(caller);
+  if (lastHop) metadata.set(PASSED_ON, 'yes');
+  const options = { deadline: Date.now() + timeoutMs };
+  call(client, metadata, options, (error, response) => {
+    // After a connection that broke, the channel is idle instead.
+    const isUnreachable =
+      error?.code === status.UNAVAILABLE &&
+      client.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE;
+    client.close();
+    if (error === null) callback(null, response);
+    else if (isUnreachable) callback(unreachableError(address, error.details));
+    else callback(passedOnError(error, address));
+  });
+}
+
+/** Forwards a call of a user to the leader. `address` empty: there is no leader. */
+export function passToLeader<Response>(
+  again: AdminCall<Response>,
+  call: ServerUnaryCall<unknown, Response>,
+  leader: Pick<ForwardOptions, 'address' | 'identity' | 'lastHop'>,
+  callback: (error: UnaryError | null, response?: Response) => void,
+): void {
+  const passing = { ...leader, caller: callerOf(call), timeoutMs: timeLeft(call.getDeadline()) };
+  passOn(again, passing, callback);
+}
+
+/** Makes one call to a node. Rejects with an `AdminFailed`. */
+export function askNode<Response>(
+  call: AdminCall<Response>,
+  passing: ForwardOptions,
+): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    passOn(call, passing, (error, response) => {
+      if (error === null) resolve(response as Response);
+      else reject(new AdminFailed(error));
+    });
+  });
+}
+
+/** The node did not do what was asked, or did not answer. The message says why. */
+export class AdminFailed extends Error implements UnaryError {
+  override readonly name = 'AdminFailed';
+  readonly code: status;
+  readonly details: string;
+  readonly metadata: Metadata;
+
+  constructor({ code, details, metadata }: UnaryError) {
+    super(details);
+    this.code = code;
+    this.details = details;
+    this.metadata = metadata;
+  }
+}
+
+/** Asks a node for the members of its cluster. `identity` null: plaintext. Rejects with an `AdminFailed`. */
+export function listMembers(
+  address: string,
+  identity: TlsIdentity | null,
+  timeoutMs: number,
+): Promise<MemberList> {
+  const passing = { address, timeoutMs, identity, lastHop: false };
+  return askNode((client, ...others) => client.listMembers({}, ...others), passing);
+}
+
+export function wasForwarded(metadata: Metadata): boolean {
+  return metadata.get(PASSED_ON).length > 0;
+}
+
+/** The milliseconds until a call's deadline, at most `HAND_OVER_MS_MAX`. */
+export function timeLeft(deadline: Date | number): number {
+  const left = Number(deadline) - Date.now();
+  return Number.isFinite(left) ? Math.max(1, Math.min(left, HAND_OVER_MS_MAX)) : HAND_OVER_MS_MAX;
+}
+
+function noLeaderError(): UnaryError {
+  const message = 'there is no leader at the moment; try again';
+  return unaryError({ code: 'no-leader', outcome: 'not-done', message });
+}
+
+function unreachableError(address: string, why: string): UnaryError {
+  const message = `the request to the leader at ${address} failed: ${why}`;
+  return unaryError({ code: 'no-leader', outcome: 'not-done', message });
+}
+
+/** An error of the leader itself is returned unchanged. An error of gRPC gets the leader's address added. */
+function passedOnError({ code, details, metadata }: ServiceError, address: string): UnaryError {
+  if (metadata.get('relevo-outcome').length > 0) return { code, details, metadata };
+  return { code, metadata, details: `the request to the leader at ${address} failed: ${details}` };
+}

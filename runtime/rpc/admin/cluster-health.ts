@@ -1,0 +1,137 @@
+/**
+ * The one definition of a cluster's health: which nodes are healthy, which of them count towards the majority that
+ * writes need, and how many more may fail. Commands, readiness, metrics, alerts and the page all use it.
+ */
+import type { ClusterResponse, NodeView } from '../../../proto/generated/relevo/v1/admin.js';
+import { NodeRole, type NodeState } from '../../../proto/generated/relevo/v1/session.js';
+import type { ClusterHealth } from '../../../proto/generated/relevo/v1/status.js';
+
+/** Nodes report every 100 ms. After this time without a report, the last one may be out of date. */
+const SILENT_MS = 1_000;
+
+/** What a node reported, before its health is judged. */
+export type ReportedNode = Omit<NodeView, 'problem' | 'problemText' | 'counts'>;
+
+/** The answer to `Admin.Cluster`. `health` is always present in releases that compute it. */
+export interface ClusterView extends ClusterResponse {
+  readonly health: ClusterHealth;
+}
+
+export interface EvaluatedCluster {
+  readonly nodes: NodeView[];
+  readonly health: ClusterHealth;
+}
+
+interface Problem {
+  readonly code: string;
+  readonly message: string;
+}
+
+/** The leader in the newest term in which a healthy node knows one. */
+interface Leadership {
+  readonly leader: number;
+  readonly term: number;
+  readonly voters: number;
+}
+
+export function evaluateHealth(heard: readonly ReportedNode[]): EvaluatedCluster {
+  const leadership = leadershipOf(heard);
+  const nodes = heard.map((node): NodeView => {
+    const problem = absence(node) ?? ownProblem(node) ?? strayness(node, leadership);
+    const shown = problem ?? difference(node);
+    return {
+      ...node,
+      problem: shown?.code ?? '',
+      problemText: shown?.message ?? '',
+      counts: problem === null && node.state?.role !== NodeRole.NODE_ROLE_LEARNER,
+    };
+  });
+  return { nodes, health: healthOf(nodes, leadership) };
+}
+
+function healthOf(nodes: readonly NodeView[], leadership: Leadership | null): ClusterHealth {
+  const voters = leadership?.voters ?? nodes.length;
+  const majority = Math.floor(voters / 2) + 1;
+  const votersCounted = Math.min(voters, nodes.filter(({ counts }) => counts).length);
+  const serves = leadership !== null && votersCounted >= majority;
+  return {
+    serves,
+    voters,
+    votersCounted,
+    failuresTolerated: serves ? votersCounted - majority : 0,
+    ...(nodes.some((node) => difference(node) !== null) && { statesDiffer: true }),
+  };
+}
+
+/** Describes the health in one sentence for people. */
+export function healthText({
+  serves,
+  voters,
+  votersCounted,
+  failuresTolerated,
+}: ClusterHealth): string {
+  const counted = `${votersCounted} of ${voters} voters are healthy`;
+  if (!serves) return `unavailable: ${counted}; writes need a leader and a majority`;
+  if (failuresTolerated > 0)
+    return `available: ${counted}; writes continue if ${failuresTolerated} ${failuresTolerated === 1 ? 'fails' : 'fail'}`;
+  return `available: ${counted}; one more failure stops writes`;
+}
+
+/** With these problems the Raft of a node stands still. It keeps its last role and leader, which may be out of date. */
+export function isHalted({ problem }: Pick<NodeState, 'problem'>): boolean {
+  return problem === 'disk-full' || problem === 'failed' || problem === 'unreadable-entry';
+}
+
+function leadershipOf(heard: readonly ReportedNode[]): Leadership | null {
+  const following = heard
+    .filter((node) => (absence(node) ?? ownProblem(node)) === null)
+    .flatMap(({ state }) => (state !== undefined && state.leader !== 0 ? [state] : []));
+  const term = Math.max(0, ...following.map((state) => state.term));
+  const newest = following.filter((state) => state.term === term);
+  const [first] = newest;
+  if (first === undefined) return null;
+  // If one node answered for all, the states of the others come from it and lack the number of voters (0).
+  const voters = Math.max(...newest.map((state) => state.voters)) || heard.length;
+  return { leader: first.leader, term, voters };
+}
+
+function absence({ connected, silentMs, address }: ReportedNode): Problem | null {
+  const seconds = (silentMs / 1_000).toFixed(1);
+  if (!connected) {
+    const since = silentMs === 0 ? '' : ` for ${seconds} s`;
+    const message = `no connection to ${address}${since}; check that the node runs, and read its log`;
+    return { code: 'unreachable', message };
+  }
+  if (silentMs <= SILENT_MS) return null;
+  return {
+    code: 'silent',
+    message: `no answer from ${address} for ${seconds} s; check that its host runs and can be reached`,
+  };
+}
+
+function ownProblem({ state }: ReportedNode): Problem | null {
+  if (state === undefined || state.problem === '') return null;
+  return { code: state.problem, message: state.problemText };
+}
+
+/** While no majority decides which state is wrong, the node still serves and counts. */
+function difference(node: ReportedNode): Problem | null {
+  const message = absence(node) === null ? node.state?.stateDifference : undefined;
+  return message === undefined ? null : { code: 'state-differs', message };
+}
+
+function strayness({ state }: ReportedNode, leadership: Leadership | null): Problem | null {
+  if (state === undefined || state.leader === 0 || leadership === null) {
+    return {
+      code: 'no-leader',
+      message:
+        'it knows no leader; an election needs a majority of nodes that can reach each other',
+    };
+  }
+  if (follows(state, leadership)) return null;
+  const message = `it follows node ${state.leader} in term ${state.term}, but the others follow node ${leadership.leader} in term ${leadership.term}`;
+  return { code: 'other-leader', message };
+}
+
+const follows = (state: NodeState, { leader, term }: Leadership): boolean =>
+  state.leader === leader && state.term === term;

@@ -1,0 +1,53 @@
+/** What the status of a cluster says about missing connections. */
+import type { NodeView } from '../../../proto/generated/relevo/v1/admin.js';
+import type { ClusterView } from './cluster-health.js';
+
+/** One sentence for each cause, such as `ada and cy cannot connect to bob: ...`. */
+export function connectionCauses(view: ClusterView): readonly string[] {
+  const ofProxy = view.connectionProblems?.problems ?? [];
+  const nameOf = (id: number): string =>
+    view.nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
+  const callers = new Map<string, string[]>();
+  const add = (caller: string, node: number, text: string): void => {
+    const cause = `cannot connect to ${nameOf(node)}: ${text}`;
+    callers.set(cause, [...(callers.get(cause) ?? []), caller]);
+  };
+  for (const { node, text } of ofProxy) add('the proxy', node, text);
+  for (const from of view.nodes) {
+    for (const { node, text, isMistake } of problemsOf(from)) {
+      // For a node that seems down, the sentence of the proxy is enough.
+      if (!isMistake && ofProxy.some((each) => each.node === node)) continue;
+      add(nameOf(idOf(from)), node, text);
+    }
+  }
+  return [...callers].map(([cause, names]) => `${names.join(' and ')} ${cause}`);
+}
+
+/**
+ * True if no election can help: no node that the answering process reaches is connected to a majority. Two nodes need a
+ * connection in each direction.
+ */
+export function isCutOff(view: ClusterView): boolean {
+  const { nodes, health } = view;
+  if (health.serves || connectionCauses(view).length === 0) return false;
+  const misses = (from: NodeView, to: NodeView): boolean =>
+    problemsOf(from).some(({ node }) => node === idOf(to));
+  const reach = (one: NodeView): number =>
+    nodes.filter((other) => !misses(one, other) && !misses(other, one)).length;
+  return !nodes.some((node) => node.connected && reach(node) > health.voters / 2);
+}
+
+/** True if a node has answered before, and now seems only to be down. It may be restarting, so waiting may help. */
+export function mayComeBack({ nodes, connectionProblems }: ClusterView): boolean {
+  const mistakes = (connectionProblems?.problems ?? []).filter(({ isMistake }) => isMistake);
+  return nodes.some((view) => {
+    const isGone = view.connected ? view.problem === 'silent' : view.silentMs > 0;
+    return isGone && !mistakes.some(({ node }) => node === idOf(view));
+  });
+}
+
+const idOf = ({ state }: NodeView): number => state?.nodeId ?? 0;
+
+/** The last report of a node that is gone is out of date. */
+const problemsOf = ({ connected, state }: NodeView) =>
+  connected ? (state?.connectionProblems?.problems ?? []) : [];

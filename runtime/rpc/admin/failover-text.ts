@@ -1,0 +1,86 @@
+/** Describes the timeouts of the nodes and the last failover, for `relevo cluster`. */
+import type { Failover, LeaderTimeout } from '../../../proto/generated/relevo/v1/status.js';
+
+/** Each part fits into a line of 80 columns. `details` may be empty. */
+export interface Explanation {
+  readonly summary: string;
+  readonly details: string;
+}
+
+export interface NodeTimeout {
+  readonly name: string;
+  readonly isLeader: boolean;
+  readonly timeout: LeaderTimeout;
+}
+
+const CAUSES: ReadonlyMap<string, string> = new Map([
+  ['silence', 'fell silent'],
+  ['connection-closed', 'closed its connection'],
+  ['handover', 'handed over'],
+]);
+
+/** One explanation for the nodes that adapt their timeout, and one for each fixed timeout. */
+export function explainTimeouts(nodes: readonly NodeTimeout[]): Explanation[] {
+  const fixed = new Map<string, string[]>();
+  for (const { name, timeout } of nodes) {
+    if (isAdaptive(timeout)) continue;
+    const text = timeoutText(timeout);
+    fixed.set(text, [...(fixed.get(text) ?? []), name]);
+  }
+  const explained = [...fixed].map(([text, names]) => {
+    const where = names.length === nodes.length ? '' : ` at ${names.join(', ')}`;
+    return { summary: `timeout: ${text}${where}, fixed by ELECTION_TIMEOUT`, details: '' };
+  });
+  return [...explainAdaptive(nodes.filter(({ timeout }) => isAdaptive(timeout))), ...explained];
+}
+
+/** An election needs a majority that suspects the leader. So the most patient follower is shown. */
+function explainAdaptive(nodes: readonly NodeTimeout[]): Explanation[] {
+  const [slowest] = nodes
+    .filter(({ isLeader }) => !isLeader)
+    .sort((one, other) => other.timeout.ms - one.timeout.ms);
+  if (slowest === undefined) return [];
+  const { name, timeout } = slowest;
+  // One pause of the leader counts at each follower.
+  const wrong = Math.max(...nodes.map((node) => node.timeout.wrongSuspicions));
+  const suspicions = `${wrong} wrong ${wrong === 1 ? 'suspicion' : 'suspicions'}`;
+  const summary = `timeout: ${timeoutText(timeout)} at ${name}, adapts to the network; ${suspicions}`;
+  return [{ summary, details: timeoutReasons(timeout) }];
+}
+
+const isAdaptive = ({ fixedMsMin }: LeaderTimeout): boolean => fixedMsMin === 0;
+
+/** For example `135 ms`, or `1,000 to 2,000 ms`. */
+function timeoutText({ ms, fixedMsMin }: LeaderTimeout): string {
+  const isRange = fixedMsMin !== 0 && fixedMsMin !== ms;
+  return isRange ? `${fixedMsMin.toLocaleString('en-US')} to ${msText(ms)}` : msText(ms);
+}
+
+/** Why the timeout has its value. */
+function timeoutReasons({ heartbeatMs, roundTripUs, longestDelayMs }: LeaderTimeout): string {
+  const roundTrip = roundTripUs === 0 ? 'unknown' : `${(roundTripUs / 1_000).toFixed(1)} ms`;
+  return `a heartbeat every ${msText(heartbeatMs)}, round trip ${roundTrip}, longest recent delay ${msText(longestDelayMs)}`;
+}
+
+export function explainFailover(failover: Failover, nameOf: (node: number) => string): Explanation {
+  const { from, to, term, cause, detectionMs, electionMs, resumptionMs, agoMs } = failover;
+  const what = CAUSES.get(cause) ?? `reported ${cause}`;
+  const total = msText(detectionMs + electionMs + (resumptionMs ?? 0));
+  const resumption =
+    resumptionMs === undefined ? 'no write waited' : `resumption ${msText(resumptionMs)}`;
+  return {
+    summary: `last failover: ${agoText(agoMs)} ago, ${nameOf(from)} ${what}, ${nameOf(to)} won term ${term}`,
+    details: `it took ${total}: detection ${msText(detectionMs)}, election ${msText(electionMs)}, ${resumption}`,
+  };
+}
+
+const msText = (ms: number): string => `${ms.toLocaleString('en-US')} ms`;
+
+function agoText(ms: number): string {
+  const seconds = Math.floor(ms / 1_000);
+  if (seconds < 120) return `${seconds} s`;
+  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`;
+  return seconds < 172_800
+    ? `${Math.floor(seconds / 3_600)} h`
+    : `${Math.floor(seconds / 86_400)} days`;
+}

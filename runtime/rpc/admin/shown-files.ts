@@ -1,0 +1,97 @@
+/**
+ * The files of a data directory that people may see, through a node or through the program that started it. Only files
+ * with the names that storage uses are shown.
+ */
+import { constants } from 'node:fs';
+import { open, readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { VERIFIER_CONTEXT_LENGTH, withoutVerifiers } from '../../../core/text/hidden-verifiers.js';
+import type { DataFile, ReadFileResponse } from '../../../proto/generated/relevo/v1/observe.js';
+
+/** The maximum size of one piece. */
+export const PIECE_BYTES_MAX = 256 * 1024;
+const FILES_MAX = 1_000;
+const FOLDERS = ['', 'log', 'data', 'quarantine'] as const;
+/** Allows one folder and no leading dot. So paths outside, locks and hidden files never match. */
+const SHOWN = /^(?:(?:log|data|quarantine)\/)?[A-Za-z0-9][A-Za-z0-9_.-]{0,80}\.(?:jsonl|json|txt)$/;
+const STATE = /^data\/(\d{20})\.jsonl$/;
+
+/** Windows does not have this flag. */
+const NO_LINKS = (constants as { readonly O_NOFOLLOW?: number }).O_NOFOLLOW ?? 0;
+
+/** Returns the path, or null if a file of this name is never shown. */
+export function shownPath(path: string): string | null {
+  return SHOWN.test(path) && !path.includes('..') ? path : null;
+}
+
+/** Lists the files by name, at most FILES_MAX. Skips files that are deleted meanwhile. */
+export async function listShownFiles(directory: string): Promise<DataFile[]> {
+  const found: DataFile[] = [];
+  for (const folder of FOLDERS) {
+    const names = await readdir(join(directory, folder)).catch(() => []);
+    for (const name of names.sort()) {
+      const path = folder === '' ? name : `${folder}/${name}`;
+      if (shownPath(path) === null || found.length >= FILES_MAX) continue;
+      const status = await stat(join(directory, path)).catch(() => null);
+      if (status === null || !status.isFile()) continue;
+      found.push({ path, bytes: status.size, stateIndex: Number(STATE.exec(path)?.[1] ?? 0) });
+    }
+  }
+  return found;
+}
+
+/** How much of a file the page shows. */
+const BEGINNING_BYTES_MAX = 1024 * 1024;
+
+export interface FileBeginning {
+  readonly text: string;
+  /** The size of the whole file. */
+  readonly bytes: number;
+}
+
+/** Reads the beginning of a file in pieces. `read` returns the piece at an offset in bytes. */
+export async function beginningOf(
+  read: (offset: number) => Promise<ReadFileResponse>,
+): Promise<FileBeginning> {
+  const pieces: Uint8Array[] = [];
+  let offset = 0;
+  let bytes = Infinity;
+  while (offset < Math.min(bytes, BEGINNING_BYTES_MAX)) {
+    const piece = await read(offset);
+    ({ bytes } = piece);
+    if (piece.data.length === 0) break;
+    pieces.push(piece.data);
+    offset += piece.data.length;
+  }
+  return { text: Buffer.concat(pieces).toString('utf8'), bytes };
+}
+
+/**
+ * Reads one piece; null if there is no such file. Follows no links. `length` 0: the largest piece. The hashes of passwords
+ * are replaced by asterisks.
+ */
+export async function readShownFile(
+  directory: string,
+  path: string,
+  offset: number,
+  length: number,
+): Promise<ReadFileResponse | null> {
+  if (shownPath(path) === null) return null;
+  const flags = constants.O_RDONLY | NO_LINKS;
+  const file = await open(join(directory, path), flags).catch(() => null);
+  if (file === null) return null;
+  try {
+    const status = await file.stat();
+    if (!status.isFile()) return null;
+    const most = length === 0 ? PIECE_BYTES_MAX : Math.min(length, PIECE_BYTES_MAX);
+    const wanted = Math.max(0, Math.min(most, status.size - offset));
+    // The piece may begin within a hash.
+    const before = Math.min(offset, VERIFIER_CONTEXT_LENGTH);
+    const room = Buffer.alloc(before + wanted);
+    const { bytesRead } = await file.read(room, 0, room.length, offset - before);
+    const shown = withoutVerifiers(room.toString('latin1', 0, bytesRead));
+    return { data: Buffer.from(shown.slice(before), 'latin1'), bytes: status.size };
+  } finally {
+    await file.close();
+  }
+}

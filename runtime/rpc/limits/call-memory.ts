@@ -1,0 +1,81 @@
+/** Checks the requests of one gRPC call before they are decoded, and counts their memory. Both HTTP/2 paths use it. */
+import { status } from '@grpc/grpc-js';
+import { unaryError, type UnaryError } from '../errors.js';
+import type { CallStatus } from '../http2/stream.js';
+import { hostOf } from '../login.js';
+import { internalError } from '../server/call-boundary.js';
+import { decodedBytes, TooComplex, UNCHECKED_BYTES_MAX, type Shape } from './message-cost.js';
+import type { Holder, RequestMemory } from './request-memory.js';
+import { MalformedMessage } from '../transport/wire.js';
+
+export interface RequestLimits {
+  readonly memory: RequestMemory;
+  /** The shape of a method's requests. Undefined: they are not Protocol Buffers. */
+  readonly shapeOf: (path: string) => Shape | undefined;
+}
+
+/** A message that needs no more memory than this is not counted. Its call needs as much. */
+const UNCOUNTED_BYTES_MAX = 4 * 1024;
+
+export class CallMemory implements Holder {
+  readonly address: string;
+  /** False once the handler has the only request of the call. */
+  isUnfinished = true;
+  readonly #limits: RequestLimits;
+  readonly #path: string;
+  readonly #end: (error: UnaryError) => void;
+  #bufferedBytes = 0;
+  #messageBytes = 0;
+  #isReleased = false;
+
+  /** `peer`: `host:port` of the client. `end` ends the call. */
+  constructor(limits: RequestLimits, path: string, peer: string, end: (error: UnaryError) => void) {
+    this.address = hostOf(peer);
+    this.#limits = limits;
+    this.#path = path;
+    this.#end = end;
+  }
+
+  /** Sets how many received bytes are not part of a delivered message yet. */
+  buffered(bytes: number): void {
+    if (bytes === this.#bufferedBytes) return;
+    this.#bufferedBytes = bytes;
+    this.#count();
+  }
+
+  /**
+   * Returns why the message must not be decoded, or null. The message counts until the call ends, because a handler may keep
+   * a view of it. The call may be evicted meanwhile.
+   */
+  admit(message: Buffer): CallStatus | null {
+    if (message.length <= UNCHECKED_BYTES_MAX) return null;
+    let bytes = message.length;
+    try {
+      const shape = this.#limits.shapeOf(this.#path);
+      if (shape !== undefined) bytes += decodedBytes(shape, message);
+    } catch (error) {
+      if (error instanceof MalformedMessage)
+        return { code: status.INTERNAL, details: 'Error deserializing request' };
+      if (!(error instanceof TooComplex)) return internalError(this.#path, error);
+      return unaryError({ code: 'too-large', outcome: 'refused', message: error.message });
+    }
+    if (bytes <= UNCOUNTED_BYTES_MAX) return null;
+    this.#messageBytes += bytes;
+    this.#count();
+    return null;
+  }
+
+  evict(error: UnaryError): void {
+    this.#isReleased = true;
+    this.#end(error);
+  }
+
+  release(): void {
+    if (this.#bufferedBytes + this.#messageBytes > 0) this.#limits.memory.set(this, 0);
+    this.#isReleased = true;
+  }
+
+  #count(): void {
+    if (!this.#isReleased) this.#limits.memory.set(this, this.#bufferedBytes + this.#messageBytes);
+  }
+}

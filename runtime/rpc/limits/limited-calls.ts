@@ -1,0 +1,81 @@
+/** Gives the calls of grpc-js the limits that `ServerCall` has on the fast path: for memory, compression and error texts. */
+import type { ServerHttp2Stream } from 'node:http2';
+import type { ServerInterceptor } from '@grpc/grpc-js';
+import type { CallStatus } from '../http2/stream.js';
+import { sendableDetails } from '../server/call-boundary.js';
+import { CallMemory, type RequestLimits } from './call-memory.js';
+import { decompress } from '../server/decompression.js';
+import { NOT_COMPRESSED, passThrough } from '../transport/raw-messages.js';
+import { interceptorOf } from '../server/unary-errors.js';
+
+/** grpc-js 1.14 shows an interceptor only decoded messages, so this uses private members of its call. */
+interface BaseCall {
+  readonly stream: ServerHttp2Stream;
+  handleDataFrame(data: Buffer): void;
+  /** `framed` begins with the prefix of the message. It may reject with a status. */
+  decompressMessage(framed: Buffer, encoding: string): Promise<Buffer>;
+  handleEndEvent(): void;
+}
+
+const PREFIX_BYTES = 5;
+/** grpc-js keeps each frame until its message is complete. This counts for its objects, with a margin because they are on the heap. */
+const FRAME_BYTES = 1_024;
+/** A frame is a view of a whole read of the socket. A smaller one is copied, so that the rest can be freed. */
+const VIEW_BYTES_MIN = 16 * 1024 - PREFIX_BYTES;
+
+/** It must be the first interceptor, which gets the call of grpc-js itself. */
+export function limitedCalls(limits: RequestLimits, messageBytesMax: number): ServerInterceptor {
+  return interceptorOf((method, call) => {
+    const base = call as unknown as BaseCall;
+    const peer = call.getPeer();
+    const isRaw = method.requestDeserialize === passThrough;
+    const memory = new CallMemory(limits, method.path, peer, (error) => call.sendStatus(error));
+    let bufferedBytes = 0;
+    /** The frames of the incomplete message after its first one. */
+    let frames = 0;
+    let isEnded = false;
+    const release = (): void => {
+      isEnded = true;
+      memory.release();
+    };
+    base.stream.once('close', release);
+    const sendStatus = call.sendStatus.bind(call);
+    call.sendStatus = (end) => {
+      release();
+      sendStatus({ ...end, details: sendableDetails(end.details) });
+    };
+    const handleDataFrame = base.handleDataFrame.bind(base);
+    base.handleDataFrame = (data) => {
+      if (bufferedBytes > 0) frames += 1;
+      memory.buffered((bufferedBytes += data.length) + frames * FRAME_BYTES);
+      if (isEnded) return;
+      const isCopied = frames > 0 && data.length < VIEW_BYTES_MIN;
+      handleDataFrame(isCopied ? Buffer.from(new Uint8Array(data).buffer) : data);
+    };
+    const handleEndEvent = base.handleEndEvent.bind(base);
+    base.handleEndEvent = () => {
+      memory.isUnfinished = method.requestStream;
+      if (!isEnded) handleEndEvent();
+    };
+    base.decompressMessage = (framed, encoding) =>
+      new Promise((resolve, reject) => {
+        frames = 0;
+        const failed = (problem: CallStatus): void => reject(Object.assign(new Error(), problem));
+        const done = (decompressed: Buffer): void => {
+          memory.buffered((bufferedBytes -= framed.length) + frames * FRAME_BYTES);
+          const problem = isRaw ? null : memory.admit(decompressed);
+          if (problem !== null) failed(problem);
+          else if (!isEnded) resolve(decompressed);
+        };
+        const bytes = framed.subarray(PREFIX_BYTES);
+        if (encoding === 'identity') done(bytes);
+        else if (isRaw) failed(NOT_COMPRESSED);
+        else {
+          const isWanted = (): boolean => !isEnded;
+          const decompressedBytesMax = messageBytesMax;
+          decompress(peer, { encoding, bytes, decompressedBytesMax, isWanted, done, failed });
+        }
+      });
+    return call;
+  });
+}

@@ -1,0 +1,114 @@
+/** Writes backups: the lines, and where they go, which is a file or standard output. */
+import { createHash } from 'node:crypto';
+import type { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
+import {
+  backupHead,
+  tableLines,
+  keyLine,
+  type BackupTables,
+  type Pair,
+} from '../../../../core/kv/index.js';
+import { backupWriter, type LineFileWriter } from '../../../../core/storage/index.js';
+import { UsageError } from '../exit-code.js';
+import type { Output } from '../environment.js';
+
+type BackupOutput = Pick<AtomicFile, 'write' | 'restart' | 'commit' | 'abandon'>;
+
+export class BackupStream implements BackupOutput {
+  readonly #stdout: Output;
+  #isEmpty = true;
+
+  /** Throws a UsageError for a terminal, which changes the ends of lines and mixes in standard error. */
+  constructor(stdout: Output) {
+    if (stdout.isTerminal) {
+      throw new UsageError(
+        'standard output is a terminal, which would damage the backup; name a file, or redirect the output. With ssh, use ssh -T',
+      );
+    }
+    this.#stdout = stdout;
+  }
+
+  write(part: Uint8Array): void {
+    this.#isEmpty = false;
+    this.#stdout.write(part);
+  }
+
+  restart(): void {
+    if (this.#isEmpty) return;
+    throw new UsageError(
+      'the connection to the node was lost, and the backup cannot start again on standard output; discard the output, ' +
+        'and take another backup',
+    );
+  }
+
+  commit(): void {
+    this.#stdout.sync?.();
+  }
+
+  abandon(): void {
+    // Nothing to do: without a footer, the output is not a valid backup.
+  }
+}
+
+/** Writes the keys as they arrive, and keeps none of them in memory. */
+export class BackupWriter {
+  readonly #output: BackupOutput;
+  readonly #clusterId: string;
+  #lines: LineFileWriter | null = null;
+  #hash = createHash('sha256');
+  keys = 0;
+  /** Some of the keys have a lease. */
+  hasLeases = false;
+  bytes = 0;
+
+  constructor(output: BackupOutput, clusterId: string) {
+    this.#output = output;
+    this.#clusterId = clusterId;
+  }
+
+  /** Starts the backup, or starts it again. */
+  begin(revision: number): void {
+    if (this.#lines !== null) this.#output.restart();
+    this.#hash = createHash('sha256');
+    this.keys = 0;
+    this.bytes = 0;
+    const takenAt = new Date().toISOString();
+    this.#lines = backupWriter({ clusterId: this.#clusterId, takenAt });
+    this.#write(this.#lines.add(backupHead(revision, null)));
+  }
+
+  add(pairs: readonly Pair[]): void {
+    this.hasLeases ||= pairs.some(({ lease }) => lease !== 0);
+    this.addLines(pairs.map(keyLine));
+  }
+
+  /** Adds keys that are lines already. */
+  addLines(lines: Iterable<string>): void {
+    for (const line of lines) {
+      this.#write(this.#lines?.add(line));
+      this.keys += 1;
+    }
+  }
+
+  /** Adds the rest, after all keys. */
+  addTables(tables: BackupTables): void {
+    for (const line of tableLines(tables)) this.#write(this.#lines?.add(line));
+  }
+
+  /** Returns the SHA-256 of the backup, in hexadecimal. `keys`: how many its source has. */
+  end(keys: number): string {
+    if (this.#lines === null || this.keys !== keys) {
+      throw new UsageError(`received ${this.keys} keys instead of ${keys}; take another backup`);
+    }
+    this.#write(this.#lines.end());
+    this.#output.commit();
+    return this.#hash.digest('hex');
+  }
+
+  #write(part: Uint8Array | null | undefined): void {
+    if (!part) return;
+    this.#output.write(part);
+    this.#hash.update(part);
+    this.bytes += part.length;
+  }
+}

@@ -1,0 +1,116 @@
+/** Reads a snapshot of etcd from a file, for `relevo restore`. */
+import { createHash } from 'node:crypto';
+import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
+import { DatabaseDamaged, isDatabase, type FileBytes } from '../../../../core/bbolt/index.js';
+import { CHECKSUM_BYTES, EtcdImport, hasChecksum } from '../../../../core/kv/index.js';
+import { UsageError } from '../exit-code.js';
+import type { Progress } from '../output/progress.js';
+
+/** How many bytes are hashed at once. */
+const PART_BYTES = 1024 * 1024;
+
+/** All methods throw a UsageError if the file can't be read, is damaged, or changes meanwhile. */
+export class EtcdSnapshotFile {
+  readonly #path: string;
+  readonly #progress: Progress;
+  readonly #file: number;
+  readonly #opened: Stats;
+  #bytesRead = 0;
+
+  /** Null if the file has another format. */
+  static open(path: string, progress: Progress): EtcdSnapshotFile | null {
+    const snapshot = new EtcdSnapshotFile(path, progress);
+    if (isDatabase(snapshot.#bytes(snapshot.#opened.size))) return snapshot;
+    snapshot.close();
+    return null;
+  }
+
+  private constructor(path: string, progress: Progress) {
+    this.#path = path;
+    this.#progress = progress;
+    this.#file = this.#attempt(() => openSync(path, 'r'));
+    this.#opened = fstatSync(this.#file);
+  }
+
+  /** Reads and checks the whole file. `skipsHash`: accept one whose checksum is missing or wrong. */
+  check(skipsHash: boolean): EtcdImport {
+    const { size } = this.#opened;
+    if (!skipsHash) this.#checkHash();
+    try {
+      return new EtcdImport(this.#bytes(hasChecksum(size) ? size - CHECKSUM_BYTES : size));
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  /** The lines of the new state. */
+  *lines(state: EtcdImport, keepsRevisions: boolean): Generator<string, void> {
+    try {
+      yield* state.lines(keepsRevisions);
+    } catch (error) {
+      throw this.#explained(error);
+    }
+    if (this.#hasChanged()) throw this.#changed();
+  }
+
+  close(): void {
+    closeSync(this.#file);
+  }
+
+  #checkHash(): void {
+    if (!hasChecksum(this.#opened.size)) {
+      throw new UsageError(
+        `${this.#path} is a database of etcd without a checksum at its end. If \`etcdctl snapshot save\` wrote it, it is ` +
+          'incomplete; use another snapshot. If it is the file member/snap/db of a stopped etcd, add --skip-hash-check',
+      );
+    }
+    const end = this.#opened.size - CHECKSUM_BYTES;
+    const hash = createHash('sha256');
+    for (let at = 0; at < end; at += PART_BYTES) {
+      hash.update(this.#read(at, Math.min(PART_BYTES, end - at)));
+    }
+    if (hash.digest().equals(this.#read(end, CHECKSUM_BYTES))) return;
+    throw this.#explained(new DatabaseDamaged('its SHA-256 does not match its contents'));
+  }
+
+  #bytes(size: number): FileBytes {
+    return { size, read: (offset, length) => this.#read(offset, length) };
+  }
+
+  #read(offset: number, length: number): Uint8Array {
+    const bytes = Buffer.allocUnsafe(length);
+    for (let at = 0; at < length;) {
+      const read = this.#attempt(() => readSync(this.#file, bytes, at, length - at, offset + at));
+      if (read === 0) throw this.#changed();
+      at += read;
+    }
+    this.#bytesRead += length;
+    this.#progress.moved('reading the snapshot several times; so far', this.#bytesRead, null);
+    return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
+  }
+
+  #hasChanged(): boolean {
+    const { size, mtimeMs } = fstatSync(this.#file);
+    return size !== this.#opened.size || mtimeMs !== this.#opened.mtimeMs;
+  }
+
+  #changed(): UsageError {
+    return new UsageError(`${this.#path} changed while it was read; stop etcd, or use a snapshot`);
+  }
+
+  #explained(error: unknown): unknown {
+    if (!(error instanceof DatabaseDamaged)) return error;
+    if (this.#hasChanged()) return this.#changed();
+    return new UsageError(
+      `${this.#path} can't be restored as a snapshot of etcd: ${error.message}; use another snapshot`,
+    );
+  }
+
+  #attempt<Result>(step: () => Result): Result {
+    try {
+      return step();
+    } catch (error) {
+      throw new UsageError(`cannot read ${this.#path}: ${(error as Error).message}`);
+    }
+  }
+}

@@ -1,0 +1,81 @@
+/** What an operator must know before the nodes start with restored data. */
+import { REQUEST_BYTES_CEILING } from '../../../../core/api/sizes.js';
+import { BCRYPT_COST_MAX, costOf, shownText, type EtcdImport } from '../../../../core/kv/index.js';
+import { capacityOfHost, memoryFor, type NodeConfig } from '../../../../runtime/config/index.js';
+import { UsageError } from '../exit-code.js';
+import type { Printer } from '../output/printer.js';
+
+const MIB = 1024 * 1024;
+/** The suggested quota leaves this much room for new data. */
+const ROOM_FACTOR = 1.5;
+/** The last write of a full cluster goes beyond its quota. Its backup must still fit the same hosts. */
+const FULL_FACTOR = 1.02;
+
+type Size = Pick<EtcdImport['counts'], 'memory' | 'historyMemory' | 'pairBytesMax'>;
+type Limits = Pick<NodeConfig, 'dataBytesMax' | 'historyBytes' | 'historyRevisions'>;
+
+const inMib = (bytes: number): number => Math.ceil(bytes / MIB);
+const quotaOf = ({ dataBytesMax }: Limits): number => dataBytesMax ?? capacityOfHost();
+
+/** Throws a UsageError if a node with these settings can't hold the data, or can't send a key. Warns if it will be full. */
+export function checkSize(size: Size, limits: Limits, print: Printer): void {
+  const { memory, historyMemory, pairBytesMax } = size;
+  if (pairBytesMax > REQUEST_BYTES_CEILING) {
+    throw new UsageError(
+      `the file has a key with a value of ${pairBytesMax} bytes; a node holds at most ${REQUEST_BYTES_CEILING}. Delete ` +
+        'that key in the old cluster, compact the history, and save the data again',
+    );
+  }
+  const needed = memory + historyMemory;
+  const quota = quotaOf(limits);
+  if (needed < quota) return;
+  const wanted = needed * ROOM_FACTOR;
+  const history = historyMemory > 0 ? `, of which ${inMib(historyMemory)} MiB are history` : '';
+  const remedy =
+    limits.dataBytesMax === null && wanted <= capacityOfHost(Infinity)
+      ? `Use hosts with ${inMib(memoryFor(wanted))} MiB of memory`
+      : `Set MAX_DATA_BYTES=${inMib(wanted)}MiB for this command and for the nodes`;
+  const problem = `the data need ${inMib(needed)} MiB of memory${history}, and the quota of this node is ${inMib(quota)} MiB`;
+  if (needed > quota * FULL_FACTOR) throw new UsageError(`${problem}. ${remedy}`);
+  print.note(`${problem}, so the new cluster will refuse new data. ${remedy}, or delete keys`);
+}
+
+/** One sentence for each thing of the snapshot that the new cluster lacks, or will soon lack. */
+export function omissionsOf(state: EtcdImport, keepsRevisions: boolean, limits: Limits): string[] {
+  const { oldVersions, keysWithoutLease, replacedChanges } = state.counts;
+  const notes = [
+    !keepsRevisions &&
+      oldVersions > 0 &&
+      `${oldVersions} old versions are left out, because the revisions are raised. If the source is stopped, --keep-revisions keeps them`,
+    keepsRevisions && historyNote(state, limits),
+    keepsRevisions &&
+      replacedChanges > 0 &&
+      `${replacedChanges} changes are left out of the history, because the same revision changed their key again`,
+    state.proxyRecords > 0 &&
+      'the keys and leases of the proxies of Relevo that stood in front of that etcd are left out; no client could see them',
+    keysWithoutLease > 0 &&
+      `${keysWithoutLease} keys name a lease that the snapshot lacks; they are restored without a lease`,
+    state.alarms.length > 0 &&
+      `etcd had the alarms ${state.alarms.join(', ')}, which are not restored. After CORRUPT, check the data`,
+  ];
+  return [...notes.filter((note) => note !== false), ...passwordNotes(state)];
+}
+
+function historyNote({ revision, compacted, counts }: EtcdImport, limits: Limits): string | false {
+  const bytesMax = Math.min(limits.historyBytes, (quotaOf(limits) - counts.memory) / 2);
+  const isLong = limits.historyRevisions > 0 && revision - compacted > limits.historyRevisions;
+  return (
+    (isLong || counts.historyMemory > bytesMax) &&
+    `the history has ${revision - compacted} revisions and ${inMib(counts.historyMemory)} MiB, so the leader will compact its ` +
+      'oldest part. To keep it, raise HISTORY_BYTES, HISTORY_REVISIONS or MAX_DATA_BYTES'
+  );
+}
+
+function passwordNotes({ auth }: EtcdImport): string[] {
+  return [...auth.tables.users]
+    .filter(([, { verifier }]) => verifier !== '' && costOf(verifier) === null)
+    .map(
+      ([name]) =>
+        `user ${shownText(name)} can't log in until root sets a new password: the old one is not a bcrypt hash with a cost of at most ${BCRYPT_COST_MAX}`,
+    );
+}

@@ -1,0 +1,70 @@
+/** `relevo restore` with a snapshot of etcd. core/kv/etcd-snapshot tests what the new state contains. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { databaseOf, putAt } from '../../../../core/kv/etcd-snapshot/testing/databases.js';
+import { ExitCode } from '../exit-code.js';
+import { TestWorld } from '../testing/test-world.js';
+
+const FIXTURE = '../../../../core/kv/etcd-snapshot/testing/etcd-3.7.db.gz';
+const SNAPSHOT = gunzipSync(readFileSync(new URL(FIXTURE, import.meta.url)));
+const DATABASE = SNAPSHOT.subarray(0, -32);
+
+let world: TestWorld;
+
+beforeEach(() => {
+  world = new TestWorld();
+  world.folder = mkdtempSync(join(tmpdir(), 'relevo-restore-'));
+});
+afterEach(() => rmSync(world.folder, { recursive: true }));
+
+function restore(bytes: Uint8Array, node: number, ...options: string[]) {
+  const file = join(world.folder, 'snapshot');
+  writeFileSync(file, bytes);
+  const whose = ['--nodes', '1=127.0.0.1:1001,2=127.0.0.1:1002', '--node-id', String(node)];
+  return world.run('restore', file, join(world.folder, `node-${node}`), ...whose, ...options);
+}
+
+const stateOf = (node: number): string =>
+  readFileSync(join(world.folder, `node-${node}/data/00000000000000000001.jsonl`), 'utf8');
+
+test('each node gets the same state, also from the file of a stopped member', async () => {
+  const first = await restore(SNAPSHOT, 1, '--keep-revisions');
+  await restore(DATABASE, 2, '--keep-revisions', '--skip-hash-check');
+  expect(first).toMatchObject({ exit: ExitCode.ok, err: '' });
+  expect(first.out).toMatch(
+    /123 keys of revision 13; the revisions go on.*\n.*2 leases and 3 users/,
+  );
+  expect(stateOf(1)).toContain('"source":"moved"');
+  expect(stateOf(2)).toBe(stateOf(1));
+});
+
+test('an ordinary restore raises the revisions, and says that it leaves out the history', async () => {
+  const { err } = await restore(SNAPSHOT, 1);
+  expect(err).toMatch(/6 old versions are left out.*--keep-revisions/);
+  expect(stateOf(1)).toContain('"source":"restored"');
+});
+
+test('a history that the leader will shorten is reported', async () => {
+  world.environment = { HISTORY_REVISIONS: '2' };
+  const { exit, err } = await restore(SNAPSHOT, 1, '--keep-revisions');
+  expect([exit, err]).toEqual([ExitCode.ok, expect.stringMatching(/5 revisions.*will compact/)]);
+});
+
+const flipped = Buffer.from(SNAPSHOT);
+flipped.write('y', flipped.lastIndexOf('xxxx'));
+const many = Array.from({ length: 6_000 }, (_, at) => putAt(2, at, String(at)));
+
+test.each<[string, Uint8Array, string[], RegExp]>([
+  ['a changed value', flipped, [], /SHA-256 does not match/],
+  ['a file without its checksum', DATABASE, [], /without a checksum.*--skip-hash-check/],
+  ['half a file', SNAPSHOT.subarray(0, 50_000), [], /incomplete/],
+  ['half a file, unchecked', SNAPSHOT.subarray(0, 50_000), ['--skip-hash-check'], /50000 of/],
+  ['more than the quota', databaseOf({ key: many }), ['--skip-hash-check'], /MAX_DATA_BYTES=2MiB/],
+])('%s gets a clear error, and leaves nothing behind', async (_, bytes, options, message) => {
+  world.environment = { MAX_DATA_BYTES: '1MiB' };
+  const { exit, err } = await restore(bytes, 1, ...options);
+  expect([exit, err]).toEqual([ExitCode.usage, expect.stringMatching(message)]);
+  expect(readdirSync(world.folder)).toEqual(['snapshot']);
+});

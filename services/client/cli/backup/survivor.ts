@@ -1,0 +1,150 @@
+/** Reads the state that the data directory of a surviving node holds. */
+import { join } from 'node:path';
+import {
+  CommandMalformed,
+  decodeCommand,
+  keyLine,
+  SnapshotRestorer,
+  Store,
+  type BackupTables,
+  type Command,
+  type Range,
+} from '../../../../core/kv/index.js';
+import {
+  bodyOf,
+  contentOf,
+  readState,
+  type Identity,
+  type Inspection,
+} from '../../../../core/storage/index.js';
+import { BackupSource } from './backup-reader.js';
+import { readDirectory } from '../files/directory.js';
+import { UsageError } from '../exit-code.js';
+import type { Progress } from '../output/progress.js';
+import { inspected } from '../commands/inspect.js';
+
+/** The state after all entries of the log. */
+interface State extends BackupTables {
+  readonly keys: number;
+  readonly revision: number;
+  /** See `Store.highestMember`. */
+  readonly highestMember: number;
+  /** The lines of the keys, for the state of a new cluster. */
+  keyLines(): Iterable<string>;
+}
+
+export interface Survivor extends State {
+  readonly identity: Identity;
+  readonly inspection: Inspection;
+  /** The index and the term at which its log ends. */
+  readonly last: number;
+  readonly lastTerm: number;
+}
+
+type DataFile = Inspection['snapshots'][number];
+
+/**
+ * Includes every valid entry of the log, also those that the node did not know to be committed: the others may have
+ * acknowledged them. A node that is only behind could lose such entries, but here no other node can have them.
+ */
+export function survivorIn(directory: string, progress: Progress): Survivor {
+  const inspection = inspected(directory);
+  const { identity, entries, base, snapshots } = inspection;
+  if (identity === null) throw new UsageError(`${directory}: no node has used this directory`);
+  const newest = snapshots.find(({ fault }) => fault === null);
+  if ((newest?.index ?? 0) < base) {
+    throw new UsageError(
+      `${directory}: its log begins after entry ${base}, and no undamaged data file contains the earlier entries`,
+    );
+  }
+  const state =
+    newest !== undefined && isUpToDate(newest, inspection)
+      ? stateOfFile(join(directory, newest.path), progress)
+      : stateOfLog(directory, newest, inspection);
+  const { index: last, term: lastTerm } = entries.at(-1) ?? {
+    index: base,
+    term: newest?.term ?? 0,
+  };
+  const highestMember = Math.max(state.highestMember, ...entries.flatMap(membersIn));
+  return { ...state, highestMember, identity, inspection, last, lastTerm };
+}
+
+function membersIn({ kind, text }: Inspection['entries'][number]): readonly number[] {
+  const body = kind === 'membership' ? bodyOf(contentOf(text)) : null;
+  return body?.kind === 'membership'
+    ? [...body.membership.voters, ...body.membership.learners]
+    : [];
+}
+
+/** These commands change no key, and neither does a compaction. */
+const WITHOUT_KEYS: ReadonlySet<Command['kind']> = new Set([
+  ...(['open-session', 'close-session', 'member', 'raise-format', 'begin-epoch'] as const),
+]);
+
+/** Whether the data file has all keys, because the entries after it changed none. */
+function isUpToDate({ index }: DataFile, { entries }: Inspection): boolean {
+  return entries.every((entry) => {
+    if (entry.index <= index || entry.kind !== 'command') return true;
+    const command = commandOf(entry);
+    if (command.kind === 'write') return command.operation.kind === 'compact';
+    return WITHOUT_KEYS.has(command.kind);
+  });
+}
+
+/** Leaving an entry out would silently lose a write. */
+function commandOf({ index, text }: Inspection['entries'][number]): Command {
+  try {
+    return decodeCommand(contentOf(text));
+  } catch (error) {
+    if (!(error instanceof CommandMalformed)) throw error;
+    throw new UsageError(
+      `this release cannot read entry ${index}: ${error.message} See docs/runbooks/unreadable-entry.md`,
+    );
+  }
+}
+
+/** Reads the file in parts, so its size does not matter. */
+function stateOfFile(path: string, progress: Progress): State {
+  const source = new BackupSource(path, progress);
+  const { head } = source.check();
+  const { keys, revision, highestMember, leases, auth } = head;
+  return { keys, revision, highestMember, leases, auth, keyLines: () => source.keyLines(head) };
+}
+
+const EVERYTHING: Range = {
+  kind: 'range',
+  // All keys from the smallest on.
+  key: '\0',
+  end: '\0',
+  limit: 0,
+  revision: 0,
+  keysOnly: false,
+  countOnly: false,
+};
+
+/** Applies the log, as the node would. This needs as much memory as the node. */
+function stateOfLog(
+  directory: string,
+  newest: DataFile | undefined,
+  { entries }: Inspection,
+): State {
+  const restorer = new SnapshotRestorer();
+  if (newest !== undefined) readDirectory(directory, readState(newest.index, restorer));
+  const store = newest === undefined ? new Store() : Store.restored(restorer, newest.index);
+  for (const entry of entries) {
+    const { index, kind } = entry;
+    if (index <= store.appliedIndex) continue;
+    if (kind === 'command') store.apply(index, '', commandOf(entry));
+    else store.skip(index);
+  }
+  const { keyCount: keys, revision } = store;
+  const leases = new Map(store.leases().map(({ lease, ttl }) => [lease, ttl]));
+  const { auth, highestMember } = store;
+  return { keys, revision, highestMember, leases, auth, keyLines: () => linesOf(store) };
+}
+
+function* linesOf(store: Store): Iterable<string> {
+  const found = store.read(EVERYTHING);
+  if (found.kind !== 'range') throw new Error(`reading all keys gave ${found.kind}`);
+  for (const pair of found.pairs) yield keyLine(pair);
+}

@@ -1,0 +1,103 @@
+/** For `relevo member add`: the id and address of the new member, and how to start its node. */
+import { clusterNameOf } from '../../../../core/session/cluster-id.js';
+import type { MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
+import {
+  nodeAddressOf,
+  nodeAddressText,
+  nodeListOf,
+  nodeName,
+} from '../../../../runtime/config/index.js';
+import { isLoopback } from '../../../../runtime/tls/index.js';
+import type { Invocation } from '../invocation.js';
+import { PreconditionFailed, UsageError } from '../exit-code.js';
+
+export interface NewMember {
+  readonly id: number;
+  /** Empty: the node reports it when it connects. The same holds for `address`. */
+  readonly name: string;
+  /** As in NODES. */
+  readonly address: string;
+}
+
+/**
+ * Reads the arguments `NAME HOST[:PORT]`, `ID=HOST[:PORT]` or `ID`. If a learner has this name and address, the result is
+ * that learner. Throws a `UsageError`, also if another member has the name or the address.
+ */
+export function newMember(list: MemberList, first: string, second: string): NewMember {
+  const wanted = parse(list, first, second);
+  const { name, address } = wanted;
+  const same = list.members.find(
+    (each) => (name !== '' && each.name === name) || (address !== '' && each.address === address),
+  );
+  if (same === undefined) {
+    if (!list.members.some(({ id }) => id === wanted.id)) return wanted;
+    throw new PreconditionFailed(`node ${wanted.id} is already a member; choose another id`);
+  }
+  const isMeant = name === '' ? same.id === wanted.id : same.name === name;
+  if (same.learner && isMeant && same.address === address) return { ...wanted, id: same.id };
+  const what = same.address === address ? `address ${address}` : `name ${name}`;
+  throw new PreconditionFailed(
+    `node ${same.id} already has the ${what}; choose another, or first run: relevo member remove ${same.id}`,
+  );
+}
+
+function parse({ nextId }: MemberList, first: string, second: string): NewMember {
+  const [, id, address] = /^(\d{1,10})(?:=(.+))?$/.exec(first) ?? [];
+  if (id !== undefined && (address === undefined || second === '')) {
+    const given = address ?? second;
+    return { id: Number(id), name: '', address: given === '' ? '' : withPort(given) };
+  }
+  const example = 'expected a name and an address, as in: member add dee 10.0.0.4';
+  if (second === '') throw new UsageError(example);
+  if (nodeName.parse(first) === null || /^[\d.]+$/.test(first)) {
+    throw new UsageError(`"${first}" is not a name; ${example}`);
+  }
+  return { id: nextId, name: first, address: withPort(second) };
+}
+
+function withPort(text: string): string {
+  const [node, ...others] = (text.includes('=') ? null : nodeListOf(text)) ?? [];
+  if (node !== undefined && others.length === 0) return nodeAddressText(node);
+  throw new UsageError(`"${text}" is not an address; expected HOST, or HOST:PORT`);
+}
+
+/** Assumes that the nodes use TLS if this client does. */
+export function joinInstructions(
+  invocation: Invocation,
+  list: MemberList,
+  member: NewMember,
+): string {
+  const { id, name, address } = member;
+  const host = nodeAddressOf(address)?.host ?? 'HOST';
+  const nodes = list.members.map((each) => `${each.id}=${each.address || 'HOST:PORT'}`).join(',');
+  const hasTls = invocation.settings.tls !== null;
+  const isLocal = isLoopback(host);
+  const settings = [
+    `NODES=${nodes}`,
+    `NODE_ID=${id}`,
+    ...(name === '' ? [] : [`NODE_NAME=${name}`]),
+    `CLUSTER_NAME=${clusterNameOf(list.clusterId)}`,
+    'CLUSTER_STATE=existing',
+    ...(hasTls ? ['TLS_DIR=FOLDER'] : isLocal ? [] : ['PLAINTEXT=all']),
+  ].map(indented);
+  const security = hasTls ? '--certificates FOLDER' : '--plaintext';
+  const certificate = [
+    "Make its certificate where the cluster's others were made, and copy the new FOLDER to its host:",
+    indented(`${invocation.cli.command} certs DIRECTORY --nodes ${id}=${name || 'NAME'}@${host}`),
+  ];
+  const start = isLocal
+    ? ['Start a follower with an empty data directory, and these settings:', ...settings]
+    : [
+        'Start it on its host, with an empty data directory:',
+        indented(`sudo bash install.sh follower ${nodes} --join ${security}`),
+        '   Or start a follower by hand, with these lines in its .env:',
+        ...settings,
+      ];
+  const promote = ['Make it a voter:', indented(`${invocation.cli.command} member promote ${id}`)];
+  const steps = [...(hasTls ? [certificate] : []), start, promote];
+  const who = name === '' ? `node ${id}` : `${name} (node ${id})`;
+  const numbered = steps.map((lines, at) => `${at + 1}. ${lines.join('\n')}\n`);
+  return `${who} is a learner now: it does not vote yet.\n${numbered.join('')}`;
+}
+
+const indented = (line: string): string => `     ${line}`;

@@ -1,0 +1,172 @@
+/** Finds out why a command gets no answer, and ends it early if waiting is useless. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { status, type ServiceError } from '@grpc/grpc-js';
+import { endpointOf } from '../../../../runtime/config/index.js';
+import {
+  connectionCauses,
+  isCutOff,
+  mayComeBack,
+} from '../../../../runtime/rpc/admin/connection-causes.js';
+import { streamEnd } from '../../../../runtime/rpc/transport/channel.js';
+import { probeCause } from '../../../../runtime/rpc/transport/port-probe.js';
+import { RelevoError } from '../../index.js';
+import type { CliEnvironment } from '../environment.js';
+import { printable } from '../output/escapes.js';
+import { ExitCode, Interrupted } from '../exit-code.js';
+import type { Settings } from '../settings.js';
+import { StatusUnavailable } from './status-client.js';
+
+/** Longer than a failover, and than the nodes need to find a cause. With the check, the error comes within 10 s. */
+const PATIENCE_MS = 5_000;
+const CHECK_MS_MAX = 2_000;
+const CHECK_PAUSE_MS = 1_000;
+
+/** Watches one command. */
+export class OutageWatch {
+  readonly #settings: Settings;
+  readonly #cli: CliEnvironment;
+  /** Whether the command needs a leader until its end. Others may outlast an outage once they are connected. */
+  readonly #isBrief: boolean;
+  readonly #command = new AbortController();
+  readonly #watching = new AbortController();
+  #hasBegun = false;
+  #isConnecting = false;
+  /** Why the command was ended; null: it was not. */
+  #cause: string | null = null;
+
+  constructor(settings: Settings, cli: CliEnvironment, isBrief: boolean) {
+    this.#settings = settings;
+    this.#cli = cli;
+    this.#isBrief = isBrief && settings.consistency !== 'stale';
+  }
+
+  /** Runs the command. Its signal is aborted with `interrupt`, or if waiting is useless: then it rejects with the cause. */
+  async run(
+    interrupt: AbortSignal,
+    command: (signal: AbortSignal) => Promise<ExitCode>,
+  ): Promise<ExitCode> {
+    const abort = (): void => this.#command.abort(interrupt.reason);
+    if (interrupt.aborted) abort();
+    interrupt.addEventListener('abort', abort);
+    try {
+      const exit = await command(this.#command.signal);
+      if (exit === ExitCode.interrupted && this.#cause !== null) throw new Interrupted();
+      return exit;
+    } catch (error) {
+      throw await this.#explained(error);
+    } finally {
+      interrupt.removeEventListener('abort', abort);
+      this.#watching.abort();
+    }
+  }
+
+  /** The command connects. Only its first attempt is watched. */
+  readonly connecting = (attempt: Promise<unknown>): void => {
+    if (this.#hasBegun) return;
+    this.#hasBegun = true;
+    this.#isConnecting = true;
+    const ended = (): void => {
+      this.#isConnecting = false;
+    };
+    attempt.then(ended, ended);
+    this.#watch().catch((error: unknown) => {
+      if (!this.#watching.signal.aborted) throw error;
+    });
+  };
+
+  async #watch(): Promise<void> {
+    const { signal } = this.#watching;
+    const { timeoutMs, isTimeoutGiven } = this.#settings;
+    const firstMs = Math.min(PATIENCE_MS, timeoutMs - CHECK_MS_MAX - CHECK_PAUSE_MS);
+    if (firstMs < CHECK_PAUSE_MS) return;
+    await pause(firstMs, undefined, { signal });
+    while (this.#isConnecting || this.#isBrief) {
+      const cause = await this.#check(() => this.#isConnecting);
+      signal.throwIfAborted();
+      if (cause === null) await pause(CHECK_PAUSE_MS, undefined, { signal });
+      else if (isTimeoutGiven || cause.mayPass) {
+        this.#cli.stderr.write(`relevo: still waiting: ${printable(cause.text)}\n`);
+        return;
+      } else {
+        this.#cause = cause.text;
+        this.#command.abort();
+        return;
+      }
+    }
+  }
+
+  /** Null if one of the endpoints may still answer. `isConnecting` false: a proxy that is gone may come back in time. */
+  async #check(isConnecting: () => boolean): Promise<Obstacle | null> {
+    const causes = await Promise.all(
+      this.#settings.endpoints.map(async (endpoint) => {
+        const { unreachable, cutOff } = await examine(endpoint, this.#settings, this.#cli);
+        return isConnecting() ? (unreachable ?? cutOff) : this.#isBrief ? cutOff : null;
+      }),
+    );
+    const found = causes.filter((cause) => cause !== null);
+    if (found.length < causes.length) return null;
+    const text = [...new Set(found.map((cause) => cause.text))].join('\n');
+    return { text, mayPass: found.some(({ mayPass }) => mayPass) };
+  }
+
+  async #explained(error: unknown): Promise<unknown> {
+    if (this.#cause === null) {
+      if (failureOf(error)?.code !== status.UNAVAILABLE || !this.#hasBegun) return error;
+      const cause = await this.#check(() => true);
+      return cause === null ? error : new StatusUnavailable(cause.text);
+    }
+    if (error instanceof Interrupted) return new StatusUnavailable(this.#cause);
+    if (!(error instanceof RelevoError) || error.code !== 'cancelled') return error;
+    const explained = new RelevoError('no-leader', error.outcome, '', error.requestId);
+    // The constructor would escape the line breaks.
+    explained.message = this.#cause;
+    return explained;
+  }
+}
+
+interface Obstacle {
+  readonly text: string;
+  /** A restart looks the same, so the command goes on waiting. */
+  readonly mayPass: boolean;
+}
+
+interface Examined {
+  /** Why the endpoint can't be reached. */
+  readonly unreachable?: Obstacle;
+  /** Why it can't reach a majority of the nodes; null: it can, or it is unknown. */
+  readonly cutOff: Obstacle | null;
+}
+
+async function examine(
+  endpoint: string,
+  { tls, clusterId }: Settings,
+  cli: CliEnvironment,
+): Promise<Examined> {
+  const { host, port } = endpointOf(endpoint) ?? { host: endpoint, port: 0 };
+  const probed = probeCause({ kind: 'proxy', host, port, otherPort: null });
+  const reader = cli.openStatus([endpoint], tls, clusterId);
+  try {
+    const view = await reader.read(CHECK_MS_MAX);
+    const head = 'the cluster is not available, because too few nodes are connected:';
+    const text = [head, ...connectionCauses(view)].join('\n  ');
+    return { cutOff: isCutOff(view) ? { text, mayPass: mayComeBack(view) } : null };
+  } catch (error) {
+    const failure = failureOf(error);
+    if (failure === null) return { cutOff: null };
+    const end = streamEnd(endpoint, failure);
+    // With an open port, these two mean a proxy that is busy, or that has just started.
+    const isPassing = failure.code === status.DEADLINE_EXCEEDED || end.refused;
+    const text = (await probed)?.text ?? (isPassing ? null : end.message);
+    return text === null
+      ? { cutOff: null }
+      : { unreachable: { text: `cannot connect: ${text}`, mayPass: end.refused }, cutOff: null };
+  } finally {
+    reader.close();
+  }
+}
+
+/** The error of gRPC behind a status that could not be read. */
+function failureOf(error: unknown): ServiceError | null {
+  const cause = error instanceof StatusUnavailable ? error.cause : null;
+  return cause instanceof Error && 'details' in cause ? (cause as ServiceError) : null;
+}

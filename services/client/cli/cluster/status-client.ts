@@ -1,0 +1,247 @@
+/** Asks a proxy or node about the cluster, or for a leadership transfer, over gRPC. Tries the endpoints in turn. */
+import {
+  connectivityState,
+  Metadata,
+  status,
+  type CallOptions,
+  type ServiceError,
+} from '@grpc/grpc-js';
+import type { Profile, TlsIdentity } from '../../../../runtime/tls/index.js';
+import { identityOf } from '../../library/security.js';
+import {
+  adminClient,
+  evaluateHealth,
+  type ClusterView,
+} from '../../../../runtime/rpc/admin/admin.js';
+import { metadataOf } from '../../../../runtime/rpc/login.js';
+import { OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
+import type {
+  AdminClient,
+  ClusterResponse,
+  HashKeysRequest,
+  HashKeysResponse,
+  MemberChange,
+  MemberList,
+  TransferLeadershipResponse,
+} from '../../../../proto/generated/relevo/v1/admin.js';
+import { isOfCluster } from '../../../../core/session/cluster-id.js';
+import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
+import { printable } from '../output/escapes.js';
+
+/** Another cluster answered than the expected one. No other request was sent to it. */
+export class WrongCluster extends Error {
+  override readonly name = 'WrongCluster';
+}
+
+/** No endpoint answered; `cause` is the error of the last one. */
+export class StatusUnavailable extends Error {
+  override readonly name = 'StatusUnavailable';
+}
+
+/** The leader refused the request, or no leader is known. The message says why. */
+export class AdminRefused extends Error {
+  override readonly name = 'AdminRefused';
+}
+
+/** No answer arrived in time, so it is unknown whether the request was carried out. */
+export class AdminUnknown extends Error {
+  override readonly name = 'AdminUnknown';
+}
+
+type Ask<Response> = (
+  client: AdminClient,
+  options: CallOptions,
+  done: (error: Error | null, response: Response) => void,
+) => unknown;
+
+/** An endpoint that accepts no connection within this time is asked after the others. */
+const CONNECT_MS_MAX = 700;
+
+export class StatusClient {
+  readonly #endpoints: readonly string[];
+  readonly #clusterId: string | null;
+  readonly #identity: TlsIdentity | null;
+  readonly #clients: readonly AdminClient[];
+  /** The endpoint that answered last. It is asked first. */
+  #preferred = 0;
+
+  /**
+   * `tls`: throws a TlsProblem if its files are not valid; null: connections without TLS. `clusterId`: the
+   * cluster that must answer; null: any.
+   */
+  constructor(
+    endpoints: readonly string[],
+    tls: Profile | null = null,
+    clusterId: string | null = null,
+  ) {
+    this.#endpoints = endpoints;
+    this.#clusterId = clusterId;
+    this.#identity = tls === null ? null : identityOf(tls);
+    this.#clients = endpoints.map((endpoint) => adminClient(endpoint, this.#identity));
+  }
+
+  /**
+   * Waits at most `timeoutMs` for each endpoint. All texts in the answer are safe for a terminal. Rejects with a
+   * `StatusUnavailable`, or with a `WrongCluster`.
+   */
+  async read(timeoutMs: number): Promise<ClusterView> {
+    const response = await this.#inTurn<ClusterResponse>(timeoutMs, (client, options, done) =>
+      client.cluster({}, new Metadata(), options, done),
+    );
+    const plain = plainly(response);
+    if (isOfCluster(response.clusterId, this.#clusterId ?? '')) return plain;
+    throw new WrongCluster(
+      `${this.#endpoints[this.#preferred] ?? ''} belongs to cluster ${plain.clusterId}, but the cluster of this folder ` +
+        `is ${this.#clusterId}; choose one with --endpoints HOST:PORT`,
+    );
+  }
+
+  /** `to`: the id of a node; 0: the leader chooses. `token`: the login of the user. Also rejects with `AdminRefused` and `AdminUnknown`. */
+  transfer(to: number, timeoutMs: number, token?: string): Promise<TransferLeadershipResponse> {
+    return this.#once(timeoutMs, (client, options, done) =>
+      client.transferLeadership({ to }, metadataOf({ token }), options, done),
+    );
+  }
+
+  /** All texts in the answer are safe for a terminal. */
+  async members(timeoutMs: number): Promise<MemberList> {
+    if (this.#clusterId !== null) await this.read(timeoutMs);
+    const list = await this.#inTurn<MemberList>(timeoutMs, (client, options, done) =>
+      client.listMembers({}, new Metadata(), options, done),
+    );
+    return statusErrorText(list);
+  }
+
+  /** Also rejects with `AdminRefused` and `AdminUnknown`. */
+  async changeMember(change: MemberChange, timeoutMs: number, token?: string): Promise<MemberList> {
+    const list = await this.#once<MemberList>(timeoutMs, (client, options, done) =>
+      client.changeMember(change, metadataOf({ token }), options, done),
+    );
+    return statusErrorText(list);
+  }
+
+  /** `token`: the login of the user. Also rejects with `AdminRefused`. */
+  async hashKeys(
+    request: HashKeysRequest,
+    timeoutMs: number,
+    token?: string,
+  ): Promise<HashKeysResponse> {
+    const response = await this.#inTurn<HashKeysResponse>(timeoutMs, (client, options, done) =>
+      client.hashKeys(request, metadataOf({ token }), options, done),
+    );
+    return statusErrorText(response);
+  }
+
+  close(): void {
+    for (const client of this.#clients) client.close();
+    this.#identity?.close();
+  }
+
+  /** For requests that change something: if no answer comes in time, another endpoint must not do it again. */
+  async #once<Response>(timeoutMs: number, ask: Ask<Response>): Promise<Response> {
+    if (this.#clusterId !== null) await this.read(timeoutMs);
+    return this.#inTurn(timeoutMs, (client, options, done) =>
+      ask(client, options, (error, response) => {
+        const isLate = (error as Partial<ServiceError> | null)?.code === status.DEADLINE_EXCEEDED;
+        done(isLate ? unanswered(timeoutMs) : error, response);
+      }),
+    );
+  }
+
+  async #inTurn<Response>(timeoutMs: number, ask: Ask<Response>): Promise<Response> {
+    let last: unknown = 'there are no endpoints';
+    const count = this.#clients.length;
+    const order = this.#clients.map((_, at) => (this.#preferred + at) % count);
+    for (const [tried, position] of order.entries()) {
+      const mayWait = count === 1 || tried >= count;
+      if (!mayWait && (await isSilent(this.#clients[position], timeoutMs))) {
+        order.push(position);
+        continue;
+      }
+      try {
+        const response = await this.#ask(position, timeoutMs, ask);
+        this.#preferred = position;
+        return response;
+      } catch (error) {
+        // This is an answer, and another endpoint would give the same one.
+        if (error instanceof AdminUnknown) throw error;
+        const outcome = outcomeOf(error);
+        if (outcome === 'unknown') throw new AdminUnknown(describe(error), { cause: error });
+        if (outcome === 'refused') throw new AdminRefused(describe(error), { cause: error });
+        last = error;
+      }
+    }
+    throw new StatusUnavailable(describe(last), { cause: last });
+  }
+
+  #ask<Response>(position: number, timeoutMs: number, ask: Ask<Response>): Promise<Response> {
+    return new Promise((resolve, reject) => {
+      const client = this.#clients[position];
+      if (client === undefined) throw new RangeError(`there is no endpoint ${position}`);
+      const options = { deadline: Date.now() + timeoutMs };
+      ask(client, options, (error, response) => {
+        if (error === null) resolve(response);
+        else reject(error);
+      });
+    });
+  }
+}
+
+/** Whether the endpoint neither accepts nor refuses a connection in time. */
+async function isSilent(client: AdminClient | undefined, timeoutMs: number): Promise<boolean> {
+  const channel = client?.getChannel();
+  const deadline = Date.now() + Math.min(CONNECT_MS_MAX, timeoutMs);
+  while (channel !== undefined) {
+    const state = channel.getConnectivityState(true);
+    if (state !== connectivityState.IDLE && state !== connectivityState.CONNECTING) break;
+    const late = await new Promise((resolve) =>
+      channel.watchConnectivityState(state, deadline, resolve),
+    );
+    if (late !== undefined) return true;
+  }
+  return false;
+}
+
+/** The leader with the highest term, as the nodes report themselves; null: there is none. */
+export function leaderOf(response: ClusterResponse): NodeState | null {
+  let leader: NodeState | null = null;
+  for (const { state, connected } of response.nodes) {
+    if (!connected || state?.role !== NodeRole.NODE_ROLE_LEADER) continue;
+    if (leader === null || state.term > leader.term) leader = state;
+  }
+  return leader;
+}
+
+/** Makes all texts safe for a terminal, because they come from another program. */
+function statusErrorText<Answer>(answer: Answer): Answer {
+  return JSON.parse(JSON.stringify(answer), (_name, value: unknown) =>
+    typeof value === 'string' ? printable(value) : value,
+  ) as Answer;
+}
+
+function plainly(response: ClusterResponse): ClusterView {
+  const { health, ...plain } = statusErrorText(response);
+  // An older release does not report the health, so it is determined here.
+  return health === undefined ? { ...plain, ...evaluateHealth(plain.nodes) } : { ...plain, health };
+}
+
+/** Undefined: the error is one of gRPC itself. */
+function outcomeOf(error: unknown): unknown {
+  return (error as Partial<ServiceError>).metadata?.get(OUTCOME_TRAILER)[0];
+}
+
+function unanswered(timeoutMs: number): AdminUnknown {
+  return new AdminUnknown(
+    `no answer within ${timeoutMs / 1_000} s, so it is unknown whether it was done; ` +
+      '`relevo cluster` shows the leader and the members',
+  );
+}
+
+function describe(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const { code, details } = error as Partial<ServiceError>;
+  if (code === status.UNIMPLEMENTED) {
+    return 'the process there has an older release that does not know this request; use another with --endpoints HOST:PORT or --node PORT';
+  }
+  return details ?? error.message;
+}

@@ -1,0 +1,149 @@
+import type { Command } from 'commander';
+import { Auth, fromBytes, type Pair as KvPair } from '../../../../core/kv/index.js';
+import {
+  RelevoError,
+  type AuthStatus,
+  type Pair,
+  type Permission,
+  type RangePart,
+  type RangeResult,
+} from '../../index.js';
+import { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
+import { BackupStream, BackupWriter } from '../backup/backup-output.js';
+import type { Invocation } from '../invocation.js';
+import { ExitCode, PreconditionFailed } from '../exit-code.js';
+import { Progress } from '../output/progress.js';
+import { refuseExisting, required, type Verb } from '../command.js';
+
+/** The limit for the whole backup, whatever its size. `readAll` gives up earlier if no data arrives. */
+const TIMEOUT_MS = 3_600_000;
+const END_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
+
+export const backup: Verb = {
+  name: 'backup',
+  usage: '<file>',
+  summary: 'write all keys at one revision to a text file with checksums (- for standard output)',
+  completes: 'none',
+  options(command: Command) {
+    command.option('--force', 'replace the file if it exists');
+  },
+  async run(invocation, args, options) {
+    const file = required(args, 0);
+    if (file !== '-') refuseExisting(file, options);
+    // A missing right shows before any byte is written.
+    await readAuth(invocation, { secrets: false });
+    const { nodes, clusterId } = await invocation.status();
+    const output =
+      file === '-'
+        ? new BackupStream(invocation.cli.stdout)
+        : new AtomicFile(file, { replaces: options['force'] === true });
+    const writer = new BackupWriter(output, clusterId);
+    let result: RangeResult;
+    let sha256: string;
+    const endBy = (signal: NodeJS.Signals): void => {
+      output.abandon();
+      process.kill(process.pid, signal);
+    };
+    for (const signal of END_SIGNALS) process.once(signal, endBy);
+    try {
+      result = await readAll(invocation, writer);
+      await addTables(invocation, writer);
+      sha256 = writer.end(result.count);
+    } finally {
+      output.abandon();
+      for (const signal of END_SIGNALS) process.off(signal, endBy);
+    }
+    if (file === '-') return ExitCode.ok;
+    const { revision, servedBy } = result;
+    const by = nodes.find(({ state }) => state?.nodeId === servedBy)?.state?.name ?? servedBy;
+    const { keys, bytes } = writer;
+    const { print } = invocation;
+    if (print.isJson) {
+      print.json({ file, revision, keys, bytes, sha256, servedBy: by });
+    } else {
+      print.line(`${file}: revision ${revision}, ${keys} keys, ${bytes} bytes, read from ${by}`);
+      print.line(`sha256 ${sha256}`);
+    }
+    return ExitCode.ok;
+  },
+};
+
+/**
+ * The leases are read after the keys: a lease that has ended meanwhile has deleted its keys, and `restore` leaves them
+ * out. Only the leader knows the leases, so a backup of a node without a leader works only if no key has one.
+ */
+async function addTables(invocation: Invocation, writer: BackupWriter): Promise<void> {
+  const { consistency } = invocation.settings;
+  const client = await invocation.client();
+  const hasNone = consistency === 'stale' && !writer.hasLeases;
+  const leases = hasNone ? [] : await client.lease.list(invocation.callOptions());
+  const auth = authOf(await readAuth(invocation, { secrets: true }));
+  writer.addTables({ leases: new Map(leases.map(({ lease, ttl }) => [lease, ttl])), auth });
+}
+
+/** Refuses a user who can't see all users: a cluster from that backup would be open to everybody. */
+async function readAuth(
+  invocation: Invocation,
+  view: { readonly secrets: boolean },
+): Promise<AuthStatus> {
+  const client = await invocation.client();
+  const status = await client.auth.status({ ...invocation.readOptions(), ...view });
+  if (status.all) return status;
+  throw new PreconditionFailed(
+    'a backup contains the users and roles, which only the role root may read; use --user with a user who has that role',
+  );
+}
+
+function authOf({ enabled, revision, users, roles }: AuthStatus): Auth {
+  const permissionOf = ({ key, end, access }: Permission) => {
+    return { key: fromBytes(key), end: end && fromBytes(end), access };
+  };
+  return new Auth({
+    enabled,
+    revision,
+    users: new Map(
+      users.map(({ name, verifier, roles: granted }) => [
+        name,
+        { verifier, passwordRevision: 0, roles: granted },
+      ]),
+    ),
+    roles: new Map(roles.map(({ name, permissions }) => [name, permissions.map(permissionOf)])),
+  });
+}
+
+/** Times out when no data arrives any more, however long the whole backup takes. */
+async function readAll(invocation: Invocation, writer: BackupWriter): Promise<RangeResult> {
+  const client = await invocation.client();
+  const { timeoutMs } = invocation.settings;
+  const silence = new AbortController();
+  let timer = setTimeout(() => undefined, 0);
+  const wait = (): void => {
+    clearTimeout(timer);
+    timer = setTimeout(() => silence.abort(), timeoutMs);
+  };
+  const progress = new Progress(invocation);
+  const onPart = ({ isFirst, revision, pairs }: RangePart): void => {
+    wait();
+    if (isFirst) writer.begin(revision);
+    writer.add(pairs.map(kvPair));
+    progress.moved('wrote', writer.bytes, null);
+  };
+  const signal = AbortSignal.any([invocation.signal, silence.signal]);
+  wait();
+  try {
+    const options = { ...invocation.readOptions(), timeoutMs: Math.max(timeoutMs, TIMEOUT_MS) };
+    return await client.range({ all: true }, { ...options, signal, onPart });
+  } catch (error) {
+    if (!silence.signal.aborted) throw error;
+    const text = `no data arrived for ${timeoutMs} ms; try again, or wait longer with --timeout`;
+    throw new RelevoError('timeout', 'not-done', text);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function kvPair(pair: Pair): KvPair {
+  const { createRevision, modRevision, version, lease } = pair;
+  const [key, value] = [fromBytes(pair.key), fromBytes(pair.value)];
+  return { key, value, createRevision, modRevision, version, lease };
+}

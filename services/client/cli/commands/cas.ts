@@ -1,0 +1,102 @@
+import type { Command } from 'commander';
+import type { Compare, Data, Pair, TxnResult } from '../../index.js';
+import { shown } from '../output/bytes.js';
+import type { Invocation } from '../invocation.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { pairJson } from '../output/printer.js';
+import { wholeNumber } from '../settings.js';
+import { list, numberOption, required, VALUES_HELP, type Options, type Verb } from '../command.js';
+import { reportWritten } from './written.js';
+
+const USAGE =
+  'expected cas KEY OLD NEW, or cas KEY NEW --absent (if the key does not exist), or cas KEY NEW --rev N ' +
+  '(if the key has not changed since revision N)';
+
+export const cas: Verb = {
+  name: 'cas',
+  usage: '<key> <values...>',
+  summary: 'write NEW only if the value is OLD: cas KEY OLD NEW; exit code 1 if it is not',
+  completes: 'key',
+  isBrief: true,
+  options(command: Command) {
+    command
+      .option('--absent', 'write only if the key does not exist: cas KEY NEW --absent')
+      .option(
+        '--rev <revision>',
+        'write only if this is the revision of the last change: cas KEY NEW --rev N',
+        wholeNumber,
+      )
+      .addHelpText('after', VALUES_HELP);
+  },
+  async run(invocation, args, options) {
+    const name = required(args, 0);
+    const key = invocation.key(name);
+    const { compare, value } = await comparison(invocation, key, list(args, 1), options);
+    const client = await invocation.client();
+    const startedMs = invocation.cli.now();
+    const result = await client.txn(
+      {
+        compares: [compare],
+        success: [{ kind: 'put', key, value }],
+        failure: [{ kind: 'range', key }],
+      },
+      invocation.writeOptions(),
+    );
+    if (!result.succeeded) return reportLost(invocation, name, result);
+    reportWritten(invocation, 'OK', result, startedMs, { succeeded: true });
+    return ExitCode.ok;
+  },
+};
+
+async function comparison(
+  invocation: Invocation,
+  key: Data,
+  values: readonly string[],
+  options: Options,
+): Promise<{ compare: Compare; value: Data }> {
+  const revision = numberOption(options, 'rev');
+  const absent = options['absent'] === true;
+  const isConditional = absent || revision !== undefined;
+  const [first = '', second = first] = values;
+  if (values.length !== (isConditional ? 1 : 2) || (absent && revision !== undefined)) {
+    throw new UsageError(USAGE);
+  }
+  if (!isConditional && first === '-' && second === '-') {
+    throw new UsageError('only one of OLD and NEW can come from standard input');
+  }
+  const value = await invocation.value(second);
+  const result = 'equal';
+  if (absent) return { value, compare: { key, result, target: 'version', number: 0 } };
+  if (revision !== undefined) {
+    return { value, compare: { key, result, target: 'mod', number: revision } };
+  }
+  return { value, compare: { key, result, target: 'value', value: await invocation.value(first) } };
+}
+
+function reportLost({ print }: Invocation, name: string, result: TxnResult): ExitCode {
+  const [read] = result.results;
+  const pair: Pair | undefined = read?.kind === 'range' ? read.pairs[0] : undefined;
+  if (print.isJson) {
+    print.json({
+      ok: false,
+      succeeded: false,
+      revision: result.revision,
+      requestId: result.requestId,
+      ...(result.readGone ? { readGone: true } : foundJson(pair)),
+    });
+  } else if (result.readGone) {
+    print.note(
+      `not written: ${name} has another value, which is too large to show or no longer stored`,
+    );
+  } else if (pair === undefined) {
+    print.note(`not written: the key ${name} does not exist`);
+  } else {
+    const { value, modRevision } = pair;
+    print.note(`not written: ${name} is ${shown(value)} (rev ${modRevision})`);
+  }
+  return ExitCode.negative;
+}
+
+function foundJson(pair: Pair | undefined): Readonly<Record<string, unknown>> {
+  return pair === undefined ? { found: false } : { found: true, ...pairJson(pair) };
+}

@@ -1,0 +1,174 @@
+import type { Command } from 'commander';
+import type {
+  Certificate,
+  CertificateFolder,
+  Process,
+} from '../../../../runtime/tls/authority/index.js';
+import type { Invocation } from '../invocation.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { whileLocked } from '../files/locked-directory.js';
+import { wholeNumber } from '../settings.js';
+import { numberOption, required, type Options, type Verb } from '../command.js';
+
+const DAYS = 90;
+const RENEW_DAYS = 30;
+/** Ten years, because a new authority means new files for every process. */
+const AUTHORITY_DAYS = 3_650;
+
+export const certs: Verb = {
+  name: 'certs',
+  usage: '<directory>',
+  summary: 'create the authorities and certificates of a cluster, and renew those that expire soon',
+  completes: 'none',
+  options(command: Command) {
+    command
+      .option('--nodes <list>', 'id=name@host,...; several hosts of a node: id=name@host1+host2')
+      .option('--proxies <list>', 'name@host,...')
+      .option('--clients <list>', 'name,...')
+      .option('--days <days>', 'how many days new certificates are valid', wholeNumber, DAYS)
+      .option(
+        '--rotate-authority <step>',
+        'replace both authorities without an outage, in three steps: trust, issue, drop; copy the files to every host ' +
+          'after each step',
+      )
+      .option(
+        '--renew <days>',
+        'renew certificates that expire within this number of days',
+        wholeNumber,
+        RENEW_DAYS,
+      );
+  },
+  async run(invocation, args, options) {
+    const directory = required(args, 0);
+    const days = numberOption(options, 'days') ?? DAYS;
+    const renewDays = numberOption(options, 'renew') ?? RENEW_DAYS;
+    if (days < 1 || days > AUTHORITY_DAYS) {
+      throw new UsageError(`--days ${days}: expected 1 to ${AUTHORITY_DAYS} days`);
+    }
+    // Loaded here, because only this verb needs the library.
+    const { CertificateFolder, IncompleteFolder } =
+      await import('../../../../runtime/tls/authority/index.js');
+    const terms = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
+    const folder = new CertificateFolder(directory, terms);
+    const { rotateAuthority } = options;
+    if (
+      rotateAuthority !== undefined &&
+      ['nodes', 'proxies', 'clients'].some((name) => name in options)
+    ) {
+      throw new UsageError(
+        '--rotate-authority adds no certificates; do that in a command of its own',
+      );
+    }
+    const given = asked(options);
+    if (given.length === 0 && !folder.hasProcesses) {
+      throw new UsageError(
+        `${directory} has no certificates yet; list the processes that need one: --nodes 6787=ada@10.0.0.1,... --proxies p1@10.0.0.9 --clients me`,
+      );
+    }
+    const hint = `copy the folder of each process to its host, and set TLS_DIR to it; keep ${directory}/authorities secret`;
+    try {
+      return await whileLocked(directory, async () => {
+        if (typeof rotateAuthority === 'string') return rotate(invocation, folder, rotateAuthority);
+        show(invocation, await folder.ensure(merged(folder, given)), hint);
+        return ExitCode.ok;
+      });
+    } catch (error) {
+      throw error instanceof IncompleteFolder ? new UsageError(error.message) : error;
+    }
+  },
+};
+
+/** What the user must do after each step. */
+const NEXT_STEPS = {
+  trust:
+    'copy each folder to its host. When `relevo doctor` shows two authorities on every host, and the clients have their files, continue with --rotate-authority issue',
+  issue:
+    'copy each folder to its host. When every process has its new certificates, continue with --rotate-authority drop. After that, old certificates are refused',
+  drop: 'copy each folder to its host. Until then, the host still accepts certificates of the old authority',
+} as const;
+
+async function rotate(
+  invocation: Invocation,
+  folder: CertificateFolder,
+  given: string,
+): Promise<ExitCode> {
+  const { OutOfOrder, ROTATION_STEPS } = await import('../../../../runtime/tls/authority/index.js');
+  const step = ROTATION_STEPS.find((each) => each === given);
+  if (step === undefined) {
+    throw new UsageError(`--rotate-authority ${given}: expected ${ROTATION_STEPS.join(', ')}`);
+  }
+  try {
+    show(invocation, await folder.rotate(step), NEXT_STEPS[step]);
+    return ExitCode.ok;
+  } catch (error) {
+    if (!(error instanceof OutOfOrder)) throw error;
+    throw new UsageError(`--rotate-authority ${step}: ${error.message}`);
+  }
+}
+
+function show({ print }: Invocation, certificates: readonly Certificate[], hint: string): void {
+  if (print.form !== 'table') {
+    print.line(JSON.stringify(certificates));
+    return;
+  }
+  const rows = certificates.map(({ path, expiresAt, done }) => {
+    return [path, new Date(expiresAt).toISOString().slice(0, 10), done];
+  });
+  print.aligned(['CERTIFICATE', 'EXPIRES', ''], rows);
+  print.line(hint);
+}
+
+/** An entry that was given replaces the known entry with the same kind and name. */
+function merged(folder: CertificateFolder, given: readonly Process[]): Process[] {
+  const all = [...folder.known(given), ...given];
+  const ids = all.flatMap(({ nodeId }) => (nodeId === undefined ? [] : [nodeId]));
+  const twice = ids.find((id, at) => ids.indexOf(id) !== at);
+  if (twice !== undefined) throw new UsageError(`two nodes have the id ${twice}`);
+  return all;
+}
+
+function asked(options: Options): Process[] {
+  return [
+    ...entries(options, 'nodes').map(nodeOf),
+    ...entries(options, 'proxies').map(proxyOf),
+    ...entries(options, 'clients').map(clientOf),
+  ];
+}
+
+function entries(options: Options, name: string): string[] {
+  const text = options[name];
+  return typeof text === 'string' ? text.split(',').map((each) => each.trim()) : [];
+}
+
+const NAME = /^[\p{L}\p{N}][\p{L}\p{N}._-]{0,39}$/u;
+const HOST = /^[a-z0-9:]([a-z0-9.:_-]{0,252}[a-z0-9:])?$/i;
+
+function nodeOf(text: string): Process {
+  const [, id = '', rest = ''] = /^(\d{1,10})=(.*)$/.exec(text) ?? [];
+  const { name, hosts } = namedHosts(rest);
+  const nodeId = Number(id);
+  if (hosts.length === 0 || nodeId < 1) throw new UsageError(`"${text}": expected id=name@host`);
+  return { kind: 'node', name, nodeId, hosts };
+}
+
+function proxyOf(text: string): Process {
+  const { name, hosts } = namedHosts(text);
+  if (hosts.length === 0) throw new UsageError(`"${text}": expected name@host`);
+  return { kind: 'proxy', name, hosts };
+}
+
+function clientOf(name: string): Process {
+  if (!NAME.test(name))
+    throw new UsageError(
+      `"${name}": expected a name of letters, digits, dots, underscores and dashes`,
+    );
+  return { kind: 'client', name, hosts: [] };
+}
+
+/** No hosts: the text is not valid. */
+function namedHosts(text: string): { readonly name: string; readonly hosts: readonly string[] } {
+  const [, name = '', list = ''] = /^([^@]+)@(.+)$/.exec(text) ?? [];
+  const hosts = list.split('+');
+  const isRight = NAME.test(name) && hosts.every((host) => HOST.test(host));
+  return { name, hosts: isRight ? hosts : [] };
+}

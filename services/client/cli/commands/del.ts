@@ -1,0 +1,48 @@
+import type { Command } from 'commander';
+import type { KeySelector } from '../../index.js';
+import type { Invocation } from '../invocation.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { optional, type Options, type Verb } from '../command.js';
+import { reportMissing } from './missing.js';
+import { reportWritten } from './written.js';
+
+export const del: Verb = {
+  name: 'del',
+  aliases: ['delete'],
+  usage: '[key]',
+  summary: 'delete a key, or all keys with a prefix; exit code 1 if there were none',
+  completes: 'key',
+  isBrief: true,
+  options(command: Command) {
+    command.option('--prefix <prefix>', 'delete all keys that start with this text');
+  },
+  async run(invocation, args, options) {
+    const argument = optional(args, 0);
+    const { selector, name } = selection(invocation, argument, options);
+    const client = await invocation.client();
+    const startedMs = invocation.cli.now();
+    const result = await client.delete(selector, invocation.writeOptions());
+    if (result.deleted === 0) return reportMissing(invocation, name);
+    reportWritten(invocation, `deleted ${result.deleted}`, result, startedMs, {
+      deleted: result.deleted,
+    });
+    return ExitCode.ok;
+  },
+};
+
+function selection(
+  invocation: Invocation,
+  key: string | undefined,
+  options: Options,
+): { selector: KeySelector; name: string } {
+  const { prefix } = options;
+  if (typeof prefix === 'string' && key === undefined) {
+    // An empty prefix would delete all keys. In a script, this may be just a variable that was not set.
+    if (prefix === '')
+      throw new UsageError('an empty --prefix would delete all keys; give a prefix');
+    return { selector: { prefix: invocation.key(prefix) }, name: prefix };
+  }
+  if (key !== undefined && prefix === undefined)
+    return { selector: { key: invocation.key(key) }, name: key };
+  throw new UsageError('expected either a key or --prefix PREFIX');
+}

@@ -1,0 +1,64 @@
+import { printableLine } from '../output/escapes.js';
+import type { Invocation } from '../invocation.js';
+import { leaderOf } from '../cluster/status-client.js';
+import { listDataFiles, type DataFile } from '../files/data-files.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { checkReadable } from '../inspect/data-directory.js';
+import { required, type Verb } from '../command.js';
+
+export const files: Verb = {
+  name: 'files',
+  usage: '<node>',
+  summary:
+    'list the files of a node with size, sha256 and first line; give its name or its data directory',
+  completes: 'node',
+  async run(invocation, args) {
+    const directory = await directoryOf(invocation, required(args, 0));
+    checkReadable(directory);
+    const found = await listDataFiles(directory);
+    const { print } = invocation;
+    if (print.form === 'json') print.json({ directory, files: found });
+    else if (print.form === 'ndjson') for (const file of found) print.json(file);
+    else if (print.form === 'raw')
+      for (const file of found) print.line(`${file.sha256}  ${file.path}`);
+    else reportTable(invocation, directory, found);
+    return ExitCode.ok;
+  },
+};
+
+function reportTable(
+  { print, cli }: Invocation,
+  directory: string,
+  found: readonly DataFile[],
+): void {
+  if (print.decorated) print.line(directory);
+  const rows = found.map(({ path, size, sha256 }) => [path, String(size), sha256.slice(0, 16)]);
+  print.table(['FILE', 'BYTES', 'SHA256'], rows);
+  if (!print.decorated) return;
+  for (const { path, firstLine } of found) {
+    if (!path.endsWith('.jsonl')) continue;
+    const room = Math.max(20, cli.stdout.columns - path.length - 4);
+    const text = printableLine(firstLine).slice(0, room);
+    print.line(print.colors.dim(`${path}: ${text}`));
+  }
+}
+
+/** A path is used as it is. For the name of a node, returns the directory that this node reports. */
+async function directoryOf(invocation: Invocation, argument: string): Promise<string> {
+  if (argument.includes('/') || argument.includes('\\')) return argument;
+  const response = await invocation.status();
+  const { nodes } = response;
+  const named = nodes.find(
+    ({ state }) => state?.name === argument || String(state?.nodeId) === argument,
+  )?.state;
+  const found = named ?? (argument === 'leader' ? leaderOf(response) : null);
+  if (found === null) {
+    const names = nodes
+      .flatMap(({ state }) => (state === undefined ? [] : [state.name]))
+      .join(', ');
+    throw new UsageError(
+      `there is no node "${argument}"; the nodes are ${names}; you can also give a directory`,
+    );
+  }
+  return found.dataDirectory;
+}

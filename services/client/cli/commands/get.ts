@@ -1,0 +1,54 @@
+import type { Command } from 'commander';
+import type { Pair } from '../../index.js';
+import { shown } from '../output/bytes.js';
+import type { Invocation } from '../invocation.js';
+import { ExitCode } from '../exit-code.js';
+import { pairJson } from '../output/printer.js';
+import { wholeNumber } from '../settings.js';
+import { numberOption, required, type Verb } from '../command.js';
+import { reportMissing } from './missing.js';
+
+export const get: Verb = {
+  name: 'get',
+  usage: '<key>',
+  summary: 'read a value; exit code 1 if the key does not exist',
+  example: ['get greeting', 'read it'],
+  completes: 'key',
+  isBrief: true,
+  options(command: Command) {
+    command
+      .option('--rev <revision>', 'read the value at this revision', wholeNumber)
+      .option(
+        '--min-rev <revision>',
+        'read data that is at least as new as this revision',
+        wholeNumber,
+      );
+  },
+  async run(invocation, args, options) {
+    const argument = required(args, 0);
+    const key = invocation.key(argument);
+    const client = await invocation.client();
+    const revision = numberOption(options, 'rev');
+    const minRevision = numberOption(options, 'minRev');
+    const { pair, ...served } = await client.getWithMeta(key, {
+      ...invocation.readOptions(),
+      ...(revision === undefined ? {} : { revision }),
+      ...(minRevision === undefined ? {} : { minRevision }),
+    });
+    if (pair === null) return reportMissing(invocation, argument);
+    if (invocation.print.form === 'table' || invocation.print.form === 'raw')
+      reportValue(invocation, pair);
+    else invocation.print.json({ found: true, ...pairJson(pair), ...served });
+    return ExitCode.ok;
+  },
+};
+
+/** On a terminal: escaped, and an empty value is marked. In a pipe: the bytes themselves. */
+function reportValue({ print }: Invocation, { value }: Pair): void {
+  if (print.decorated) {
+    print.line(value.length === 0 ? print.colors.dim('(empty value)') : shown(value));
+    return;
+  }
+  print.bytes(value);
+  if (print.form === 'table') print.line('');
+}

@@ -1,0 +1,63 @@
+import type { Command } from 'commander';
+import type { Change, KeyHistory } from '../../index.js';
+import { shown } from '../output/bytes.js';
+import type { Invocation } from '../invocation.js';
+import { ExitCode } from '../exit-code.js';
+import { wholeNumber } from '../settings.js';
+import { numberOption, required, type Verb } from '../command.js';
+import { changeJson } from './watch.js';
+
+const CHANGES_SHOWN = 100;
+
+export const history: Verb = {
+  name: 'history',
+  usage: '<key>',
+  summary: 'show what happened to a key, the newest change last; exit code 1 if nothing is known',
+  example: ['history greeting', 'show all its values'],
+  completes: 'key',
+  isBrief: true,
+  options(command: Command) {
+    command.option(
+      '--limit <changes>',
+      `show only the newest changes, at most this many (default: ${CHANGES_SHOWN})`,
+      wholeNumber,
+    );
+  },
+  async run(invocation, args, options) {
+    const argument = required(args, 0);
+    const key = invocation.key(argument);
+    const limit = numberOption(options, 'limit') ?? CHANGES_SHOWN;
+    const client = await invocation.client();
+    const found = await client.history(key, { ...invocation.callOptions(), limit });
+    report(invocation, found);
+    if (found.changes.length > 0) return ExitCode.ok;
+    if (!invocation.print.isJson)
+      invocation.print.note(`no change of ${argument} is known${beginning(found)}`);
+    return ExitCode.negative;
+  },
+};
+
+function report({ print }: Invocation, found: KeyHistory): void {
+  const { revision, from, omitted, changes } = found;
+  if (print.form === 'json') {
+    print.json({ revision, from, omitted, changes: changes.map(changeJson) });
+  } else if (print.form !== 'table') {
+    for (const change of changes) print.json(changeJson(change));
+  } else if (changes.length > 0) {
+    print.table(['REVISION', 'VERSION', 'VALUE'], changes.map(row));
+    const older = omitted === 0 ? '' : `; ${omitted} older changes are not shown; see --limit`;
+    const count = changes.length === 1 ? '1 change' : `${changes.length} changes`;
+    if (print.decorated) print.line(print.colors.dim(`${count}${older}${beginning(found)}`));
+  }
+}
+
+function row(change: Change): readonly string[] {
+  if (change.kind === 'delete') return [String(change.revision), '-', 'deleted'];
+  const { modRevision, version, value } = change.pair;
+  return [String(modRevision), String(version), shown(value)];
+}
+
+/** Where the history begins, if not with the first revision. */
+function beginning({ from }: KeyHistory): string {
+  return from === 1 ? '' : `; the history begins at rev ${from}, older changes are compacted`;
+}

@@ -1,0 +1,239 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { Option, type Command } from 'commander';
+import { escapeControl, escapeLines } from '../../../../core/text/safe-text.js';
+import {
+  compare,
+  contentOf,
+  DATA,
+  KEYS,
+  LOG,
+  inspect as inspectSteps,
+  readState,
+  type Comparison,
+  type Inspection,
+  type NamedInspection,
+  type Standing,
+} from '../../../../core/storage/index.js';
+import type { Invocation } from '../invocation.js';
+import { readDirectory } from '../files/directory.js';
+import { compareNodes } from '../inspect/compare-nodes.js';
+import {
+  checkReadable,
+  keysFileText,
+  ownDirectories,
+  readOrRefuse,
+} from '../inspect/data-directory.js';
+import { describeEntry } from '../inspect/entry-description.js';
+import { followLog } from '../inspect/follow-log.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { tableLines, type Printer } from '../output/printer.js';
+import { wholeNumber } from '../settings.js';
+import { list, numberOption, type Options, type Verb } from '../command.js';
+
+const ENTRIES_SHOWN = 10;
+const ATTEMPTS_MAX = 5;
+
+const WHY: Readonly<Record<Exclude<Standing, 'committed'>, string>> = {
+  confirmed: 'the entry is on disk, but the log does not say yet that it is committed',
+  unconfirmed: 'the entry may not be synced to disk, so a crash could lose it',
+};
+
+export const inspect: Verb = {
+  name: 'inspect',
+  usage: '[directories...]',
+  summary:
+    'show the log of a data directory (default: DATA_DIR), or compare nodes; exit code 1 if one is damaged or they differ',
+  completes: 'none',
+  options(command: Command) {
+    command
+      .option('-f, --follow', 'show new log entries as they are written, until you press Ctrl+C')
+      .addOption(
+        new Option('--cluster', 'compare the keys of all nodes; works from any host').conflicts([
+          'follow',
+          'snapshot',
+          'entries',
+        ]),
+      )
+      .option('--json', 'print JSON')
+      .option(
+        '--entries <count>',
+        'how many of the newest log entries to show',
+        wholeNumber,
+        ENTRIES_SHOWN,
+      )
+      .addOption(
+        new Option('--snapshot', 'also print the lines of the newest snapshot').conflicts([
+          'follow',
+          'json',
+        ]),
+      );
+  },
+  async run(invocation, args, options) {
+    const given = list(args, 0);
+    const isJson = options['json'] === true || invocation.print.isJson;
+    if (options['cluster'] === true) {
+      if (given.length > 0)
+        throw new UsageError('--cluster asks the nodes, and takes no directory');
+      return compareNodes(invocation, isJson);
+    }
+    const names = given.length > 0 ? given : ownDirectories(invocation.cli);
+    if (options['follow'] !== true) return explainAll(invocation, names, options, isJson);
+    const [name = '', ...others] = names;
+    if (others.length > 0) {
+      throw new UsageError(`--follow takes one directory, such as: inspect --follow ${name}`);
+    }
+    return followLog(invocation, name, numberOption(options, 'entries') ?? ENTRIES_SHOWN, isJson);
+  },
+};
+
+function explainAll(
+  invocation: Invocation,
+  names: readonly string[],
+  options: Options,
+  isJson: boolean,
+): ExitCode {
+  const directories = names.map((name): NamedInspection => ({ name, inspection: inspected(name) }));
+  const comparison = directories.length > 1 ? compare(directories) : null;
+  const { print } = invocation;
+  if (isJson) {
+    const json = JSON.stringify({ directories, comparison }, null, print.form === 'ndjson' ? 0 : 2);
+    print.line(escapeLines(json));
+  } else {
+    for (const directory of directories) explain(invocation, directory, options);
+    if (comparison !== null) explainComparison(print, comparison);
+  }
+  return isSound(directories, comparison) ? ExitCode.ok : ExitCode.negative;
+}
+
+/** Throws a UsageError if the directory cannot be read. */
+export function inspected(name: string): Inspection {
+  for (let attempt = 1; ; attempt++) {
+    checkReadable(name);
+    const before = fileNamesIn(name);
+    const inspection = readOrRefuse(name, inspectSteps());
+    // A running node may replace its snapshot and shorten its log while they are read. That looks like damage.
+    const isSure = isIntact(inspection) || fileNamesIn(name) === before;
+    if (isSure || attempt === ATTEMPTS_MAX) return inspection;
+  }
+}
+
+function isIntact({ verdict, snapshots }: Inspection): boolean {
+  return verdict.code !== 'refused' && snapshots.every(({ fault }) => fault === null);
+}
+
+function fileNamesIn(directory: string): string {
+  const folders = [LOG, DATA].map((folder) => join(directory, folder));
+  return folders.flatMap((folder) => (existsSync(folder) ? readdirSync(folder) : [])).join();
+}
+
+function isSound(directories: readonly NamedInspection[], comparison: Comparison | null): boolean {
+  const refused = directories.some(({ inspection }) => inspection.verdict.code === 'refused');
+  return !refused && (comparison === null || comparison.differences.length === 0);
+}
+
+function explain(
+  invocation: Invocation,
+  { name, inspection }: NamedInspection,
+  options: Options,
+): void {
+  const { print } = invocation;
+  const { verdict } = inspection;
+  print.line(`${print.colors.bold(name)}: ${verdict.message}`);
+  const rows = [...identityRows(inspection), ...logRows(inspection), ...dataRows(inspection)];
+  rows.push(['keys', `${KEYS}, ${keysFileText(name)}`]);
+  for (const [title, text] of rows) print.line(`  ${title.padEnd(11)}${text}`);
+  explainEntries(print, inspection, numberOption(options, 'entries') ?? ENTRIES_SHOWN);
+  if (options['snapshot'] !== true) return;
+  const newest = inspection.snapshots.find(({ fault }) => fault === null);
+  print.line(newest === undefined ? '  there is no snapshot yet' : `  lines of ${newest.path}:`);
+  if (newest === undefined) return;
+  const reader = {
+    begin: () => undefined,
+    add: (line: string) => print.line(`    ${escapeControl(line)}`),
+  };
+  readDirectory(name, readState(newest.index, reader));
+}
+
+type Row = readonly [title: string, text: string];
+
+function identityRows({ identity, vote }: Inspection): readonly Row[] {
+  return [
+    [
+      'identity',
+      identity === null
+        ? 'none'
+        : `${identity.name}, node ${identity.nodeId} of cluster ${identity.clusterId}, ` +
+          `store ${identity.storeId}, format ${identity.format}`,
+    ],
+    [
+      'vote',
+      vote === null
+        ? 'none'
+        : `term ${vote.term}, ${vote.votedFor === null ? 'not voted' : `voted for ${vote.votedFor}`}`,
+    ],
+  ];
+}
+
+function logRows({
+  entries,
+  base,
+  committed,
+  confirmed,
+  segments,
+  bad,
+}: Inspection): readonly Row[] {
+  const last = entries.at(-1)?.index ?? base;
+  return [
+    [
+      'log',
+      entries.length === 0
+        ? `no entries after ${base}`
+        : `entries ${base + 1} to ${last}; committed to ${committed}, synced to ${confirmed}`,
+    ],
+    ...segments.map((file): Row => ['', `${file.path}, ${file.size} bytes, crc ${file.checksum}`]),
+    ...(bad === null
+      ? []
+      : [
+          [
+            'bad line',
+            `${bad.path}, line ${bad.line}: ${bad.why}${bad.isDamage ? ' (damage)' : ''}`,
+          ] as const,
+        ]),
+  ];
+}
+
+function dataRows({ snapshots }: Inspection): readonly Row[] {
+  return snapshots.map(({ path, index, size, checksum, fault }): Row => {
+    const state = fault === null ? `state after entry ${index}` : `damaged: ${fault}`;
+    return ['snapshot', `${path}, ${size} bytes, crc ${checksum}, ${state}`];
+  });
+}
+
+function explainEntries(print: Printer, { entries }: Inspection, count: number): void {
+  const shown = count === 0 ? [] : entries.slice(-count);
+  if (shown.length === 0) return;
+  const rows = shown.map(({ index, term, standing, text }) => {
+    return [String(index), String(term), standing, describeEntry(contentOf(text))];
+  });
+  for (const line of tableLines(['INDEX', 'TERM', 'STATE', 'ENTRY'], rows)) {
+    print.line(`  ${line}`);
+  }
+  for (const standing of ['confirmed', 'unconfirmed'] as const) {
+    if (shown.some((entry) => entry.standing === standing)) {
+      print.line(`  ${print.colors.dim(`${standing}: ${WHY[standing]}`)}`);
+    }
+  }
+}
+
+function explainComparison(print: Printer, { positions, differences }: Comparison): void {
+  const rows = positions.map(({ name, last, committed, snapshot }) => {
+    return [name, String(last), String(committed), String(snapshot)];
+  });
+  print.aligned(['DIRECTORY', 'LAST', 'COMMITTED', 'SNAPSHOT'], rows);
+  if (differences.length === 0) print.line('the directories do not contradict each other');
+  for (const { message, values } of differences) {
+    print.line(`${print.colors.red('differs')}: ${message}`);
+    for (const { name, value } of values) print.line(`  ${name}: ${value}`);
+  }
+}

@@ -1,0 +1,26 @@
+import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
+import { ExitCode } from '../exit-code.js';
+import type { Verb } from '../command.js';
+
+export const leader: Verb = {
+  name: 'leader',
+  usage: '',
+  summary: 'show the name, address and term of the node that leads; exit code 7 if there is none',
+  completes: 'none',
+  async run(call) {
+    const { nodes, health } = await call.status();
+    // A deposed leader may not know it yet.
+    const [newest] = nodes
+      .filter(({ state }) => state?.role === NodeRole.NODE_ROLE_LEADER)
+      .sort((one, other) => (other.state?.term ?? 0) - (one.state?.term ?? 0));
+    if (!health.serves || newest?.state === undefined) {
+      call.print.note('no node leads at the moment (see: cluster)');
+      return ExitCode.notServing;
+    }
+    const { name, nodeId, term } = newest.state;
+    const { address } = newest;
+    if (call.print.isJson) call.print.json({ name, nodeId, address, term });
+    else call.print.table(['NAME', 'ADDRESS', 'TERM'], [[name, address, `${term}`]]);
+    return ExitCode.ok;
+  },
+};

@@ -1,0 +1,172 @@
+import { RelevoError, type LeaseId } from '../../index.js';
+import { shown } from '../output/bytes.js';
+import type { Invocation } from '../invocation.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { bytesJson } from '../../library/results.js';
+import { leaseId, seconds } from '../settings.js';
+import { leaseOption, type Options } from '../command.js';
+import { verbOf, type Actions } from './subcommands.js';
+import { reportWritten } from './written.js';
+
+type Action = (invocation: Invocation, word: string, options: Options) => Promise<ExitCode>;
+
+const ACTIONS: Actions<Action> = {
+  grant: ['TIME', grant],
+  revoke: ['ID', revoke],
+  'keep-alive': ['ID', keepAlive],
+  timetolive: ['ID', timetolive],
+  list: ['', listAll],
+};
+
+export const lease = verbOf(
+  'lease',
+  'keys that are deleted together, unless a client keeps their lease alive',
+  ACTIONS,
+  (run, { invocation, words: [word = ''], options }) => run(invocation, word, options),
+  {
+    options: (command) =>
+      command
+        .option(
+          '--id <id>',
+          'the id of the new lease (grant); default: the cluster chooses it',
+          leaseId,
+        )
+        .option('--once', 'keep the lease alive once, and not until you press Ctrl+C (keep-alive)')
+        .option('--keys', 'show the keys of the lease (timetolive)'),
+    help: `
+lease grant 30s             prints the id of a new lease that lives for 30 seconds
+set KEY VALUE --lease ID    attaches a key to it
+lease keep-alive ID         renews it until you press Ctrl+C
+lease revoke ID             ends it now, and deletes its keys
+For a single key, this is enough: set KEY VALUE --ttl 30s`,
+  },
+);
+
+async function grant(invocation: Invocation, word: string, options: Options): Promise<ExitCode> {
+  const ttl = timeOf(word);
+  const id = leaseOption(options, 'id');
+  const client = await invocation.client();
+  const granted = await client.lease.grant(ttl, {
+    ...invocation.writeOptions(),
+    ...(id === undefined ? {} : { lease: id }),
+  });
+  const { print } = invocation;
+  const { lease: made, requestId } = granted;
+  if (print.isJson) print.json({ ok: true, lease: made, ttl: granted.ttl, requestId });
+  else if (print.decorated) print.line(`lease ${made}, for ${granted.ttl} s`);
+  // In a script, the id is all that is needed.
+  else print.line(String(made));
+  return ExitCode.ok;
+}
+
+async function revoke(invocation: Invocation, word: string): Promise<ExitCode> {
+  const id = idOf(word);
+  const client = await invocation.client();
+  const startedMs = invocation.cli.now();
+  return orMissing(invocation, id, async () => {
+    reportWritten(
+      invocation,
+      'OK',
+      await client.lease.revoke(id, invocation.writeOptions()),
+      startedMs,
+    );
+  });
+}
+
+async function keepAlive(
+  invocation: Invocation,
+  word: string,
+  options: Options,
+): Promise<ExitCode> {
+  const id = idOf(word);
+  const client = await invocation.client();
+  const code = await orMissing(invocation, id, async () => {
+    const ttl = await client.lease.keepAliveOnce(id, invocation.callOptions());
+    if (invocation.print.isJson) invocation.print.json({ ok: true, lease: id, ttl });
+    else invocation.print.line(`lease ${id} lives for ${ttl} s`);
+  });
+  if (code !== ExitCode.ok || options['once'] === true) return code;
+  const kept = client.lease.keepAlive(id);
+  const stop = (): void => kept.stop();
+  invocation.signal.addEventListener('abort', stop, { once: true });
+  if (invocation.signal.aborted) stop();
+  const lost = await kept.ended;
+  invocation.signal.removeEventListener('abort', stop);
+  if (lost === null) return ExitCode.interrupted;
+  return orMissing(invocation, id, () => Promise.reject(lost));
+}
+
+async function timetolive(
+  invocation: Invocation,
+  word: string,
+  options: Options,
+): Promise<ExitCode> {
+  const id = idOf(word);
+  const client = await invocation.client();
+  const found = await client.lease.timeToLive(id, {
+    ...invocation.callOptions(),
+    keys: options['keys'] === true,
+  });
+  if (found === null) return missing(invocation, id);
+  const { print } = invocation;
+  const { ttl, grantedTtl, keys } = found;
+  if (print.isJson) {
+    const shownKeys =
+      options['keys'] === true ? { keys: keys.map((key) => bytesJson('key', key)) } : {};
+    print.json({ found: true, lease: id, ttl, grantedTtl, ...shownKeys });
+    return ExitCode.ok;
+  }
+  print.line(`lease ${id}: ${ttl} of ${grantedTtl} s left`);
+  for (const key of keys) print.line(shown(key));
+  return ExitCode.ok;
+}
+
+async function listAll(invocation: Invocation): Promise<ExitCode> {
+  const client = await invocation.client();
+  const leases = await client.lease.list(invocation.callOptions());
+  if (invocation.print.isJson) invocation.print.json({ leases });
+  else
+    invocation.print.table(
+      ['LEASE', 'TIME'],
+      leases.map((each) => [String(each.lease), `${each.ttl}s`]),
+    );
+  return ExitCode.ok;
+}
+
+/** A lease that has ended is an answer, and no mistake. */
+async function orMissing(
+  invocation: Invocation,
+  id: LeaseId,
+  work: () => Promise<void>,
+): Promise<ExitCode> {
+  try {
+    await work();
+    return ExitCode.ok;
+  } catch (error) {
+    if (error instanceof RelevoError && error.code === 'lease-not-found')
+      return missing(invocation, id);
+    throw error;
+  }
+}
+
+function missing({ print }: Invocation, id: LeaseId): ExitCode {
+  if (print.isJson) print.json({ found: false, lease: id });
+  else print.note(`no such lease: ${id}; it has expired or was revoked`);
+  return ExitCode.negative;
+}
+
+function timeOf(word: string): number {
+  try {
+    return seconds(word);
+  } catch (error) {
+    throw new UsageError(`"${word}": ${(error as Error).message}`);
+  }
+}
+
+function idOf(word: string): LeaseId {
+  try {
+    return leaseId(word);
+  } catch {
+    throw new UsageError(`"${word}" is not a lease id; \`lease list\` shows the ids`);
+  }
+}

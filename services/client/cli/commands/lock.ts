@@ -1,0 +1,133 @@
+/** `lock` and `elect`, like those of etcdctl. They hold their key until Ctrl+C, or while a program runs. */
+import { once } from 'node:events';
+import type { Command } from 'commander';
+import type { LockOptions, Ownership } from '../../index.js';
+import { shown } from '../output/bytes.js';
+import { printableLine } from '../output/escapes.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import type { Invocation } from '../invocation.js';
+import { Job } from '../lock/job.js';
+import { pairJson } from '../output/printer.js';
+import { seconds } from '../settings.js';
+import { list, numberOption, optional, required, type Options, type Verb } from '../command.js';
+
+const TTL_HELP = 'if this program dies, the next one wins after this time (default: 10s)';
+
+export const lock: Verb = {
+  name: 'lock',
+  usage: '<name> [program...]',
+  summary: 'wait for a lock, and hold it while a program runs, or until you press Ctrl+C',
+  completes: 'none',
+  options(command: Command) {
+    command
+      .option('--ttl <time>', TTL_HELP, seconds)
+      .option('--try', 'do not wait; exit code 1 if somebody else holds the lock')
+      .addHelpText(
+        'after',
+        `
+Put -- before a program with options: relevo lock backup -- tar -cf /tmp/a.tar data
+The lock is held until the program and all processes that it starts have ended.
+They get SIGTERM if this command gets a signal, and SIGKILL at a second Ctrl+C.
+If the lock is lost, they get SIGTERM, and SIGKILL about a second later.
+The exit code is that of the program, or 3 if the lock was lost.
+
+Two programs can still run at once: if this host is paused or cut off, if this
+command gets SIGSTOP or SIGKILL, or if the key is deleted. Then only fencing
+protects. The program gets RELEVO_LOCK_KEY and RELEVO_LOCK_REVISION. The system
+that it writes to must refuse a lower revision than it has seen.`,
+      );
+  },
+  async run(call, args, options) {
+    const name = nameOf(required(args, 0));
+    const client = await call.client();
+    const settings = lockOptions(call, options);
+    const held = await (options['try'] === true
+      ? client.tryLock(name, settings)
+      : client.lock(name, settings));
+    if (held !== null) return hold(call, held, list(args, 1));
+    call.print.note(`somebody else holds ${name}`);
+    return ExitCode.negative;
+  },
+};
+
+export const elect: Verb = {
+  name: 'elect',
+  usage: '<name> [value]',
+  summary:
+    'campaign with a value, and lead until you press Ctrl+C; without a value, show each leader',
+  completes: 'none',
+  options(command: Command) {
+    command.option('--ttl <time>', TTL_HELP, seconds);
+  },
+  async run(call, args, options) {
+    const [name, value] = [nameOf(required(args, 0)), optional(args, 1)];
+    const election = (await call.client()).election(name);
+    if (value !== undefined) {
+      const leadership = await election.campaign(
+        await call.value(value),
+        lockOptions(call, options),
+      );
+      return hold(call, leadership, []);
+    }
+    const { print, signal } = call;
+    for await (const leader of election.observe({ signal })) {
+      if (print.isJson) print.json(leader && pairJson(leader));
+      else if (leader === null) print.note(`nobody leads ${name}`);
+      else print.line(`${shown(leader.key)}\t${shown(leader.value)}`);
+    }
+    return ExitCode.interrupted;
+  },
+};
+
+function nameOf(argument: string): string {
+  if (argument === '') throw new UsageError('the name is empty');
+  return argument;
+}
+
+function lockOptions({ signal, settings }: Invocation, options: Options): LockOptions {
+  const ttl = numberOption(options, 'ttl');
+  const { isTimeoutGiven, timeoutMs } = settings;
+  return { signal, ...(ttl !== undefined && { ttl }), ...(isTimeoutGiven && { timeoutMs }) };
+}
+
+async function hold(
+  call: Invocation,
+  held: Ownership,
+  [program, ...args]: readonly string[],
+): Promise<ExitCode> {
+  const ending = AbortSignal.any([call.signal, held.signal]);
+  try {
+    const exit = await (program === undefined
+      ? showUntil(ending, call, held)
+      : runJob(call, held, program, args));
+    if (!held.signal.aborted) return exit;
+    call.print.note(`relevo: ${(held.signal.reason as Error).message}`);
+    return ExitCode.unavailable;
+  } finally {
+    // Its failure must not hide the exit code. The lease ends by itself.
+    await held.release({ timeoutMs: 2_000 }).catch(() => undefined);
+  }
+}
+
+async function showUntil(
+  ending: AbortSignal,
+  { print }: Invocation,
+  { key, revision }: Ownership,
+): Promise<ExitCode> {
+  if (print.isJson) print.json({ key, revision });
+  else print.line(`${printableLine(key)}\t${revision}`);
+  if (!ending.aborted) await once(ending, 'abort');
+  return ExitCode.interrupted;
+}
+
+async function runJob(
+  { signal, print }: Invocation,
+  { key, revision, signal: lost }: Ownership,
+  program: string,
+  args: readonly string[],
+): Promise<ExitCode> {
+  if (signal.aborted || lost.aborted) return ExitCode.interrupted;
+  const variables = { RELEVO_LOCK_KEY: key, RELEVO_LOCK_REVISION: String(revision) };
+  const job = new Job({ variables, interrupted: signal, lost, note: (text) => print.note(text) });
+  return (await job.run(program, args)) as ExitCode;
+}

@@ -1,0 +1,103 @@
+import { Option, type Command } from 'commander';
+import type { Pair, RangeOptions } from '../../index.js';
+import { shown } from '../output/bytes.js';
+import type { Invocation } from '../invocation.js';
+import { ExitCode } from '../exit-code.js';
+import { pages } from '../pages.js';
+import { bytesJson } from '../../library/results.js';
+import { PAIR_HEAD, pairJson, pairRow } from '../output/printer.js';
+import { wholeNumber } from '../settings.js';
+import { numberOption, optional, type Options, type Verb } from '../command.js';
+
+const LINE_FEED = new Uint8Array([0x0a]);
+
+export const ls: Verb = {
+  name: 'ls',
+  aliases: ['list'],
+  usage: '[prefix]',
+  summary: 'list keys and values, sorted by key',
+  example: ['ls', 'list all keys'],
+  completes: 'key',
+  isBrief: true,
+  options(command: Command) {
+    command
+      .option('--limit <count>', 'show at most this many keys', wholeNumber)
+      .option('--keys', 'show only the keys')
+      .addOption(new Option('--count', 'show only the number of keys').conflicts('limit'))
+      .option('--rev <revision>', 'read the keys at this revision', wholeNumber);
+  },
+  async run(invocation, args, options) {
+    const prefix = invocation.key(optional(args, 0) ?? '');
+    const revision = numberOption(options, 'rev');
+    const keysOnly = options['keys'] === true;
+    const range: RangeOptions = {
+      ...invocation.readOptions(),
+      keysOnly,
+      ...(revision === undefined ? {} : { revision }),
+    };
+    if (options['count'] === true) await reportCount(invocation, prefix, range);
+    else await reportPairs(invocation, prefix, range, options);
+    return ExitCode.ok;
+  },
+};
+
+async function reportCount(
+  invocation: Invocation,
+  prefix: Uint8Array,
+  range: RangeOptions,
+): Promise<void> {
+  const client = await invocation.client();
+  const selector = prefix.length === 0 ? { all: true as const } : { prefix };
+  const { count, revision } = await client.range(selector, { ...range, countOnly: true });
+  const { print } = invocation;
+  if (print.isJson) print.json({ count, revision });
+  else print.line(String(count));
+}
+
+/** `table` and `json` are written at the end, `ndjson` and `raw` while the pairs arrive. */
+async function reportPairs(
+  invocation: Invocation,
+  prefix: Uint8Array,
+  range: RangeOptions,
+  options: Options,
+): Promise<void> {
+  const { print } = invocation;
+  const keysOnly = range.keysOnly === true;
+  const asJson = keysOnly ? (pair: Pair) => bytesJson('key', pair.key) : pairJson;
+  const kept: Pair[] = [];
+  let count: number | null = null;
+  let revision = 0;
+  for await (const page of pages(
+    await invocation.client(),
+    prefix,
+    numberOption(options, 'limit') ?? 0,
+    range,
+  )) {
+    count ??= page.count;
+    revision = page.revision;
+    if (print.form === 'ndjson') for (const pair of page.pairs) print.json(asJson(pair));
+    else if (print.form === 'raw')
+      for (const pair of page.pairs) reportRaw(invocation, pair, keysOnly);
+    else kept.push(...page.pairs);
+  }
+  if (print.form === 'json') print.json({ revision, count, pairs: kept.map(asJson) });
+  if (print.form !== 'table') return;
+  if (keysOnly) for (const pair of kept) print.line(shown(pair.key));
+  else if (kept.length > 0) print.table(PAIR_HEAD, kept.map(pairRow));
+  if (print.decorated) reportRest(invocation, kept.length, count ?? 0, revision);
+}
+
+/** The bytes themselves: the key and the value, each on its own line. */
+function reportRaw({ print }: Invocation, pair: Pair, keysOnly: boolean): void {
+  print.bytes(pair.key);
+  print.bytes(LINE_FEED);
+  if (keysOnly) return;
+  print.bytes(pair.value);
+  print.bytes(LINE_FEED);
+}
+
+function reportRest({ print }: Invocation, listed: number, count: number, revision: number): void {
+  const keys = count === 1 ? '1 key' : `${count} keys`;
+  const first = listed < count ? `, of which the first ${listed} are shown` : '';
+  print.line(print.colors.dim(`${keys} at rev ${revision}${first}`));
+}

@@ -1,0 +1,137 @@
+import { randomBytes } from 'node:crypto';
+import process from 'node:process';
+import { InvalidArgumentError, type Command } from 'commander';
+import { RelevoError } from '../../index.js';
+import type { Invocation } from '../invocation.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { Display, type Verdict } from '../probe/display.js';
+import { Probe, type Summary } from '../probe/run.js';
+import { libraryStore, type ProbeStore } from '../probe/store.js';
+import { seconds, wholeNumber } from '../settings.js';
+import { numberOption, type Options, type Verb } from '../command.js';
+
+const WRITES_PER_SECOND = 20;
+const WRITES_PER_SECOND_MAX = 1_000;
+const REDRAW_MS = 100;
+/** These end a probe like Ctrl+C, so that it removes its keys: `timeout`, or a terminal that is closed. */
+const END_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
+
+const EXIT_CODE_OF: Readonly<Record<Verdict, ExitCode>> = {
+  ok: ExitCode.ok,
+  failed: ExitCode.negative,
+  broken: ExitCode.negative,
+  unchecked: ExitCode.unknown,
+};
+
+const HELP = `
+Start it, and then stop the leader or terminate its host. It writes to a few
+keys of its own, reads them back after each write, and removes them at the end.
+A pause is the time from a request to the next successful answer. A write fails
+if it gets an error, or no answer within --timeout.
+With -o ndjson, each event is a line of JSON. -o json prints only the summary.
+
+Exit codes, also after Ctrl+C:
+  0  no write failed, was lost, or was applied twice
+  1  a write failed, was lost, or was applied twice
+  4  the cluster did not answer at the end, so the last writes are not checked`;
+
+export const probe: Verb = {
+  name: 'probe',
+  usage: '',
+  summary:
+    'write continuously, and show what a failover does: the leader, each pause, and writes that fail, are lost, or are applied twice',
+  completes: 'none',
+  options(command: Command) {
+    command
+      .option('--seconds <number>', 'stop after this time (default: at Ctrl+C)', seconds)
+      .option('--rate <number>', 'writes per second, at most', rate, WRITES_PER_SECOND)
+      .option('--prefix <text>', 'the keys begin with this text', 'probe/')
+      .addHelpText('after', HELP);
+  },
+  async run(invocation, _args, options) {
+    // The random part keeps the keys of two probes apart.
+    const prefix = `${String(options['prefix'])}${randomBytes(4).toString('hex')}/`;
+    try {
+      return await runProbe(invocation, prefix, options);
+    } catch (error) {
+      if (!(error instanceof RelevoError) || !/^permission.denied$/i.test(error.code)) throw error;
+      throw new UsageError(
+        `this user may not read and write the keys ${prefix}*; choose other keys with --prefix`,
+      );
+    }
+  },
+};
+
+async function runProbe(
+  invocation: Invocation,
+  prefix: string,
+  options: Options,
+): Promise<ExitCode> {
+  const writesPerSecond = numberOption(options, 'rate') ?? WRITES_PER_SECOND;
+  const limit = numberOption(options, 'seconds');
+  const store = await openStore(invocation, prefix);
+  const display = new Display(invocation);
+  const stop = new AbortController();
+  const running = new Probe(invocation, store, {
+    prefix,
+    writesPerSecond,
+    stop: stop.signal,
+    report: (event) => display.event(event),
+  });
+  display.begin(prefix, writesPerSecond, limit);
+  const end = invocation.cli.now() + (limit ?? Infinity) * 1_000;
+  const abort = (): void => stop.abort();
+  for (const signal of END_SIGNALS) process.on(signal, abort);
+  invocation.cli.stdout.whenClosed?.(abort);
+  const timer = setInterval(() => {
+    if (invocation.signal.aborted || invocation.cli.now() >= end) stop.abort();
+    display.progress(running.counts, running.waitingMs);
+  }, REDRAW_MS);
+  const summary = await running.run().finally(() => {
+    for (const signal of END_SIGNALS) process.off(signal, abort);
+    clearInterval(timer);
+    display.clear();
+    store.close();
+  });
+  const verdict = verdictOf(summary);
+  display.summary(summary, verdict, store.command);
+  return EXIT_CODE_OF[verdict];
+}
+
+/** Uses the client library. A proxy in front of etcd refuses the library, and gets etcd's API instead. */
+async function openStore(invocation: Invocation, prefix: string): Promise<ProbeStore> {
+  try {
+    const client = await invocation.client();
+    // A stale read needs no leader.
+    await client.range({ prefix }, { ...invocation.callOptions(), consistency: 'stale' });
+    return libraryStore(client, invocation.cli.command);
+  } catch (error) {
+    if (!(error instanceof RelevoError) || error.code !== 'unimplemented') throw error;
+  }
+  // Loaded late, because etcd's messages would slow down the start of every command.
+  const { EtcdStore } = await import('../probe/etcd-store.js');
+  const store = new EtcdStore(invocation.settings);
+  try {
+    // The login is slow, and must not count as a pause.
+    await store.read(prefix, {
+      timeoutMs: invocation.settings.timeoutMs,
+      signal: invocation.signal,
+    });
+    return store;
+  } catch (error) {
+    store.close();
+    throw error;
+  }
+}
+
+function verdictOf({ lost, appliedTwice, appliedAfterRefusal, checked, failed }: Summary): Verdict {
+  if (lost + appliedTwice + appliedAfterRefusal > 0) return 'broken';
+  if (!checked) return 'unchecked';
+  return failed > 0 ? 'failed' : 'ok';
+}
+
+function rate(text: string): number {
+  const value = wholeNumber(text);
+  if (value >= 1 && value <= WRITES_PER_SECOND_MAX) return value;
+  throw new InvalidArgumentError(`Expected a number from 1 to ${WRITES_PER_SECOND_MAX}.`);
+}

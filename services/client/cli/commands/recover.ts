@@ -1,0 +1,162 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync, renameSync, rmSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import type { Command } from 'commander';
+import { clusterNameOf } from '../../../../core/session/cluster-id.js';
+import { restoredHead, tableLines } from '../../../../core/kv/index.js';
+import { restoreDirectory } from '../../../../core/storage/index.js';
+import {
+  AtomicFile,
+  syncDirectory,
+  WriteFailed,
+} from '../../../../runtime/lifecycle/atomic-file.js';
+import { BackupWriter } from '../backup/backup-output.js';
+import type { Invocation } from '../invocation.js';
+import { copyOwner, makeDirectory } from '../files/directory.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { checkReadable } from '../inspect/data-directory.js';
+import { whileLocked } from '../files/locked-directory.js';
+import { Progress } from '../output/progress.js';
+import { survivorIn, type Survivor } from '../backup/survivor.js';
+import { optional, refuseExisting, required, type Verb } from '../command.js';
+
+export const recover: Verb = {
+  name: 'recover',
+  usage: '<directory> [file]',
+  summary:
+    'if a majority of the nodes is lost: show the data of a surviving node, make a new cluster from it, or write a backup',
+  completes: 'none',
+  options(command: Command) {
+    command
+      .option('--new-cluster', 'turn this node into a new cluster with one member')
+      .option('--force', 'replace the file if it exists');
+  },
+  async run(invocation, args, options) {
+    const directory = required(args, 0);
+    const file = optional(args, 1);
+    if (file !== undefined) refuseExisting(file, options);
+    const read = (): Survivor => {
+      const survivor = survivorIn(directory, new Progress(invocation));
+      if (file !== undefined) write(survivor, file, options['force'] === true);
+      return survivor;
+    };
+    if (options['newCluster'] === true) await renew(invocation, resolve(directory), read);
+    else {
+      tell(invocation, directory, read());
+      advise(invocation, directory, file);
+    }
+    return ExitCode.ok;
+  },
+};
+
+function write(survivor: Survivor, file: string, replaces: boolean): void {
+  const output = new AtomicFile(file, { replaces });
+  const writer = new BackupWriter(output, survivor.identity.clusterId);
+  try {
+    writer.begin(survivor.revision);
+    writer.addLines(survivor.keyLines());
+    writer.addTables(survivor);
+    writer.end(survivor.keys);
+  } finally {
+    output.abandon();
+  }
+}
+
+/** Writes the directory `made` of a new cluster, and returns the id of that cluster. */
+async function makeCluster(made: string, survivor: Survivor): Promise<string> {
+  const { identity } = survivor;
+  const clusterId = `${clusterNameOf(identity.clusterId)}-${randomBytes(4).toString('hex')}`;
+  const storeId = randomBytes(8).toString('hex');
+  const whose = { clusterId, nodeId: identity.nodeId, name: identity.name, storeId };
+  rmSync(made, { recursive: true, force: true });
+  try {
+    // Leaves a released lock. Without one, the node would wait ten seconds before it takes the directory.
+    await whileLocked(made, () => {
+      makeDirectory(made, restoreDirectory(whose, [identity.nodeId], newLines(survivor)));
+    });
+  } catch (error) {
+    rmSync(made, { recursive: true, force: true });
+    throw error;
+  }
+  return clusterId;
+}
+
+/** The old directory stays beside the new one. It is read under its lock, because a node that still stops may add entries. */
+async function renew(
+  invocation: Invocation,
+  directory: string,
+  read: () => Survivor,
+): Promise<void> {
+  const [made, kept] = [`${directory}.new-${process.pid}`, `${directory}.before-recovery`];
+  if (existsSync(kept)) throw new UsageError(`${kept} already exists; move it away`);
+  checkReadable(directory);
+  const { survivor, clusterId } = await whileLocked(directory, async () => {
+    const found = read();
+    return { survivor: found, clusterId: await makeCluster(made, found) };
+  });
+  try {
+    // With sudo, the user of the service could otherwise not open it.
+    copyOwner(directory, made);
+    // This fails if another run was faster, because `kept` is not empty then.
+    renameSync(directory, kept);
+    renameSync(made, directory);
+    syncDirectory(dirname(directory));
+  } catch (error) {
+    rmSync(made, { recursive: true, force: true });
+    throw new WriteFailed(directory, error);
+  }
+  tell(invocation, directory, survivor);
+  const { print, cli } = invocation;
+  if (print.isJson) return;
+  print.line(
+    `${directory}: now the only member of the new cluster ${clusterId}, with the keys of revision ${survivor.revision}. The ` +
+      `old directory is ${kept}`,
+  );
+  print.line(
+    `start this node, and restart the proxies. Writes work at once. Then add the other nodes, with empty disks: ` +
+      `${cli.command} member add NAME HOST`,
+  );
+}
+
+function* newLines(survivor: Survivor): Iterable<string> {
+  const { identity } = survivor;
+  const highestMember = Math.max(survivor.highestMember, identity.nodeId, ...identity.voters);
+  yield restoredHead(survivor.revision, survivor.keys, survivor, highestMember);
+  yield* survivor.keyLines();
+  yield* tableLines(survivor);
+}
+
+function tell({ print }: Invocation, directory: string, survivor: Survivor): void {
+  const { inspection, keys, revision, last, lastTerm } = survivor;
+  const { committed, bad, base, verdict } = inspection;
+  const beyond = Math.max(0, last - Math.max(committed, base));
+  const facts = { keys, revision, last, lastTerm, beyond };
+  const refusal = verdict.code === 'refused' ? verdict.message : null;
+  const damage = bad === null ? refusal : `${bad.path}, line ${bad.line}: ${bad.why}`;
+  if (print.isJson) {
+    print.json({ directory, ...facts, damage });
+    return;
+  }
+  print.line(`${directory}: ${facts.keys} keys at revision ${facts.revision}`);
+  print.line(`  its log ends with entry ${last} of term ${lastTerm}`);
+  if (beyond > 0) {
+    print.line(
+      `  ${beyond} entries at its end are not known to be committed. They are included, because they may have been acknowledged`,
+    );
+  }
+  if (damage !== null)
+    print.line(`  ${bad === null ? 'it is damaged' : 'it ends early'}: ${damage}`);
+  print.line(
+    '  writes that never reached this node are missing. If several directories are left, use the one whose log ends with the ' +
+      'highest term. If the terms are equal, use the longest log',
+  );
+}
+
+function advise({ print, cli }: Invocation, directory: string, file: string | undefined): void {
+  if (print.isJson) return;
+  print.line(
+    file === undefined
+      ? `nothing was changed. To make a new cluster from it: ${cli.command} recover ${directory} --new-cluster`
+      : `${file}: written. To create the nodes of a new cluster from it: ${cli.command} restore ${file}`,
+  );
+}

@@ -1,0 +1,47 @@
+/** The commands that need nothing but a connection to the cluster, in the order of the help. */
+import type { Verb } from '../command.js';
+import { backup } from './backup.js';
+import { cas } from './cas.js';
+import { cluster } from './cluster.js';
+import { completionOf } from './completion.js';
+import { del } from './del.js';
+import { get } from './get.js';
+import { history } from './history.js';
+import { leader } from './leader.js';
+import { lease } from './lease.js';
+import { elect, lock } from './lock.js';
+import { ls } from './ls.js';
+import { member } from './member.js';
+import { probe } from './probe.js';
+import { set } from './set.js';
+import { transfer } from './transfer.js';
+import { auth, role, user } from './users.js';
+import { watch } from './watch.js';
+
+/** `others` are shown after them. */
+export function withRemoteVerbs(others: readonly Verb[]): readonly Verb[] {
+  const verbs: readonly Verb[] = [
+    set,
+    get,
+    del,
+    ls,
+    cas,
+    history,
+    lease,
+    watch,
+    lock,
+    elect,
+    cluster,
+    leader,
+    probe,
+    transfer,
+    member,
+    auth,
+    user,
+    role,
+    backup,
+    ...others,
+    completionOf(() => verbs),
+  ];
+  return verbs;
+}

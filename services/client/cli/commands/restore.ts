@@ -1,0 +1,184 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/index.js';
+import { LOCK_FILES } from '../../../../runtime/lifecycle/index.js';
+import type { BackupTables } from '../../../../core/kv/index.js';
+import { LineTooLong, restoreDirectory } from '../../../../core/storage/index.js';
+import { BackupSource } from '../backup/backup-reader.js';
+import { makeDirectory } from '../files/directory.js';
+import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { checkSize, omissionsOf } from '../backup/import-report.js';
+import type { Invocation } from '../invocation.js';
+import { whileLocked } from '../files/locked-directory.js';
+import { Progress } from '../output/progress.js';
+import { argvOf } from '../settings.js';
+import { optional, required, type Options, type Verb } from '../command.js';
+
+/** The settings of a node that determine its directory, by the names of this verb's options. */
+const NODE_FLAGS = {
+  nodes: '--nodes',
+  clusterName: '--cluster-name',
+  nodeId: '--node-id',
+  name: '--node-name',
+  dataDir: '--data-dir',
+} as const;
+
+export const restore: Verb = {
+  name: 'restore',
+  usage: '<file> [directory]',
+  summary:
+    'create the data directory of a node for a new cluster, from a backup, a data file of a node, or a snapshot of etcd',
+  completes: 'none',
+  options(command: Command) {
+    command
+      .option('--node-id <id>', 'id of the node (NODE_ID)')
+      .option('--nodes <list>', 'nodes of the new cluster (NODES)')
+      .option('--cluster-name <name>', 'name of the new cluster (CLUSTER_NAME)')
+      .option('--name <name>', 'name of the node (NODE_NAME)')
+      .option(
+        '--data-dir <path>',
+        'the directory to create, instead of the second argument (DATA_DIR)',
+      )
+      .option(
+        '--keep-revisions',
+        'keep the revisions and the history of a snapshot of etcd; only if its source took no later write',
+      )
+      .option('--skip-hash-check', "accept etcd's file member/snap/db, which has no checksum");
+  },
+  async run(call, args, options) {
+    const file = required(args, 0);
+    const directory = optional(args, 1);
+    const argv = [
+      // This command opens no port, and may run on another machine than the node.
+      '--plaintext=all',
+      '--host=0.0.0.0',
+      ...argvOf(options, NODE_FLAGS),
+      ...(directory === undefined ? [] : [`--data-dir=${directory}`]),
+    ];
+    const config = loadNodeConfig(argv, call.cli.environment, call.cli.directory);
+    refuseFilled(config.dataDirectory);
+    const snapshot = EtcdSnapshotFile.open(file, new Progress(call));
+    try {
+      const restored =
+        snapshot === null
+          ? await fromBackup(call, file, config, options)
+          : await fromEtcd(call, snapshot, config, options);
+      report(call, config, restored);
+    } finally {
+      snapshot?.close();
+    }
+    return ExitCode.ok;
+  },
+};
+
+interface Restored extends BackupTables {
+  readonly clusterId: string;
+  readonly keys: number;
+  readonly revision: number;
+  readonly keepsRevisions: boolean;
+}
+
+async function fromBackup(
+  call: Invocation,
+  file: string,
+  config: NodeConfig,
+  options: Options,
+): Promise<Restored> {
+  const source = new BackupSource(file, new Progress(call));
+  const { head } = source.check();
+  if (options['keepRevisions'] === true) {
+    throw new UsageError(
+      `--keep-revisions needs the history, which a restore of ${file} does not have; use a file of \`etcdctl snapshot save\``,
+    );
+  }
+  checkSize({ ...head, historyMemory: 0 }, config, call.print);
+  const clusterId = await make(config, () => source.lines(head));
+  return { ...head, clusterId, keepsRevisions: false };
+}
+
+async function fromEtcd(
+  call: Invocation,
+  snapshot: EtcdSnapshotFile,
+  config: NodeConfig,
+  options: Options,
+): Promise<Restored> {
+  const keepsRevisions = options['keepRevisions'] === true;
+  const state = snapshot.check(options['skipHashCheck'] === true);
+  const historyMemory = keepsRevisions ? state.counts.historyMemory : 0;
+  checkSize({ ...state.counts, historyMemory }, config, call.print);
+  const clusterId = await make(config, () => snapshot.lines(state, keepsRevisions));
+  for (const note of omissionsOf(state, keepsRevisions, config)) call.print.note(note);
+  const { revision, leases, auth, counts } = state;
+  return { clusterId, keys: counts.keys, revision, leases, auth, keepsRevisions };
+}
+
+function report({ print }: Invocation, config: NodeConfig, restored: Restored): void {
+  const { clusterId, keys, revision, keepsRevisions } = restored;
+  const [directory, leases, users] = [
+    config.dataDirectory,
+    restored.leases.size,
+    restored.auth.tables.users.size,
+  ];
+  if (print.isJson) {
+    print.json({ directory, clusterId, keys, revision, leases, users, keepsRevisions });
+    return;
+  }
+  print.line(
+    `${directory}: created for ${config.name} (node ${config.nodeId}) of cluster ${clusterId}, with ` +
+      `${keys} keys of revision ${revision}; ${keepsRevisions ? 'the revisions go on from there' : 'new revisions will be much higher'}`,
+  );
+  if (leases + users > 0) {
+    print.line(
+      `it has ${leases} leases and ${users} users; authentication is ${restored.auth.enabled ? 'on' : 'off'}`,
+    );
+  }
+  print.line(
+    'run the same command with the same file for each other node, on its host. Then start all nodes',
+  );
+}
+
+/**
+ * The id depends on the data, because Raft can't tell two restored states apart: both are "entry 1 of term 1". So nodes refuse each other
+ * if they were restored from different backups, or if one is of the old cluster.
+ */
+function restoredClusterId(
+  { clusterName, clusterId }: NodeConfig,
+  lines: Iterable<string>,
+): string {
+  const hash = createHash('sha256').update(clusterId);
+  for (const line of lines) hash.update(line);
+  return `${clusterName}-${hash.digest('hex').slice(0, 8)}`;
+}
+
+function refuseFilled(directory: string): void {
+  if (!existsSync(directory)) return;
+  if (readdirSync(directory).every((name) => LOCK_FILES.test(name))) return;
+  throw new UsageError(
+    `${directory} is not empty; choose another with --data-dir, or move its files away`,
+  );
+}
+
+/** Returns the id of the new cluster. After a failure, nothing that it has made is left. */
+async function make(config: NodeConfig, lines: () => Iterable<string>): Promise<string> {
+  const clusterId = restoredClusterId(config, lines());
+  const { nodeId, name, nodes, dataDirectory } = config;
+  const whose = { clusterId, nodeId, name, storeId: randomBytes(8).toString('hex') };
+  const voters = nodes.map(({ id }) => id);
+  const isNew = !existsSync(dataDirectory);
+  await whileLocked(dataDirectory, () => {
+    refuseFilled(dataDirectory);
+    try {
+      makeDirectory(dataDirectory, restoreDirectory(whose, voters, lines()));
+    } catch (error) {
+      // Not the directories above it: the restore of another node may use them.
+      for (const entry of isNew ? ['.'] : readdirSync(dataDirectory)) {
+        rmSync(join(dataDirectory, entry), { recursive: true, force: true });
+      }
+      throw error instanceof LineTooLong ? new UsageError(error.message) : error;
+    }
+  });
+  return clusterId;
+}

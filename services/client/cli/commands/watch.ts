@@ -1,0 +1,59 @@
+import type { Command } from 'commander';
+import type { Change } from '../../index.js';
+import { bytesJson } from '../../library/results.js';
+import { shown } from '../output/bytes.js';
+import type { Invocation } from '../invocation.js';
+import { ExitCode } from '../exit-code.js';
+import { pairJson } from '../output/printer.js';
+import { wholeNumber } from '../settings.js';
+import { numberOption, optional, type Verb } from '../command.js';
+
+export const watch: Verb = {
+  name: 'watch',
+  usage: '[prefix]',
+  summary: 'show every change until you press Ctrl+C; it continues after a failover',
+  completes: 'key',
+  options(command: Command) {
+    command
+      .option('--from <revision>', 'begin with the changes of an earlier revision', wholeNumber)
+      .option('--count <changes>', 'stop after this number of changes', wholeNumber);
+  },
+  async run(invocation, args, options) {
+    const prefix = invocation.key(optional(args, 0) ?? '');
+    const from = numberOption(options, 'from') ?? 0;
+    let left = numberOption(options, 'count') ?? Infinity;
+    const client = await invocation.client();
+    let hasBegun = false;
+    for await (const { revision, changes } of client.watch(
+      { prefix },
+      { from, signal: invocation.signal },
+    )) {
+      if (!hasBegun && invocation.print.decorated)
+        invocation.print.line(invocation.print.colors.dim(`changes after rev ${revision}`));
+      hasBegun = true;
+      for (const change of changes) {
+        report(invocation, change);
+        left -= 1;
+        if (left === 0) return ExitCode.ok;
+      }
+    }
+    return ExitCode.interrupted;
+  },
+};
+
+function report({ print }: Invocation, change: Change): void {
+  if (print.form !== 'table') {
+    print.json(changeJson(change));
+  } else if (change.kind === 'delete') {
+    print.line(`${change.revision}\tdelete\t${shown(change.key)}`);
+  } else {
+    const { pair } = change;
+    print.line(`${pair.modRevision}\tput\t${shown(pair.key)}\t${shown(pair.value)}`);
+  }
+}
+
+export function changeJson(change: Change): Record<string, unknown> {
+  if (change.kind === 'put') return { event: 'put', ...pairJson(change.pair) };
+  const { key, revision } = change;
+  return { event: 'delete', revision, ...bytesJson('key', key) };
+}

@@ -1,0 +1,131 @@
+/** Carries out the storage's operations on a real directory, one after the other: to read one, or to create one. */
+import {
+  appendFileSync,
+  closeSync,
+  fstatSync,
+  fsyncSync,
+  lchownSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { DIRECTORY_MODE, FILE_MODE } from '../../../../runtime/config/index.js';
+import { syncDirectory } from '../../../../runtime/lifecycle/atomic-file.js';
+import type { DiskOperation, DiskResult, Steps } from '../../../../core/storage/index.js';
+
+type Found = Omit<DiskResult & { readonly ok: true }, 'ok'>;
+
+/** Refuses all operations that would change the directory. */
+export function readDirectory<Result>(directory: string, steps: Steps<Result>): Result {
+  return carryOut(steps, (operation) => {
+    switch (operation.op) {
+      case 'list':
+        return { names: ifFound(() => readdirSync(join(directory, operation.path)).sort()) ?? [] };
+      case 'read':
+        return { data: ifFound(() => partOf(join(directory, operation.path), operation)) };
+      default:
+        throw new TypeError(`unexpected operation ${operation.op} while reading a directory`);
+    }
+  });
+}
+
+export function makeDirectory<Result>(directory: string, steps: Steps<Result>): Result {
+  return carryOut(steps, (operation) => {
+    make(directory, operation);
+    return {};
+  });
+}
+
+function carryOut<Result>(
+  steps: Steps<Result>,
+  perform: (operation: DiskOperation) => Found,
+): Result {
+  let step = steps.next();
+  while (step.done !== true) step = steps.next(resultOf(step.value, perform));
+  return step.value;
+}
+
+function resultOf(
+  operation: DiskOperation,
+  perform: (operation: DiskOperation) => Found,
+): DiskResult {
+  try {
+    return { ok: true, ...perform(operation) };
+  } catch (error) {
+    if (error instanceof TypeError) throw error;
+    const { code, message } = error as NodeJS.ErrnoException;
+    return { ok: false, code: code === 'ENOSPC' ? 'full' : 'failed', message };
+  }
+}
+
+/** Null: there is no such file. */
+function ifFound<Value>(look: () => Value): Value | null {
+  try {
+    return look();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw error;
+  }
+}
+
+function partOf(
+  path: string,
+  { offset, length }: { readonly offset: number; readonly length: number },
+): Uint8Array {
+  const file = openSync(path, 'r');
+  try {
+    const left = Math.max(0, fstatSync(file).size - offset);
+    const data = new Uint8Array(Math.min(length, left));
+    return data.subarray(0, readSync(file, data, 0, data.length, offset));
+  } finally {
+    closeSync(file);
+  }
+}
+
+function make(directory: string, operation: DiskOperation): void {
+  switch (operation.op) {
+    case 'make-directory':
+      mkdirSync(join(directory, operation.path), { recursive: true, mode: DIRECTORY_MODE });
+      return;
+    case 'write-file':
+      writeFileSync(join(directory, operation.path), operation.data, { mode: FILE_MODE });
+      return;
+    case 'append':
+      appendFileSync(join(directory, operation.path), operation.data, { mode: FILE_MODE });
+      return;
+    case 'sync':
+      sync(join(directory, operation.path));
+      return;
+    case 'sync-directory':
+      syncDirectory(join(directory, operation.path));
+      return;
+    case 'rename':
+      renameSync(join(directory, operation.from), join(directory, operation.to));
+      return;
+    default:
+      throw new TypeError(`unexpected operation ${operation.op} while creating a directory`);
+  }
+}
+
+/** If this process is root: gives `directory` and everything in it to the owner of `model`. */
+export function copyOwner(model: string, directory: string): void {
+  if (process.getuid?.() !== 0) return;
+  const { uid, gid } = statSync(model);
+  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+  // The directory comes last, so that its new owner can't replace a path before that.
+  for (const name of [...names.reverse(), '.']) lchownSync(join(directory, name), uid, gid);
+}
+
+function sync(path: string): void {
+  const file = openSync(path, 'r+');
+  try {
+    fsyncSync(file);
+  } finally {
+    closeSync(file);
+  }
+}

@@ -1,0 +1,45 @@
+/** The one way in which a command changes a directory: alone. */
+import { mkdirSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { Refused } from '../../../../core/storage/index.js';
+import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
+import { syncDirectory, WriteFailed } from '../../../../runtime/lifecycle/atomic-file.js';
+import { DirectoryHeld, lockDirectory } from '../../../../runtime/lifecycle/index.js';
+import { PreconditionFailed } from '../exit-code.js';
+
+/**
+ * Creates `directory` if it is missing, and runs `work` while no node and no other command can use it. Throws `PreconditionFailed` if one
+ * does, and `WriteFailed` for errors of the disk.
+ */
+export async function whileLocked<Result>(
+  directory: string,
+  work: () => Result | Promise<Result>,
+): Promise<Result> {
+  try {
+    create(resolve(directory));
+    const lock = await lockDirectory(directory);
+    try {
+      const result = await work();
+      await lock.sure();
+      return result;
+    } finally {
+      await lock.release();
+    }
+  } catch (error) {
+    if (error instanceof DirectoryHeld) {
+      throw new PreconditionFailed(
+        `${directory} is in use by ${error.holder}; stop that process first, or wait until it ends`,
+      );
+    }
+    const isOfDisk = error instanceof Refused || 'syscall' in (error as Error);
+    throw isOfDisk ? new WriteFailed(directory, error) : error;
+  }
+}
+
+function create(directory: string): void {
+  const first = mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
+  if (first === undefined) return;
+  for (let made = directory; made.length >= first.length; made = dirname(made)) {
+    syncDirectory(dirname(made));
+  }
+}

@@ -1,0 +1,194 @@
+/** The job of `relevo lock`: a program, and all processes that it starts. */
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { constants } from 'node:os';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isatty } from 'node:tty';
+import { UsageError } from '../exit-code.js';
+import { hasVariable, processTable, type ProcessRow } from './process-table.js';
+
+/** All that end a process and that Node can catch safely. SIGINT arrives as `interrupted`. */
+const ENDING_SIGNALS = 'HUP QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';
+/** A suspended command would lose its lock, and its job would later continue beside the next one. */
+const SUSPENDING_SIGNALS = 'TSTP TTIN TTOU';
+/** Reads lists of processes. It kills those of the last list when this process is gone, for example after SIGKILL. */
+const WATCHDOG = 'while read -r line; do last=$line; done; kill -s KILL -- $last';
+
+const POLL_MS = 500;
+/** How long a job may clean up after its lock is lost. The next owner may run already. */
+const LOST_GRACE_MS = 1_000;
+/** As in a shell, for a program that a signal has ended. */
+const SIGNAL_EXIT_BASE = 128;
+
+export interface JobOptions {
+  /** Added to the environment. */
+  readonly variables: Readonly<Record<string, string>>;
+  /** Aborted at Ctrl+C. The job gets SIGTERM, and all the time that it needs. */
+  readonly interrupted: AbortSignal;
+  /** The job gets SIGTERM, and soon SIGKILL. */
+  readonly lost: AbortSignal;
+  readonly note: (text: string) => void;
+}
+
+export class Job {
+  readonly #options: JobOptions;
+  /** A session of its own marks the job's processes best. But in a terminal, it would take /dev/tty away from the job. */
+  readonly #hasSession = !isatty(0) && process.platform !== 'win32';
+  /** The name of a variable that the job's processes inherit, also those that leave their parent and their session. */
+  readonly #mark = `RELEVO_JOB_${randomBytes(8).toString('hex')}`;
+  /** The ids of the processes that existed before the job. */
+  readonly #older = new Set(processTable().map(({ id }) => id));
+  /** The ids of the processes that got SIGTERM. A second one could interrupt their cleanup. */
+  readonly #terminated = new Set<string>();
+  #members: readonly ProcessRow[] = [];
+  /** Of the program and of its session. Undefined when both have ended, because another process may then get it. */
+  #pid: number | undefined;
+  /** Null while the program itself runs. */
+  #exitCode: number | null = null;
+  #isEnding = false;
+  #wasSuspended = false;
+  #killAt = Infinity;
+  #wake = new AbortController();
+
+  constructor(options: JobOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves with the exit code of the program when the job's last process has ended. Rejects with a UsageError if it does not start. */
+  async run(program: string, args: readonly string[]): Promise<number> {
+    const stopListening = this.#listen();
+    const watchdog = spawn('/bin/sh', ['-c', WATCHDOG], {
+      stdio: ['pipe', 'ignore', 'ignore'],
+      detached: true,
+    });
+    // A host without a shell has no watchdog.
+    watchdog.on('error', () => undefined).stdin.on('error', () => undefined);
+    try {
+      const pid = await this.#start(program, args);
+      const guard = (pids: readonly number[]): void => {
+        const group = this.#pid === undefined ? [] : [-pid];
+        watchdog.stdin.write(`${[...group, ...pids].join(' ')}\n`);
+      };
+      guard([pid]);
+      const exitCode = await this.#untilEnded(guard);
+      watchdog.kill('SIGKILL');
+      return exitCode;
+    } finally {
+      watchdog.stdin.end();
+      stopListening();
+    }
+  }
+
+  async #start(program: string, args: readonly string[]): Promise<number> {
+    const env = { ...process.env, ...this.#options.variables, [this.#mark]: '1' };
+    try {
+      const child = spawn(program, args, { stdio: 'inherit', env, detached: this.#hasSession });
+      this.#pid = child.pid;
+      child.once('exit', (code, signal: NodeJS.Signals) => {
+        this.#exitCode = code ?? SIGNAL_EXIT_BASE + constants.signals[signal];
+        this.#wake.abort();
+      });
+      await once(child, 'spawn');
+      return child.pid as number;
+    } catch (error) {
+      throw new UsageError(`${program} did not start: ${(error as Error).message}`);
+    }
+  }
+
+  /** Returns a function that removes the listeners. */
+  #listen(): () => void {
+    const { interrupted, lost, note } = this.#options;
+    const end = (): void => this.#end(false);
+    const interrupt = (): void => this.#end(!this.#hasSession);
+    const lose = (): void => {
+      this.#killAt = performance.now() + LOST_GRACE_MS;
+      end();
+    };
+    const resume = (signal: string): void => {
+      if (signal === 'SIGTSTP')
+        note('relevo: a job that holds a lock is not suspended; Ctrl+C ends it');
+      this.#wasSuspended = true;
+    };
+    const listeners = [
+      ...ENDING_SIGNALS.split(' ').map((name) => [`SIG${name}`, end] as const),
+      ...SUSPENDING_SIGNALS.split(' ').map((name) => [`SIG${name}`, resume] as const),
+    ];
+    for (const [name, listener] of listeners) process.on(name, listener);
+    interrupted.addEventListener('abort', interrupt);
+    lost.addEventListener('abort', lose);
+    return () => {
+      for (const [name, listener] of listeners) process.off(name, listener);
+      interrupted.removeEventListener('abort', interrupt);
+      lost.removeEventListener('abort', lose);
+    };
+  }
+
+  /** `isFromTerminal`: the whole job got the signal too, so some of its processes may be cleaning up already. */
+  #end(isFromTerminal: boolean): void {
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+    // The program has succeeded, but the processes that it left behind will not finish their work.
+    if (this.#exitCode === 0) this.#exitCode = SIGNAL_EXIT_BASE + constants.signals.SIGTERM;
+    if (process.platform === 'win32' && this.#pid !== undefined) send([this.#pid], 'SIGTERM');
+    else if (!isFromTerminal) this.#terminate(this.#findMembers());
+    this.#wake.abort();
+  }
+
+  async #untilEnded(guard: (pids: readonly number[]) => void): Promise<number> {
+    for (let isNoted = false; ;) {
+      // One look can miss a process that starts another one and then ends.
+      if (this.#findMembers().length === 0) this.#findMembers();
+      const pids = this.#members.map(({ pid }) => pid);
+      if (this.#exitCode !== null && pids.length === 0) return this.#exitCode;
+      guard(pids);
+      if (performance.now() >= this.#killAt) send(pids, 'SIGKILL');
+      if (this.#wasSuspended || this.#isEnding) send(pids, 'SIGCONT');
+      if (this.#isEnding) {
+        // A new process whose parent still runs is part of that parent's cleanup.
+        this.#terminate(this.#members.filter(({ parent }) => !pids.includes(parent)));
+      } else if (this.#exitCode !== null && !isNoted) {
+        isNoted = true;
+        this.#options.note(
+          `relevo: the lock is held until these processes of the job end: ${pids.join(', ')}`,
+        );
+      }
+      this.#wake = new AbortController();
+      await sleep(POLL_MS, undefined, { signal: this.#wake.signal }).catch(() => undefined);
+    }
+  }
+
+  #terminate(rows: readonly ProcessRow[]): void {
+    for (const { id, pid } of rows) {
+      if (!this.#terminated.has(id)) send([pid], 'SIGTERM');
+      this.#terminated.add(id);
+    }
+  }
+
+  #findMembers(): readonly ProcessRow[] {
+    const known = new Set(this.#members.map(({ id }) => id));
+    const rows = processTable().filter(({ id }) => !this.#older.has(id));
+    const isOfProgram = ({ pid, group }: ProcessRow): boolean =>
+      pid === this.#pid || group === this.#pid;
+    if (this.#exitCode !== null && !rows.some(isOfProgram)) this.#pid = undefined;
+    const isMember = (row: ProcessRow): boolean =>
+      known.has(row.id) || isOfProgram(row) || hasVariable(row.pid, this.#mark);
+    const members = new Set(rows.filter(isMember));
+    // This loop also visits the members that it adds.
+    for (const { pid } of members) {
+      for (const row of rows) if (row.parent === pid) members.add(row);
+    }
+    return (this.#members = [...members]);
+  }
+}
+
+function send(pids: readonly number[], signal: NodeJS.Signals): void {
+  for (const pid of pids) {
+    try {
+      process.kill(pid, signal);
+    } catch {
+      // It has ended, or it belongs to another user. In that case, the job waits for it.
+    }
+  }
+}

@@ -1,0 +1,58 @@
+import process from 'node:process';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Relevo } from '../../index.js';
+import { TestWorld } from '../testing/test-world.js';
+
+let world: TestWorld;
+let other: Relevo;
+
+beforeEach(async () => {
+  world = new TestWorld();
+  other = await Relevo.over(world.node, ['memory']);
+});
+
+afterEach(() => Promise.all([world.close(), other.close(0)]));
+
+const program = (code: string): string[] => ['--', process.execPath, '-e', code];
+
+async function untilHeld(): Promise<void> {
+  while ((await other.election('job').leader()) === null) await nextTurn();
+}
+
+test('a program runs with the fencing revision, and its exit code is passed on', async () => {
+  const code = 'process.exit(40 + Number(process.env.RELEVO_LOCK_REVISION))';
+  const { revision } = await other.put('a', '1');
+  expect(await world.run('lock', 'job', ...program(code))).toMatchObject({ exit: 41 + revision });
+  expect(await other.tryLock('job')).not.toBeNull();
+});
+
+test('a lock of somebody else is not taken', async () => {
+  await other.lock('job');
+  expect(await world.run('lock', 'job', '--try')).toMatchObject({ exit: 1, out: '' });
+  const { exit, err } = await world.run('lock', 'job', '--timeout', '50ms');
+  expect([exit, err]).toEqual([3, expect.stringContaining('was not won')]);
+});
+
+test('the program is ended when the lock is lost', async () => {
+  const running = world.run('lock', 'job', ...program('setInterval(() => {}, 1000)'));
+  await untilHeld();
+  await other.delete({ prefix: 'job/' });
+  const { exit, err } = await running;
+  expect([exit, err]).toEqual([3, expect.stringContaining('its key was deleted')]);
+});
+
+test('a program that does not exist leaves the lock free', async () => {
+  const { exit, err } = await world.run('lock', 'job', '/no/such/program');
+  expect([exit, err]).toEqual([2, expect.stringContaining('did not start')]);
+  expect(await other.tryLock('job')).not.toBeNull();
+});
+
+test('a candidate leads until Ctrl+C', async () => {
+  const stop = new AbortController();
+  const running = world.runUntil(stop.signal, 'elect', 'job', 'ada');
+  await untilHeld();
+  expect((await other.election('job').leader())?.text).toBe('ada');
+  stop.abort();
+  expect((await running).exit).toBe(130);
+  expect(await other.election('job').leader()).toBeNull();
+});

@@ -1,0 +1,78 @@
+/** Standard output or standard error of a real process. No byte is lost unnoticed. */
+import { fstatSync, fsyncSync, writeFileSync } from 'node:fs';
+import { Socket } from 'node:net';
+import type { Writable } from 'node:stream';
+import type { Output } from '../environment.js';
+
+interface ProcessStream extends Writable {
+  readonly fd: number;
+  readonly isTTY?: boolean;
+  readonly columns?: number;
+}
+
+export class StandardStream implements Output {
+  readonly #stream: ProcessStream;
+  #onFailure: () => void;
+  #failure: NodeJS.ErrnoException | null = null;
+
+  /** `onFailure` is called once, when a write has failed. Later writes are dropped, so the output has no gap. */
+  constructor(stream: ProcessStream, onFailure: () => void) {
+    this.#stream = stream;
+    this.#onFailure = onFailure;
+    stream.on('error', (error) => this.#fail(error));
+  }
+
+  get isTerminal(): boolean {
+    return this.#stream.isTTY === true;
+  }
+
+  get columns(): number {
+    const { columns = 0 } = this.#stream;
+    return columns > 0 ? columns : 80;
+  }
+
+  /** The error of the write that failed, or null. It is final after `flushed`. */
+  get failure(): NodeJS.ErrnoException | null {
+    return this.#failure;
+  }
+
+  write(data: string | Uint8Array): void {
+    if (this.#failure !== null) return;
+    const { fd } = this.#stream;
+    if (this.#stream instanceof Socket) this.#stream.write(data);
+    // Node's own stream for a file takes a short write for a complete one.
+    else this.#attempt(() => writeFileSync(fd, data));
+  }
+
+  sync(): void {
+    const { fd } = this.#stream;
+    if (fstatSync(fd).isFile()) this.#attempt(() => fsyncSync(fd));
+  }
+
+  whenClosed(listener: () => void): void {
+    this.#onFailure = listener;
+  }
+
+  /** Resolves when the system has taken all bytes, or a write has failed. */
+  async flushed(): Promise<void> {
+    const stream = this.#stream;
+    // An empty write fails if the reader has left, even if it got everything.
+    if (stream.writableLength > 0) await new Promise((resolve) => stream.write('', resolve));
+    // The event of an error comes after the callbacks.
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+
+  #attempt(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      this.#fail(error as Error);
+    }
+  }
+
+  #fail(error: Error): void {
+    if (this.#failure !== null) return;
+    this.#failure = error;
+    this.#onFailure();
+  }
+}

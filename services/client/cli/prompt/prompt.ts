@@ -1,0 +1,161 @@
+/** The prompt: runs one command per line, over one connection that stays open. */
+import { createInterface, type Interface } from 'node:readline';
+import { leaderOf } from '../cluster/status-client.js';
+import { Completer } from './complete.js';
+import { Connections } from '../connections.js';
+import { ExitCode } from '../exit-code.js';
+import { readHistory, saveHistory } from './history.js';
+import { Printer, rendered } from '../output/printer.js';
+import { runLine } from './run-line.js';
+import type { Settings } from '../settings.js';
+import type { Verb } from '../command.js';
+import type { CliEnvironment } from '../environment.js';
+
+const STATUS_MS_MAX = 300;
+const HISTORY_LINES = 1_000;
+
+export interface PromptOptions {
+  readonly cli: CliEnvironment;
+  readonly settings: Settings;
+  readonly verbs: readonly Verb[];
+  readonly historyFile: string;
+  readonly input: NodeJS.ReadableStream;
+  readonly output: NodeJS.WritableStream;
+}
+
+export class Prompt {
+  readonly #options: PromptOptions;
+  readonly #connections: Connections;
+  readonly #completer: Completer;
+  readonly #print: Printer;
+  readonly #lines: string[] = [];
+  #readline: Interface | null = null;
+  /** Aborts the line that is running; null: no line is running. */
+  #running: AbortController | null = null;
+  #ended = false;
+  #wake: (() => void) | null = null;
+
+  constructor(options: PromptOptions) {
+    const { cli, verbs, settings } = options;
+    this.#options = options;
+    this.#connections = new Connections(cli);
+    this.#completer = new Completer(verbs, this.#connections, settings);
+    this.#print = new Printer('table', cli);
+  }
+
+  /** Resolves after `exit`, Ctrl+D, Ctrl+C on an empty line, or `close`. */
+  async run(): Promise<ExitCode> {
+    const readline = this.#open();
+    this.#readline = readline;
+    while (!this.#ended) {
+      await this.#offer(readline);
+      const line = await this.#nextLine();
+      if (line === null) break;
+      await this.#runLine(line);
+    }
+    readline.close();
+    await this.#connections.close();
+    return ExitCode.ok;
+  }
+
+  close(): void {
+    this.#ended = true;
+    this.#running?.abort();
+    this.#wake?.();
+  }
+
+  /** Shows a message above the line that the user is typing. */
+  note(text: string): void {
+    this.#options.cli.stdout.write(`\r\x1b[K${rendered(text)}\n`);
+    if (this.#running === null && !this.#ended) this.#readline?.prompt(true);
+  }
+
+  #open(): Interface {
+    const { input, output, historyFile } = this.#options;
+    const readline = createInterface({
+      input,
+      output,
+      terminal: true,
+      history: readHistory(historyFile),
+      historySize: HISTORY_LINES,
+      removeHistoryDuplicates: true,
+      completer: (
+        line: string,
+        answer: (error: Error | null, found: [string[], string]) => void,
+      ) => {
+        void this.#completer.complete(line).then((found) => answer(null, found));
+      },
+    });
+    readline.on('line', (line) => {
+      this.#lines.push(line);
+      this.#wake?.();
+    });
+    readline.on('history', (lines) => {
+      const problem = saveHistory(historyFile, lines);
+      if (problem !== null) this.#print.note(`cannot save the history: ${problem}`);
+    });
+    readline.on('SIGINT', () => this.#interrupted(readline));
+    readline.on('close', () => this.close());
+    return readline;
+  }
+
+  /** Ctrl+C ends the running command. Otherwise it clears the typed text. If there is none, it ends the prompt. */
+  #interrupted(readline: Interface): void {
+    if (this.#running !== null) {
+      this.#options.output.write('^C\n');
+      this.#running.abort();
+    } else if (readline.line !== '') {
+      this.#options.output.write('^C\n');
+      readline.write(null, { ctrl: true, name: 'e' });
+      readline.write(null, { ctrl: true, name: 'u' });
+    } else {
+      this.#options.output.write('\n');
+      this.close();
+    }
+  }
+
+  async #offer(readline: Interface): Promise<void> {
+    const text = await this.#text();
+    // Lines that were pasted together run without a prompt between them.
+    if (this.#ended || this.#lines.length > 0) return;
+    readline.setPrompt(rendered(text));
+    readline.prompt();
+  }
+
+  /** `relevo[ada★ t3]> `: the leader and its term, as the proxy knows them. */
+  async #text(): Promise<string> {
+    const { colors } = this.#print;
+    try {
+      const response = await this.#connections.status(this.#options.settings).read(STATUS_MS_MAX);
+      const leader = leaderOf(response);
+      if (leader !== null) return `relevo[${colors.green(`${leader.name}★`)} t${leader.term}]> `;
+      const term = Math.max(0, ...response.nodes.map(({ state }) => state?.term ?? 0));
+      return `relevo[${colors.yellow('no leader')} t${term}]> `;
+    } catch {
+      return 'relevo> ';
+    }
+  }
+
+  async #nextLine(): Promise<string | null> {
+    while (this.#lines.length === 0 && !this.#ended) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    return this.#lines.shift() ?? null;
+  }
+
+  async #runLine(line: string): Promise<void> {
+    const text = line.trim();
+    if (text === '') return;
+    if (text === 'exit' || text === 'quit') {
+      this.close();
+      return;
+    }
+    this.#running = new AbortController();
+    const { cli, settings, verbs } = this.#options;
+    const { signal } = this.#running;
+    await runLine(text, { cli, settings, verbs, connections: this.#connections, signal });
+    this.#running = null;
+  }
+}

@@ -1,0 +1,100 @@
+/** Runs one line of the prompt, or of a script on standard input. */
+import { isDeepStrictEqual } from 'node:util';
+import { profileOf } from '../../library/security.js';
+import { printable } from '../output/escapes.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { runCommand, type CommandContext } from '../run-command.js';
+import type { Settings } from '../settings.js';
+import { splitWords } from './shell-words.js';
+import { examplesOf, type Verb } from '../command.js';
+import type { CliEnvironment } from '../environment.js';
+
+export interface LineContext extends Pick<
+  CommandContext,
+  'cli' | 'connections' | 'verbs' | 'signal'
+> {
+  /** The defaults for the options of the line. */
+  readonly settings: Settings;
+}
+
+const SUMMARY =
+  'Type one command per line. JSON such as {"a": 1} needs no quotes. Put quotes around a value with spaces. ' +
+  'To leave, type exit or press Ctrl+D.';
+
+export async function runLine(line: string, context: LineContext): Promise<ExitCode> {
+  const { settings, verbs, connections, signal } = context;
+  const cli = worldOfLine(context.cli, settings);
+  try {
+    const words = splitWords(line);
+    const [first] = words;
+    if (first === undefined || first.startsWith('#')) return ExitCode.ok;
+    // A line pasted from a shell works too.
+    const own = first === 'relevo' ? words.slice(1) : words;
+    if (own.length === 1 && own[0] === 'help') {
+      cli.stdout.write(firstSteps(verbs));
+      return ExitCode.ok;
+    }
+    return await runCommand(own, {
+      cli,
+      connections,
+      verbs,
+      signal,
+      summary: SUMMARY,
+      form: settings.form,
+    });
+  } catch (error) {
+    if (error instanceof UsageError) {
+      cli.stderr.write(`${error.message}\n`);
+      return ExitCode.usage;
+    }
+    // A bug must not end the prompt, because this could also end the cluster that the program runs.
+    cli.stderr.write(
+      `relevo: ${printable(error instanceof Error ? (error.stack ?? error.message) : String(error))}\n`,
+    );
+    return ExitCode.usage;
+  }
+}
+
+/** Examples for the first hour. `help all` shows everything. */
+function firstSteps(verbs: readonly Verb[]): string {
+  return (
+    `Type one of these lines, and press Enter:\n${examplesOf(verbs)}` +
+    'help all shows all commands and options, and help COMMAND explains one. To leave, type exit.\n'
+  );
+}
+
+/**
+ * The settings of the prompt become the environment of its lines. If the prompt uses the cluster of this folder, each
+ * line looks for this cluster again, because it may have moved.
+ */
+function worldOfLine(cli: CliEnvironment, settings: Settings): CliEnvironment {
+  const { endpoints, clusterId, silence, timeoutMs, consistency, tlsDirectory, plaintext, user } =
+    settings;
+  // With TLS_DIR alone they stay empty, so that a line can name another folder.
+  const isOwn =
+    tlsDirectory === null ||
+    !isDeepStrictEqual(settings.tls, profileOf({ directory: tlsDirectory }));
+  const files = isOwn ? settings.tls?.files : undefined;
+  const isFolders = clusterId !== null || silence !== null;
+  return {
+    ...cli,
+    now: () => cli.now(),
+    environment: {
+      ...cli.environment,
+      ...(!isFolders && { RELEVO_ENDPOINTS: endpoints.join(',') }),
+      RELEVO_TIMEOUT: `${timeoutMs}ms`,
+      RELEVO_CONSISTENCY: consistency,
+      ...(user !== null && { RELEVO_USER: `${user.name}:${user.password}` }),
+      TLS_DIR: '',
+      RELEVO_TLS_DIR: tlsDirectory ?? '',
+      RELEVO_CACERT: files?.authority ?? '',
+      RELEVO_CERT: files?.certificate ?? '',
+      RELEVO_KEY: files?.key ?? '',
+      RELEVO_PLAINTEXT: plaintext,
+    },
+    readInput: () =>
+      Promise.reject(
+        new UsageError('- cannot be used here, because standard input contains the commands'),
+      ),
+  };
+}

@@ -1,0 +1,113 @@
+/**
+ * Splits a line of the prompt into words, at blanks. Most words are kept exactly as they were typed. A word that begins
+ * with a quote is read as a shell reads it. A word that begins with a bracket ends only after the closing bracket, so
+ * that JSON needs no quotes.
+ */
+import { UsageError } from '../exit-code.js';
+
+export function splitWords(line: string): readonly string[] {
+  const words: string[] = [];
+  let at = 0;
+  for (;;) {
+    while (at < line.length && isBlank(line.charAt(at))) at += 1;
+    if (at >= line.length) return words;
+    const { word, end } = wordAt(line, at);
+    words.push(word);
+    at = end;
+  }
+}
+
+interface Found {
+  readonly word: string;
+  /** Where the rest of the line begins. */
+  readonly end: number;
+}
+
+function wordAt(line: string, start: number): Found {
+  // The value of an option begins after its `=`.
+  const [option = ''] = /^--?[\w-]+=/.exec(line.slice(start)) ?? [];
+  const from = start + option.length;
+  const { word, end } = isQuote(line.charAt(from)) ? shellWord(line, from) : bareWord(line, from);
+  return { word: option + word, end };
+}
+
+/** A backslash keeps a blank in the word, or a quote at its beginning. Everywhere else it is a normal character. */
+function bareWord(line: string, start: number): Found {
+  let word = '';
+  let at = start;
+  while (at < line.length && !isBlank(line.charAt(at))) {
+    const next = line.charAt(at + 1);
+    const closed = isOpening(line.charAt(at)) && at === start ? closingOf(line, at) : null;
+    if (closed !== null) {
+      word += line.slice(at, closed + 1);
+      at = closed + 1;
+    } else if (line.charAt(at) === '\\' && (isBlank(next) || (at === start && isQuote(next)))) {
+      word += next;
+      at += 2;
+    } else {
+      word += line.charAt(at);
+      at += 1;
+    }
+  }
+  return { word, end: at };
+}
+
+/** `'...'` is literal. In `"..."` and outside of quotes, a backslash keeps the next character. */
+function shellWord(line: string, start: number): Found {
+  let word = '';
+  let quote = '';
+  let at = start;
+  for (; at < line.length && (quote !== '' || !isBlank(line.charAt(at))); at += 1) {
+    const character = line.charAt(at);
+    if (character === '\\' && quote !== "'" && at + 1 < line.length) {
+      at += 1;
+      word += line.charAt(at);
+    } else if (character === quote) quote = '';
+    else if (quote === '' && isQuote(character)) quote = character;
+    else word += character;
+  }
+  if (quote === '') return { word, end: at };
+  throw new UsageError(
+    `the closing ${quote} is missing; add it, or write \\${quote} for a literal ${quote}`,
+  );
+}
+
+/** Where the bracket is closed; null: nowhere. Brackets in JSON strings do not count. */
+function closingOf(line: string, start: number): number | null {
+  let depth = 0;
+  let inText = false;
+  for (let at = start; at < line.length; at += 1) {
+    const character = line.charAt(at);
+    if (inText && character === '\\') at += 1;
+    else if (character === '"') inText = !inText;
+    else if (inText) continue;
+    else if (isOpening(character)) depth += 1;
+    else if (character === '}' || character === ']') depth -= 1;
+    if (depth === 0) return at;
+  }
+  return null;
+}
+
+function isBlank(character: string): boolean {
+  return /^\s$/.test(character);
+}
+
+function isQuote(character: string): boolean {
+  return character === '"' || character === "'";
+}
+
+function isOpening(character: string): boolean {
+  return character === '{' || character === '[';
+}
+
+/** Quotes a word, so that a shell and `splitWords` read it as `word`. */
+export function quoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}
+
+/** Whether a command may contain a password. Such a command is never printed or saved. */
+export function mayHavePassword(line: string): boolean {
+  return /(?:^|\s)(?:--user|--password|user\s.*\b(?:add|password)\s|auth\s.*\benable\s)|:\/\/\S*@/s.test(
+    line,
+  );
+}

@@ -1,0 +1,132 @@
+/** Users, roles and permissions. */
+import {
+  PermissionType,
+  type Permission as WirePermission,
+} from '../../../proto/generated/messages.js';
+import { callMethod } from './call-method.js';
+import type { Calls } from './calls.js';
+import { checkArguments } from './checks.js';
+import { keysOf } from './requests.js';
+import { AUTH_SIGNATURES } from './signatures.js';
+import type {
+  Access,
+  AuthOptions,
+  AuthStatus,
+  CallOptions,
+  KeySelector,
+  Permission,
+  WriteOptions,
+} from './types.js';
+
+/** The user and the role that may do everything. */
+const ROOT = 'root';
+
+const PERMISSION_TYPES = new Map<Access, number>([
+  ['read', PermissionType.READ],
+  ['write', PermissionType.WRITE],
+  ['read-write', PermissionType.READWRITE],
+]);
+
+/**
+ * Users, and roles that permit to read or write some keys. Nothing is checked until `enable`. The user root has the role
+ * root, which permits everything, also to change users and roles.
+ */
+export type Auth = Pick<AuthCalls, keyof AuthCalls>;
+
+export class AuthCalls {
+  static {
+    checkArguments(this.prototype, AUTH_SIGNATURES);
+  }
+
+  readonly #calls: Calls;
+
+  /** @internal */
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** All users and roles that this client may see, at one moment. */
+  async status(options: AuthOptions = {}): Promise<AuthStatus> {
+    const request = { secrets: options.secrets };
+    const { response } = await callMethod(this.#calls, 'DescribeAuth', request, options);
+    const { enabled, authRevision, all, users } = response;
+    const roles = response.roles.map(({ name, permissions }) => ({
+      name,
+      permissions: permissions.map(permissionOf),
+    }));
+    return { enabled, revision: authRevision, all, users, roles };
+  }
+
+  /** `rootPassword`: for the user root, if there is none yet. It takes up to three writes, and can simply be repeated. */
+  async enable(rootPassword?: string, options: CallOptions = {}): Promise<void> {
+    const { users } = await this.status(options);
+    const root = users.find(({ name }) => name === ROOT);
+    if (root === undefined && rootPassword !== undefined) {
+      await this.addUser(ROOT, rootPassword, options);
+    }
+    if (root?.roles.includes(ROOT) !== true) await this.grantRole(ROOT, ROOT, options);
+    await callMethod(this.#calls, 'AuthEnable', {}, options);
+  }
+
+  async disable(options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'AuthDisable', {}, options);
+  }
+
+  /** `password`: at most 72 bytes; null: the user can't log in with one. */
+  async addUser(user: string, password: string | null, options: WriteOptions = {}): Promise<void> {
+    const secret = password === null ? { options: { noPassword: true } } : { password };
+    await callMethod(this.#calls, 'UserAdd', { name: user, ...secret }, options);
+  }
+
+  async removeUser(user: string, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'UserDelete', { name: user }, options);
+  }
+
+  /** Ends all logins of the user. */
+  async setPassword(
+    user: string,
+    password: string | null,
+    options: WriteOptions = {},
+  ): Promise<void> {
+    const request = { name: user, password: password ?? '' };
+    await callMethod(this.#calls, 'UserChangePassword', request, options);
+  }
+
+  async grantRole(user: string, role: string, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'UserGrantRole', { user, role }, options);
+  }
+
+  async revokeRole(user: string, role: string, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'UserRevokeRole', { name: user, role }, options);
+  }
+
+  async addRole(role: string, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'RoleAdd', { name: role }, options);
+  }
+
+  async removeRole(role: string, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'RoleDelete', { role }, options);
+  }
+
+  async permit(
+    role: string,
+    access: Access,
+    keys: KeySelector,
+    options: WriteOptions = {},
+  ): Promise<void> {
+    const permType = PERMISSION_TYPES.get(access);
+    const request = { name: role, perm: { ...keysOf(keys), permType } };
+    await callMethod(this.#calls, 'RoleGrantPermission', request, options);
+  }
+
+  /** Takes back what was permitted for exactly these keys. */
+  async forbid(role: string, keys: KeySelector, options: WriteOptions = {}): Promise<void> {
+    await callMethod(this.#calls, 'RoleRevokePermission', { role, ...keysOf(keys) }, options);
+  }
+}
+
+function permissionOf({ permType, key, rangeEnd }: WirePermission<Uint8Array>): Permission {
+  const [access = 'read'] = [...PERMISSION_TYPES].find(([, type]) => type === permType) ?? [];
+  const end = rangeEnd.length === 0 ? null : new Uint8Array(rangeEnd);
+  return { key: new Uint8Array(key), end, access };
+}

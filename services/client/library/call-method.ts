@@ -1,0 +1,112 @@
+/** Calls a method of the API by its name. The table of methods (core/api/methods.ts) has everything else. */
+import { METHODS, type NewRequest, type NodeMethodName } from '../../../core/api/methods.js';
+import type { PairsMethod } from '../../../core/api/omitted-pairs.js';
+import { RequestKind } from '../../../core/session/frames.js';
+import type { MessageType, ViewsOf } from '../../../core/protobuf/index.js';
+import { DEFAULT_CALL, type Calls, type CallSettings } from './calls.js';
+import { encodeRequest } from '../core/encoded-request.js';
+import { ONCE } from '../core/session-types.js';
+import { completeResponse, hasCode, type Read } from './large-responses.js';
+import {
+  decodeResponse,
+  parseRequestId,
+  writtenAt,
+  type Done,
+  type WithHeader,
+} from './results.js';
+import type { TxnOptions, Written } from './types.js';
+
+export interface Called<Response> {
+  /** Its bytes are views of a larger message. Copy those that you return. */
+  readonly response: Response;
+  /** The revision, the node that answered, and the request id. The result of each write has these. */
+  readonly written: Written;
+  /** For a long range: the encoded responses before the last one. */
+  readonly messages: readonly Uint8Array[];
+}
+
+/**
+ * Rejects with a `RelevoError`. It throws at once for a wrong argument, so call it in an `async` function. `options`: those of
+ * the program. A write and a read each use the ones that apply to them. `settings` replace what follows from `options`.
+ */
+export function callMethod<Name extends NodeMethodName>(
+  calls: Calls,
+  name: Name,
+  request: NoInfer<NewRequest<Name>>,
+  options: TxnOptions,
+  settings?: Partial<CallSettings>,
+): Promise<Called<ViewsOf<(typeof METHODS)[Name]['response']>>> {
+  const type: MessageType<unknown, WithHeader> = METHODS[name].response;
+  const read = (done: Done) => {
+    const response = decodeResponse(type, done.payload);
+    return { response, written: writtenAt(done, response), messages: done.messages };
+  };
+  return callAndRead(calls, name, request, options, read, settings);
+}
+
+/** The same for `put` and `get`, which make their result in `read`. An `async` function would add a fifth to their garbage. */
+export function callAndRead<Name extends NodeMethodName, Result>(
+  calls: Calls,
+  name: Name,
+  request: NoInfer<NewRequest<Name>>,
+  options: TxnOptions,
+  read: (done: Done) => Result,
+  settings?: Partial<CallSettings>,
+): Promise<Result> {
+  const encoded = encodeRequest(name, request, options.consistency === 'stale');
+  const usual = encoded.kind === RequestKind.write ? writeSettings(options) : readSettings(options);
+  return calls.call(encoded, settings === undefined ? usual : { ...usual, ...settings }, read);
+}
+
+/** Like `callMethod`, for a response whose pairs a node may leave out. It reads them, unless they are compacted. */
+export async function callWithPairs<Name extends PairsMethod>(
+  calls: Calls,
+  name: Name,
+  request: NoInfer<NewRequest<Name>>,
+  options: TxnOptions,
+): Promise<Called<ViewsOf<(typeof METHODS)[Name]['response']>>> {
+  const encoded = encodeRequest(name, request, options.consistency === 'stale');
+  const isWrite = encoded.kind === RequestKind.write;
+  const send = (kind: RequestKind): Promise<Done> => {
+    const settings = kind === RequestKind.write ? writeSettings(options) : readSettings(options);
+    return calls.call({ ...encoded, kind }, settings, (done) => done);
+  };
+  let done = await send(encoded.kind).catch((error: unknown) => {
+    // Only a write may take several steps for its compares.
+    if (!isWrite && hasCode(error, 'response-too-large')) return send(RequestKind.write);
+    throw error;
+  });
+  if (done.readGone) {
+    const completing = completeResponse(name, encoded.payload, done, wholeRead(calls, options));
+    // A write is done already, so a failed read must not make it fail.
+    const payload = await (isWrite ? completing.catch(() => null) : completing);
+    if (payload !== null) done = { ...done, payload, readGone: false };
+    else if (!isWrite) return callWithPairs(calls, name, request, options);
+  }
+  const type: MessageType<unknown, WithHeader> = METHODS[name].response;
+  const response = decodeResponse(type, done.payload);
+  return { response, written: writtenAt(done, response), messages: done.messages };
+}
+
+export function wholeRead(calls: Calls, options: TxnOptions): Read {
+  return (request) =>
+    calls.call(request, readSettings(options), ({ messages, payload }) =>
+      Buffer.concat([...messages, payload]),
+    );
+}
+
+function writeSettings({ timeoutMs, signal, requestId, once }: TxnOptions): CallSettings {
+  if ((timeoutMs ?? signal ?? requestId ?? once) === undefined) return DEFAULT_CALL;
+  const id = requestId === undefined ? null : parseRequestId(requestId);
+  return {
+    timeoutMs: timeoutMs ?? 0,
+    minRevision: 0,
+    requestId: once === true ? ONCE : id,
+    signal,
+  };
+}
+
+function readSettings({ timeoutMs, signal, minRevision }: TxnOptions): CallSettings {
+  if ((timeoutMs ?? signal ?? minRevision) === undefined) return DEFAULT_CALL;
+  return { timeoutMs: timeoutMs ?? 0, minRevision: minRevision ?? 0, requestId: null, signal };
+}

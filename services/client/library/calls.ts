@@ -1,0 +1,482 @@
+/** Runs a `ClientSession`: gives it the time and a connection, and turns its results into promises. */
+// The global `performance` is a getter, which costs time at each call.
+import { performance } from 'node:perf_hooks';
+import process from 'node:process';
+import {
+  ANONYMOUS,
+  RequestKind,
+  type Caller,
+  type Reply,
+  type Request,
+  type Welcome,
+} from '../../../core/session/frames.js';
+import { METHODS } from '../../../core/api/methods.js';
+import { IdMap } from '../../../core/collections/id-map.js';
+import { RelevoError } from './error.js';
+import { requestIdText, type Done } from './results.js';
+import { Inbox } from '../core/inbox.js';
+import { ClientSession } from '../core/session.js';
+import {
+  ONCE,
+  SESSION_DEFAULTS,
+  type EncodedRequest,
+  type NewCall,
+  type RequestId,
+  type SessionEvent,
+  type Settlement,
+} from '../core/session-types.js';
+import { hasSlept } from './sleep-watch.js';
+import type { Link, Transport } from './transport.js';
+import type { Peer } from './types.js';
+
+/** What a call needs of an AbortSignal. */
+export interface CancelSignal {
+  readonly aborted: boolean;
+  addEventListener(type: 'abort', listener: () => void): void;
+  removeEventListener(type: 'abort', listener: () => void): void;
+}
+
+/** The program that waits for a call. */
+interface Waiter {
+  readonly read: (done: Done) => unknown;
+  readonly resolve: (result: never) => void;
+  readonly reject: (error: unknown) => void;
+  readonly signal: CancelSignal | undefined;
+  /** Null without a signal. */
+  readonly onAbort: (() => void) | null;
+  /** Null if the caller gets the whole answer at once. */
+  readonly reader: Reader | null;
+}
+
+/** A caller that gets the messages of a long answer one at a time. */
+class Reader extends Inbox<Parameters<MessageReader>> {
+  constructor(readonly onMessage: MessageReader) {
+    super();
+  }
+}
+
+/**
+ * Takes a message of a long answer. `isFirst`: all earlier messages must be discarded. If it returns a promise, the next
+ * message waits for it, and the other side is slowed down. `position`: for a call that continues after this message.
+ */
+export type MessageReader = (
+  payload: Uint8Array,
+  isFirst: boolean,
+  position: Uint8Array,
+) => unknown;
+
+export interface CallSettings {
+  /** 0: the client's default timeout. */
+  readonly timeoutMs: number;
+  readonly minRevision: number;
+  /** The id of a write that was sent before; null: a new call. */
+  readonly requestId: RequestId | null;
+  readonly signal: CancelSignal | undefined;
+  /** Gets all messages of a long answer, one at a time. The result follows. */
+  readonly onMessage?: MessageReader;
+  /** For whom the call is made; absent: the user of this client. */
+  readonly caller?: Caller;
+  /** The call continues after the message that had this position. */
+  readonly position?: Uint8Array | undefined;
+}
+
+export interface OpenWatch {
+  /** Rejects when the watch is cancelled. */
+  readonly ended: Promise<Done>;
+  /** Asks for a message, even if nothing has changed. There is none if the watch is behind: then others follow. */
+  askProgress(): void;
+}
+
+/** The user of a client (`login.ts`). */
+export interface UserLogin {
+  /** Undefined while authentication is not enabled. */
+  readonly token: string | undefined;
+  /**
+   * Calls `send` with the token. If the login has ended, it logs in again and repeats the call, at most `loginsMax` times.
+   * `requestId` not null: the write may have happened, and must be repeated under this id.
+   */
+  with<Result>(
+    send: (token: string | undefined, requestId: RequestId | null) => Promise<Result>,
+    loginsMax: number,
+  ): Promise<Result>;
+}
+
+export const DEFAULT_CALL: CallSettings = Object.freeze({
+  timeoutMs: 0,
+  minRevision: 0,
+  requestId: null,
+  signal: undefined,
+});
+
+/** A new login can end at once, because the password is set again. */
+const LOGINS_OF_CALL_MAX = 3;
+
+/** The longest time that setTimeout can wait. */
+export const TIMER_MS_MAX = 2 ** 31 - 1;
+
+export class Calls {
+  readonly #endpoints: readonly string[];
+  readonly #transport: Transport;
+  readonly #session: ClientSession;
+  readonly #waiters = new IdMap<Waiter>();
+  /** How far the wall clock is ahead of the monotonic clock. */
+  #aheadMs = Date.now() - performance.now();
+  #lastCall = 0;
+  /** The calls of this turn of the event loop. The session gets them as one event, before any other. */
+  #newCalls: NewCall[] = [];
+  #link: Link | null = null;
+  #peer: Peer | null = null;
+  #timer: NodeJS.Timeout | undefined;
+  #timerAt = Infinity;
+  /** Null: the requests have no user, unless their settings name one. */
+  login: UserLogin | null = null;
+  #isClosed = false;
+  #onClosed: (() => void)[] = [];
+  /** Set while `connect` waits for the first connection. */
+  #onPeer: (() => void) | null = null;
+  #onLost: ((reason: string, rejected: boolean) => void) | null = null;
+
+  /** `isProxy`: a proxy writes for many users in this session. */
+  constructor(
+    endpoints: readonly string[],
+    transport: Transport,
+    timeoutMs: number,
+    isProxy = false,
+    callsMax = SESSION_DEFAULTS.callsMax,
+  ) {
+    this.#endpoints = endpoints;
+    this.#transport = transport;
+    const seed = Math.floor(Math.random() * 2 ** 32);
+    const config = {
+      ...SESSION_DEFAULTS,
+      endpoints: endpoints.length,
+      timeoutMs,
+      seed,
+      isProxy,
+      callsMax,
+    };
+    this.#session = new ClientSession(config, {
+      dial: (endpoint) => this.#dial(this.#endpoints[endpoint] ?? ''),
+      hangUp: () => this.#hangUp(),
+      send: (requests: Request[]) => {
+        this.#link?.send(requests);
+      },
+      message: (callId, number, payload, position) => {
+        const waiter = this.#waiters.get(callId);
+        if (waiter?.reader?.add([payload, number === 0, position]) !== true) return;
+        void this.#read(callId, waiter, waiter.reader);
+      },
+      settle: (callId, settlement) => this.#settle(callId, settlement),
+      closed: () => this.#closed(),
+    });
+  }
+
+  get peer(): Peer | null {
+    return this.#peer;
+  }
+
+  /** Rejects with a RelevoError, or with the error that `read` throws. */
+  call<Result>(
+    request: EncodedRequest,
+    settings: CallSettings,
+    read: (done: Done) => Result,
+  ): Promise<Result> {
+    const { login } = this;
+    if (login === null || settings.caller !== undefined) {
+      return this.#call(request, settings, read);
+    }
+    return login.with((token, earlier) => {
+      const own = { caller: { token }, requestId: earlier ?? settings.requestId };
+      return this.#call(request, Object.assign({}, settings, own), read);
+    }, LOGINS_OF_CALL_MAX);
+  }
+
+  #call<Result>(
+    request: EncodedRequest,
+    settings: CallSettings,
+    read: (done: Done) => Result,
+  ): Promise<Result> {
+    const { timeoutMs, minRevision, requestId, signal, onMessage, caller, position } = settings;
+    checkTimeout(timeoutMs);
+    if (signal?.aborted) return Promise.reject(neverSent(requestId));
+    const callId = (this.#lastCall += 1);
+    const streams = onMessage !== undefined;
+    const call = {
+      callId,
+      kind: request.kind,
+      method: request.method,
+      payload: request.payload,
+      caller,
+      position,
+      timeoutMs,
+      minRevision,
+      requestId,
+      streams,
+    };
+    const reader = streams ? new Reader(onMessage) : null;
+    const onAbort = signal ? this.#cancelOn(signal, callId) : null;
+    // Last, so that a call is not sent if its settings throw.
+    if (this.#newCalls.push(call) === 1) process.nextTick(this.#startCalls);
+    return new Promise<Result>((resolve, reject) => {
+      this.#waiters.set(callId, { read, resolve, reject, signal, onAbort, reader });
+    });
+  }
+
+  #cancelOn(signal: CancelSignal, callId: number): () => void {
+    const cancel = (): void => this.#handle({ type: 'cancel', callId });
+    signal.addEventListener('abort', cancel);
+    return cancel;
+  }
+
+  readonly #startCalls = (): void => {
+    const calls = this.#newCalls;
+    if (calls.length === 0) return;
+    this.#newCalls = [];
+    this.#handle({ type: 'calls', calls });
+  };
+
+  /**
+   * Begins a watch. `payload`: an encoded WatchRequest with a `createRequest`. It ends with its signal, or when its next change is compacted.
+   * `caller` absent: the user of this client. If that login ends, the watch continues with a new one.
+   * `minRevision` not 0: it may begin while the cluster has no leader (session.proto).
+   */
+  watch(
+    payload: Uint8Array,
+    signal: CancelSignal,
+    onMessage: MessageReader,
+    start: Partial<Pick<CallSettings, 'caller' | 'minRevision' | 'position'>> = {},
+  ): OpenWatch {
+    const { caller, minRevision = 0 } = start;
+    const login = caller === undefined ? this.login : null;
+    let callId = 0;
+    let { position } = start;
+    const take: MessageReader = (message, isFirst, after) => {
+      position = after;
+      return onMessage(message, isFirst, after);
+    };
+    const open = (by: Caller): Promise<Done> => {
+      callId = this.#lastCall + 1;
+      const settings = {
+        ...DEFAULT_CALL,
+        minRevision,
+        signal,
+        onMessage: login === null ? onMessage : take,
+        caller: by,
+        position,
+      };
+      return this.#call(
+        { kind: RequestKind.watch, method: METHODS.Watch.number, payload },
+        settings,
+        (done) => done,
+      );
+    };
+    return {
+      ended:
+        login === null
+          ? open(caller ?? ANONYMOUS)
+          : login.with((token) => open({ token }), Infinity),
+      askProgress: () => this.#handle({ type: 'ask-progress', callId }),
+    };
+  }
+
+  /**
+   * Waits for the pending calls, ends the session, and closes the connection. Gives up what is left after `timeoutMs`.
+   */
+  close(timeoutMs: number): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => this.abort(), timeoutMs);
+      this.#onClosed.push(() => {
+        clearTimeout(timer);
+        resolve();
+      });
+      this.#handle({ type: 'close' });
+    });
+  }
+
+  abort(): void {
+    this.#handle({ type: 'abort' });
+  }
+
+  /** Resolves with the first connection. If it rejects (with a RelevoError), this object can't be used any more. */
+  async connect(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    try {
+      checkTimeout(timeoutMs);
+      await this.#firstConnection(timeoutMs, signal);
+    } catch (error) {
+      this.abort();
+      throw error;
+    }
+  }
+
+  #firstConnection(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    const where = this.#endpoints.join(', ');
+    return new Promise<void>((resolve, reject) => {
+      let lastReason = 'no answer yet';
+      const finish = (failure: RelevoError | null): void => {
+        clearTimeout(timer);
+        signal?.removeEventListener('abort', onAbort);
+        this.#onPeer = null;
+        this.#onLost = null;
+        if (failure === null) resolve();
+        else reject(failure);
+      };
+      const onAbort = (): void => {
+        const text = `connecting to ${where} was cancelled: ${lastReason}`;
+        finish(new RelevoError('cancelled', 'not-done', text));
+      };
+      const timer = setTimeout(() => {
+        const text = `no connection to ${where} within ${timeoutMs} ms: ${lastReason}`;
+        finish(new RelevoError('timeout', 'not-done', text));
+      }, timeoutMs);
+      this.#onPeer = () => finish(null);
+      this.#onLost = (reason, rejected) => {
+        lastReason = reason;
+        if (!rejected || this.#endpoints.length > 1) return;
+        finish(new RelevoError('wrong-cluster', 'refused', reason));
+      };
+      if (signal?.aborted) {
+        onAbort();
+        return;
+      }
+      signal?.addEventListener('abort', onAbort, { once: true });
+      this.#handle({ type: 'connect' });
+    });
+  }
+
+  /** Gives the caller its messages, one after the other. An error that it throws ends the call. */
+  async #read(callId: number, waiter: Waiter, reader: Reader): Promise<void> {
+    // The session is still handling the event that brought the message.
+    await Promise.resolve();
+    try {
+      for (let message = reader.next(); message !== undefined; message = reader.next()) {
+        await reader.onMessage(...message);
+        this.#handle({ type: 'taken', callId });
+      }
+    } catch (error) {
+      this.#forget(callId, waiter);
+      waiter.reject(error);
+      this.#handle({ type: 'cancel', callId });
+    }
+    if (reader.success !== null) this.#settle(callId, reader.success);
+  }
+
+  #settle(callId: number, settlement: Settlement): void {
+    const waiter = this.#waiters.get(callId);
+    if (waiter === undefined || waiter.reader?.holds(settlement) === true) return;
+    this.#forget(callId, waiter);
+    if (settlement.outcome !== 'ok') {
+      const { code, outcome, message, requestId } = settlement;
+      const id = requestId === null ? undefined : requestIdText(requestId);
+      waiter.reject(new RelevoError(code, outcome, message, id));
+      return;
+    }
+    try {
+      waiter.resolve(waiter.read(settlement) as never);
+    } catch (error) {
+      waiter.reject(error);
+    }
+  }
+
+  /** The caller gets no further message, and its promise settles now. */
+  #forget(callId: number, { reader, signal, onAbort }: Waiter): void {
+    this.#waiters.delete(callId);
+    reader?.clear();
+    if (onAbort !== null) signal?.removeEventListener('abort', onAbort);
+  }
+
+  #handle(event: SessionEvent): void {
+    this.#startCalls();
+    const now = performance.now();
+    const aheadMs = Date.now() - now;
+    if (hasSlept(this.#aheadMs, aheadMs)) this.#session.handle({ type: 'woke' }, now);
+    this.#aheadMs = aheadMs;
+    this.#session.handle(event, now);
+    this.#arm();
+  }
+
+  /** A timer that fires early does no harm, so it is replaced only if it would fire too late. */
+  #arm(): void {
+    const deadline = this.#session.deadline();
+    if (deadline >= this.#timerAt) return;
+    clearTimeout(this.#timer);
+    this.#timerAt = deadline;
+    const waitMs = Math.min(TIMER_MS_MAX, Math.max(0, Math.ceil(deadline - performance.now())));
+    // The tick waits until the sockets were read. In a busy program, timers that set each other keep Node from reading them.
+    this.#timer = setTimeout(() => setImmediate(this.#tick), waitMs);
+  }
+
+  readonly #tick = (): void => {
+    if (this.#isClosed) return;
+    this.#timerAt = Infinity;
+    this.#handle({ type: 'tick' });
+  };
+
+  #dial(endpoint: string): void {
+    const link: Link = this.#transport.dial(endpoint, {
+      connected: (welcome) => {
+        if (this.#link === link) this.#connected(endpoint, welcome);
+      },
+      lost: (reason, rejected) => {
+        if (this.#link === link) this.#lost(reason, rejected);
+      },
+      receiving: () => {
+        if (this.#link === link) this.#handle({ type: 'receiving' });
+      },
+      replies: (replies: readonly Reply[]) => {
+        if (this.#link === link) this.#handle({ type: 'replies', replies });
+      },
+    });
+    this.#link = link;
+  }
+
+  #connected(endpoint: string, welcome: Welcome): void {
+    const { name, nodeId, clusterId } = welcome;
+    this.#peer = { endpoint, name, nodeId, clusterId };
+    this.#handle({ type: 'connected', welcome });
+    this.#onPeer?.();
+  }
+
+  #lost(reason: string, rejected: boolean): void {
+    this.#link = null;
+    this.#peer = null;
+    this.#handle({ type: 'lost', reason, rejected });
+    this.#onLost?.(reason, rejected);
+  }
+
+  #hangUp(): void {
+    const link = this.#link;
+    this.#link = null;
+    this.#peer = null;
+    link?.close();
+  }
+
+  #closed(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    // `#arm` sets a timer only for a time before this, so from now on it sets none.
+    this.#timerAt = -Infinity;
+    this.#transport.close?.();
+    for (const resolve of this.#onClosed) resolve();
+    this.#onClosed = [];
+  }
+}
+
+/**
+ * The error for a call whose signal was aborted before the call. If the call repeats a write, an earlier attempt may
+ * have been carried out.
+ */
+function neverSent(requestId: RequestId | null): RelevoError {
+  const why = 'the call was cancelled before it was sent';
+  if (requestId === null || requestId === ONCE) {
+    return new RelevoError('cancelled', 'not-done', `${why}; nothing happened: try again`);
+  }
+  const text = `${why}; whether the write happened earlier is not known: repeat it under its request id`;
+  return new RelevoError('cancelled', 'unknown', text, requestIdText(requestId));
+}
+
+/** Throws a TypeError for a time that no timer can measure. */
+function checkTimeout(ms: number): void {
+  if (Number.isFinite(ms) && ms >= 0 && ms < 2 ** 31) return;
+  throw new TypeError(`timeoutMs is ${String(ms)}; expected milliseconds, and at most 24 days`);
+}

@@ -1,0 +1,206 @@
+/**
+ * Checks arguments at run time, because JavaScript, a cast or a spread can pass anything. A field that is dropped silently may be the
+ * condition of a write. `signatures.ts` has the tables. A schema library would copy each argument, on every call.
+ */
+import { escapeControl } from '../../../core/text/safe-text.js';
+import { nearest } from '../../../core/text/nearest.js';
+
+/**
+ * Returns null for a right value. Otherwise it returns the text that follows the name of the value, such as `.ttl has to be ...`.
+ * It names the type of a wrong value, because the value itself may be a secret.
+ */
+export interface Check<Value, Names = keyof NonNullable<Value>> {
+  (value: unknown): string | null;
+  /** Never set. It makes the compiler accept the check only for exactly this type, with exactly these fields. */
+  readonly type?: (value: Value, names: Names) => [Value, Names];
+}
+
+type AnyCheck = (value: unknown) => string | null;
+type Given = Readonly<Record<string, unknown>>;
+
+/** One check for each field of an object, or for each parameter. */
+export type Checks<Type> = { readonly [Name in keyof Type]-?: Check<Type[Name]> };
+
+export function is<Value>(expected: string, holds: (value: unknown) => boolean): Check<Value> {
+  return (value) => (holds(value) ? null : wrongType(expected, value));
+}
+
+export function numeric(expected: string, holds: (value: number) => boolean): Check<number> {
+  return (value) => {
+    if (typeof value !== 'number') return wrongType(expected, value);
+    return holds(value) ? null : ` has to be ${expected}, not ${value}`;
+  };
+}
+
+export function oneOf<const Word extends string>(...words: Word[]): Check<Word> {
+  return (value) => {
+    if (words.includes(value as Word)) return null;
+    const hint = typeof value === 'string' ? suggestion(value, words) : '';
+    return ` has to be one of ${words.join(', ')}${hint}`;
+  };
+}
+
+export function optional<Value>(check: Check<Value>): Check<Value | undefined> {
+  return (value) => (value === undefined ? null : check(value));
+}
+
+export function listOf<Item>(check: Check<Item>): Check<readonly Item[]> {
+  return (value) => {
+    if (!Array.isArray(value)) return wrongType('an array', value);
+    for (let at = 0; at < value.length; at++) {
+      const problem = check(value[at]);
+      if (problem !== null) return `[${at}]${problem}`;
+    }
+    return null;
+  };
+}
+
+/** An object with these fields and no others. `together` checks their combination, after each of them is right. */
+export function object<Type>(
+  fields: Checks<Type>,
+  together?: (value: Type) => string | null,
+): Check<Type> {
+  const entries = Object.entries<AnyCheck>(fields).map(([name, check]) => ({ name, check }));
+  const names = Object.keys(fields);
+  return (value) => {
+    if (!isObject(value)) return wrongType(`an object { ${names.join(', ')} }`, value);
+    for (const name in value) {
+      if (names.includes(name)) continue;
+      const hint = suggestion(name, names) || `; its fields are ${names.join(', ')}`;
+      return ` has no field ${escapeControl(name)}${hint}`;
+    }
+    for (const { name, check } of entries) {
+      const problem = check(value[name]);
+      if (problem !== null) return `.${name}${problem}`;
+    }
+    return together?.(value as Type) ?? null;
+  };
+}
+
+/** Objects whose field `tag` says which check applies. */
+export function variants<Type extends Record<Tag, string>, Tag extends string>(
+  tag: Tag,
+  checks: Readonly<Record<Type[Tag], AnyCheck>>,
+): Check<Type> {
+  const checkTag = oneOf(...Object.keys(checks));
+  return (value) => {
+    if (!isObject(value)) return wrongType('an object', value);
+    const problem = checkTag(value[tag]);
+    return problem === null ? checks[value[tag] as Type[Tag]](value) : `.${tag}${problem}`;
+  };
+}
+
+/** A Map, or a promise that lacks its `await`, has no fields. It must not count as an empty object. */
+export function isObject(value: unknown): value is Given {
+  return Object.prototype.toString.call(value) === '[object Object]';
+}
+
+function wrongType(expected: string, value: unknown): string {
+  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  const type = value === null ? 'null' : typeof value === 'object' ? tag : typeof value;
+  return ` has to be ${expected}, not ${type}`;
+}
+
+/** Our names, and what etcd's API and its clients call them: in lower case, and without `_` and `-`. */
+const OTHER_NAMES: Readonly<Record<string, string>> = {
+  compares: 'if when conditions',
+  success: 'then',
+  failure: 'else',
+  end: 'rangeend',
+  returnPrevious: 'prevkv previous',
+  previous: 'prevkv returnprevious',
+  keepLease: 'ignorelease',
+  lease: 'id',
+  from: 'startrevision revision rev',
+  only: 'filters',
+  consistency: 'serializable stale',
+  stale: 'serializable',
+  sortBy: 'sorttarget',
+  descending: 'sortorder',
+  number: 'version createrevision modrevision lease value',
+  timeoutMs: 'deadline dialtimeout',
+  user: 'auth password',
+  name: 'username',
+  tls: 'credentials ssl',
+  authority: 'ca cacert rootcertificate',
+  certificate: 'certchain',
+  key: 'privatekey',
+  range: 'get',
+  equal: '= ==',
+  'not-equal': '!=',
+  greater: '>',
+  less: '<',
+};
+
+function suggestion(given: string, names: readonly string[]): string {
+  const plain = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
+  const word = plain(given);
+  const near = nearest(word, names.map(plain));
+  const found =
+    names.find((name) => OTHER_NAMES[name]?.split(' ').includes(word)) ??
+    names.find((name) => plain(name) === near) ??
+    names.find((name) => word.startsWith(plain(name)) || (word && plain(name).startsWith(word)));
+  if (found === undefined) return '';
+  // A caller who only renames `ttlMs` would get a thousand times the time.
+  return `; did you mean ${found}${found === 'ttl' ? ', in seconds' : ''}?`;
+}
+
+export interface Signature<Parameters = readonly AnyCheck[], IsAsync = boolean> {
+  /** The names of the parameters, such as `key, options`. */
+  readonly names: string;
+  readonly checks: Parameters;
+  readonly isAsync: IsAsync;
+}
+
+const signature =
+  <IsAsync extends boolean>(isAsync: IsAsync) =>
+  <Parameters extends readonly AnyCheck[]>(
+    names: string,
+    ...checks: Parameters
+  ): Signature<Parameters, IsAsync> => ({ names, checks, isAsync });
+
+/** The signature of a method that returns a promise. */
+export const rejects = signature(true);
+/** The signature of any other method. */
+export const throws = signature(false);
+
+type Signatures<Owner> = {
+  readonly [
+    Name in keyof Owner & string as Owner[Name] extends (...args: never) => unknown ? Name : never
+  ]: Owner[Name] extends (...args: infer Parameters) => infer Result
+    ? Signature<Checks<Parameters>, Result extends Promise<unknown> ? true : false>
+    : never;
+};
+
+type Method = (this: unknown, ...args: unknown[]) => unknown;
+
+/**
+ * Replaces each method of `owner` with one that first checks its arguments, and fails with a `TypeError`. The compiler demands a
+ * signature for each method of the type `Owner`, with the types of its parameters.
+ */
+export function checkArguments<Owner>(owner: Owner, signatures: NoInfer<Signatures<Owner>>): Owner {
+  const methods = owner as Record<string, Method>;
+  for (const [name, each] of Object.entries(signatures as Record<string, Signature>)) {
+    const method = methods[name] as Method;
+    const checked: Method = function (...args) {
+      const problem = problemOf(each, args);
+      if (problem === null) return method.apply(this, args);
+      const error = new TypeError(`${name}(${each.names}): ${problem}`);
+      if (each.isAsync) return Promise.reject(error);
+      throw error;
+    };
+    methods[name] = Object.defineProperty(checked, 'length', { value: method.length });
+  }
+  return owner;
+}
+
+function problemOf({ names, checks }: Signature, args: readonly unknown[]): string | null {
+  for (let at = 0; at < checks.length; at++) {
+    const problem = (checks[at] as AnyCheck)(args[at]);
+    if (problem !== null) return `${names.split(', ')[at] ?? ''}${problem}`;
+  }
+  for (let at = checks.length; at < args.length; at++) {
+    if (args[at] !== undefined) return `it got ${args.length} arguments, which are too many`;
+  }
+  return null;
+}

@@ -1,0 +1,53 @@
+/** Parses addresses as people write them. */
+import { escapeControl, withoutSecrets } from '../../../core/text/safe-text.js';
+
+const LOOPBACK = '127.0.0.1';
+/** etcd's port for clients, and that of a proxy. */
+const USUAL_PORT = '2379';
+
+export interface Endpoints {
+  /** Each as `host:port`. */
+  readonly addresses: readonly string[];
+  /** What the URLs among them say; null: there is none. */
+  readonly scheme: 'http' | 'https' | null;
+}
+
+/**
+ * Accepts `host:port`, only a port for this machine, or a URL with `http` or `https`. Several are separated by commas, or given as a
+ * list. Throws a TypeError that names the wrong one.
+ */
+export function parseEndpoints(endpoints: string | readonly string[]): Endpoints {
+  const given: unknown = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
+  if (!Array.isArray(given) || given.length === 0 || !given.every(isText)) {
+    throw new TypeError("give at least one endpoint as text, such as '127.0.0.1:2379'");
+  }
+  const texts = given.map((text) => text.trim());
+  const [isPlain, isSecure] = [/^http:\/\//, /^https:\/\//].map((scheme) =>
+    texts.some((text) => scheme.test(text)),
+  );
+  if (isPlain && isSecure) throw new TypeError('the endpoints mix http and https; use one of them');
+  return {
+    addresses: texts.map((text) => addressOf(text, texts)),
+    scheme: isSecure ? 'https' : isPlain ? 'http' : null,
+  };
+}
+
+const isText = (value: unknown): value is string => typeof value === 'string';
+
+const HOST = String.raw`(\[[^\]]+\]|[^\s/:@?#]+)`;
+const URL_FORM = new RegExp(String.raw`^https?://${HOST}(?::(\d{1,5}))?/?$`);
+const ADDRESS_FORM = new RegExp(String.raw`^(?:${HOST}:)?(\d{1,5})$`);
+
+function addressOf(text: string, all: readonly string[]): string {
+  const match = URL_FORM.exec(text) ?? ADDRESS_FORM.exec(text);
+  const [, host = LOOPBACK, port = USUAL_PORT] = match ?? [];
+  if (match === null || Number(port) < 1 || Number(port) > 65_535) {
+    const shown = escapeControl(
+      withoutSecrets(all.some((each) => each.includes('@')) ? all.join(',') : text),
+    );
+    throw new TypeError(
+      `invalid endpoint '${shown}'; expected host:port, https://host:port, or a port from 1 to 65535`,
+    );
+  }
+  return `${host}:${port}`;
+}

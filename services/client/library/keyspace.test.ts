@@ -1,0 +1,108 @@
+/** Namespaces, JSON values, and how results are printed. */
+import { inspect } from 'node:util';
+import { MemoryNode } from '../cli/testing/memory-node.js';
+import { Relevo, type Change, type Keys, type KeySelector, type Pair } from '../index.js';
+
+let relevo: Relevo;
+
+beforeEach(async () => {
+  relevo = await Relevo.over(new MemoryNode(), ['memory']);
+});
+
+afterEach(() => relevo[Symbol.asyncDispose]());
+
+const keysOf = (pairs: readonly Pair[]): unknown[] => pairs.map(({ keyText }) => keyText);
+const keysIn = async (keys: Keys, selector: KeySelector = { all: true }): Promise<unknown[]> =>
+  keysOf((await keys.range(selector)).pairs);
+
+async function firstChange(keys: Keys, from: number): Promise<Change | undefined> {
+  for await (const { changes } of keys.watch({ all: true }, { from, previous: true })) {
+    if (changes.length > 0) return changes[0];
+  }
+  return undefined;
+}
+
+describe('a namespace', () => {
+  beforeEach(async () => {
+    for (const key of ['a', 'ñ/1', 'ñ/2', 'ñ0']) await relevo.put(key, 'old');
+  });
+
+  test.each<[KeySelector, string[]]>([
+    [{ all: true }, ['1', '2']],
+    [{ prefix: '' }, ['1', '2']],
+    [{ key: '1' }, ['1']],
+    [{ key: '', end: '2' }, ['1']],
+    [{ key: '2', end: '\0' }, ['2']],
+  ])('reads and deletes only its own keys: %j', async (selector, keys) => {
+    const inner = relevo.namespace('ñ/');
+    expect(await keysIn(inner, selector)).toEqual(keys);
+    const { results } = await inner.txn({
+      compares: [{ ...selector, target: 'value', result: 'equal', value: 'old' }],
+      success: [{ kind: 'txn', success: [{ kind: 'delete', ...selector, returnPrevious: true }] }],
+    });
+    const previous = keys.map((keyText) => ({ keyText }));
+    expect(results).toMatchObject([{ results: [{ previous }] }]);
+    expect(await keysIn(relevo)).toHaveLength(4 - keys.length);
+  });
+
+  test('shows no prefix in any result', async () => {
+    const inner = relevo.namespace('ñ').namespace('/');
+    const put = await inner.put('1', 'new', { returnPrevious: true });
+    const deletion = await inner.delete('1', { returnPrevious: true });
+    const parts: Pair[] = [];
+    await inner.range({ all: true }, { onPart: ({ pairs }) => void parts.push(...pairs) });
+    const one = { keyText: '1' };
+    expect([put.previous, ...deletion.previous]).toMatchObject([one, one]);
+    expect([await inner.get('2'), ...parts]).toMatchObject([{ keyText: '2' }, { keyText: '2' }]);
+    expect(await firstChange(inner, deletion.revision)).toMatchObject({ ...one, previous: one });
+    expect((await inner.history('1')).changes).toMatchObject([{ pair: one }, { pair: one }, one]);
+  });
+
+  test('has its own locks', async () => {
+    const inner = relevo.namespace('ñ/');
+    const held = await inner.lock('job');
+    expect(await relevo.tryLock('ñ/job')).toBeNull();
+    expect(await relevo.tryLock('job')).not.toBeNull();
+    expect((await inner.txn({ compares: [held.isOwner] })).succeeded).toBe(true);
+  });
+});
+
+test('JSON values come back as they were', async () => {
+  await relevo.putJson('a', { port: 25, tags: ['é'] });
+  await relevo.putJson('null', null);
+  await relevo.put('text', 'hello');
+  expect(await relevo.getJson('a')).toEqual({ port: 25, tags: ['é'] });
+  expect([await relevo.getJson('null'), await relevo.getJson('none')]).toEqual([null, undefined]);
+  await expect(relevo.getJson('text')).rejects.toThrow('the value of the key "text" is no JSON');
+  await expect(relevo.putJson('a', undefined)).rejects.toThrow(/undefined is no JSON/);
+});
+
+test('a range can be sorted', async () => {
+  for (const key of ['b', 'c', 'a']) await relevo.put(key, '');
+  const { pairs } = await relevo.range({ all: true }, { sortBy: 'create', descending: true });
+  expect(keysOf(pairs)).toEqual(['a', 'c', 'b']);
+});
+
+test('pairs and events are printed as text, or in base64', async () => {
+  const { lease } = await relevo.lease.grant(60, { lease: 2n ** 60n });
+  await relevo.put('a', new Uint8Array([255]), { lease });
+  const { revision } = await relevo.delete('a');
+  const change = await firstChange(relevo, revision);
+  expect(JSON.parse(JSON.stringify(change))).toMatchObject({
+    kind: 'delete',
+    key: 'a',
+    previous: { key: 'a', value64: '/w==', version: 1, lease: '1152921504606846976' },
+  });
+  expect(inspect(change)).toMatch(/key: 'a',[^]*value64: '\/w=='/);
+});
+
+test.each<[() => Promise<unknown>, string]>([
+  [() => relevo.range('jobs/' as never), '{ prefix: "jobs/" }'],
+  [() => relevo.delete({ all: false } as never), '{ all: true }'],
+  [() => relevo.delete({ key: 'a', prefix: '' }), 'one of'],
+  [() => relevo.range({ all: true }, { limit: -1 }), 'limit has to be'],
+  [() => relevo.range({ all: true }, { sortBy: 'age' as never }), 'sortBy has to be'],
+  [() => relevo.put('a', {} as never), 'putJson'],
+])('a wrong argument is explained: %#', async (call, text) => {
+  await expect(call()).rejects.toThrow(text);
+});

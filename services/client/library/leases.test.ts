@@ -1,0 +1,79 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { MemoryNode } from '../cli/testing/memory-node.js';
+import { Relevo, RelevoError } from '../index.js';
+
+async function connected(): Promise<{ relevo: Relevo; node: MemoryNode }> {
+  const node = new MemoryNode();
+  return { node, relevo: await Relevo.over(node, ['memory']) };
+}
+
+test('a lease is kept alive until its client stops', async () => {
+  const { relevo, node } = await connected();
+  const { lease } = await relevo.lease.grant(1);
+  const before = node.requests.length;
+  const kept = relevo.lease.keepAlive(lease);
+  while (node.requests.length - before < 2) await pause(5);
+  kept.stop();
+  await expect(kept.ended).resolves.toBeNull();
+  expect(node.requests.length - before).toBe(2);
+  await relevo.close();
+});
+
+test('after a slow answer, the next keep-alive does not wait for a whole pause', async () => {
+  const { relevo } = await connected();
+  let sent = 0;
+  // Slower than a third of the time to live, which the answer gives as 3 s.
+  relevo.lease.keepAliveOnce = async () => {
+    sent += 1;
+    if (sent === 1) await pause(1_100);
+    return 3;
+  };
+  const kept = relevo.lease.keepAlive(1);
+  // Timers fire in the order of their ends, however slow the machine is.
+  await pause(1_100);
+  await pause(500);
+  kept.stop();
+  expect(sent).toBeGreaterThan(1);
+  await relevo.close();
+});
+
+test('its loss is reported', async () => {
+  const { relevo } = await connected();
+  const { lease } = await relevo.lease.grant(1);
+  const kept = relevo.lease.keepAlive(lease);
+  await relevo.lease.revoke(lease);
+  const lost = await kept.ended;
+  expect(lost).toBeInstanceOf(RelevoError);
+  expect(lost).toMatchObject({ code: 'lease-not-found' });
+  await relevo.close();
+});
+
+test('a lease that nobody can renew is lost when its time has passed', async () => {
+  const { relevo, node } = await connected();
+  const { lease } = await relevo.lease.grant(1);
+  const kept = relevo.lease.keepAlive(lease);
+  await relevo.lease.keepAliveOnce(lease);
+  node.deaf = true;
+  const startedAt = performance.now();
+  await expect(kept.ended).resolves.toMatchObject({ code: 'timeout' });
+  // Far below the 30 s that the client waits while it does not know the lease's time.
+  expect(performance.now() - startedAt).toBeLessThan(15_000);
+  await relevo.close(100);
+});
+
+test('a put attaches the key to a lease, and a ttl grants one for it', async () => {
+  const { relevo } = await connected();
+  const { lease } = await relevo.lease.grant(60);
+  await relevo.put('a', '1', { lease });
+  expect(await relevo.get('a')).toMatchObject({ lease });
+  const put = await relevo.put('b', '1', { ttl: 30 });
+  expect(await relevo.get('b')).toMatchObject({ lease: put.lease });
+  expect(await relevo.lease.list()).toEqual([
+    { lease, ttl: 60 },
+    { lease: put.lease, ttl: 30 },
+  ]);
+  await expect(relevo.put('b', '1', { ttl: 30, lease })).rejects.toBeInstanceOf(TypeError);
+  await expect(relevo.lease.grant(0.5)).rejects.toThrow(/whole number/);
+  expect(await relevo.lease.timeToLive(999)).toBeNull();
+  await relevo.close();
+});

@@ -1,0 +1,130 @@
+/** Leases: keys with a time to live. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { LeaseDescription } from '../../../proto/generated/messages.js';
+import { callMethod, wholeRead } from './call-method.js';
+import { type Calls, TIMER_MS_MAX } from './calls.js';
+import { checkArguments } from './checks.js';
+import { RelevoError } from './error.js';
+import { keysOfLease } from './large-responses.js';
+import { leaseIdOf } from './requests.js';
+import { LEASE_SIGNATURES } from './signatures.js';
+import type {
+  CallOptions,
+  GrantOptions,
+  KeptAlive,
+  Lease,
+  LeaseGranted,
+  LeaseId,
+  LeaseStatus,
+  WriteOptions,
+  Written,
+} from './types.js';
+
+/** A lease is kept alive three times in its time to live, so that two attempts may fail. */
+const ATTEMPTS_PER_TERM = 3;
+const RETRY_MS = 200;
+/** How long the first keep-alive may take. Until then, the time to live is not known. */
+const FIRST_MS = 30_000;
+
+/** Keys that are attached to a lease are deleted when it ends: after its time to live without a keep-alive, or earlier. */
+export type Leases = Pick<LeaseCalls, keyof LeaseCalls>;
+
+export class LeaseCalls {
+  static {
+    checkArguments(this.prototype, LEASE_SIGNATURES);
+  }
+
+  readonly #calls: Calls;
+
+  /** @internal */
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** `ttl`: seconds. */
+  async grant(ttl: number, options: GrantOptions = {}): Promise<LeaseGranted> {
+    const request = { TTL: ttl, ID: leaseIdOf(options.lease ?? 0) };
+    const { response, written } = await callMethod(this.#calls, 'LeaseGrant', request, options);
+    return { ...written, lease: response.ID, ttl: response.TTL };
+  }
+
+  /** Deletes its keys, all in one revision. */
+  async revoke(lease: LeaseId, options: WriteOptions = {}): Promise<Written> {
+    const request = { ID: leaseIdOf(lease) };
+    return (await callMethod(this.#calls, 'LeaseRevoke', request, options)).written;
+  }
+
+  /** Gives the lease its full time again, and returns it. Rejects with the code `lease-not-found` if it has ended. */
+  async keepAliveOnce(lease: LeaseId, options: CallOptions = {}): Promise<number> {
+    const request = { ID: leaseIdOf(lease) };
+    const { response } = await callMethod(this.#calls, 'LeaseKeepAlive', request, options);
+    if (response.TTL > 0) return response.TTL;
+    const text = `lease ${lease} has expired or was revoked; grant a new one`;
+    throw new RelevoError('lease-not-found', 'refused', text);
+  }
+
+  /** Keeps the lease alive until `stop` is called or it is lost. `leftMs`: it counts as lost if the first keep-alive takes longer. */
+  keepAlive(lease: LeaseId, leftMs = FIRST_MS): KeptAlive {
+    const stopping = new AbortController();
+    const ended = this.#keep(leaseIdOf(lease), leftMs, stopping.signal);
+    const stop = (): void => stopping.abort();
+    return { ended, stop, [Symbol.dispose]: stop };
+  }
+
+  /** Returns why the lease was lost; null if the caller stopped. */
+  async #keep(lease: LeaseId, leftMs: number, signal: AbortSignal): Promise<RelevoError | null> {
+    const isStopped = (): boolean => signal.aborted;
+    let aliveUntil = performance.now() + leftMs;
+    while (!isStopped()) {
+      const sentAt = performance.now();
+      let pauseMs = RETRY_MS;
+      try {
+        const timeoutMs = Math.min(TIMER_MS_MAX, Math.max(1, Math.ceil(aliveUntil - sentAt)));
+        const ttlMs = (await this.keepAliveOnce(lease, { timeoutMs, signal })) * 1_000;
+        // The lease lives at least so long from the time of the request.
+        aliveUntil = sentAt + ttlMs;
+        // After a slow answer, a whole pause could outlast the lease, and its loss would be reported late.
+        pauseMs = Math.max(0, sentAt + ttlMs / ATTEMPTS_PER_TERM - performance.now());
+      } catch (error) {
+        if (isStopped()) break;
+        if (!(error instanceof RelevoError)) throw error;
+        const isOver = performance.now() + RETRY_MS >= aliveUntil;
+        if (isOver || error.outcome === 'refused' || error.code === 'closed') return error;
+      }
+      // Even a timer of 0 ms costs a turn of the event loop, which a busy program makes long.
+      if (pauseMs > 0) await pause(pauseMs, signal);
+    }
+    return null;
+  }
+
+  /** Null: the lease has ended. */
+  async timeToLive(
+    lease: LeaseId,
+    options: CallOptions & { readonly keys?: boolean } = {},
+  ): Promise<LeaseStatus | null> {
+    const ID = leaseIdOf(lease);
+    // The keys come first, so that a lease that ends meanwhile is not shown with some of them.
+    const found = options.keys ? await keysOfLease(ID, wholeRead(this.#calls, options)) : [];
+    const { response } = await callMethod(this.#calls, 'LeaseTimeToLive', { ID }, options);
+    if (response.TTL < 0) return null;
+    const keys = found.map((key) => new Uint8Array(key));
+    return { lease: response.ID, ttl: response.TTL, grantedTtl: response.grantedTTL, keys };
+  }
+
+  /** In the order in which they were granted. */
+  async list(options: CallOptions = {}): Promise<readonly Lease[]> {
+    const leases: LeaseDescription[] = [];
+    for (let more = true; more;) {
+      const request = { after: leases.at(-1) };
+      const { response } = await callMethod(this.#calls, 'ListLeases', request, options);
+      leases.push(...response.leases);
+      more = response.more;
+    }
+    return leases.map(({ lease, ttl }) => ({ lease, ttl }));
+  }
+}
+
+/** Ends early when the signal is aborted. A timer can't wait as long as any lease, and an earlier keep-alive does no harm. */
+function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return sleep(Math.min(ms, TIMER_MS_MAX), undefined, { signal }).catch(() => undefined);
+}

@@ -1,0 +1,79 @@
+import {
+  emptyReply,
+  failure,
+  NO_BYTES,
+  Outcome,
+  RequestKind,
+  type Reply,
+  type Request,
+} from '../../../core/session/frames.js';
+import { encode } from '../../../core/protobuf/index.js';
+import { AuthenticateResponse, PutResponse } from '../../../proto/generated/messages.js';
+import { Relevo, type Transport } from '../index.js';
+
+const WELCOME = {
+  protocol: 1,
+  clusterId: 'test',
+  name: 'proxy',
+  nodeId: 0,
+  requestsMax: 100,
+  bytesMax: 100_000,
+  sessionTimeoutMs: 60_000,
+  release: '',
+};
+
+const header = { revision: 2 };
+
+const ok = ({ id }: Request, payload: Uint8Array = NO_BYTES): Reply => ({
+  ...emptyReply(id, Outcome.ok),
+  session: 7,
+  payload,
+});
+
+/** Connects to a proxy at which the first login has ended when a write arrives. It accepts `loginsMax` logins. */
+async function connect(outcome: Outcome, loginsMax: number) {
+  const writes: Request[] = [];
+  let logins = 0;
+  const answer = (request: Request): Reply => {
+    if (request.kind === RequestKind.login) {
+      if (++logins > loginsMax) return failure(request.id, Outcome.refused, 'login-failed', '');
+      return ok(request, encode(AuthenticateResponse, { header, token: `token ${logins}` }));
+    }
+    if (request.kind !== RequestKind.write) return ok(request);
+    writes.push(request);
+    if (request.caller?.token === 'token 1')
+      return failure(request.id, outcome, 'login-expired', '');
+    return ok(request, encode(PutResponse, { header }));
+  };
+  const transport: Transport = {
+    dial: (_, events) => {
+      setImmediate(() => events.connected(WELCOME));
+      return {
+        send: (requests) => void setImmediate(() => events.replies(requests.map(answer))),
+        close: () => undefined,
+      };
+    },
+  };
+  const relevo = await Relevo.over(transport, ['proxy'], { user: { name: 'ada', password: 'pw' } });
+  return { relevo, writes };
+}
+
+test.each([
+  ['may have happened keeps its number', Outcome.unknown, [1, 1]],
+  ['was refused gets a new number', Outcome.refused, [1, 2]],
+])('after a new login, a write that %s', async (_, outcome, sequences) => {
+  const { relevo, writes } = await connect(outcome, 2);
+  await relevo.put('a', '1');
+  await relevo.close();
+  expect(writes.map(({ sequence }) => sequence)).toEqual(sequences);
+  expect(writes.map(({ caller }) => caller?.token)).toEqual(['token 1', 'token 2']);
+});
+
+test('a write that may have happened is not called refused if the new login fails', async () => {
+  const { relevo } = await connect(Outcome.unknown, 1);
+  await expect(relevo.put('a', '1')).rejects.toMatchObject({
+    outcome: 'unknown',
+    requestId: '7:1',
+  });
+  await relevo.close();
+});

@@ -1,0 +1,73 @@
+/** Logs a user in, and again if the login has ended. */
+import { ANONYMOUS } from '../../../core/session/frames.js';
+import { callMethod } from './call-method.js';
+import { DEFAULT_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
+import type { RequestId } from '../core/session-types.js';
+import { RelevoError } from './error.js';
+import { parseRequestId } from './results.js';
+import type { User } from './types.js';
+
+/** Explicitly no login, so that `Calls` adds none. */
+const WITHOUT_LOGIN: CallSettings = { ...DEFAULT_CALL, caller: ANONYMOUS };
+
+const LOGGED_OUT: ReadonlySet<string> = new Set(['not-authenticated', 'login-expired']);
+
+/**
+ * Resolves with the token of a new login; undefined: authentication is not enabled. Rejects with a RelevoError, which has the
+ * code `login-failed` if the name or the password is wrong.
+ */
+export async function logIn(
+  calls: Calls,
+  user: User,
+  settings: CallSettings,
+): Promise<string | undefined> {
+  try {
+    return (await callMethod(calls, 'Authenticate', user, {}, settings)).response.token;
+  } catch (error) {
+    if (error instanceof RelevoError && error.code === 'auth-disabled') return undefined;
+    throw error;
+  }
+}
+
+export class Login implements UserLogin {
+  readonly #user: User;
+  readonly #calls: Calls;
+  token: string | undefined;
+  #renewing: Promise<void> | null = null;
+
+  constructor(user: User, calls: Calls) {
+    this.#user = user;
+    this.#calls = calls;
+  }
+
+  /** Rejects with the code `login-failed` if the name or the password is wrong. */
+  renew(): Promise<void> {
+    this.#renewing ??= logIn(this.#calls, this.#user, WITHOUT_LOGIN)
+      .then((token) => void (this.token = token))
+      .finally(() => (this.#renewing = null));
+    return this.#renewing;
+  }
+
+  async with<Result>(
+    send: (token: string | undefined, requestId: RequestId | null) => Promise<Result>,
+    loginsMax: number,
+  ): Promise<Result> {
+    let requestId: RequestId | null = null;
+    for (let logins = 0; ; logins++) {
+      const { token } = this;
+      try {
+        return await send(token, requestId);
+      } catch (error) {
+        if (!(error instanceof RelevoError) || !LOGGED_OUT.has(error.code)) throw error;
+        // An earlier attempt may have been carried out. Then only its id keeps the write from happening twice.
+        const isUnknown = error.outcome === 'unknown';
+        if (logins >= loginsMax || (isUnknown && !error.requestId)) throw error;
+        if (isUnknown) requestId = parseRequestId(error.requestId ?? '');
+        if (this.token !== token) continue;
+        await this.renew().catch((failure: unknown) => {
+          throw isUnknown ? error : failure;
+        });
+      }
+    }
+  }
+}

@@ -1,0 +1,152 @@
+/** Locks and elections of the library. */
+import { once } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { MemoryNode } from '../cli/testing/memory-node.js';
+import { Relevo, type Ownership } from '../index.js';
+
+let node: MemoryNode;
+let relevo: Relevo;
+
+beforeEach(async () => {
+  node = new MemoryNode();
+  relevo = await Relevo.over(node, ['memory']);
+});
+
+afterEach(() => relevo.close(100));
+
+const candidates = async (): Promise<number> => (await relevo.range({ prefix: 'job/' })).count;
+
+async function untilCandidates(count: number): Promise<void> {
+  while ((await candidates()) !== count) await nextTurn();
+}
+
+async function reasonOf({ signal }: Ownership): Promise<unknown> {
+  if (!signal.aborted) await once(signal, 'abort');
+  return signal.reason;
+}
+
+describe('a lock', () => {
+  test('goes to one caller at a time, in their order, with growing revisions', async () => {
+    const first = await relevo.lock('job');
+    const owners: string[] = [];
+    const turns: Promise<number>[] = [];
+    for (const name of ['b', 'c', 'd']) {
+      const turn = async (): Promise<number> => {
+        const held = await relevo.lock('job');
+        owners.push(name);
+        await relevo.get('anything');
+        owners.push(name);
+        await held[Symbol.asyncDispose]();
+        return held.revision;
+      };
+      turns.push(turn());
+      await untilCandidates(turns.length + 1);
+    }
+    expect(owners).toEqual([]);
+    await first.release();
+    const revisions = [first.revision, ...(await Promise.all(turns))];
+    expect(owners.join('')).toBe('bbccdd');
+    expect(revisions).toEqual([...new Set(revisions)].sort((a, b) => a - b));
+    expect([await candidates(), await relevo.lease.list()]).toEqual([0, []]);
+  });
+
+  test("has the key of etcd's recipe", async () => {
+    const { key, lease, revision } = await relevo.lock('job');
+    expect(key).toBe(`job/${lease.toString(16)}`);
+    expect(await relevo.get(key)).toMatchObject({ lease, createRevision: revision });
+  });
+
+  test('is not won when the candidate before gives up', async () => {
+    await relevo.lock('job');
+    const impatient = new AbortController();
+    const second = relevo.lock('job', { signal: impatient.signal });
+    await untilCandidates(2);
+    const third = relevo.lock('job', { timeoutMs: 500 });
+    await untilCandidates(3);
+    impatient.abort();
+    await expect(second).rejects.toMatchObject({ code: 'cancelled', outcome: 'not-done' });
+    await expect(third).rejects.toMatchObject({ code: 'timeout', outcome: 'not-done' });
+    expect(await candidates()).toBe(1);
+  });
+
+  test('is not won by a candidate whose key was deleted while it waited', async () => {
+    const first = await relevo.lock('job');
+    const second = relevo.lock('job');
+    await untilCandidates(2);
+    await relevo.delete({ prefix: 'job/' });
+    await expect(second).rejects.toMatchObject({ code: 'not-owner' });
+    expect(await reasonOf(first)).toMatchObject({ code: 'not-owner' });
+  });
+
+  test('can be tried without waiting, which leaves nothing behind', async () => {
+    const held = await relevo.tryLock('job');
+    expect([await relevo.tryLock('job'), await candidates()]).toEqual([null, 1]);
+    await held?.release();
+    await held?.release();
+    expect(await relevo.tryLock('job')).not.toBeNull();
+  });
+
+  test.each<[string, (held: Ownership) => unknown]>([
+    ['its lease is revoked', ({ lease }) => relevo.lease.revoke(lease)],
+    ['its key is deleted', ({ key }) => relevo.delete(key)],
+    ['no keep-alive is answered for its time to live', () => (node.deaf = true)],
+    ['the client is closed', () => relevo.close()],
+  ])('is lost when %s', async (_, end) => {
+    const held = await relevo.lock('job', { ttl: 1 });
+    expect(held.signal.aborted).toBe(false);
+    await end(held);
+    expect(await reasonOf(held)).toMatchObject({ code: 'not-owner' });
+  });
+
+  test('guards a transaction', async () => {
+    const held = await relevo.lock('job');
+    const write = async (): Promise<boolean> =>
+      (await relevo.txn({ compares: [held.isOwner] })).succeeded;
+    expect(await write()).toBe(true);
+    await held.release();
+    await relevo.lock('job');
+    expect(await write()).toBe(false);
+  });
+
+  test.each([Infinity, NaN, -1, 2 ** 31])(
+    'and any other call refuse the timeout %d',
+    async (timeoutMs) => {
+      const wrong = { name: 'TypeError', message: expect.stringContaining('timeoutMs') as string };
+      await expect(relevo.lock('job', { timeoutMs })).rejects.toMatchObject(wrong);
+      await expect(relevo.put('a', '1', { timeoutMs })).rejects.toMatchObject(wrong);
+      await expect(relevo.get('a', { timeoutMs })).rejects.toMatchObject(wrong);
+      await expect(Relevo.over(node, ['memory'], { timeoutMs })).rejects.toMatchObject(wrong);
+    },
+  );
+
+  test('needs a name', async () => {
+    await expect(relevo.lock('')).rejects.toThrow(/not empty/);
+    expect(await relevo.lease.list()).toEqual([]);
+  });
+});
+
+test('an election shows each leader, its values, and when there is none', async () => {
+  const election = relevo.election('job');
+  const stop = new AbortController();
+  const observed = election.observe({ signal: stop.signal });
+  const next = async (): Promise<unknown> => {
+    const { value } = await observed.next();
+    return value ? value.text : value;
+  };
+  expect(await next()).toBeNull();
+  const ada = await election.campaign('ada');
+  const waiting = election.campaign('bob');
+  expect(await next()).toBe('ada');
+  await untilCandidates(2);
+  await ada.proclaim('ada, ready');
+  expect([await next(), ada.signal.aborted]).toEqual(['ada, ready', false]);
+  await ada.release();
+  const bob = await waiting;
+  expect(await next()).toBe('bob');
+  await expect(ada.proclaim('again')).rejects.toMatchObject({ code: 'not-owner' });
+  expect(await election.leader()).toMatchObject({ text: 'bob', createRevision: bob.revision });
+  await bob.release();
+  expect(await next()).toBeNull();
+  stop.abort();
+  expect(await next()).toBeUndefined();
+});

@@ -1,0 +1,270 @@
+/** The library's API. Each method builds a request of etcd's API, calls `callMethod`, and shapes the response. */
+import { RangeResponse } from '../../../proto/generated/messages.js';
+import { AuthCalls, type Auth } from './auth.js';
+import { callAndRead, callMethod, callWithPairs } from './call-method.js';
+import { Calls, type MessageReader } from './calls.js';
+import { checkArguments } from './checks.js';
+import { SESSION_DEFAULTS } from '../core/session-types.js';
+import { parseEndpoints } from './endpoints.js';
+import { RelevoError } from './error.js';
+import { readHistory } from './history.js';
+import { Keyspace } from './keyspace.js';
+import { LeaseCalls, type Leases } from './leases.js';
+import { Login } from './login.js';
+import { Namespace } from './namespace.js';
+import {
+  bytesOf,
+  deleteRequest,
+  putRequest,
+  rangeRequest,
+  selectorOf,
+  txnRequest,
+} from './requests.js';
+import {
+  allPairs,
+  branchOf,
+  decodeResponse,
+  deletionOf,
+  firstPair,
+  getResult,
+  putResult,
+  putWithPrevious,
+  rangePart,
+} from './results.js';
+import { identityFor } from './security.js';
+import { CLIENT_SIGNATURES, CONNECT_SIGNATURES } from './signatures.js';
+import { networkTransport, type Transport } from './transport.js';
+import type {
+  ConnectOptions,
+  Data,
+  DeleteOptions,
+  DeleteResult,
+  GetResult,
+  HistoryOptions,
+  KeyHistory,
+  Keys,
+  KeySelector,
+  Pair,
+  Peer,
+  PutOptions,
+  PutResult,
+  RangeOptions,
+  RangeResult,
+  ReadOptions,
+  Txn,
+  TxnOptions,
+  TxnResult,
+  Watcher,
+  WatchOptions,
+} from './types.js';
+import { Watch } from './watch.js';
+
+const CLOSE_MS = 5_000;
+
+/** The public members of `Relevo`, for a function that takes any client. */
+export type RelevoClient = Pick<Relevo, keyof Relevo>;
+
+/**
+ * A client of one cluster. Calls that are in flight at the same time have no guaranteed order: await a call before you start
+ * the next one. All methods reject only with a `RelevoError`. The exception is a programming mistake, such as a key of a wrong
+ * type or an unknown option, which is a `TypeError`. Nothing is sent then.
+ */
+export class Relevo extends Keyspace implements Keys, AsyncDisposable {
+  static {
+    checkArguments<Omit<typeof Relevo, 'over'>>(this, CONNECT_SIGNATURES);
+    checkArguments<Omit<Relevo, keyof Keyspace>>(this.prototype, CLIENT_SIGNATURES);
+  }
+
+  readonly lease: Leases;
+  readonly auth: Auth;
+  readonly #calls: Calls;
+
+  private constructor(calls: Calls) {
+    super();
+    if (!(calls instanceof Calls)) {
+      throw new TypeError('instead of new Relevo(), write await Relevo.connect(endpoints)');
+    }
+    this.#calls = calls;
+    this.lease = new LeaseCalls(calls);
+    this.auth = new AuthCalls(calls);
+  }
+
+  /**
+   * Connects to one of the endpoints, which are proxies or nodes: `host:port`, a URL, or only a port for this machine. Several
+   * are given as a list, or separated by commas. The first one is tried first. When a connection breaks, the next one
+   * is tried. Rejects with a `RelevoError`, with a `TypeError` for a wrong endpoint, or with a `TlsProblem` for a wrong
+   * file.
+   */
+  static async connect(
+    endpoints: string | readonly string[],
+    options: ConnectOptions = {},
+  ): Promise<Relevo> {
+    const { addresses, scheme } = parseEndpoints(endpoints);
+    if (scheme === 'http' && options.tls !== undefined) {
+      throw new TypeError('the option tls does not fit an endpoint with http://; write https://');
+    }
+    const identity = identityFor(
+      addresses,
+      scheme === 'https' ? { tls: options.tls ?? {} } : options,
+    );
+    const { name = 'relevo client', clusterId = '' } = options;
+    return Relevo.over(networkTransport(name, clusterId, identity), addresses, options);
+  }
+
+  /**
+   * The same over another transport. `endpoints` are the addresses that it dials. `token`: a login that exists already.
+   *
+   * @internal
+   */
+  static async over(
+    transport: Transport,
+    endpoints: readonly string[],
+    options: Pick<ConnectOptions, 'timeoutMs' | 'signal' | 'user'> & {
+      readonly token?: string | undefined;
+    } = {},
+  ): Promise<Relevo> {
+    const timeoutMs = options.timeoutMs ?? SESSION_DEFAULTS.timeoutMs;
+    const calls = new Calls(endpoints, transport, timeoutMs);
+    await calls.connect(timeoutMs, options.signal);
+    const { token } = options;
+    if (token !== undefined) calls.login = { token, with: (send) => send(token, null) };
+    if (options.user !== undefined) {
+      const login = new Login(options.user, calls);
+      try {
+        await login.renew();
+      } catch (error) {
+        calls.abort();
+        throw error;
+      }
+      calls.login = login;
+    }
+    return new Relevo(calls);
+  }
+
+  /** The other side of the connection. Null while there is none. */
+  get peer(): Peer | null {
+    return this.#calls.peer;
+  }
+
+  /** The present login, for other programs that call this cluster for the same user; undefined: there is none. */
+  get token(): string | undefined {
+    return this.#calls.login?.token;
+  }
+
+  /** Writes one key. */
+  put(key: Data, value: Data, options: PutOptions = {}): Promise<PutResult> {
+    try {
+      if (options.ttl !== undefined) return this.#putFor(options.ttl, key, value, options);
+      const request = putRequest(key, value, options);
+      return options.returnPrevious === true
+        ? callWithPairs(this.#calls, 'Put', request, options).then(putWithPrevious)
+        : callAndRead(this.#calls, 'Put', request, options, putResult);
+    } catch (error) {
+      return rejection(error);
+    }
+  }
+
+  /** Reads one key. Null: it does not exist. */
+  get(key: Data, options: ReadOptions = {}): Promise<Pair | null> {
+    try {
+      const request = { key: bytesOf(key), revision: options.revision };
+      return callAndRead(this.#calls, 'Range', request, options, getResult);
+    } catch (error) {
+      return rejection(error);
+    }
+  }
+
+  /** The same, with the revision of the store and the node that answered. */
+  async getWithMeta(key: Data, options: ReadOptions = {}): Promise<GetResult> {
+    const request = { key: bytesOf(key), revision: options.revision };
+    const { response, written } = await callMethod(this.#calls, 'Range', request, options);
+    const { revision, servedBy, linearizable } = written;
+    return { revision, servedBy, linearizable, pair: firstPair(response) };
+  }
+
+  /** Reads keys, all at one revision. Without `sortBy`, they come in the order of their bytes. */
+  async range(selector: KeySelector, options: RangeOptions = {}): Promise<RangeResult> {
+    const { onPart } = options;
+    const onMessage: MessageReader = (message, isFirst) =>
+      onPart?.(rangePart(decodeResponse(RangeResponse, message), isFirst));
+    const { response, written, messages } = await callMethod(
+      this.#calls,
+      'Range',
+      rangeRequest(selector, options),
+      options,
+      onPart && { onMessage },
+    );
+    await onPart?.(rangePart(response, messages.length === 0));
+    const pairs = onPart === undefined ? allPairs(messages, response) : [];
+    const { revision, servedBy, linearizable } = written;
+    return { revision, servedBy, linearizable, pairs, more: response.more, count: response.count };
+  }
+
+  /** Deletes one key, or all selected keys in one revision. */
+  async delete(selector: Data | KeySelector, options: DeleteOptions = {}): Promise<DeleteResult> {
+    const request = deleteRequest(selectorOf(selector), options);
+    const { response, written } = await callWithPairs(this.#calls, 'DeleteRange', request, options);
+    return { ...written, ...deletionOf(response) };
+  }
+
+  /** Compares and carries out operations in one step. A transaction that can change nothing is a read. */
+  async txn(txn: Txn, options: TxnOptions = {}): Promise<TxnResult> {
+    const { response, written } = await callWithPairs(this.#calls, 'Txn', txnRequest(txn), options);
+    return { ...written, ...branchOf(response) };
+  }
+
+  /**
+   * The changes of some keys, as they happen: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. It goes on
+   * over lost nodes and connections: each change comes once, and in order. It ends with `break`, with its signal, or when
+   * the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more slowly than old revisions
+   * are removed (docs/decisions/history.md).
+   */
+  watch(selector: Data | KeySelector, options: WatchOptions = {}): Watcher {
+    return new Watch(this.#calls, selectorOf(selector), options);
+  }
+
+  /** All changes of one key that are not compacted yet. */
+  history(key: Data, options: HistoryOptions = {}): Promise<KeyHistory> {
+    const { timeoutMs, signal } = options;
+    const settings = {
+      ...(timeoutMs === undefined ? {} : { timeoutMs }),
+      ...(signal === undefined ? {} : { signal }),
+    };
+    return readHistory(this.#calls, key, () => this.getWithMeta(key, settings), options);
+  }
+
+  /** The keys with this prefix, as if they were all keys. It uses the connection of this client, and is no security boundary. */
+  namespace(prefix: Data): Namespace {
+    return new Namespace(this, prefix);
+  }
+
+  /** Waits for calls in flight (at most `timeoutMs`, default 5,000), ends the session, and closes the connection. */
+  close(timeoutMs: number = CLOSE_MS): Promise<void> {
+    return this.#calls.close(timeoutMs);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #putFor(ttl: number, key: Data, value: Data, options: PutOptions): Promise<PutResult> {
+    const { ttl: _, requestId, lease: named, keepLease, returnPrevious = false, ...rest } = options;
+    if (requestId !== undefined || named !== undefined || keepLease === true) {
+      throw new TypeError(
+        'a put with a ttl gets a new lease; leave out lease, keepLease and requestId',
+      );
+    }
+    const { lease } = await this.lease.grant(ttl, rest);
+    try {
+      return { ...(await this.put(key, value, { ...rest, returnPrevious, lease })), lease };
+    } catch (error) {
+      // If the outcome is unknown, the key may exist, and should live as long as it was meant to.
+      const isDone = error instanceof RelevoError && error.outcome === 'unknown';
+      if (!isDone) this.lease.revoke(lease).catch(() => undefined);
+      throw error;
+    }
+  }
+}
+
+const rejection = (error: unknown): Promise<never> =>
+  Promise.reject(error instanceof Error ? error : new Error(String(error)));

@@ -1,0 +1,154 @@
+/** Turns the arguments of the library's methods into etcd's requests. They have passed the checks of `signatures.ts`. */
+import type { NewRequest } from '../../../core/api/methods.js';
+import { int64Of, type Encodable } from '../../../core/protobuf/index.js';
+import {
+  CompareResult,
+  CompareTarget,
+  SortOrder,
+  SortTarget,
+  type Compare as WireCompare,
+  type RequestOp,
+} from '../../../proto/generated/messages.js';
+import type {
+  Compare,
+  Data,
+  DeleteOptions,
+  KeySelector,
+  LeaseId,
+  PutOptions,
+  RangeOptions,
+  Txn,
+  TxnOperation,
+} from './types.js';
+
+/** As the end of a range: no upper bound. As a key: the smallest possible key. */
+const ZERO_BYTE = new Uint8Array(1);
+
+/** Returns `data` for a bytes field of a request. ASCII text needs no copy, because it is a byte string already. */
+export function bytesOf(data: Data): Uint8Array | string {
+  return typeof data !== 'string' || Buffer.byteLength(data) === data.length
+    ? data
+    : Buffer.from(data);
+}
+
+export const leaseIdOf = (lease: LeaseId): LeaseId =>
+  typeof lease === 'bigint' ? int64Of(lease) : lease;
+
+export function selectorOf(keys: Data | KeySelector): KeySelector {
+  return typeof keys === 'string' || keys instanceof Uint8Array ? { key: keys } : keys;
+}
+
+/** The fields with which etcd's requests select keys. An empty `rangeEnd` means only `key` itself. */
+export function keysOf(selector: KeySelector): Record<'key' | 'rangeEnd', Uint8Array | string> {
+  if ('all' in selector) return { key: ZERO_BYTE, rangeEnd: ZERO_BYTE };
+  if ('prefix' in selector) {
+    const key = bytesOf(selector.prefix);
+    if (key.length === 0) return { key: ZERO_BYTE, rangeEnd: ZERO_BYTE };
+    return { key, rangeEnd: endOfPrefix(typeof key === 'string' ? Buffer.from(key) : key) };
+  }
+  const key = bytesOf(selector.key);
+  if (selector.end === undefined) return { key, rangeEnd: '' };
+  const rangeEnd = bytesOf(selector.end);
+  if (rangeEnd.length === 0) {
+    throw new TypeError("a range's end is empty; leave it out for the one key, or use a prefix");
+  }
+  return { key, rangeEnd };
+}
+
+/** The smallest key after all keys with this prefix. */
+export function endOfPrefix(prefix: Uint8Array): Uint8Array {
+  for (let at = prefix.length - 1; at >= 0; at -= 1) {
+    const byte = prefix[at] ?? 0xff;
+    if (byte === 0xff) continue;
+    // Not `slice`: on a Buffer it would return a view, and the next line would change the prefix.
+    const end = new Uint8Array(prefix.subarray(0, at + 1));
+    end[at] = byte + 1;
+    return end;
+  }
+  return ZERO_BYTE;
+}
+
+export function putRequest(key: Data, value: Data, options: PutOptions): NewRequest<'Put'> {
+  const { lease, returnPrevious, keepLease } = options;
+  return {
+    key: bytesOf(key),
+    value: bytesOf(value),
+    lease: lease === undefined ? 0 : leaseIdOf(lease),
+    prevKv: returnPrevious,
+    ignoreLease: keepLease,
+  };
+}
+
+export function rangeRequest(selector: KeySelector, options: RangeOptions): NewRequest<'Range'> {
+  const { keysOnly, countOnly, sortBy, descending } = options;
+  const ascending = sortBy === undefined ? SortOrder.NONE : SortOrder.ASCEND;
+  return {
+    ...keysOf(selector),
+    limit: options.limit,
+    revision: options.revision,
+    maxCreateRevision: options.maxCreateRevision,
+    keysOnly,
+    countOnly,
+    sortTarget: SORT_TARGETS[sortBy ?? 'key'],
+    sortOrder: descending === true ? SortOrder.DESCEND : ascending,
+  };
+}
+
+const SORT_TARGETS = {
+  key: SortTarget.KEY,
+  version: SortTarget.VERSION,
+  create: SortTarget.CREATE,
+  mod: SortTarget.MOD,
+  value: SortTarget.VALUE,
+};
+
+export function deleteRequest(
+  selector: KeySelector,
+  { returnPrevious }: DeleteOptions,
+): NewRequest<'DeleteRange'> {
+  return { ...keysOf(selector), prevKv: returnPrevious };
+}
+
+export function txnRequest({ compares = [], success = [], failure = [] }: Txn): NewRequest<'Txn'> {
+  return {
+    compare: compares.map(compareOf),
+    success: success.map(requestOpOf),
+    failure: failure.map(requestOpOf),
+  };
+}
+
+function requestOpOf(operation: TxnOperation): Encodable<RequestOp<Uint8Array>> {
+  switch (operation.kind) {
+    case 'put':
+      return { requestPut: putRequest(operation.key, operation.value, operation) };
+    case 'range':
+      return { requestRange: rangeRequest(operation, operation) };
+    case 'delete':
+      return { requestDeleteRange: deleteRequest(operation, operation) };
+    case 'txn':
+      return { requestTxn: txnRequest(operation) };
+  }
+}
+
+const RESULTS = {
+  equal: CompareResult.EQUAL,
+  'not-equal': CompareResult.NOT_EQUAL,
+  greater: CompareResult.GREATER,
+  less: CompareResult.LESS,
+};
+
+function compareOf(compare: Compare): Encodable<WireCompare<Uint8Array>> {
+  const common = { ...keysOf(compare), result: RESULTS[compare.result] };
+  switch (compare.target) {
+    case 'version':
+      return { ...common, target: CompareTarget.VERSION, version: compare.number };
+    case 'create':
+      return { ...common, target: CompareTarget.CREATE, createRevision: compare.number };
+    case 'mod':
+      return { ...common, target: CompareTarget.MOD, modRevision: compare.number };
+    case 'lease':
+      return { ...common, target: CompareTarget.LEASE, lease: leaseIdOf(compare.number) };
+    case 'value':
+      return { ...common, target: CompareTarget.VALUE, value: bytesOf(compare.value) };
+  }
+}

@@ -1,0 +1,62 @@
+/** How the library connects to a proxy or node: over the network, or over another transport in a test or a proxy. */
+import { METHODS } from '../../../core/api/methods.js';
+import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import { dialSession, PeerKind, type SessionEvents } from '../../../runtime/rpc/session/index.js';
+import type { Reply, Request, Welcome } from '../../../core/session/frames.js';
+import { PROGRAM, greetingVersions } from '../../../core/session/versions.js';
+
+/** The events of a link: `connected` is the first, `lost` the last. None is called before `dial` has returned. */
+export interface LinkEvents {
+  connected(welcome: Welcome): void;
+  /** `rejected`: the other side rejected us, and would do so again. Not called after `close()`. */
+  lost(reason: string, rejected: boolean): void;
+  replies(replies: readonly Reply[]): void;
+  /** A long message is arriving slowly. */
+  receiving?(): void;
+}
+
+export interface Link {
+  send(requests: Request[]): void;
+  /** Closes the link immediately. No event follows. */
+  close(): void;
+}
+
+export interface Transport {
+  /** Makes one attempt to connect. If it fails, it calls `lost`; it never throws. */
+  dial(endpoint: string, events: LinkEvents): Link;
+  /** Called when nothing will be dialled any more. */
+  close?(): void;
+}
+
+/** Session streams over gRPC; `endpoint` is `host:port`. `identity` null: connections without TLS. */
+export function networkTransport(
+  name: string,
+  clusterId: string,
+  identity: TlsIdentity | null,
+): Transport {
+  const kind = PeerKind.PEER_KIND_CLIENT;
+  const greeting = { ...greetingVersions(PROGRAM), kind, clusterId, name };
+  return {
+    dial: (endpoint, events) => {
+      const heard: SessionEvents = {
+        connected: (welcome) => events.connected(welcome),
+        lost: (end) => events.lost(end.message, end.rejected),
+        replies: (replies) => events.replies(replies),
+        receiving: () => events.receiving?.(),
+        // Nodes send their state only to proxies.
+        state: () => undefined,
+      };
+      const stream = dialSession(endpoint, greeting, heard, { identity });
+      return {
+        send: (requests) => {
+          stream.send(requests);
+          // The program may block its event loop for seconds before this turn ends.
+          if (requests.some(({ method }) => method === METHODS.LeaseKeepAlive.number))
+            stream.flush();
+        },
+        close: () => stream.close(),
+      };
+    },
+    close: () => identity?.close(),
+  };
+}

@@ -1,0 +1,227 @@
+/**
+ * The leader's work with passwords: it checks them for logins, and hashes new ones. Both take long, so requests wait in a
+ * `PasswordQueue`, and another thread does the work. A password stays in the memory of this class, and never enters the log.
+ */
+import {
+  authDisabled,
+  loginFailed,
+  type Applied,
+  type Auth,
+  type LogIn,
+  type Refused,
+} from '../../../core/kv/index.js';
+import { timeoutOf, type Request } from '../../../core/session/frames.js';
+import { PasswordQueue } from '../../../core/session/password-queue.js';
+import type { RequestLimits } from '../../../core/kv/index.js';
+import { encode } from '../../../core/protobuf/index.js';
+import { AuthenticateResponse } from '../../../proto/generated/messages.js';
+import { admit, misplaced } from '../../node/core/requests/admission.js';
+import { loginRecord } from '../../node/core/auth/audit.js';
+import type { ConnectionId, PasswordResult, Ports } from '../../node/core/ports.js';
+import type { Origin, Proposed } from './proposals.js';
+import type { Replies } from '../../node/core/requests/replies.js';
+import type { RequestContext } from '../../node/core/requests/request-context.js';
+
+/** What it needs of the request handler. */
+export interface PasswordDependencies {
+  readonly ports: Pick<Ports, 'passwords' | 'digest' | 'audit'>;
+  readonly limits: RequestLimits;
+  readonly replies: Replies;
+  /** For requests without a timeout of their own, ms. */
+  readonly timeoutMs: number;
+  propose(login: LogIn, origin: Origin, address: string | undefined): void;
+  /** Handles a write again, now that `verifierOf` knows the hash of its password. */
+  request(connection: ConnectionId, request: Request, context: RequestContext, now: number): void;
+  /** Reports a refusal in the log of the process. */
+  noteRefused(origin: Origin, code: string): void;
+}
+
+interface Waiting {
+  readonly origin: Origin;
+  readonly address: string;
+  readonly certificate: string | undefined;
+  readonly user: string;
+  readonly password: string;
+  readonly dueAt: number;
+  /** The write that sets the password; null: a login. */
+  readonly write: Request | null;
+}
+
+interface Running {
+  readonly waiting: Waiting;
+  /** The revision of the users when the job began. */
+  readonly checkedAt: number;
+  /** It has got an answer without the result. */
+  isAnswered: boolean;
+}
+
+/** How often waiting requests are checked for timeouts. */
+const EXPIRE_EVERY_MS = 250;
+/** New passwords take turns with the logins of their address under this name, which no login has. */
+const NEW_PASSWORDS = '';
+
+export class PasswordChecks {
+  readonly #dependencies: PasswordDependencies;
+  readonly #queue: PasswordQueue<Waiting>;
+  /** By the id of the job. */
+  readonly #running = new Map<number, Running>();
+  /** The tokens of the logins that are proposed. The log has only their digests. */
+  readonly #tokens = new WeakMap<LogIn, string>();
+  readonly #verifiers = new WeakMap<Request, string>();
+  #lastJob = 0;
+  #expireAt = Infinity;
+  /** When `tick` is due, ms. */
+  deadline = Infinity;
+
+  constructor(dependencies: PasswordDependencies) {
+    this.#dependencies = dependencies;
+    this.#queue = new PasswordQueue(dependencies.ports.passwords?.parallel ?? 0);
+  }
+
+  /** Handles a request of the kind `login`. The leader must have applied the entries of earlier terms. */
+  logIn(origin: Origin, request: Request, auth: Auth, now: number): void {
+    const { limits, replies } = this.#dependencies;
+    const login = admit(request, limits);
+    if (login.kind !== 'login') replies.refused(origin, misplaced(login));
+    else if (!auth.enabled) replies.refused(origin, authDisabled());
+    else if (login.user === '') this.#refuse(origin, '', request.caller?.address, loginFailed());
+    else this.#add(origin, request, { ...login, write: null }, auth, now);
+  }
+
+  /** Hashes the password of a write, and then passes the write to `PasswordDependencies.request`. */
+  hash(origin: Origin, request: Request, password: string, auth: Auth, now: number): void {
+    this.#add(origin, request, { user: NEW_PASSWORDS, password, write: request }, auth, now);
+  }
+
+  /** The hash of the password in this write; undefined: it is not computed yet. */
+  verifierOf(request: Request): string | undefined {
+    return this.#verifiers.get(request);
+  }
+
+  finished({ id, verifier, failure }: PasswordResult, context: RequestContext, now: number): void {
+    const running = this.#running.get(id);
+    if (running === undefined) return;
+    this.#running.delete(id);
+    const { waiting, checkedAt, isAnswered } = running;
+    const { origin, user, address, write } = waiting;
+    const isWrong = verifier === null && failure === null;
+    this.#queue.done(waiting, isWrong, now);
+    if (isAnswered) {
+      if (isWrong) this.#audit(user, address, loginFailed());
+    } else if (failure !== null) {
+      const message = `the thread for passwords has failed (${failure}); send it again.`;
+      this.#dependencies.replies.notDone(origin, 'overloaded', message);
+    } else if (verifier === null) this.#refuse(origin, user, address, loginFailed());
+    else if (write === null) this.#proposeLogin(waiting, checkedAt);
+    else {
+      this.#verifiers.set(write, verifier);
+      this.#dependencies.request(origin.connection, write, context, now);
+    }
+    this.#startJobs(context.store.auth, now);
+  }
+
+  /** The entry of a login is applied: answers its request. */
+  applied(proposed: Proposed, login: LogIn, result: Applied): void {
+    if (result.kind === 'refused') this.#refuse(proposed, login.user, proposed.address, result);
+    if (result.kind !== 'logged-in') return;
+    this.#audit(login.user, proposed.address, null);
+    const response = {
+      header: { revision: result.revision },
+      token: this.#tokens.get(login) ?? '',
+    };
+    this.#dependencies.replies.response(proposed, encode(AuthenticateResponse, response), true);
+  }
+
+  tick(auth: Auth, now: number): void {
+    if (now >= this.#expireAt) {
+      this.#expireAt = Infinity;
+      for (const { origin } of this.#queue.take(({ dueAt }) => dueAt <= now)) {
+        const message = 'too many passwords were to be checked before this one; send it again.';
+        this.#dependencies.replies.notDone(origin, 'timeout', message);
+      }
+    }
+    this.#startJobs(auth, now);
+  }
+
+  /** Drops the waiting requests of a closed connection. */
+  forget(connection: ConnectionId): void {
+    if (this.#queue.size > 0) this.#queue.take(({ origin }) => origin.connection === connection);
+  }
+
+  /** Gives up all requests, and returns them. The caller must answer them; none of them was carried out. */
+  takeAll(): Origin[] {
+    const running = [...this.#running.values()].filter(({ isAnswered }) => !isAnswered);
+    for (const each of running) each.isAnswered = true;
+    this.deadline = Infinity;
+    const all = [...running.map(({ waiting }) => waiting), ...this.#queue.take(() => true)];
+    return all.map(({ origin }) => origin);
+  }
+
+  #add(
+    origin: Origin,
+    request: Request,
+    { user, password, write }: Pick<Waiting, 'user' | 'password' | 'write'>,
+    auth: Auth,
+    now: number,
+  ): void {
+    const { ports, replies, timeoutMs } = this.#dependencies;
+    if (ports.passwords === undefined) {
+      const message = 'this node is simulated, and has no passwords; go on without them.';
+      replies.refused(origin, { code: 'invalid', message });
+      return;
+    }
+    const { address = '', certificate } = request.caller ?? {};
+    const dueAt = now + timeoutOf(request, timeoutMs);
+    const rejected = this.#queue.add({
+      origin,
+      address,
+      certificate,
+      user,
+      password,
+      dueAt,
+      write,
+    });
+    if (rejected !== null) {
+      const message = 'too many passwords wait for their check; send it again in a moment.';
+      replies.notDone(rejected.origin, 'overloaded', message);
+    }
+    // A full queue has started all jobs that it can, unless this request has taken the place of another.
+    if (rejected?.origin !== origin) this.#startJobs(auth, now);
+  }
+
+  #startJobs(auth: Auth, now: number): void {
+    const queue = this.#queue;
+    for (let waiting = queue.next(now); waiting !== null; waiting = queue.next(now)) {
+      const { user, password, write } = waiting;
+      const id = ++this.#lastJob;
+      this.#running.set(id, { waiting, checkedAt: auth.tables.revision, isAnswered: false });
+      const verifier = auth.tables.users.get(user)?.verifier ?? '';
+      this.#dependencies.ports.passwords?.submit(
+        write === null
+          ? { kind: 'check', id, password, verifier, failureCost: auth.highestCost }
+          : { kind: 'hash', id, password },
+      );
+    }
+    this.#expireAt = queue.size === 0 ? Infinity : Math.min(this.#expireAt, now + EXPIRE_EVERY_MS);
+    this.deadline = Math.min(this.#expireAt, queue.resumeAt);
+  }
+
+  #proposeLogin({ origin, user, address }: Waiting, checkedAt: number): void {
+    const { passwords, digest } = this.#dependencies.ports;
+    if (passwords === undefined) throw new Error('a password was checked without a port for it.');
+    const token = passwords.newToken();
+    const login = { kind: 'login', user, digest: digest(token), checkedAt } as const;
+    this.#tokens.set(login, token);
+    this.#dependencies.propose(login, origin, address);
+  }
+
+  #refuse(origin: Origin, user: string, address: string | undefined, refused: Refused): void {
+    this.#audit(user, address, refused);
+    this.#dependencies.noteRefused(origin, refused.code);
+    this.#dependencies.replies.refused(origin, refused);
+  }
+
+  #audit(user: string, address: string | undefined, refused: Refused | null): void {
+    this.#dependencies.ports.audit?.(loginRecord(user, address || undefined, refused));
+  }
+}

@@ -1,0 +1,49 @@
+/** Sends a snapshot to a follower (paper, section 7). Raft says which chunk; this reads it from the disk and sends it. */
+import type { EffectOf, RaftEvent, Raft } from '../../../core/raft/index.js';
+import type { Storage, StorageEvent } from '../../../core/storage/index.js';
+import type { Ports } from '../../node/core/ports.js';
+
+const CHUNK_BYTES = 256 * 1024;
+
+export class SnapshotSender {
+  readonly #raft: Raft;
+  readonly #storage: Storage;
+  readonly #network: Ports['network'];
+  readonly #chunkBytes: number;
+  /** The chunks that are being read, by the token of the disk request. */
+  readonly #reading = new Map<number, EffectOf<'send-snapshot'>>();
+  #nextToken = 1;
+
+  constructor(raft: Raft, storage: Storage, network: Ports['network'], chunkBytes = CHUNK_BYTES) {
+    this.#raft = raft;
+    this.#storage = storage;
+    this.#network = network;
+    this.#chunkBytes = chunkBytes;
+  }
+
+  read(chunk: EffectOf<'send-snapshot'>): void {
+    const token = this.#nextToken++;
+    this.#reading.set(token, chunk);
+    this.#storage.readSnapshot(chunk.snapshot.index, chunk.offset, this.#chunkBytes, token);
+  }
+
+  /**
+   * Sends a chunk that was read, if this node still leads in the same term. Returns an event for Raft if the file no
+   * longer exists, and otherwise null.
+   */
+  send({
+    token,
+    offset,
+    data,
+  }: StorageEvent & { readonly type: 'snapshot-read' }): RaftEvent | null {
+    const chunk = this.#reading.get(token);
+    this.#reading.delete(token);
+    if (chunk === undefined || this.#raft.role !== 'leader' || this.#raft.term !== chunk.term)
+      return null;
+    const { to, term, snapshot } = chunk;
+    if (data.length === 0) return { type: 'snapshot-gone', to, index: snapshot.index };
+    const message = { type: 'snapshot-chunk', term, snapshot, offset, data } as const;
+    this.#network.send(to, { type: 'raft', message });
+    return null;
+  }
+}

@@ -1,0 +1,251 @@
+/** Changes of the members that operators request from the leader. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ErrorCode } from '../../core/api/errors.js';
+import { nodeAddressOf, nodeName } from '../../runtime/config/index.js';
+import { addressFromUrls, hasAnyUrl } from '../../runtime/config/peer-urls.js';
+import type { Failure } from '../../runtime/rpc/errors.js';
+import {
+  MemberChangeType,
+  type EtcdMemberChange,
+  type MemberChange,
+  type MemberList,
+} from '../../proto/generated/relevo/v1/admin.js';
+import {
+  isMember,
+  isQuorum,
+  nodeId,
+  type MembershipChange,
+  type NodeId,
+} from '../../core/raft/index.js';
+import { describeMembers } from '../node/core/status/member-descriptions.js';
+import { allMembers } from '../node/core/members.js';
+import type { ReplicaEvent } from '../node/core/ports.js';
+import type { Replica } from '../node/core/replica.js';
+import type { Peers } from '../node/process/peers/peers.js';
+
+export interface ChangeDependencies {
+  readonly config: { readonly clusterId: string; readonly heartbeatMs: number };
+  readonly replica: Replica;
+  readonly peers: Pick<Peers, 'connectedTo'>;
+  readonly handle: (event: ReplicaEvent) => void;
+}
+
+/** The change was refused, or its outcome is unknown. */
+export class ChangeFailed extends Error {
+  constructor(readonly failure: Failure) {
+    super(failure.message);
+  }
+}
+
+type MemberRecord = Extract<ReplicaEvent, { type: 'record-member' }>['member'];
+
+const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_UPDATE: UPDATE } = MemberChangeType;
+
+/** The code for a change that does not fit the membership. */
+const IMPOSSIBLE = {
+  'add-learner': 'not-changed',
+  promote: 'not-a-learner',
+  remove: 'only-voter',
+} as const;
+
+/** Each list of the members has the URLs of all. */
+const URL_BYTES_MAX = 8 * 1024;
+const LOOK_MS = 5;
+/** A healthy peer answers every heartbeat. Processes have pauses. */
+const HEARTBEATS = 5;
+const ANSWERS_MS_MIN = 500;
+
+/** The members as this node knows them. */
+export function memberList({ config, replica }: ChangeDependencies): MemberList {
+  const { raft, store, firstVoters } = replica;
+  const matches = new Map(raft.progress().map(({ node, matchIndex }) => [node, matchIndex]));
+  return {
+    clusterId: config.clusterId,
+    members: allMembers(raft.membership).map((node) => ({
+      id: node,
+      name: store.memberOf(node)?.name ?? '',
+      address: replica.addressesOf(node)[0] ?? '',
+      learner: raft.membership.learners.includes(node),
+      matchIndex: matches.get(node) ?? 0,
+    })),
+    lastIndex: raft.lastIndex,
+    firstVoters: [...firstVoters],
+    nextId: nextIdOf(replica),
+  };
+}
+
+/** Scripts, certificates and lists in NODES may still name a member that was removed. */
+function nextIdOf({ raft, store, firstVoters }: Replica): number {
+  return Math.max(store.highestMember, ...firstVoters, ...allMembers(raft.membership)) + 1;
+}
+
+/** Makes changes one after the other, so that each is checked against the result of the one before. */
+export class MemberChanges {
+  readonly #dependencies: ChangeDependencies;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(dependencies: ChangeDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Makes the change, and waits until it is committed. This node must lead. Rejects with a `ChangeFailed`. */
+  change(asked: MemberChange, timeoutMs: number): Promise<MemberList> {
+    const end = performance.now() + timeoutMs;
+    const done = this.#last.then(() => changeMember(this.#dependencies, asked, end));
+    this.#last = done.catch(() => undefined);
+    return done;
+  }
+}
+
+/** `end`: the time limit, as `performance.now()`. */
+async function changeMember(
+  dependencies: ChangeDependencies,
+  asked: MemberChange,
+  end: number,
+): Promise<MemberList> {
+  const { replica, handle } = dependencies;
+  const { raft } = replica;
+  if (performance.now() >= end) throw notDone('timeout', 'an earlier change took too long');
+  const isNew = asked.type === ADD && asked.etcd !== undefined;
+  const id = isNew ? nextIdOf(replica) : asked.id;
+  const change = changeOf({ ...asked, id });
+  const node = nodeId(id);
+  checkLeadership(replica, node);
+  if (asked.type !== ADD && !isMember(raft.membership, node)) {
+    throw refused('member-not-found', `node ${id} is not a member`);
+  }
+  const member = recordOf(dependencies, node, asked);
+  const { term, membership } = raft;
+  if (change !== null) {
+    checkChange(dependencies, change);
+    handle({ type: 'change-membership', change });
+    // After a pause of the process, events wait until it is sure of its data directory.
+    if (raft.membership === membership) throw unknown();
+  }
+  if (member !== null) handle({ type: 'record-member', node, member });
+  const last = raft.lastIndex;
+  while (replica.store.appliedIndex < last) {
+    if (raft.term !== term || performance.now() >= end) throw unknown();
+    await sleep(LOOK_MS);
+  }
+  return { ...memberList(dependencies), changed: id };
+}
+
+/** Throws while the leader can make no change at all. Proxies send a request with this code again. */
+function checkLeadership({ raft, caughtUp }: Replica, node: NodeId): void {
+  const reason = raft.changeBlockedReason({ type: 'remove', node });
+  if (reason === null && caughtUp) return;
+  throw notDone('leader-changed', reason ?? 'the new leader is still applying its log');
+}
+
+/** What the cluster records about the member; null: nothing. Throws if the request is not valid. */
+function recordOf(
+  dependencies: ChangeDependencies,
+  node: NodeId,
+  { type, address, name = '', etcd }: MemberChange,
+): MemberRecord | null {
+  if (type !== ADD && type !== UPDATE) return null;
+  if (etcd !== undefined) return recordOfUrls(dependencies, node, type === ADD, etcd);
+  if (type === ADD && name !== '' && nodeName.parse(name) === null) {
+    throw invalid(`invalid name; ${nodeName.expected}`);
+  }
+  if (address === '' && type === ADD) return null;
+  if (address === '') throw invalid('expected the new address of the node');
+  if (nodeAddressOf(address) === null) {
+    throw invalid(
+      `${address.slice(0, 80)} is not an address; expected host:port, or host:port/peerPort`,
+    );
+  }
+  // The new address replaces URLs that were given earlier.
+  return type === ADD ? { name, address } : { name: '', address, peerUrls: [] };
+}
+
+function recordOfUrls(
+  { replica, peers }: ChangeDependencies,
+  node: NodeId,
+  isNew: boolean,
+  { peerUrls, isLearner }: EtcdMemberChange,
+): MemberRecord {
+  const { raft, store } = replica;
+  if (Buffer.byteLength(JSON.stringify(peerUrls)) > URL_BYTES_MAX) {
+    throw refused('bad-member-urls', `the URLs have more than ${URL_BYTES_MAX} bytes`);
+  }
+  const members = describeMembers(raft.membership, store, (id) => replica.addressesOf(id));
+  const others = members.filter(({ id }) => id !== node);
+  if (others.some((other) => hasAnyUrl(other, peerUrls))) {
+    throw refused('peer-url-exists', 'another member has one of these URLs');
+  }
+  if (isNew && isLearner && others.some((other) => other.isLearner)) {
+    throw refused('too-many-learners', 'there is a learner; `relevo member add` adds another');
+  }
+  // A node that is connected has said itself where it is.
+  const isConnected = node === raft.leader || peers.connectedTo(node);
+  const address = isConnected ? '' : addressFromUrls(peerUrls, others);
+  return { name: '', address, peerUrls, ...(isNew && !isLearner && { becomesVoter: true }) };
+}
+
+/** Null: the change concerns only the address. */
+function changeOf({ type, id }: MemberChange): MembershipChange | null {
+  if (id === 0) throw invalid('expected the id of a node');
+  const node = nodeId(id);
+  switch (type) {
+    case MemberChangeType.MEMBER_CHANGE_TYPE_ADD:
+      return { type: 'add-learner', node };
+    case MemberChangeType.MEMBER_CHANGE_TYPE_PROMOTE:
+      return { type: 'promote', node };
+    case MemberChangeType.MEMBER_CHANGE_TYPE_REMOVE:
+      return { type: 'remove', node };
+    case MemberChangeType.MEMBER_CHANGE_TYPE_UPDATE:
+      return null;
+    default:
+      throw invalid(`this release does not know a change of type ${type}`);
+  }
+}
+
+/** Throws if the change is not possible, or would stop the writes. */
+function checkChange(
+  { replica, config, peers }: ChangeDependencies,
+  change: MembershipChange,
+): void {
+  const { raft } = replica;
+  const problem = raft.problemWith(change);
+  if (problem !== null) throw refused(IMPOSSIBLE[change.type], problem);
+  if (change.type === 'add-learner') return;
+  const lag = raft.changeBlockedReason(change);
+  if (lag !== null) throw notDone('learner-not-ready', lag);
+  const { node } = change;
+  const others = raft.membership.voters.filter((voter) => voter !== node);
+  const voters = change.type === 'promote' ? [...others, node] : others;
+  const since = performance.now() - Math.max(ANSWERS_MS_MIN, HEARTBEATS * config.heartbeatMs);
+  const answers = (voter: NodeId): boolean =>
+    peers.connectedTo(voter) &&
+    raft.progress().some(({ node: peer, lastHeard }) => peer === voter && lastHeard >= since);
+  const answering = voters.filter((voter) => voter === raft.leader || answers(voter));
+  if (!isQuorum(answering.length, voters.length)) {
+    const silent = voters.filter((voter) => !answering.includes(voter));
+    const names = silent.map((voter) => replica.store.memberOf(voter)?.name || `node ${voter}`);
+    const message =
+      `only ${answering.length} of the ${voters.length} voters would answer then, and writes would stop; ` +
+      `first start or remove the ones that do not answer: ${names.join(', ')}`;
+    throw refused('no-quorum-left', message);
+  }
+  if (change.type === 'remove' && node === raft.leader) {
+    throw refused('member-leads', 'it is the leader; run `relevo transfer` first');
+  }
+}
+
+/** The same request may succeed in a moment. */
+const notDone = (code: ErrorCode, message: string): ChangeFailed =>
+  new ChangeFailed({ code, outcome: 'not-done', message });
+
+const refused = (code: ErrorCode, message: string): ChangeFailed =>
+  new ChangeFailed({ code, outcome: 'refused', message });
+
+const invalid = (message: string): ChangeFailed => refused('invalid', message);
+
+const unknown = (): ChangeFailed =>
+  new ChangeFailed({
+    code: 'timeout',
+    outcome: 'unknown',
+    message: 'the change was not committed in time; `relevo member list` shows whether it is',
+  });

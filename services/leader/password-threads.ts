@@ -1,0 +1,100 @@
+/** Runs bcrypt in worker threads, because one check would block the event loop for 0.1 s. A thread starts at its first use. */
+import { createHmac, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createRequire } from 'node:module';
+import { availableParallelism } from 'node:os';
+import { Worker } from 'node:worker_threads';
+import { BCRYPT_COST, costOf } from '../../core/kv/index.js';
+import type { PasswordJob, PasswordResult, Passwords } from '../node/core/ports.js';
+
+/** It is text, so that it is the same in a bundle and outside one. The artefact has the library in `lib/node_modules`. */
+const THREAD = `
+  const { parentPort, workerData } = require('worker_threads');
+  const bcrypt = require(workerData);
+  parentPort.on('message', ([name, password, other]) => parentPort.postMessage(bcrypt[name](password, other)));
+`;
+const THREADS_MAX = 4;
+const TOKEN_BYTES = 32;
+const REMEMBERED_MAX = 10_000;
+
+export class PasswordThreads implements Passwords {
+  /** One processor is left for the event loop. */
+  readonly parallel = Math.max(1, Math.min(THREADS_MAX, availableParallelism() - 1));
+  readonly #deliver: (result: PasswordResult) => void;
+  readonly #idle: Worker[] = [];
+  /**
+   * Keyed digests of the passwords that were right, with their verifiers, the oldest first. etcd's clients log in for each
+   * stream, and many clients share a user. Only the first of these logins needs bcrypt.
+   */
+  readonly #right = new Set<string>();
+  readonly #key = randomBytes(32);
+  #isClosed = false;
+
+  /** `deliver`: gets the result of each job, in a later turn of the event loop. */
+  constructor(deliver: (result: PasswordResult) => void) {
+    this.#deliver = deliver;
+  }
+
+  newToken(): string {
+    return randomBytes(TOKEN_BYTES).toString('hex');
+  }
+
+  submit(job: PasswordJob): void {
+    const deliver = (result: PasswordResult): void => {
+      setImmediate(() => {
+        if (!this.#isClosed) this.#deliver(result);
+      });
+    };
+    const { id } = job;
+    const verifier = job.kind === 'hash' ? this.#hash(job.password, BCRYPT_COST) : this.#check(job);
+    verifier.then(
+      (found) => deliver({ id, verifier: found, failure: null }),
+      (error: unknown) => deliver({ id, verifier: null, failure: String(error) }),
+    );
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const thread of this.#idle.splice(0)) void thread.terminate();
+  }
+
+  /** Resolves with the verifier if the password is right, and with null after the work of `failureCost` if it is not. */
+  async #check(job: PasswordJob & { kind: 'check' }): Promise<string | null> {
+    const { password, verifier, failureCost } = job;
+    const cost = costOf(verifier);
+    if (cost === null) {
+      await this.#hash(password, failureCost);
+      return null;
+    }
+    const digest = createHmac('sha256', this.#key).update(verifier).update(password).digest('hex');
+    if (this.#right.delete(digest) || (await this.#call('compareSync', password, verifier))) {
+      const [oldest = digest] = this.#right.add(digest);
+      if (this.#right.size > REMEMBERED_MAX) this.#right.delete(oldest);
+      return verifier;
+    }
+    // 2^c + 2^c + 2^(c + 1) + ... + 2^(n - 1) = 2^n.
+    for (let each = cost; each < failureCost; each++) await this.#hash(password, each);
+    return null;
+  }
+
+  #hash(password: string, cost: number): Promise<string> {
+    return this.#call('hashSync', password, cost);
+  }
+
+  async #call<Result = boolean>(...call: [string, string, string | number]): Promise<Result> {
+    const thread = this.#idle.pop() ?? startThread();
+    thread.ref();
+    thread.postMessage(call);
+    // It rejects if the thread fails. That thread has ended, and is not used again.
+    const [result] = (await once(thread, 'message')) as [Result];
+    thread.unref();
+    if (this.#isClosed) void thread.terminate();
+    else this.#idle.push(thread);
+    return result;
+  }
+}
+
+function startThread(): Worker {
+  const workerData = createRequire(import.meta.url).resolve('bcryptjs');
+  return new Worker(THREAD, { eval: true, workerData, execArgv: [] });
+}

@@ -1,0 +1,90 @@
+/**
+ * Counts the work of one event, in units (`core/kv/work.ts`), because the node can't handle other events meanwhile.
+ * Each kind of work has a limit, which the simulator checks (`simulator/cluster/invariants/bounded-work.ts`).
+ */
+import { unitsOf, type WorkCounter } from '../../../../core/kv/index.js';
+import type { Entry } from '../../../../core/raft/index.js';
+
+export interface WorkDone {
+  /** Restoring a state that another node sent. */
+  restored: number;
+  /** Requests received, and snapshot chunks sent or received. */
+  received: number;
+  /** Entries written to the log or sent to other nodes, in the largest step of Raft: usually an event has one. */
+  replicated: number;
+  /** Entries applied, and old versions removed by compaction. */
+  applied: number;
+  /** Keys read to answer reads, and the bytes of all replies. */
+  answered: number;
+  /** Lines written to this node's own snapshot. */
+  saved: number;
+}
+
+const NO_WORK: WorkDone = Object.freeze({
+  restored: 0,
+  received: 0,
+  replicated: 0,
+  applied: 0,
+  answered: 0,
+  saved: 0,
+});
+
+export class EventWork {
+  readonly #done: WorkDone = { ...NO_WORK };
+  readonly #counter: WorkCounter;
+  /** The counter's total when `countAs` last assigned work to a kind. */
+  #counted: number;
+  /** The entries of the current step of Raft, in units. */
+  #step = 0;
+
+  /** `counter`: counts the work on the state, and on snapshots that are being received. */
+  constructor(counter: WorkCounter) {
+    this.#counter = counter;
+    this.#counted = counter.total;
+  }
+
+  /** The work of the current event so far, or of the last one. */
+  get done(): Readonly<WorkDone> {
+    return this.#done;
+  }
+
+  beginEvent(): void {
+    Object.assign(this.#done, NO_WORK);
+    this.#counted = this.#counter.total;
+  }
+
+  beginRaftStep(): void {
+    this.#step = 0;
+  }
+
+  /** Assigns the work counted since the last call to this kind. */
+  countAs(kind: keyof WorkDone): void {
+    const { total } = this.#counter;
+    this.#done[kind] += total - this.#counted;
+    this.#counted = total;
+  }
+
+  /** Counts work outside the state, such as bytes that were read, copied or sent. */
+  countBytes(bytes: number): void {
+    this.#counter.total += 1 + unitsOf(bytes);
+  }
+
+  countReplicated(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#step += 1 + unitsOf(bytesOf(entry));
+    this.#done.replicated = Math.max(this.#done.replicated, this.#step);
+  }
+
+  countReplies(units: number): void {
+    this.#done.answered += units;
+  }
+}
+
+export function totalOf(done: WorkDone): number {
+  return (
+    done.restored + done.received + done.replicated + done.applied + done.answered + done.saved
+  );
+}
+
+export function bytesOf({ body }: Entry): number {
+  return body.kind === 'command' ? (body.length ?? body.text.length) : 0;
+}

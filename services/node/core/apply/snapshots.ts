@@ -1,0 +1,135 @@
+/**
+ * The snapshots of this node: its own, and those that it gets from the leader. When one is on disk, the log entries that
+ * it replaces are removed (paper, section 7).
+ */
+import type { SnapshotRestorer } from '../../../../core/kv/index.js';
+import {
+  logIndex,
+  type LogIndex,
+  type Raft,
+  type SnapshotMeta,
+} from '../../../../core/raft/index.js';
+import type { Storage } from '../../../../core/storage/index.js';
+import type { Applier } from './applier.js';
+import { formatFailure, type Failure } from '../health/node-health.js';
+import type { Ports } from '../ports.js';
+import type { RaftDriver } from '../raft-driver.js';
+import type { ReplicaConfig, ReplicaCounters } from '../replica-config.js';
+import type { StateCheck } from '../health/state-check.js';
+
+/** The maximum number of entries that the log keeps for a follower that is still receiving a snapshot. */
+const TRANSFER_ENTRIES_MAX = 200_000;
+/**
+ * The same limit in bytes, as a share of the snapshot's size: sending a large one takes longer, and more is written
+ * meanwhile.
+ */
+const TRANSFER_SHARE = 0.5;
+
+export interface SnapshotDependencies {
+  readonly config: ReplicaConfig;
+  readonly ports: Pick<Ports, 'report'>;
+  readonly counters: ReplicaCounters;
+  readonly raft: Pick<Raft, 'durableIndex' | 'snapshotsInUse'>;
+  readonly driver: Pick<RaftDriver, 'step'>;
+  readonly storage: Storage;
+  readonly applier: Applier;
+  readonly stateCheck: Pick<StateCheck, 'saved' | 'installed'>;
+}
+
+export class Snapshots {
+  readonly #dependencies: SnapshotDependencies;
+  readonly #incoming: SnapshotRestorer;
+  /** The newest snapshot, if it was on disk before the entries that it covers. The log keeps them until they are durable. */
+  #early: SnapshotMeta | null = null;
+
+  /** `incoming`: the storage passes it the lines of a snapshot that another node sends. */
+  constructor(dependencies: SnapshotDependencies, incoming: SnapshotRestorer) {
+    this.#dependencies = dependencies;
+    this.#incoming = incoming;
+  }
+
+  /** A part of the leader's state is in memory, beside that of this node. */
+  get hasSecondState(): boolean {
+    return !this.#incoming.isEmpty;
+  }
+
+  /** Writes the next lines of this node's snapshot. Call it at the applier's deadline. */
+  writeSlice(now: number): void {
+    const { applier, counters, ports } = this.#dependencies;
+    const failure = applier.writeSlice(now);
+    if (failure === null) return;
+    counters.snapshotsFailed++;
+    ports.report({ type: 'snapshot-failed', ...failure });
+  }
+
+  /** This node's snapshot is on disk. */
+  saved(snapshot: SnapshotMeta, now: number): void {
+    const { applier, counters, storage, stateCheck, ports } = this.#dependencies;
+    counters.snapshotsSaved++;
+    if (storage.snapshotHash !== null) stateCheck.saved(storage.snapshotHash);
+    this.#releaseLog(snapshot, now);
+    counters.snapshotMs = applier.snapshotEnded(now);
+    ports.report({ type: 'snapshot', index: snapshot.index, bytes: snapshot.size, how: 'saved' });
+  }
+
+  /** The leader's snapshot is on disk, and replaces the state. Returns a failure if this release cannot read it. */
+  install(snapshot: SnapshotMeta, now: number): Failure | null {
+    const { config, driver, applier, counters, storage, stateCheck, ports } = this.#dependencies;
+    const failure = formatFailure(config, this.#incoming.formatLevel);
+    if (failure !== null) return failure;
+    counters.snapshotsInstalled++;
+    this.#early = null;
+    applier.install(snapshot, this.#incoming);
+    if (storage.snapshotHash !== null) stateCheck.installed(storage.snapshotHash);
+    driver.step({ type: 'snapshot-installed', snapshot }, now);
+    ports.report({
+      type: 'snapshot',
+      index: snapshot.index,
+      bytes: snapshot.size,
+      how: 'installed',
+    });
+    return null;
+  }
+
+  /** The leader's snapshot is damaged. */
+  rejected(index: LogIndex, reason: string, now: number): void {
+    const { driver, ports } = this.#dependencies;
+    driver.step({ type: 'snapshot-rejected', index }, now);
+    ports.report({
+      type: 'decision',
+      text: `the snapshot of index ${index} did not verify: ${reason}`,
+    });
+  }
+
+  /** More entries are on disk. */
+  logDurable(now: number): void {
+    if (this.#early !== null) this.#releaseLog(this.#early, now);
+  }
+
+  /** Removes the durable entries that the snapshot replaces. */
+  #releaseLog(snapshot: SnapshotMeta, now: number): void {
+    const { raft, driver, storage } = this.#dependencies;
+    const keepAfter = this.#releasableIndex(snapshot);
+    driver.step({ type: 'snapshot-saved', snapshot, keepAfter }, now);
+    storage.releaseLog(keepAfter);
+    this.#early = raft.durableIndex < keepAfter ? snapshot : null;
+  }
+
+  /**
+   * The last index that may be removed from the log. The log keeps entries for followers that are a little behind, and
+   * all entries after a snapshot that is being sent to a follower: without them the follower would need a newer
+   * snapshot at once. Both are limited; a follower that needs older entries gets a newer snapshot.
+   */
+  #releasableIndex({ index, size }: SnapshotMeta): LogIndex {
+    const { config, raft, storage } = this.#dependencies;
+    const { trailingEntries, trailingBytes } = config;
+    const trailing = Math.max(index - trailingEntries, storage.reach(index, trailingBytes));
+    const transferBytes = Math.max(trailingBytes, size * TRANSFER_SHARE);
+    const sent = Math.max(
+      Math.min(index, ...raft.snapshotsInUse()),
+      index - TRANSFER_ENTRIES_MAX,
+      storage.reach(index, transferBytes),
+    );
+    return logIndex(Math.max(0, Math.min(sent, trailing)));
+  }
+}

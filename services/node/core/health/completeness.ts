@@ -1,0 +1,107 @@
+/**
+ * Whether the state of this node may answer stale reads and decide about rights. This is the only definition of it.
+ *
+ * A node that replays its log, joins or receives a snapshot passes through states of the past. They lack keys, and perhaps all
+ * users, which looks like a cluster that is open to everybody. docs/decisions/incomplete-state.md lists what depends on this.
+ */
+import type { Store } from '../../../../core/kv/index.js';
+import type { Entry, NodeId, Raft } from '../../../../core/raft/index.js';
+
+/**
+ * After this time without an answer of a leader, a node uses the state that it has. It is longer than a usual election, and
+ * shorter than the default timeout of etcdctl.
+ */
+export const LEADER_WAIT_MS = 3_000;
+
+/** The text of the command that enables authentication begins with this. */
+const ENABLE_AUTH = '"auth":{"change":"enable"';
+
+/** `current`: the node has applied all that its leader had committed. `behind`: not yet. `none`: no leader answers it. */
+export type LeaderProgress = 'current' | 'behind' | 'none';
+
+export class Completeness {
+  readonly #self: NodeId;
+  readonly #storeId: string;
+  readonly #raft: Raft;
+  readonly #applier: { readonly store: Store };
+  /** The commit index that was on the disk at the start. The last process may have applied a few more entries. */
+  readonly #recoveredIndex: number;
+  /** The index of the newest snapshot that a leader began to send. */
+  #snapshotIndex = 0;
+  /** No entry after this one enables authentication. */
+  #enableIndex = 0;
+  /** Since when no leader has answered, ms; null: one does. */
+  #aloneSince: number | null = null;
+  #isComplete = false;
+
+  /** `storeId`: the id of this node's data directory. */
+  constructor(self: NodeId, storeId: string, raft: Raft, applier: { readonly store: Store }) {
+    this.#self = self;
+    this.#storeId = storeId;
+    this.#raft = raft;
+    this.#applier = applier;
+    this.#recoveredIndex = raft.commitIndex;
+  }
+
+  get isReplaying(): boolean {
+    return this.#applier.store.appliedIndex < this.#recoveredIndex;
+  }
+
+  /** What the node is doing to complete its state, as a sentence; null if the state is complete. */
+  get reason(): string | null {
+    if (this.#isComplete) return null;
+    if (this.isReplaying) return `it is replaying its log up to entry ${this.#recoveredIndex}.`;
+    if (this.#awaitsSnapshot) return `it is receiving a snapshot of entry ${this.#snapshotIndex}.`;
+    return this.#hasJoined
+      ? 'it has started, and waits for the newest entries from a leader.'
+      : 'it is joining, and waits for the data from a leader.';
+  }
+
+  /**
+   * Whether the state can say who has which right. A complete state can't either while the log enables authentication and the
+   * state does not: the files then contain what only users may see.
+   */
+  get knowsRights(): boolean {
+    const { auth, appliedIndex } = this.#applier.store;
+    return this.#isComplete && (auth.enabled || appliedIndex >= this.#enableIndex);
+  }
+
+  /** These entries were appended to the log. They may replace others. */
+  appended(entries: readonly Entry[]): void {
+    for (const { index, body } of entries) {
+      const enables =
+        body.kind === 'command' &&
+        (body.startsWith?.(ENABLE_AUTH) ?? body.text.startsWith(ENABLE_AUTH));
+      this.#enableIndex = enables ? index : Math.min(this.#enableIndex, index - 1);
+    }
+  }
+
+  /** A leader has sent a part of the snapshot with this index. */
+  receivesSnapshot(index: number): void {
+    this.#snapshotIndex = index;
+    this.#aloneSince = null;
+    this.#isComplete = false;
+  }
+
+  /** Call it after each event. Returns whether the state has become complete. */
+  update(progress: LeaderProgress, now: number): boolean {
+    if (this.#isComplete) return false;
+    this.#aloneSince = progress === 'none' ? (this.#aloneSince ?? now) : null;
+    if (this.isReplaying) return false;
+    if (this.#aloneSince === null) {
+      this.#isComplete = progress === 'current' && !this.#awaitsSnapshot;
+    } else if (now >= this.#aloneSince + LEADER_WAIT_MS) {
+      this.#isComplete = this.#hasJoined && this.#raft.lost === null;
+    }
+    return this.#isComplete;
+  }
+
+  get #awaitsSnapshot(): boolean {
+    return this.#applier.store.appliedIndex < this.#snapshotIndex;
+  }
+
+  /** A leader records each new data directory. So a state with this record has everything from before the node joined. */
+  get #hasJoined(): boolean {
+    return this.#applier.store.memberOf(this.#self)?.storeId === this.#storeId;
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * Compares the state of this node with that of the others. The snapshots of one index have the same bytes on all nodes, so the
+ * checksum of the file is a hash of the state that costs nothing more. Each node sends its newest hashes to all members, and
+ * judges only itself. docs/decisions/state-hashes.md has the reasons.
+ */
+import type { Membership, NodeId } from '../../../../core/raft/index.js';
+import type { SnapshotHash } from '../../../../core/storage/index.js';
+import { allMembers } from '../members.js';
+
+/** The state of this node differs from that of another one. */
+export interface Difference {
+  /** The index of the snapshot that differs. */
+  readonly index: number;
+  /** A majority of the voters agree on another hash. False: no majority is known, so nobody knows which state is wrong. */
+  readonly isOutvoted: boolean;
+  /** The nodes of that majority, or else all with another hash. */
+  readonly others: readonly NodeId[];
+}
+
+/** How many hashes a node keeps. Nodes write their snapshots at different times, and a slow one leaves some out. */
+const HASHES_KEPT = 8;
+
+export class StateCheck {
+  readonly #self: NodeId;
+  /** The hashes of each node, this one too, the newest first. */
+  readonly #hashes = new Map<NodeId, readonly SnapshotHash[]>();
+  /** The peers that were sent the present hashes of this node. */
+  readonly #informed = new Set<NodeId>();
+  /** The membership of the last comparison; null if there are new hashes. */
+  #comparedIn: Membership | null = null;
+  #difference: Difference | null = null;
+  #agreedIndex = 0;
+
+  /** `snapshot`: the one that the node starts from. */
+  constructor(self: NodeId, snapshot: SnapshotHash | null) {
+    this.#self = self;
+    if (snapshot !== null) this.saved(snapshot);
+  }
+
+  /** As of the last comparison; null: none is known. */
+  get difference(): Difference | null {
+    return this.#difference;
+  }
+
+  /** The newest snapshot at which a majority of the voters had the hash of this node; 0: none is known. */
+  get agreedIndex(): number {
+    return this.#agreedIndex;
+  }
+
+  get #own(): readonly SnapshotHash[] {
+    return this.#hashes.get(this.#self) ?? [];
+  }
+
+  /** This node has written a snapshot of its state. */
+  saved(snapshot: SnapshotHash): void {
+    this.heard(this.#self, [snapshot, ...this.#own]);
+    this.#informed.clear();
+  }
+
+  /** The snapshot of another node has replaced the state, so the earlier hashes say nothing about it. */
+  installed(snapshot: SnapshotHash): void {
+    this.#hashes.delete(this.#self);
+    this.#difference = null;
+    this.saved(snapshot);
+  }
+
+  /** `hashes`: the newest first. */
+  heard(node: NodeId, hashes: readonly SnapshotHash[]): void {
+    this.#hashes.set(node, hashes.slice(0, HASHES_KEPT));
+    this.#comparedIn = null;
+  }
+
+  /** The peer may have restarted, or missed a message. */
+  reconnected(peer: NodeId): void {
+    this.#informed.delete(peer);
+  }
+
+  /** Sends the hashes to each member that lacks them. `send` returns false if it could not. */
+  inform(
+    membership: Membership,
+    send: (to: NodeId, hashes: readonly SnapshotHash[]) => boolean,
+  ): void {
+    if (this.#own.length === 0) return;
+    for (const peer of allMembers(membership)) {
+      if (peer === this.#self || this.#informed.has(peer)) continue;
+      if (send(peer, this.#own)) this.#informed.add(peer);
+    }
+  }
+
+  /** Updates `difference` and `agreedIndex`. */
+  compare(membership: Membership): void {
+    if (membership === this.#comparedIn) return;
+    this.#comparedIn = membership;
+    const members = allMembers(membership);
+    // A removed node may return with an empty disk.
+    for (const node of this.#hashes.keys()) {
+      if (node !== this.#self && !members.includes(node)) this.#hashes.delete(node);
+    }
+    this.#difference = this.#newestDifference(membership);
+  }
+
+  /** The newest snapshot with a majority decides. After it, any other hash is a difference. */
+  #newestDifference({ voters }: Membership): Difference | null {
+    const isMajority = (nodes: readonly NodeId[]): boolean =>
+      2 * nodes.filter((node) => voters.includes(node)).length > voters.length;
+    let undecided: Difference | null = null;
+    for (const { index, hash } of this.#own) {
+      const groups = this.#nodesByHash(index);
+      if (isMajority(groups.get(hash) ?? [])) {
+        this.#agreedIndex = index;
+        return undecided;
+      }
+      groups.delete(hash);
+      const majority = [...groups.values()].find(isMajority);
+      if (majority !== undefined) return { index, isOutvoted: true, others: majority };
+      const others = [...groups.values()].flat();
+      if (others.length > 0) undecided ??= { index, isOutvoted: false, others };
+    }
+    // A wrong state does not become right because the other nodes are away.
+    return this.#difference?.isOutvoted === true ? this.#difference : undecided;
+  }
+
+  #nodesByHash(index: number): Map<number, NodeId[]> {
+    const groups = new Map<number, NodeId[]>();
+    for (const [node, hashes] of this.#hashes) {
+      const found = hashes.find((each) => each.index === index);
+      if (found !== undefined) groups.set(found.hash, [...(groups.get(found.hash) ?? []), node]);
+    }
+    return groups;
+  }
+}
+
+export function differenceText({ index, isOutvoted, others }: Difference): string {
+  const nodes = [...others].sort((a, b) => a - b).join(', ');
+  const from = isOutvoted
+    ? `the majority (nodes ${nodes}), so it serves no clients`
+    : `node ${nodes}`;
+  return `its data at index ${index} differs from that of ${from}: see docs/runbooks/state-differs.md`;
+}

@@ -1,0 +1,281 @@
+/**
+ * Long ranges and snapshots for clients, which are answered in parts. Connections take turns, and other events come between the slices. An open range keeps the
+ * old versions of the keys that it shows. Therefore only a few ranges are open at a time, and a range whose client does
+ * not read its parts is ended. Waiting ranges keep nothing.
+ */
+import { dataBytesOf } from '../../../../core/kv/index.js';
+import type {
+  DatabaseCursor,
+  DatabasePart,
+  Range,
+  RangeCursor,
+  RangeProgress,
+  RangeResult,
+  Refused,
+  SaveSnapshot,
+  Store,
+} from '../../../../core/kv/index.js';
+import type { ConnectionId } from '../ports.js';
+import { ReadShares } from './read-shares.js';
+import { type WaitingRead, hasCredit } from './pending-reads.js';
+
+/** Each event sends one slice, which takes up to 2 ms. If no range could go on, the next attempt comes after this time. */
+const BLOCKED_MS = 1;
+/** A connection with more unsent bytes gets no further part, because its short replies would have to wait behind them. */
+const UNSENT_BYTES_MAX = 512 * 1024;
+const SLICE_ANSWERS_MAX = 1_000;
+const SLICE_BYTES_MAX = 1024 * 1024;
+/** A short answer may have taken much work: a count, or the first pair of an order. */
+const SLICE_UNITS_MAX = 10_000;
+/** The maximum number of open ranges, on the node and for one connection. */
+export const OPEN_MAX = 128;
+export const OPEN_PER_CONNECTION_MAX = 32;
+/** A range is ended if no part could be sent for this long. */
+export const STALLED_MS = 15_000;
+/** The same for a snapshot. It can't continue later, and it limits the memory that it holds by itself. */
+const SNAPSHOT_STALLED_MS = 600_000;
+
+export interface LongRead extends WaitingRead {
+  readonly operation: Range | SaveSnapshot;
+}
+
+interface OpenRange {
+  readonly read: LongRead;
+  readonly cursor: RangeCursor | DatabaseCursor;
+  /** How many more messages the client allows. It counts only if `read.credit` sets a limit. */
+  credit: number;
+  /** When the last part was sent, ms. */
+  movedAt: number;
+}
+
+/** The ranges of one connection. */
+class RangeQueue {
+  /** Ranges that are being read; the first is next. */
+  open: OpenRange[] = [];
+  waiting: LongRead[] = [];
+  /** The next turn starts a waiting range. Open and waiting ranges take turns. */
+  beginsNext = true;
+  /** No range of this connection times out before this, ms. */
+  expiresAt = Infinity;
+
+  constructor(readonly connection: ConnectionId) {}
+}
+
+interface Crash {
+  readonly kind: 'crash';
+  readonly error: unknown;
+}
+
+export interface Part {
+  readonly read: LongRead;
+  /** A refusal or an unexpected error ends the answer. */
+  readonly result: RangeResult | DatabasePart | Refused | Crash;
+  /** The number of parts before this one. */
+  readonly number: number;
+  readonly more: boolean;
+  /** With this, another node sends the parts after this one; null after the last part, and for a snapshot. */
+  readonly position: RangeProgress | null;
+}
+
+export class LongRanges {
+  readonly #unread: (connection: ConnectionId) => number;
+  readonly #shares: ReadShares;
+  /** The maximum number of keys in one part. */
+  readonly #keysMax: number | undefined;
+  /** In the order of their turns. */
+  readonly #queues = new Map<ConnectionId, RangeQueue>();
+  #open = 0;
+  #sliceAt = 0;
+  /** The pause after each slice, ms, and the end of the last one. */
+  readonly #pauseMs: number;
+  #pausesUntil = -Infinity;
+
+  /** `unread`: returns the bytes of replies in the send buffer of a connection. */
+  constructor(
+    unread: (connection: ConnectionId) => number,
+    shares = new ReadShares(),
+    keysMax?: number,
+    pauseMs = 0,
+  ) {
+    this.#pauseMs = pauseMs;
+    this.#unread = unread;
+    this.#shares = shares;
+    this.#keysMax = keysMax;
+  }
+
+  get open(): number {
+    return this.#open;
+  }
+
+  /** When the next slice is due, ms. */
+  get deadline(): number {
+    return this.#queues.size === 0 ? Infinity : Math.max(this.#sliceAt, this.#pausesUntil);
+  }
+
+  add(read: LongRead): void {
+    this.#shares.enter(read);
+    const { connection, dueAt } = read;
+    const queue = this.#queues.get(connection) ?? new RangeQueue(connection);
+    queue.waiting.push(read);
+    queue.expiresAt = Math.min(queue.expiresAt, dueAt);
+    this.#queues.set(connection, queue);
+    this.#sliceAt = -Infinity;
+  }
+
+  /** Allows this many further messages. Does nothing if the range is not open. */
+  grant(connection: ConnectionId, id: number, credit: number): void {
+    for (const range of this.#queues.get(connection)?.open ?? []) {
+      if (range.read.id !== id) continue;
+      range.credit += credit;
+      this.#sliceAt = -Infinity;
+    }
+  }
+
+  /** Cancels the range. Returns its read; null if there is no such range. */
+  cancel(connection: ConnectionId, id: number): WaitingRead | null {
+    const [gone] = this.#drop(this.#queues.get(connection), ({ read }) => read.id === id);
+    return gone ?? null;
+  }
+
+  /** Returns the next slice if it is due: one part of a long answer, or several short answers. */
+  next(store: Store, now: number): Part[] {
+    if (now < this.deadline) return [];
+    const slice: Part[] = [];
+    const turns = [...this.#queues.values()];
+    const unitsEnd = store.workDone + SLICE_UNITS_MAX;
+    let bytes = 0;
+    for (let queue = turns.shift(); queue !== undefined; queue = turns.shift()) {
+      const part = this.#nextPart(queue, store, now);
+      if (part === null) continue;
+      turns.push(queue);
+      slice.push(part);
+      if (part.more || part.number > 0) break;
+      if (part.result.kind === 'range') bytes += bytesOfPairs(part.result);
+      if (slice.length >= SLICE_ANSWERS_MAX || bytes >= SLICE_BYTES_MAX) break;
+      if (store.workDone >= unitsEnd) break;
+    }
+    if (slice.length > 0) this.#pausesUntil = now + this.#pauseMs;
+    this.#sliceAt = slice.length > 0 ? now : this.#nextAttemptAt(now);
+    return slice;
+  }
+
+  /**
+   * Removes and returns the reads that have timed out, or whose parts could not be sent for too long; all if `now`
+   * is Infinity.
+   */
+  expire(now: number): WaitingRead[] {
+    const expired: WaitingRead[] = [];
+    for (const queue of [...this.#queues.values()]) {
+      if (now < queue.expiresAt) continue;
+      expired.push(...this.#drop(queue, (range) => endOf(range) <= now));
+      const ends = [...queue.open, ...queue.waiting.map((read) => ({ read }))].map(endOf);
+      queue.expiresAt = ends.reduce((least, end) => Math.min(least, end), Infinity);
+    }
+    return expired;
+  }
+
+  /** Drops the reads of a closed connection. */
+  forget(connection: ConnectionId): void {
+    this.#drop(this.#queues.get(connection), () => true);
+  }
+
+  /** A range without credit goes on at the next `grant`. Nothing tells when a connection has room again. */
+  #nextAttemptAt(now: number): number {
+    const mayGoOn = ({ open, waiting }: RangeQueue): boolean =>
+      waiting.length > 0 || open.some(hasCredit);
+    return [...this.#queues.values()].some(mayGoOn) ? now + BLOCKED_MS : Infinity;
+  }
+
+  /** The next part for this connection, which then moves to the end of the order. Null if it can't have one now. */
+  #nextPart(queue: RangeQueue, store: Store, now: number): Part | null {
+    if (this.#unread(queue.connection) > UNSENT_BYTES_MAX) return null;
+    const at = queue.open.findIndex(hasCredit);
+    const hasRoom = this.#open < OPEN_MAX && queue.open.length < OPEN_PER_CONNECTION_MAX;
+    const begins = queue.waiting.length > 0 && hasRoom && (queue.beginsNext || at < 0);
+    if (!begins && at < 0) return null;
+    queue.beginsNext = !begins;
+    this.#queues.delete(queue.connection);
+    this.#queues.set(queue.connection, queue);
+    const part = begins ? this.#begin(queue, store, now) : this.#continue(queue, at, now);
+    if (!part.more) this.#shares.leave(part.read);
+    this.#forgetIfEmpty(queue);
+    return part;
+  }
+
+  #begin(queue: RangeQueue, store: Store, now: number): Part {
+    const read = queue.waiting.shift() as LongRead;
+    const { operation } = read;
+    const cursor = orCrash(() =>
+      operation.kind === 'range' ? store.beginRange(operation) : store.beginDatabase(),
+    );
+    if ('kind' in cursor) return { read, result: cursor, number: 0, more: false, position: null };
+    this.#open += 1;
+    queue.open.push({ read, cursor, credit: read.credit, movedAt: now });
+    queue.expiresAt = Math.min(queue.expiresAt, now + STALLED_MS);
+    return this.#continue(queue, queue.open.length - 1, now);
+  }
+
+  #continue(queue: RangeQueue, at: number, now: number): Part {
+    const [range] = queue.open.splice(at, 1) as [OpenRange];
+    const { read, cursor } = range;
+    const number = cursor.parts;
+    const result = orCrash(() => cursor.next(this.#keysMax));
+    if (result.kind === 'crash') cursor.close();
+    range.credit -= 1;
+    range.movedAt = now;
+    if (cursor.isOpen) queue.open.push(range);
+    else this.#open -= 1;
+    const position = cursor.isOpen ? cursor.progress : null;
+    return { read, result, number, more: cursor.isOpen, position };
+  }
+
+  #drop(
+    queue: RangeQueue | undefined,
+    goes: (range: Pick<OpenRange, 'read'>) => boolean,
+  ): WaitingRead[] {
+    if (queue === undefined) return [];
+    const open = queue.open.filter(goes);
+    const waiting = queue.waiting.filter((read) => goes({ read }));
+    if (open.length > 0) queue.open = queue.open.filter((range) => !open.includes(range));
+    if (waiting.length > 0) queue.waiting = queue.waiting.filter((read) => !goes({ read }));
+    for (const { cursor } of open) cursor.close();
+    this.#open -= open.length;
+    this.#forgetIfEmpty(queue);
+    const gone = [...open.map(({ read }) => read), ...waiting];
+    for (const read of gone) this.#shares.leave(read);
+    return gone;
+  }
+
+  #forgetIfEmpty({ connection, open, waiting }: RangeQueue): void {
+    if (open.length === 0 && waiting.length === 0) this.#queues.delete(connection);
+  }
+}
+
+/** The error of one range must not end those that share its slice. */
+function orCrash<Result>(read: () => Result): Result | Crash {
+  try {
+    return read();
+  } catch (error) {
+    return { kind: 'crash', error };
+  }
+}
+
+/** When the range times out if no further part is sent, ms. */
+function endOf({ read, movedAt }: Pick<OpenRange, 'read'> & Partial<OpenRange>): number {
+  return movedAt === undefined ? read.dueAt : Math.min(read.dueAt, movedAt + stallMsOf(read));
+}
+
+/** How long the client of this read may take no part. */
+export function stallMsOf({ operation }: WaitingRead): number {
+  return operation.kind === 'save-snapshot' ? SNAPSHOT_STALLED_MS : STALLED_MS;
+}
+
+export function bytesOfPairs({ pairs }: RangeResult): number {
+  let bytes = 0;
+  for (const pair of pairs) bytes += dataBytesOf(pair);
+  return bytes;
+}
+
+export function isRange(read: WaitingRead): read is WaitingRead & { readonly operation: Range } {
+  return read.operation.kind === 'range';
+}

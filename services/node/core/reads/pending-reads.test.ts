@@ -1,0 +1,128 @@
+import { ReadShares } from './read-shares.js';
+import { NODE_RULES } from '../rules.js';
+import { Reads, type WaitingRead } from './pending-reads.js';
+
+const read = (id: number, more: Partial<WaitingRead> = {}): WaitingRead => ({
+  connection: 1,
+  id,
+  operation: {
+    kind: 'range',
+    key: 'a',
+    end: null,
+    limit: 0,
+    revision: 0,
+    keysOnly: false,
+    countOnly: false,
+  },
+  caller: {},
+  bytes: 10,
+  linearizable: true,
+  minRevision: 0,
+  dueAt: 1_000,
+  credit: 0,
+  ...more,
+});
+
+/** All that can be answered now. */
+function answerable(reads: Reads, appliedIndex: number, revision: number): WaitingRead[] {
+  const found: WaitingRead[] = [];
+  const next = (): WaitingRead | null => reads.next(appliedIndex, revision);
+  for (let read = next(); read !== null; read = next()) found.push(read);
+  return found;
+}
+
+const ids = (reads: readonly WaitingRead[]): number[] => reads.map(({ id }) => id);
+
+describe('rule 30: a read waits until its index is applied', () => {
+  test('rule 30: not before, at once then, and once', () => {
+    const shares = new ReadShares();
+    const reads = new Reads(NODE_RULES, shares);
+    reads.collect(read(1));
+    reads.collect(read(2));
+    const question = reads.question() ?? 0;
+    expect(reads.question()).toBeNull();
+    expect(answerable(reads, 99, 99)).toEqual([]);
+    reads.confirmed(question, 7);
+    expect(answerable(reads, 6, 99)).toEqual([]);
+    expect(ids(answerable(reads, 7, 3))).toEqual([1, 2]);
+    expect(answerable(reads, 8, 9)).toEqual([]);
+    expect(shares.reads).toBe(0);
+  });
+
+  test('rule 30: each question has an index of its own, and the later one does not hold up the other', () => {
+    const reads = new Reads();
+    reads.collect(read(1));
+    const first = reads.question() ?? 0;
+    reads.collect(read(2));
+    const second = reads.question() ?? 0;
+    reads.confirmed(second, 9);
+    reads.confirmed(first, 7);
+    expect(ids(answerable(reads, 8, 1))).toEqual([1]);
+    expect(ids(answerable(reads, 9, 1))).toEqual([2]);
+  });
+
+  test('rule 30: a least revision is waited for as well', () => {
+    const reads = new Reads();
+    reads.collect(read(1, { minRevision: 5 }));
+    reads.confirmed(reads.question() ?? 0, 7);
+    expect(answerable(reads, 7, 4)).toEqual([]);
+    expect(ids(answerable(reads, 8, 5))).toEqual([1]);
+  });
+});
+
+test('reads that wait for revisions are each looked at when theirs comes, or their time is up', () => {
+  const shares = new ReadShares();
+  const reads = new Reads(NODE_RULES, shares);
+  for (const [id, minRevision, dueAt] of [
+    [1, 9, 50],
+    [2, 5, 900],
+    [3, 7, 800],
+    [4, 5, 100],
+  ] as const) {
+    reads.awaitRevision(read(id, { minRevision, dueAt }));
+  }
+  expect(answerable(reads, 1, 4)).toEqual([]);
+  expect(ids(answerable(reads, 1, 5))).toEqual([2, 4]);
+  expect(ids(reads.expire(100))).toEqual([1]);
+  expect(ids(answerable(reads, 1, 8))).toEqual([3]);
+  expect(shares.reads).toBe(0);
+});
+
+test('a connection that is gone is answered nothing, wherever its reads wait', () => {
+  const shares = new ReadShares();
+  const reads = new Reads(NODE_RULES, shares);
+  const other = { connection: 2 };
+  reads.collect(read(1));
+  reads.collect(read(2, other));
+  const asked = reads.question() ?? 0;
+  reads.collect(read(3));
+  reads.collect(read(4, other));
+  const failing = reads.question() ?? 0;
+  reads.awaitRevision(read(5, { minRevision: 5 }));
+  // The same id again is the client's mistake, and harms nobody.
+  reads.awaitRevision(read(5, { minRevision: 6 }));
+  reads.awaitRevision(read(6, { minRevision: 5, ...other }));
+  reads.forget(1);
+  expect(shares.reads).toBe(3);
+  reads.confirmed(asked, 7);
+  expect(ids(answerable(reads, 7, 9)).sort()).toEqual([2, 6]);
+  expect(ids(reads.failed(failing))).toEqual([4]);
+  expect([shares.reads, shares.bytes]).toEqual([0, 0]);
+});
+
+test('an event does not check the reads that wait for a later revision', () => {
+  const reads = new Reads();
+  let checks = 0;
+  for (let id = 1; id <= 100; id++) {
+    reads.awaitRevision({
+      ...read(id),
+      get minRevision() {
+        checks += 1;
+        return 1_000;
+      },
+    });
+  }
+  checks = 0;
+  expect(answerable(reads, 1, 999)).toEqual([]);
+  expect(checks).toBeLessThanOrEqual(1);
+});

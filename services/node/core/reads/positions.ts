@@ -1,0 +1,96 @@
+/**
+ * Positions: how far a long range or a watch was sent. They come back from the client, which may have changed them. So they
+ * are validated like any other input, and can only move a request within what its payload asks for.
+ */
+import { epochOf, inRange, refused } from '../../../../core/kv/index.js';
+import type {
+  AnyOperation,
+  HistoryPosition,
+  Range,
+  RangeProgress,
+  Refused,
+  SeenRevision,
+  Store,
+  Watch,
+} from '../../../../core/kv/index.js';
+import { decode, encode, MalformedMessage } from '../../../../core/protobuf/index.js';
+import { Position as PositionMessage } from '../../../../proto/generated/messages.js';
+
+/** A watch uses only `revision`, `nextKey`, and `counted` for the sub-revision. */
+export type Position = RangeProgress;
+
+/** More than any answer has of messages or keys. The node counts on from them, and `Reply.number` has 32 bits. */
+const COUNT_MAX = 2 ** 31;
+
+export function positionOfWatch({ revision, sub, key }: HistoryPosition): Position {
+  return { revision, nextKey: key, messages: 0, sent: 0, counted: sub, count: null };
+}
+
+type History = Pick<Store, 'revision' | 'epochs'>;
+
+/** `seenRevision`: the store must have reached it. */
+export function seenAt({ epochs }: History, seenRevision: number): SeenRevision {
+  return { seenRevision, seenEpoch: epochOf(epochs, seenRevision) };
+}
+
+/**
+ * Whether the request began in a history that this store does not have. The store must have reached the revision that was seen, or
+ * have applied everything that the leader had committed when the request arrived. So a node that only lags never says yes.
+ */
+export function isOfOtherHistory(store: History, operation: AnyOperation): boolean {
+  const seen = 'seen' in operation ? operation.seen : undefined;
+  if (seen === undefined) return false;
+  if (seen.seenRevision > store.revision) return true;
+  const epoch = epochOf(store.epochs, seen.seenRevision);
+  return epoch !== 0 && seen.seenEpoch !== 0 && epoch !== seen.seenEpoch;
+}
+
+export function encodePosition(position: Position, seen: SeenRevision): Uint8Array {
+  return encode(PositionMessage, { ...position, ...seen, count: position.count ?? undefined });
+}
+
+/** Throws `MalformedMessage`. */
+function decodePosition(encoded: Uint8Array): [Position, SeenRevision] {
+  const { seenRevision, seenEpoch, ...position } = decode(PositionMessage, encoded);
+  return [
+    { ...position, count: position.count ?? null },
+    { seenRevision, seenEpoch },
+  ];
+}
+
+/** Returns the operation that continues after `encoded`, which is a `Request.position`. Never throws, whatever its bytes. */
+export function resume(
+  operation: AnyOperation | Refused,
+  encoded: Uint8Array | undefined,
+): AnyOperation | Refused {
+  if (encoded === undefined || operation.kind === 'refused') return operation;
+  if (operation.kind !== 'range' && operation.kind !== 'watch') {
+    return refused('invalid', 'only a range or a watch can have a position (session.proto).');
+  }
+  let position: Position;
+  let seen: SeenRevision;
+  try {
+    [position, seen] = decodePosition(encoded);
+  } catch (error) {
+    if (!(error instanceof MalformedMessage)) throw error;
+    return refused('malformed', `the position can't be read: ${error.message}.`);
+  }
+  const isNewWatch = operation.kind === 'watch' && position.revision === 0 && seen.seenRevision > 0;
+  if (isNewWatch) return { ...operation, seen };
+  if (!isPositionOf(operation, position)) {
+    const message = 'the position does not fit the request; send a position as you got it.';
+    return refused('invalid', message);
+  }
+  if (operation.kind === 'range') return { ...operation, progress: position, seen };
+  const from = { revision: position.revision, sub: position.counted, key: position.nextKey };
+  return { ...operation, from, isResumed: true, seen };
+}
+
+function isPositionOf(operation: Range | Watch, position: Position): boolean {
+  const { revision, nextKey, messages, sent, counted, count } = position;
+  if (revision < 1) return false;
+  if (operation.kind === 'watch')
+    return counted <= COUNT_MAX && (nextKey === '' || inRange(nextKey, operation));
+  const largest = Math.max(messages, counted, count ?? 0);
+  return inRange(nextKey, operation) && messages >= 1 && sent <= counted && largest <= COUNT_MAX;
+}

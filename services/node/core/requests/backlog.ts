@@ -1,0 +1,67 @@
+/**
+ * Requests that wait because one event may handle only a limited number. Connections take turns, so a burst from one
+ * client delays neither other clients nor the node's own duties.
+ */
+import { RequestKind, type Request } from '../../../../core/session/frames.js';
+import { BYTES_OF_UNIT } from '../../../../core/kv/index.js';
+import type { ConnectionId } from '../ports.js';
+import { NEW_WATCH_UNITS } from './replies.js';
+
+/** The most requests that one event handles (a few ms of work), and the most from one connection while others wait. */
+const REQUESTS_MAX = 1_024;
+const REQUESTS_PER_TURN = 256;
+
+/** The waiting requests of one connection. */
+export interface Burst {
+  readonly connection: ConnectionId;
+  /** True for a proxy, which limits the sessions of its clients itself. */
+  readonly isProxy: boolean;
+  readonly address?: string | undefined;
+  readonly requests: readonly Request[];
+}
+
+/** What a small request costs is limited by the number of requests. */
+export function unitsToRead({ kind, payload }: Request): number {
+  const units = Math.floor(payload.length / BYTES_OF_UNIT);
+  return kind === RequestKind.watch ? units + NEW_WATCH_UNITS : units;
+}
+
+export class Backlog {
+  /** In the order of their turns. */
+  readonly #bursts = new Map<ConnectionId, Burst>();
+
+  get isEmpty(): boolean {
+    return this.#bursts.size === 0;
+  }
+
+  add(burst: Burst): void {
+    const earlier = this.#bursts.get(burst.connection);
+    const requests =
+      earlier === undefined ? burst.requests : [...earlier.requests, ...burst.requests];
+    this.#bursts.set(burst.connection, { ...burst, requests });
+  }
+
+  connectionClosed(connection: ConnectionId): void {
+    this.#bursts.delete(connection);
+  }
+
+  /** Passes requests to `handle` until `isFull` returns true, or the maximum for one event is reached. */
+  drain(isFull: () => boolean, handle: (burst: Burst, request: Request) => void): void {
+    const bursts = this.#bursts;
+    for (let left = REQUESTS_MAX; left > 0 && !isFull();) {
+      const [burst] = bursts.values();
+      if (burst === undefined) return;
+      const { connection, requests } = burst;
+      const most = bursts.size === 1 ? left : Math.min(left, REQUESTS_PER_TURN);
+      const end = Math.min(requests.length, most);
+      let done = 0;
+      while (done < end && !isFull()) handle(burst, requests[done++] as Request);
+      left -= done;
+      // The rest of the connection waits for its next turn.
+      bursts.delete(connection);
+      if (done < requests.length) {
+        bursts.set(connection, { ...burst, requests: requests.slice(done) });
+      }
+    }
+  }
+}

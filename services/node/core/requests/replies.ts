@@ -1,0 +1,268 @@
+/** Collects the replies of one event, so that each connection gets them in one batch. */
+import { isAnswerMissing } from '../../../../core/api/errors.js';
+import {
+  BYTES_OF_UNIT,
+  bytesOfPair,
+  encodeResponse,
+  unitsOf,
+  watchResponse,
+  withoutPairs,
+} from '../../../../core/kv/index.js';
+import type {
+  Applied,
+  Command,
+  DatabasePart,
+  Operation,
+  OperationResult,
+  Pair,
+  Range,
+  RangeResult,
+  Refused,
+  SeenRevision,
+  WriteOperation,
+  WriteResult,
+} from '../../../../core/kv/index.js';
+import { encode } from '../../../../core/protobuf/index.js';
+import {
+  SnapshotResponse,
+  WatchDetails,
+  WatchResponse,
+} from '../../../../proto/generated/messages.js';
+import {
+  emptyReply,
+  NO_BYTES,
+  Outcome,
+  type Reply,
+  type ErrorCode,
+  failure,
+} from '../../../../core/session/frames.js';
+import type { ConnectionId, Ports } from '../ports.js';
+import { encodePosition, positionOfWatch } from '../reads/positions.js';
+import { UNREAD_BYTES_MAX } from '../reads/pending-reads.js';
+import type { WatchMessage } from '../watches/watch-feed.js';
+
+/** The approximate size of one part of a long reply. All parts show the same revision. */
+const PART_BYTES = 1 << 20;
+/** A response up to this size is always sent at once. A connection has a limit for its requests in flight. */
+export const SMALL_BYTES_MAX = 4 * 1024;
+/** While a connection has more unread bytes than this, larger responses leave out their pairs. */
+const BACKLOG_BYTES_MAX = 4 * UNREAD_BYTES_MAX;
+
+/** The work for a new watch, in units. It counts twice: when the request is read, and when the watch begins. */
+export const NEW_WATCH_UNITS = 50;
+
+/** The connection of a request, and its id there. */
+interface Requester {
+  readonly connection: ConnectionId;
+  readonly id: number;
+}
+
+interface Reader extends Requester {
+  readonly linearizable: boolean;
+}
+
+interface AnswerPart {
+  readonly result: RangeResult;
+  /** From 0. */
+  readonly number: number;
+  /** False for the last part. */
+  readonly more: boolean;
+  /** Encoded; empty: no other node can continue. */
+  readonly position: Uint8Array;
+}
+
+export class Replies {
+  readonly #nodeId: number;
+  readonly #ports: Pick<Ports, 'report' | 'network'>;
+  #gathered = new Map<ConnectionId, Reply[]>();
+  /** The number of collected replies. */
+  count = 0;
+  /** The work that they took, in units (`core/kv/work.ts`). */
+  units = 0;
+
+  constructor(nodeId: number, ports: Pick<Ports, 'report' | 'network'>) {
+    this.#nodeId = nodeId;
+    this.#ports = ports;
+  }
+
+  /** Adds the reply to a command that was applied. */
+  applied(to: Requester, command: Command, applied: Applied): void {
+    if (applied.kind === 'refused') this.refused(to, applied);
+    else if (applied.kind === 'session-opened') this.#ok(to).session = applied.session;
+    else if (applied.kind === 'done' || applied.kind === 'logged-in' || command.kind !== 'write')
+      this.done(to);
+    else this.#result(to, command.operation, applied, true);
+  }
+
+  /** Adds a reply with an encoded response. */
+  response(to: Requester, payload: Uint8Array, linearizable: boolean): Reply {
+    const reply = this.#ok(to);
+    reply.payload = payload;
+    reply.linearizable = linearizable;
+    this.units += 1 + unitsOf(payload.length);
+    return reply;
+  }
+
+  read(to: Reader, operation: Operation, result: OperationResult | Refused): void {
+    if (result.kind === 'refused') {
+      this.refused(to, result);
+    } else if (operation.kind === 'range' && result.kind === 'range') {
+      let number = 0;
+      for (const [part, more] of partsOf(result)) {
+        this.part(to, operation, { result: part, number, more, position: NO_BYTES });
+        number += 1;
+      }
+    } else {
+      this.#result(to, operation, result, to.linearizable);
+    }
+  }
+
+  /** Adds the encoded response to a read that can't be sent in parts. */
+  whole(to: Reader, payload: Uint8Array): void {
+    this.response(to, payload, to.linearizable);
+  }
+
+  /** Adds one part of a long answer. */
+  part(to: Reader, range: Range, { result, number, more, position }: AnswerPart): void {
+    // Everything that may throw comes before the reply is added.
+    const payload = encodeResponse(range, result);
+    const reply = this.response(to, payload, to.linearizable);
+    reply.number = number;
+    reply.position = position;
+    reply.more = more;
+  }
+
+  /** Adds one part of a snapshot. It has no position, so no other node can continue. */
+  databasePart(
+    to: Reader,
+    { revision, bytes, remaining }: DatabasePart,
+    { number, more }: Pick<AnswerPart, 'number' | 'more'>,
+  ): void {
+    const response = { header: { revision }, blob: bytes, remainingBytes: remaining };
+    const reply = this.response(to, encode(SnapshotResponse, response), to.linearizable);
+    reply.number = number;
+    reply.more = more;
+  }
+
+  /** Adds a message of a watch, or the end of it, for all who get the same. */
+  watched(
+    { reads, isFirst, newestRevision, result, position }: WatchMessage,
+    seen: SeenRevision,
+  ): void {
+    if (isFirst) this.units += NEW_WATCH_UNITS;
+    const response = encode(WatchResponse, watchResponse(result));
+    const payload = isFirst
+      ? Uint8Array.of(...response, ...encode(WatchDetails, { newestRevision }))
+      : response;
+    const next = position === null ? null : encodePosition(positionOfWatch(position), seen);
+    for (const read of reads) {
+      const reply = this.response(read, payload, true);
+      reply.number = isFirst ? 0 : 1;
+      reply.more = next !== null;
+      if (next !== null) reply.position = next;
+    }
+  }
+
+  done(to: Requester): void {
+    this.#ok(to);
+  }
+
+  refused(to: Requester, { code, message }: { code: ErrorCode; message: string }): void {
+    this.#error(to, isAnswerMissing(code) ? Outcome.unknown : Outcome.refused, code, message);
+  }
+
+  /**
+   * The request was not executed and will not be, so it is safe to send it again. `leader`: the id of the current
+   * leader, if the client should go there; otherwise 0.
+   */
+  notDone(to: Requester, code: ErrorCode, message: string, leader = 0): void {
+    this.#error(to, Outcome.notDone, code, message).leader = leader;
+  }
+
+  unknown(to: Requester, code: ErrorCode, message: string): void {
+    this.#error(to, Outcome.unknown, code, message);
+  }
+
+  /** Ends a request because of an unexpected error. No proxy or client sends it again, so it can't harm the next node. */
+  crashed(to: Requester, error: unknown): void {
+    this.#ports.report({ type: 'request-error', error });
+    this.unknown(to, 'internal', 'the node failed to handle this request; its log has the error.');
+  }
+
+  /** Passes on the reply of another node. */
+  forwarded({ connection, id }: Requester, reply: Reply): void {
+    this.#add(connection, { ...reply, id });
+  }
+
+  /** Returns and removes all collected replies. */
+  take(): ReadonlyMap<ConnectionId, Reply[]> {
+    const gathered = this.#gathered;
+    this.#gathered = new Map();
+    this.count = 0;
+    this.units = 0;
+    return gathered;
+  }
+
+  #ok({ connection, id }: Requester): Reply {
+    const reply = emptyReply(id, Outcome.ok);
+    reply.servedBy = this.#nodeId;
+    this.#add(connection, reply);
+    return reply;
+  }
+
+  #error({ connection, id }: Requester, outcome: number, code: ErrorCode, message: string): Reply {
+    const reply = failure(id, outcome, code, message);
+    reply.servedBy = this.#nodeId;
+    this.#add(connection, reply);
+    return reply;
+  }
+
+  /** Without a limit for the backlog, many large responses at once would end the connection, with all its other requests. */
+  #result(
+    to: Requester,
+    operation: WriteOperation,
+    result: WriteResult,
+    linearizable: boolean,
+  ): void {
+    let sent = result;
+    let payload = encodeResponse(operation, sent);
+    if (payload.length > SMALL_BYTES_MAX && hasPairs(result) && this.#isBehind(to)) {
+      sent = withoutPairs(result);
+      payload = encodeResponse(operation, sent);
+    }
+    this.response(to, payload, linearizable).readGone =
+      'readGone' in sent ? sent.readGone : undefined;
+  }
+
+  #isBehind({ connection }: Requester): boolean {
+    const unread = connection > 0 ? this.#ports.network.unread(connection) : 0;
+    return unread + this.units * BYTES_OF_UNIT > BACKLOG_BYTES_MAX;
+  }
+
+  #add(connection: ConnectionId, reply: Reply): void {
+    this.count += 1;
+    const replies = this.#gathered.get(connection);
+    if (replies === undefined) this.#gathered.set(connection, [reply]);
+    else replies.push(reply);
+  }
+}
+
+/** Splits a range into parts of about 1 MiB. The boolean is `more`: false for the last part. */
+export function* partsOf(result: RangeResult): Generator<[RangeResult, boolean]> {
+  let from = 0;
+  let bytes = 0;
+  for (let i = 0; i < result.pairs.length; i++) {
+    const size = bytesOfPair(result.pairs[i] as Pair);
+    if (i > from && bytes + size > PART_BYTES) {
+      yield [{ ...result, pairs: result.pairs.slice(from, i) }, true];
+      from = i;
+      bytes = 0;
+    }
+    bytes += size;
+  }
+  yield [from === 0 ? result : { ...result, pairs: result.pairs.slice(from) }, false];
+}
+
+function hasPairs(result: WriteResult): result is OperationResult {
+  return result.kind === 'put' || result.kind === 'delete' || result.kind === 'txn';
+}

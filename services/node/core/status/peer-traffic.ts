@@ -1,0 +1,53 @@
+/** What a node has sent to one peer and received from it, for metrics. */
+import { addDuration, noDurations } from '../../../../core/diagnostics/durations.js';
+import type { PeerMessage } from '../ports.js';
+
+/** etcd's buckets: 0.1 ms to 3.3 s. */
+export const ROUND_TRIP_BOUNDS_MS = Array.from({ length: 16 }, (_, at) => 2 ** at / 10);
+
+export class PeerTraffic {
+  sentBytes = 0;
+  receivedBytes = 0;
+  sendFailures = 0;
+  /** From a heartbeat to its reply, which needs no disk. So only a leader measures them. */
+  readonly roundTrips = noDurations(ROUND_TRIP_BOUNDS_MS);
+  /** The newest heartbeat that was sent. */
+  #last = { term: 0, round: 0 };
+  /** The heartbeats without a reply, apart from the one that is measured and those before it. */
+  #unanswered = 0;
+  /** The heartbeat that is measured. It is the first of its round or the only one on its way, so its reply can be told from others. */
+  #timed: { readonly term: number; readonly round: number; readonly at: number } | null = null;
+
+  /** `clock`: in ms. It is read only for a heartbeat that is measured. */
+  sent(sent: PeerMessage, bytes: number, clock: () => number): void {
+    this.sentBytes += bytes;
+    if (sent.type !== 'raft' || sent.message.type !== 'heartbeat-request') return;
+    const { term, round } = sent.message;
+    if (term !== this.#last.term) this.broken();
+    const isDistinct = round !== this.#last.round || this.#unanswered === 0;
+    this.#last = { term, round };
+    if (this.#timed === null && isDistinct) {
+      this.#timed = { term, round, at: clock() };
+      this.#unanswered = 0;
+    } else this.#unanswered += 1;
+  }
+
+  received(received: PeerMessage, bytes: number, clock: () => number): void {
+    this.receivedBytes += bytes;
+    if (received.type !== 'raft' || received.message.type !== 'heartbeat-reply') return;
+    const { term, round } = received.message;
+    const timed = this.#timed;
+    if (timed === null) this.#unanswered = Math.max(0, this.#unanswered - 1);
+    if (term !== timed?.term || round < timed.round) return;
+    // A later round shows that the heartbeat or its reply was lost.
+    if (round === timed.round) addDuration(this.roundTrips, clock() - timed.at);
+    else this.#unanswered = Math.max(0, this.#unanswered - 1);
+    this.#timed = null;
+  }
+
+  /** A stream has broken or begun. The time until the next reply is no round trip. */
+  broken(): void {
+    this.#timed = null;
+    this.#unanswered = 0;
+  }
+}

@@ -1,0 +1,261 @@
+/** The gRPC service for operators (relevo.v1.Admin): the cluster as this node sees it, its members, and its leader. */
+import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
+import { endpointText, nodeAddressOf, type NodeConfig } from '../../../../runtime/config/index.js';
+import {
+  evaluateHealth,
+  passToLeader,
+  timeLeft,
+  unheardState,
+  wasForwarded,
+  type AdminCall,
+  type ReportedNode,
+} from '../../../../runtime/rpc/admin/admin.js';
+import { passToNode } from '../../../../runtime/rpc/admin/hash-keys.js';
+import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
+import { internalError } from '../../../../runtime/rpc/server/call-boundary.js';
+import {
+  MemberChangeType,
+  type AdminServer,
+  type ClusterResponse,
+  type TransferLeadershipResponse,
+} from '../../../../proto/generated/relevo/v1/admin.js';
+import type { NodeId } from '../../../../core/raft/index.js';
+import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
+import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+import type { ReplicaEvent } from '../../core/ports.js';
+import type { Replica } from '../../core/replica.js';
+import { allMembers } from '../../core/members.js';
+import { KeysHasher } from './keys-hasher.js';
+import type { TransferOutcome, LeadershipTransfers } from '../../../leader/leadership-transfers.js';
+import { ChangeFailed, MemberChanges, memberList } from '../../../leader/member-changes.js';
+import type { Peers } from '../peers/peers.js';
+import type { Operators } from './operators.js';
+
+export interface AdminDependencies {
+  readonly config: NodeConfig;
+  readonly replica: Replica;
+  readonly handle: (event: ReplicaEvent) => void;
+  readonly transfers: LeadershipTransfers;
+  readonly peers: Peers;
+  readonly operators: Operators;
+  /** The TLS identity for requests that are forwarded to the leader; null: a connection without TLS. */
+  readonly identity: TlsIdentity | null;
+}
+
+type Answer = (error: UnaryError | null, response?: TransferLeadershipResponse) => void;
+
+const TRANSFER = 'transfer leadership';
+const HASH_KEYS = 'hash keys';
+const ACTS: Readonly<Partial<Record<MemberChangeType, string>>> = {
+  [MemberChangeType.MEMBER_CHANGE_TYPE_ADD]: 'add member',
+  [MemberChangeType.MEMBER_CHANGE_TYPE_PROMOTE]: 'promote member',
+  [MemberChangeType.MEMBER_CHANGE_TYPE_REMOVE]: 'remove member',
+  [MemberChangeType.MEMBER_CHANGE_TYPE_UPDATE]: 'update member',
+};
+
+export function adminService(dependencies: AdminDependencies): AdminServer {
+  const { operators } = dependencies;
+  const changes = new MemberChanges(dependencies);
+  return {
+    hashKeys: hashKeysHandler(dependencies),
+    cluster: (_call, callback) => {
+      callback(null, clusterResponse(dependencies));
+    },
+    transferLeadership: (call, callback) => {
+      const { to } = call.request;
+      const refusal = operators.checkRights(call, TRANSFER) ?? checkTransferee(dependencies, to);
+      if (refusal !== null) callback(refusal);
+      else {
+        const transfer = (timeoutMs: number): void =>
+          handOver(dependencies, to, timeoutMs, (error, response) => {
+            if (response) operators.done(call, TRANSFER, `to node ${response.leader}`);
+            if (error) operators.failed(call, TRANSFER, `to node ${to}`, error);
+            callback(error, response);
+          });
+        atLeader(dependencies, call, callback, transfer, (client, ...others) =>
+          client.transferLeadership({ to }, ...others),
+        );
+      }
+    },
+    listMembers: (_call, callback) => {
+      callback(null, memberList(dependencies));
+    },
+    changeMember: (call, callback) => {
+      const act = ACTS[call.request.type] ?? 'change member';
+      const refusal = operators.checkRights(call, act);
+      if (refusal !== null) {
+        callback(refusal);
+        return;
+      }
+      const change = (timeoutMs: number): void => {
+        changes
+          .change(call.request, timeoutMs)
+          .then(
+            (members) => {
+              operators.done(call, act, `node ${members.changed ?? call.request.id}`);
+              callback(null, members);
+            },
+            (error: unknown) => {
+              if (!(error instanceof ChangeFailed)) throw error;
+              const failure = unaryError(error.failure);
+              operators.failed(call, act, `node ${call.request.id}`, failure);
+              callback(failure);
+            },
+          )
+          .catch((error: unknown) => callback(internalError(act, error)));
+      };
+      atLeader(dependencies, call, callback, change, (client, ...others) =>
+        client.changeMember(call.request, ...others),
+      );
+    },
+  };
+}
+
+function hashKeysHandler(dependencies: AdminDependencies): AdminServer['hashKeys'] {
+  const { config, replica, operators, identity } = dependencies;
+  const hasher = new KeysHasher(replica);
+  return (call, callback) => {
+    const { node, revision } = call.request;
+    if (node !== config.nodeId) {
+      const member = allMembers(replica.raft.membership).find((id) => id === node);
+      const isKnown = member !== undefined && !wasForwarded(call.metadata);
+      const address = isKnown ? clientAddress(replica, member) : '';
+      passToNode(call, { address, identity }, callback);
+      return;
+    }
+    const answer = async (): Promise<void> => {
+      await operators.awaitLogin(call);
+      const refusal = operators.checkRights(call, HASH_KEYS);
+      if (refusal !== null) callback(refusal);
+      else callback(null, await hasher.hash(revision, () => call.cancelled));
+    };
+    answer().catch((error: unknown) => callback(internalError(HASH_KEYS, error)));
+  };
+}
+
+/** Does the work if this node leads. Otherwise sends the request to the leader, once. */
+function atLeader<Request, Response>(
+  { replica, identity }: AdminDependencies,
+  call: ServerUnaryCall<Request, Response>,
+  callback: sendUnaryData<Response>,
+  work: (timeoutMs: number) => void,
+  again: AdminCall<Response>,
+): void {
+  const { leader, role } = replica.raft;
+  if (role === 'leader') {
+    work(timeLeft(call.getDeadline()));
+    return;
+  }
+  const isLost = leader === null || wasForwarded(call.metadata);
+  const address = isLost ? '' : clientAddress(replica, leader);
+  passToLeader(again, call, { address, identity, lastHop: true }, callback);
+}
+
+/** Where a node answers clients, as `host:port`; empty if that is unknown. */
+function clientAddress(replica: Replica, node: NodeId): string {
+  const address = nodeAddressOf(replica.addressesOf(node)[0] ?? '');
+  return address === null ? '' : endpointText(address.host, address.port);
+}
+
+function clusterResponse(dependencies: AdminDependencies): ClusterResponse {
+  const { clusterId, name, nodeId: self } = dependencies.config;
+  const heard = allMembers(dependencies.replica.raft.membership).map((id) => {
+    const view = id === self ? ownView(dependencies) : peerView(dependencies, id);
+    return { ...view, address: clientAddress(dependencies.replica, id) };
+  });
+  return {
+    ...evaluateHealth(heard),
+    clusterId,
+    queued: 0,
+    clockMs: Date.now(),
+    servedBy: name,
+  };
+}
+
+type View = Omit<ReportedNode, 'address'>;
+
+function ownView({ replica, peers }: AdminDependencies): View {
+  const { readsServed, staleReadsServed, proposed } = replica.counters;
+  const counts = { reads: readsServed + staleReadsServed, writes: proposed };
+  return {
+    state: peers.withProblems(replica.state()),
+    connected: true,
+    silentMs: 0,
+    ...counts,
+  };
+}
+
+/**
+ * The state of a peer as this node knows it. Every node knows the leader, but only the leader knows the progress of the
+ * others. A connected peer is assumed to follow the same leader.
+ */
+function peerView({ config, replica, peers }: AdminDependencies, id: number): View {
+  const { raft, store } = replica;
+  const state = unheardState(id, store.memberOf(id)?.name ?? '');
+  const refusal = peers.checkPeer(id);
+  if (refusal !== null) {
+    const refused = { ...state, problem: 'refused', problemText: refusal };
+    return { state: refused, connected: true, silentMs: 0, reads: 0, writes: 0 };
+  }
+  const progress = raft.progress().find(({ node }) => node === id);
+  // The silence of a peer starts when its next heartbeat reply is due.
+  const dueAt = progress === undefined ? Infinity : progress.lastHeard + config.heartbeatMs;
+  const silentMs = Math.max(0, Math.round(performance.now() - dueAt));
+  state.term = raft.term;
+  state.leader = raft.leader ?? 0;
+  if (raft.leader === id) state.role = NodeRole.NODE_ROLE_LEADER;
+  else if (progress !== undefined) {
+    state.role = isLearner(replica, id) ? NodeRole.NODE_ROLE_LEARNER : NodeRole.NODE_ROLE_FOLLOWER;
+    state.lastIndex = progress.matchIndex;
+  }
+  return { state, connected: peers.connectedTo(id), silentMs, reads: 0, writes: 0 };
+}
+
+function isLearner({ raft }: Replica, id: number): boolean {
+  return raft.membership.learners.some((learner) => learner === id);
+}
+
+/** Why node `to` can't become leader; null if it can. */
+function checkTransferee({ replica }: AdminDependencies, to: number): UnaryError | null {
+  const voters = replica.raft.membership.voters.map(Number);
+  if (to === 0 || voters.includes(to)) return null;
+  const message = `node ${to} is not a voter; the voters are ${voters.join(', ')}`;
+  return unaryError({ code: 'invalid', outcome: 'refused', message });
+}
+
+function handOver(
+  dependencies: AdminDependencies,
+  to: number,
+  timeoutMs: number,
+  callback: Answer,
+): void {
+  const { config, replica, transfers } = dependencies;
+  const previous = config.nodeId;
+  if (to === previous) {
+    callback(null, { leader: to, previous, term: replica.raft.term, tookMs: 0 });
+    return;
+  }
+  const began = performance.now();
+  transfers.begin(to, timeoutMs, (end) => {
+    const tookMs = Math.round(performance.now() - began);
+    if (end.type === 'done')
+      callback(null, { leader: end.leader, previous, term: end.term, tookMs });
+    else callback(unfinished(config.name, to, end));
+  });
+}
+
+function unfinished(
+  name: string,
+  to: number,
+  end: Exclude<TransferOutcome, { readonly type: 'done' }>,
+): UnaryError {
+  if (end.type === 'lost') {
+    const message = `${name} gave up the leadership, but no new leader appeared in time; check with \`relevo cluster\``;
+    return unaryError({ code: 'timeout', outcome: 'unknown', message });
+  }
+  const whom = to === 0 ? 'another voter is' : `node ${to} is`;
+  const message =
+    `${name} is still the leader: ${end.reason === '' ? 'no other node took over' : end.reason}; ` +
+    `check that ${whom} reachable and up to date, and try again`;
+  return unaryError({ code: 'not-handed-over', outcome: 'refused', message });
+}

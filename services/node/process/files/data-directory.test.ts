@@ -1,0 +1,55 @@
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { makeDataDirectory } from './data-directory.js';
+import { IS_POSIX } from '../../../../testing/jest/needs.js';
+
+let root = '';
+
+beforeEach(async () => {
+  root = await mkdtemp(path.join(tmpdir(), 'relevo-data-directory-'));
+});
+
+afterEach(async () => {
+  await rm(root, { recursive: true, force: true });
+});
+
+test('rule 32: every directory that was given a name is synced, outermost first', async () => {
+  const directory = path.join(root, 'a', 'b', 'c');
+
+  const synced = await makeDataDirectory(directory);
+
+  expect(synced).toEqual([root, path.join(root, 'a'), path.join(root, 'a', 'b')]);
+  expect(await readdir(directory)).toEqual([]);
+});
+
+test('rule 32: the parent of a directory that is there is synced: who made it may have died', async () => {
+  const directory = path.join(root, 'a');
+  await mkdir(directory);
+
+  expect(await makeDataDirectory(directory)).toEqual([root]);
+});
+
+test('nodes that start together may all make the same parent', async () => {
+  const names = ['ada', 'bob', 'cy'];
+  await Promise.all(names.map((name) => makeDataDirectory(path.join(root, 'data', name))));
+  expect(await readdir(path.join(root, 'data'))).toEqual(names);
+});
+
+test('what can not be made is refused with the setting, the path and the reason', async () => {
+  const file = path.join(root, 'file');
+  await writeFile(file, '');
+
+  await expect(makeDataDirectory(path.join(file, 'a'))).rejects.toThrow(
+    new RegExp(
+      `^DATA_DIR: can't make the data directory .*file.a: .*${IS_POSIX ? 'ENOTDIR' : 'ENOENT'}`,
+    ),
+  );
+});
+
+test('the data directory of etcd is refused, so that nobody takes an empty store for their data', async () => {
+  await mkdir(path.join(root, 'member', 'snap'), { recursive: true });
+  await writeFile(path.join(root, 'member', 'snap', 'db'), '');
+
+  await expect(makeDataDirectory(root)).rejects.toThrow(/has the data of etcd.*relevo restore/);
+});

@@ -1,0 +1,400 @@
+/**
+ * Performs the disk operations of a node in its data directory. Each lane is a separate queue, processed in order.
+ * Files stay open after they were written to, and are repaired if another program changes them.
+ * Completions are delivered in batches.
+ */
+import { link, mkdir, open, readdir, rm, type FileHandle } from 'node:fs/promises';
+import path from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { setTimeout as pause } from 'node:timers/promises';
+import zlib from 'node:zlib';
+import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
+import { addDuration, noDurations } from '../../../../core/diagnostics/durations.js';
+import {
+  isOutOfDescriptors,
+  NO_DESCRIPTOR_PAUSE_MS,
+  UNDISPUTED,
+  type DirectoryLease,
+} from '../../../../runtime/lifecycle/index.js';
+import {
+  DATA,
+  LOG,
+  numberInName,
+  placeFor,
+  QUARANTINE,
+  README,
+  useNativeCrc32,
+  type Disk,
+  type DiskCompletion,
+  type DiskErrorCode,
+  type DiskLane,
+  type DiskOperation,
+  type DiskRequest,
+  type DiskResult,
+  type Steps,
+} from '../../../../core/storage/index.js';
+import { replaceFile } from '../../../../runtime/lifecycle/replace-file.js';
+import { GuardedFile, statusOf, type Change, type RepairPorts } from './guarded-file.js';
+
+useNativeCrc32(zlib.crc32);
+
+type Failure = DiskResult & { readonly ok: false };
+
+/** Receives warnings for the log of the process. `next`: what happens now, or what to do. */
+export type DiskWarning = (event: string, data: { message: string; next: string }) => void;
+
+const FOLDERS = [LOG, DATA];
+
+class Lane {
+  readonly queue: DiskRequest[] = [];
+  /** Resolves when the queue is empty. */
+  working = Promise.resolve();
+  isWorking = false;
+  /**
+   * The first failure. All later operations of the lane fail with it: after a failed fsync the state of the file is
+   * unknown, so neither the fsync nor a write may be tried again.
+   */
+  failure: Failure | null = null;
+}
+
+/** An fsync takes less than 1 ms on flash, and about 10 ms on a spinning disk. From 1 ms to 8 s these are etcd's buckets. */
+const SYNC_BOUNDS_MS = Array.from({ length: 17 }, (_, at) => 2 ** (at - 3));
+
+export class FileDisk implements Disk {
+  readonly syncs = noDurations(SYNC_BOUNDS_MS);
+  readonly #root: string;
+  readonly #deliver: (completions: DiskCompletion[]) => void;
+  readonly #lease: DirectoryLease;
+  readonly #lanes = new Map<DiskLane, Lane>();
+  readonly #open = new Map<string, GuardedFile>();
+  #done: DiskCompletion[] = [];
+  #isScheduled = false;
+  readonly #warn: DiskWarning;
+  readonly #repairs: RepairPorts;
+  /** Set when a file could not be repaired. All later operations fail with it. */
+  #damage: Failure | null = null;
+
+  /**
+   * `lease`: checked before each operation, because the process may have been paused, and another one may have taken
+   * over the directory. Default: no other process uses it. `warn`: called once for each operation that waits for a
+   * file descriptor, and for each repair.
+   */
+  constructor(
+    root: string,
+    deliver: (completions: DiskCompletion[]) => void,
+    lease: DirectoryLease = UNDISPUTED,
+    warn: DiskWarning = () => undefined,
+  ) {
+    this.#root = root;
+    this.#deliver = deliver;
+    this.#lease = lease;
+    this.#warn = warn;
+    this.#repairs = {
+      root,
+      prepare: async (folder) => {
+        await lease.renew();
+        await this.#restoreFolder(folder);
+      },
+      keepForeign: (name, change) => this.#keepForeign(name, change),
+      finish: (name, change, kept) => this.#finishRepair(name, change, kept),
+    };
+  }
+
+  submit(request: DiskRequest): void {
+    const lane = this.#lanes.get(request.lane) ?? new Lane();
+    this.#lanes.set(request.lane, lane);
+    lane.queue.push(request);
+    if (!lane.isWorking) lane.working = this.#work(lane);
+  }
+
+  /** Each segment is open since it was written, or synced at the start. So this needs no further file descriptor. */
+  readNow(name: string, offset: number, length: number): Uint8Array {
+    const file = this.#open.get(name);
+    if (file === undefined) throw new Error(`${name} cannot be read: it is not open`);
+    return file.readNow(offset, length);
+  }
+
+  async runStart<Result>(steps: Steps<Result>): Promise<Result> {
+    let step = steps.next();
+    while (step.done !== true) step = steps.next(await this.#attempt(step.value));
+    return step.value;
+  }
+
+  async check(isLast: boolean): Promise<void> {
+    const checks = [
+      ...FOLDERS.map((folder) => () => this.#restoreFolder(folder)),
+      ...[...this.#open.values()].map((file) => () => file.check(isLast)),
+    ];
+    // One damaged file must not prevent the repair of the others, because their copies end with this process.
+    for (const check of checks) {
+      await check().catch((error: unknown) => {
+        const failure = failureOf('repair', error);
+        const next =
+          'make room on this disk, and do not stop the node before it has repaired the file';
+        if (isLast || failure.code !== 'full') this.#damage ??= failure;
+        else this.#warn('file not repaired', { message: failure.message, next });
+      });
+    }
+    if (this.#damage !== null) throw new Error(this.#damage.message);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#lanes.values()].map(({ working }) => working));
+    const files = [...this.#open.values()];
+    this.#open.clear();
+    await Promise.all(files.map((file) => file.close()));
+  }
+
+  async #work(lane: Lane): Promise<void> {
+    lane.isWorking = true;
+    for (let next = lane.queue.shift(); next !== undefined; next = lane.queue.shift()) {
+      const result = lane.failure ?? this.#damage ?? (await this.#attempt(next));
+      if (!result.ok) lane.failure = result;
+      this.#finish({ id: next.id, result });
+    }
+    lane.isWorking = false;
+  }
+
+  #finish(completion: DiskCompletion): void {
+    this.#done.push(completion);
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    // In a microtask instead of the next turn of the event loop, because commits wait for these completions.
+    queueMicrotask(() => {
+      const done = this.#done;
+      this.#done = [];
+      this.#isScheduled = false;
+      this.#deliver(done);
+    });
+  }
+
+  async #attempt(operation: DiskOperation): Promise<DiskResult> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        if (!this.#lease.isSure()) await this.#lease.sure();
+        return await this.#perform(operation);
+      } catch (error) {
+        const name = 'path' in operation ? operation.path : operation.from;
+        const failure = failureOf(`${operation.op} of ${name}`, error);
+        // Every operation opens its file first, so nothing was changed yet, and it can be tried again.
+        if (!isOutOfDescriptors(error)) return failure;
+        const next = 'the node tries again until a file descriptor is free';
+        if (attempt === 1) this.#warn('no file descriptor', { message: failure.message, next });
+        await pause(NO_DESCRIPTOR_PAUSE_MS);
+      }
+    }
+  }
+
+  async #perform(operation: DiskOperation): Promise<DiskResult> {
+    switch (operation.op) {
+      case 'append-sync':
+      case 'append':
+        return this.#append(operation);
+      case 'sync':
+        return this.#sync(operation.path);
+      case 'write-file':
+        return this.#writeFile(operation.path, operation.data);
+      case 'sync-directory':
+        await this.#restoreFolder(operation.path);
+        await syncDirectory(this.#at(operation.path));
+        return DONE;
+      case 'rename':
+        return this.#rename(operation.from, operation.to);
+      case 'remove':
+        await this.#forget(operation.path);
+        if (!this.#lease.isSure()) await this.#lease.sure();
+        await rm(this.#at(operation.path), { force: true });
+        return DONE;
+      case 'truncate':
+        await (await this.#file(operation.path)).truncate(operation.size);
+        return DONE;
+      case 'make-directory':
+        await mkdir(this.#at(operation.path), { recursive: true, mode: DIRECTORY_MODE });
+        return DONE;
+      case 'list':
+        return { ok: true, names: await list(this.#at(operation.path)) };
+      case 'read':
+        return { ok: true, data: await this.#read(operation) };
+    }
+  }
+
+  async #append(operation: DiskOperation & { op: 'append' | 'append-sync' }): Promise<DiskResult> {
+    const { path: name, size, data } = operation;
+    const file = this.#open.get(name) ?? (await this.#file(name));
+    if (file.size !== size) {
+      const message = `${name} has ${file.size} bytes, and ${size} were expected: another process writes to this directory`;
+      return { ok: false, code: 'failed', message };
+    }
+    const started = performance.now();
+    const isDurable = operation.op === 'append-sync';
+    await file.append(data, isDurable);
+    if (isDurable) addDuration(this.syncs, performance.now() - started);
+    return DONE;
+  }
+
+  async #sync(name: string): Promise<DiskResult> {
+    await (await this.#file(name)).sync();
+    if (isForPeople(name)) await this.#forget(name);
+    return DONE;
+  }
+
+  async #writeFile(name: string, data: Uint8Array): Promise<DiskResult> {
+    const file = await this.#file(name);
+    if (file.size > 0) await file.truncate(0);
+    await file.append(data, false);
+    return DONE;
+  }
+
+  async #rename(from: string, to: string): Promise<DiskResult> {
+    await this.#forget(to);
+    if (!this.#lease.isSure()) await this.#lease.sure();
+    const file = this.#open.get(from);
+    if (file === undefined) await replaceFile(this.#at(from), this.#at(to));
+    else {
+      await file.rename(to);
+      this.#open.delete(from);
+      this.#open.set(to, file);
+      this.#keepNewestSegment();
+    }
+    return DONE;
+  }
+
+  async #read(operation: DiskOperation & { op: 'read' }): Promise<Uint8Array | null> {
+    await this.#open.get(operation.path)?.check();
+    let handle: FileHandle;
+    try {
+      handle = await open(this.#at(operation.path), 'r');
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') return null;
+      throw error;
+    }
+    try {
+      const { size } = await handle.stat();
+      const wanted = Math.max(0, Math.min(operation.length, size - operation.offset));
+      const data = new Uint8Array(wanted);
+      let filled = 0;
+      while (filled < wanted) {
+        const at = operation.offset + filled;
+        const { bytesRead } = await handle.read(data, filled, wanted - filled, at);
+        if (bytesRead === 0) break;
+        filled += bytesRead;
+      }
+      return data.subarray(0, filled);
+    } finally {
+      await handle.close();
+    }
+  }
+
+  /** Opens the file for reading and writing, and creates it if it does not exist. */
+  async #file(name: string): Promise<GuardedFile> {
+    const known = this.#open.get(name);
+    if (known !== undefined) return known;
+    await this.#restoreFolder(path.dirname(name));
+    const file = await GuardedFile.open(name, this.#repairs);
+    this.#open.set(name, file);
+    this.#keepNewestSegment();
+    // Checked again: another process may have taken over the directory before the file was opened.
+    if (!this.#lease.isSure()) await this.#lease.sure();
+    return file;
+  }
+
+  async #forget(name: string): Promise<void> {
+    const file = this.#open.get(name);
+    if (file === undefined) return;
+    this.#open.delete(name);
+    this.#keepNewestSegment();
+    await file.close();
+  }
+
+  /** The newest segment grows while an editor shows it. So a save in place destroys its end, also for the open descriptor. */
+  #keepNewestSegment(): void {
+    const newest = [...this.#open.keys()].filter(isSegment).sort().at(-1);
+    for (const [name, file] of this.#open) file.keepInMemory(name === newest);
+  }
+
+  /** The data directory itself is never made again: it may have been moved, and two copies of a node must not exist. */
+  async #restoreFolder(name: string): Promise<void> {
+    if (!FOLDERS.includes(name) || statusOf(this.#at(name)) !== undefined) return;
+    await this.#lease.renew();
+    await this.#repairStep({ op: 'make-directory', path: name });
+    await this.#finishRepair(name, 'removed', null);
+  }
+
+  async #keepForeign(name: string, change: Change): Promise<string | null> {
+    const foreign = this.#at(name);
+    if (statusOf(foreign) === undefined) return null;
+    const steps = placeFor(
+      name,
+      `${name} was ${change} by another program while the node ran. The node wrote its own file again.`,
+    );
+    let step = steps.next();
+    while (step.done !== true) step = steps.next(await this.#repairStep(step.value));
+    const kept = this.#at(step.value);
+    // With a link, the name exists at every moment. Not every file system or owner allows one.
+    await link(foreign, kept)
+      .catch(() => replaceFile(foreign, kept))
+      .catch((error: unknown) => {
+        if (codeOf(error) !== 'ENOENT') throw error;
+      });
+    await this.#repairStep({ op: 'sync-directory', path: QUARANTINE });
+    return step.value;
+  }
+
+  async #finishRepair(name: string, change: Change, kept: string | null): Promise<void> {
+    await this.#repairStep({ op: 'sync-directory', path: path.dirname(name) });
+    const message = `${name} was ${change} by another program, and the node has restored it`;
+    const next = 'read these files with cat, less or vim -R, and do not change them';
+    this.#warn('file repaired', {
+      message: kept === null ? message : `${message}. The other file is ${kept}`,
+      next,
+    });
+  }
+
+  async #repairStep(operation: DiskOperation): Promise<DiskResult> {
+    const result = await this.#attempt(operation);
+    if (result.ok) return result;
+    throw Object.assign(new Error(result.message), result.code === 'full' && { code: 'ENOSPC' });
+  }
+
+  #at(name: string): string {
+    return path.join(this.#root, name);
+  }
+}
+
+const DONE: DiskResult = Object.freeze({ ok: true });
+
+const isSegment = (name: string): boolean =>
+  path.dirname(name) === LOG && numberInName(path.basename(name)) !== null;
+
+/** No node reads these files, so people may change or remove them. */
+const isForPeople = (name: string): boolean => name === README || path.dirname(name) === QUARANTINE;
+
+/** Syncs a directory, so that new names in it are durable. Windows can't do this; its file system journals them. */
+export async function syncDirectory(name: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  const handle = await open(name, 'r');
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+async function list(name: string): Promise<string[]> {
+  try {
+    return (await readdir(name)).sort();
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return [];
+    throw error;
+  }
+}
+
+const codeOf = (error: unknown): string =>
+  typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
+
+function failureOf(what: string, error: unknown): Failure {
+  const message = error instanceof Error ? error.message : String(error);
+  const isFull = ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(codeOf(error));
+  const code: DiskErrorCode = isFull ? 'full' : 'failed';
+  return { ok: false, code, message: `${what}: ${message}` };
+}

@@ -1,0 +1,81 @@
+/**
+ * Checks the files of a running node each second, and before it stops. It also keeps committed.json up to date. With it,
+ * the next start notices an older log that this process could not repair any more.
+ */
+import { constants } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { COMMITTED, committedFile, type Owner } from '../../../../core/storage/index.js';
+import { FILE_MODE } from '../../../../runtime/config/index.js';
+import type { DirectoryLease } from '../../../../runtime/lifecycle/index.js';
+import type { NodeDisk } from '../environment.js';
+import type { KeysFile } from './keys-file.js';
+
+const CHECK_MS = 1_000;
+/** The least time between two writes of committed.json. */
+const RECORD_MS = 500;
+
+export interface CheckedFiles {
+  readonly directory: string;
+  readonly owner: Owner;
+  readonly lease: DirectoryLease;
+  readonly disk: NodeDisk;
+  readonly keysFile: KeysFile;
+  /** Called if a file cannot be repaired. The process must exit. */
+  readonly fatal: (error: unknown) => void;
+}
+
+export class FileChecks {
+  readonly #files: CheckedFiles;
+  readonly #timer: NodeJS.Timeout;
+  readonly #closing = new AbortController();
+  #checking: Promise<void> | null = null;
+  #recording: Promise<void> | null = null;
+  #committed = 0;
+
+  constructor(files: CheckedFiles) {
+    this.#files = files;
+    this.#timer = setInterval(() => this.#check(), CHECK_MS).unref();
+    this.#check();
+  }
+
+  /** `index`: the last entry that is both committed and durable on this node. Cheap enough to call after each event. */
+  noteCommitted(index: number): void {
+    if (index <= this.#committed) return;
+    this.#committed = index;
+    this.#recording ??= this.#record();
+  }
+
+  /** Rejects if a file cannot be repaired. */
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#closing.abort();
+    await Promise.all([this.#checking, this.#recording]);
+    await this.#files.disk.check(true);
+  }
+
+  #check(): void {
+    const { disk, keysFile, fatal } = this.#files;
+    this.#checking ??= disk
+      .check(false)
+      .then(() => keysFile.check())
+      .catch(fatal)
+      .finally(() => (this.#checking = null));
+  }
+
+  /** It needs no sync and may fail: an older index is still true, and recovery ignores a file that it cannot read. */
+  async #record(): Promise<void> {
+    const { directory, owner, lease } = this.#files;
+    const inPlace = { flag: constants.O_WRONLY | constants.O_CREAT, mode: FILE_MODE };
+    const { signal } = this.#closing;
+    for (let index = 0; index < this.#committed;) {
+      index = this.#committed;
+      const line = committedFile(owner, index);
+      if (lease.isSure())
+        await writeFile(join(directory, COMMITTED), line, inPlace).catch(() => undefined);
+      await pause(RECORD_MS, undefined, { signal }).catch(() => undefined);
+    }
+    this.#recording = null;
+  }
+}

@@ -1,0 +1,56 @@
+/** What a file must contain: its size and checksum, and a copy of its bytes while it is small enough. */
+import { crc32 } from '../../../../core/storage/index.js';
+
+const BLOCK_BYTES = 64 * 1024;
+
+export class FileContent {
+  #size = 0;
+  #crc = 0;
+  #blocks: Uint8Array[] = [];
+  #copyBytesMax: number;
+
+  /** `copyBytesMax`: a larger content has no copy. */
+  constructor(copyBytesMax: number) {
+    this.#copyBytesMax = copyBytesMax;
+  }
+
+  /** In bytes. */
+  get size(): number {
+    return this.#size;
+  }
+
+  get crc(): number {
+    return this.#crc;
+  }
+
+  get hasCopy(): boolean {
+    return this.#size <= this.#copyBytesMax;
+  }
+
+  add(data: Uint8Array): void {
+    const start = this.#size;
+    this.#size += data.length;
+    this.#crc = crc32(data, 0, data.length, this.#crc);
+    if (!this.hasCopy) this.#blocks = [];
+    for (let done = 0; this.hasCopy && done < data.length;) {
+      const offset = (start + done) % BLOCK_BYTES;
+      if (offset === 0) this.#blocks.push(Buffer.allocUnsafeSlow(BLOCK_BYTES));
+      const part = data.subarray(done, done + BLOCK_BYTES - offset);
+      this.#blocks.at(-1)?.set(part, offset);
+      done += part.length;
+    }
+  }
+
+  /** Changes the limit. A copy that was dropped does not come back. */
+  limitCopy(bytesMax: number): void {
+    if (this.hasCopy) this.#copyBytesMax = bytesMax;
+    if (!this.hasCopy) this.#blocks = [];
+  }
+
+  /** The first `size` bytes in parts, or null if there is no copy. */
+  copy(size: number): Uint8Array[] | null {
+    if (!this.hasCopy) return null;
+    const blocks = this.#blocks.slice(0, Math.ceil(size / BLOCK_BYTES));
+    return blocks.map((block, at) => block.subarray(0, size - at * BLOCK_BYTES));
+  }
+}

@@ -1,0 +1,214 @@
+/** Each edit, on each file that the real storage writes to a real disk. */
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { logIndex, nodeId, term, type Entry } from '../../../../core/raft/index.js';
+import {
+  committedFile,
+  inspect,
+  Storage,
+  type StorageEvent,
+} from '../../../../core/storage/index.js';
+import {
+  COMMITTED,
+  DATA,
+  LOG,
+  QUARANTINE,
+  README,
+  segmentPath,
+  snapshotPath,
+} from '../../../../core/storage/paths.js';
+import { UNDISPUTED } from '../../../../runtime/lifecycle/index.js';
+import { IS_POSIX } from '../../../../testing/jest/needs.js';
+import { FileDisk } from './disk.js';
+import { SMALL_FILE_BYTES } from './guarded-file.js';
+import { DESTROYING, filesIn, HARMLESS, SPARING } from '../testing/edits.js';
+
+const EXPECT = { clusterId: 'a1b2', nodeId: nodeId(1), name: 'ada' };
+const IDENTITY = { ...EXPECT, format: 1, storeId: '77', voters: [], askedToLead: false };
+const LARGE = 'v'.repeat(SMALL_FILE_BYTES);
+const NEWEST = segmentPath(4);
+/** These are large, so they have no copy in memory. The newest segment is large too. */
+const ONLY_ON_DISK = [segmentPath(1), snapshotPath(1)];
+
+let directory = '';
+let disk: FileDisk;
+let storage: Storage;
+let events: StorageEvent[] = [];
+let warnings: string[] = [];
+let isOwner = true;
+/** The content of each file before the edit. */
+let before: Map<string, string | null>;
+
+const at = (name: string): string => join(directory, name);
+const textOf = (name: string): string | null =>
+  fs.existsSync(at(name)) ? fs.readFileSync(at(name), 'latin1') : null;
+const changed = (): string[] =>
+  [...before.keys()].filter((name) => textOf(name) !== before.get(name));
+const inspected = () => new FileDisk(directory, () => undefined).runStart(inspect());
+
+async function start(): Promise<void> {
+  const renew = () => (isOwner ? Promise.resolve() : Promise.reject(new Error('not the owner')));
+  disk = new FileDisk(
+    directory,
+    (completions) => events.push(...completions.flatMap((one) => storage.complete(one, 0))),
+    { ...UNDISPUTED, renew },
+    (_, { message }) => warnings.push(message),
+  );
+  if (filesIn(directory).length === 0)
+    await disk.runStart(Storage.initialise(IDENTITY, { term: term(0), votedFor: null }));
+  const found = await disk.runStart(Storage.recover(EXPECT));
+  if ('code' in found) throw new Error(found.message);
+  storage = new Storage(disk, found);
+  await disk.check(false);
+}
+
+async function nextEvent(): Promise<string | undefined> {
+  while (events.length === 0) await nextTurn();
+  return events.shift()?.type;
+}
+
+/** Without a value, the entry is the marker of a snapshot. */
+function append(index: number, value?: string): Promise<string | undefined> {
+  const body: Entry['body'] =
+    value === undefined
+      ? { kind: 'snapshot' }
+      : { kind: 'command', text: `"put":{"key":"${value}"}` };
+  storage.append([{ index: logIndex(index), term: term(1), body }]);
+  return nextEvent();
+}
+
+function vote(): Promise<string | undefined> {
+  storage.saveVote({ term: term(1), votedFor: nodeId(1) });
+  return nextEvent();
+}
+
+beforeEach(async () => {
+  directory = fs.mkdtempSync(join(tmpdir(), 'relevo-guarded-'));
+  [events, warnings, isOwner] = [[], [], true];
+  await start();
+  await vote();
+  for (const [last, value] of [undefined, LARGE, undefined, LARGE, 'small'].entries())
+    await append(last + 1, value);
+  const lines = [`{"key":"${LARGE}"}`];
+  storage.beginSnapshot(
+    { index: logIndex(1), term: term(1), membership: { voters: [nodeId(1)], learners: [] } },
+    { next: () => (lines.length === 0 ? null : lines.splice(0)), close: () => undefined },
+  );
+  while (events.length === 0) {
+    storage.work(1);
+    await nextTurn();
+  }
+  await nextEvent();
+  const names = filesIn(directory).filter((name) => name !== README);
+  before = new Map(names.map((name) => [name, textOf(name)]));
+});
+
+afterEach(async () => {
+  await disk.close();
+  fs.rmSync(directory, { recursive: true, force: true });
+});
+
+// Windows refuses to replace an open file, or to move its folder.
+(IS_POSIX ? describe : describe.skip)('files of a running node', () => {
+  const HARMFUL = Object.entries({ ...SPARING, ...DESTROYING });
+
+  test.each(HARMFUL)(
+    '%s: restored with a warning, and the foreign file is kept',
+    async (how, edit) => {
+      const names = [...before.keys()].filter(
+        (name) => how in SPARING || !ONLY_ON_DISK.includes(name),
+      );
+      for (const name of names) edit(at(name));
+      const foreign = names.map(textOf);
+
+      await disk.check(false);
+
+      expect(changed()).toEqual([]);
+      warnings.sort();
+      expect(warnings.map((warning) => warning.split(' ')[0])).toEqual(names);
+      const kept = warnings.map((warning) => textOf(/quarantine\/.*/.exec(warning)?.[0] ?? 'none'));
+      expect(names.filter((_, number) => kept[number] !== foreign[number])).toEqual([]);
+    },
+  );
+
+  test.each(HARMFUL)('%s: the log is complete when the next entry is reported', async (_, edit) => {
+    edit(at(NEWEST));
+    expect(await append(6, 'next')).toBe('log-durable');
+    const { entries, verdict } = await inspected();
+    expect([entries.length, verdict.code]).toEqual([6, 'sound']);
+  });
+
+  test('replaced during a write: the log is complete when that entry is reported', async () => {
+    const reported = append(6, 'next');
+    // The write begins within these microtasks, and cannot complete before the next turn of the event loop.
+    for (let task = 0; task < 100; task++) await Promise.resolve();
+    SPARING['replaced by an older copy'](at(NEWEST));
+    expect(await reported).toBe('log-durable');
+    expect((await inspected()).entries.length).toBe(6);
+  });
+
+  test('the newest segment also has a copy after a restart, and after a truncation', async () => {
+    await disk.close();
+    await start();
+    DESTROYING.emptied(at(NEWEST));
+    await disk.check(false);
+    expect(changed()).toEqual([]);
+
+    storage.truncate(logIndex(3));
+    await append(3, 'other');
+    DESTROYING.emptied(at(segmentPath(1)));
+    await disk.check(false);
+    expect((await inspected()).entries.length).toBe(3);
+  });
+
+  describe.each(ONLY_ON_DISK)('%s, without a copy', (name) => {
+    test.each(Object.entries(DESTROYING))('%s: no vote, and no start', async (_, edit) => {
+      edit(at(name));
+      SPARING.removed(at(NEWEST));
+
+      await expect(disk.check(false)).rejects.toThrow(`${name} was `);
+
+      expect(changed()).toEqual([name]);
+      expect(await vote()).toBe('failed');
+      expect((await inspected()).verdict.code).toBe('refused');
+    });
+  });
+
+  test.each(Object.entries(HARMLESS))('%s: nothing happens', async (_, edit) => {
+    for (const name of before.keys()) edit(at(name));
+    await disk.check(true);
+    expect([warnings, changed()]).toEqual([[], []]);
+    expect(await append(6, 'next')).toBe('log-durable');
+    expect((await inspected()).verdict.code).toBe('sound');
+  });
+
+  test.each([
+    ['moved', SPARING.moved],
+    ['removed', (path: string) => fs.rmSync(path, { recursive: true })],
+  ])('their folders are %s: restored', async (_, edit) => {
+    for (const folder of [LOG, DATA, QUARANTINE]) edit(at(folder));
+    await disk.check(false);
+    expect(changed()).toEqual([]);
+  });
+
+  test('nothing is repaired in a directory that the process has lost', async () => {
+    fs.rmSync(directory, { recursive: true });
+    isOwner = false;
+    expect(await append(6, 'next')).toBe('failed');
+    await expect(disk.check(false)).rejects.toThrow('not the owner');
+    expect(fs.existsSync(directory)).toBe(false);
+  });
+
+  test('a log that ends before committed.json is refused, unless that is torn or foreign', async () => {
+    const verdictWith = async (file: Uint8Array): Promise<string> => {
+      fs.writeFileSync(at(COMMITTED), file);
+      return (await inspected()).verdict.code;
+    };
+    expect(await verdictWith(committedFile(IDENTITY, 5))).toBe('sound');
+    expect(await verdictWith(committedFile(IDENTITY, 6))).toBe('refused');
+    expect(await verdictWith(committedFile(IDENTITY, 6).subarray(0, 40))).toBe('sound');
+    expect(await verdictWith(committedFile({ ...IDENTITY, storeId: '78' }, 6))).toBe('sound');
+  });
+});

@@ -1,0 +1,330 @@
+/**
+ * An open file of a node. People open these files in editors, so it notices when another program replaces, changes or
+ * removes it. It then writes itself again, from memory or from its descriptor, if that copy has the right checksum.
+ */
+import {
+  constants,
+  fdatasync,
+  readSync,
+  statSync,
+  write,
+  type Stats,
+  type StatsBase,
+} from 'node:fs';
+import { open, rm, type FileHandle } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { UNFINISHED } from '../../../../core/storage/index.js';
+import { FILE_MODE } from '../../../../runtime/config/index.js';
+import { isOutOfDescriptors, NO_DESCRIPTOR_PAUSE_MS } from '../../../../runtime/lifecycle/index.js';
+import { replaceFile } from '../../../../runtime/lifecycle/replace-file.js';
+import { FileContent } from './file-content.js';
+
+/** Each file up to this size has a copy in memory. */
+export const SMALL_FILE_BYTES = 1024 * 1024;
+const READ_BYTES = 256 * 1024;
+/** The routine check reads a file that was written to, but on average not faster than this. */
+const REREAD_BYTES_PER_MS = 1024;
+/** An editor saves in several steps, and `rm -r` removes one file after the other. A repair lets them finish. */
+const SETTLE_MS = 50;
+/** A file without a copy counts as damaged when it has stayed wrong and unchanged for this time. */
+const DAMAGED_MS = 1_000;
+
+export type Change = 'removed' | 'replaced' | 'shortened' | 'extended' | 'overwritten';
+
+/** What a repair needs from the data directory. Names are relative to `root`. */
+export interface RepairPorts {
+  readonly root: string;
+  /** Makes sure that the folder exists. Rejects if this process no longer owns the directory. */
+  prepare(folder: string): Promise<void>;
+  /** Keeps the file that has this name now in the quarantine. Returns its name there; null: there is no such file. */
+  keepForeign(name: string, change: Change): Promise<string | null>;
+  /** Makes the new name durable, and reports the repair. */
+  finish(name: string, change: Change, kept: string | null): Promise<void>;
+}
+
+/** Its methods run one at a time. Those that write reject if the file was changed and cannot be repaired. */
+export class GuardedFile {
+  readonly #ports: RepairPorts;
+  #name: string;
+  #path: string;
+  #handle: FileHandle;
+  /** A second descriptor with O_DSYNC: its writes return when they are durable. Opened when first needed. */
+  #syncing: FileHandle | null = null;
+  /** The file has changes that no sync has covered yet. */
+  #isUnsynced = true;
+  /** A write is in progress or has failed, so the file may be longer than its content. */
+  #isTorn = false;
+  #isClosed = false;
+  #copyBytesMax = SMALL_FILE_BYTES;
+  #content = new FileContent(SMALL_FILE_BYTES);
+  /** The status of the path when the file was last known to be right. */
+  #known: Stats | undefined;
+  /** When the first write happened that was not read back yet, or null. */
+  #writtenAt: number | null = null;
+  #queue: Promise<unknown> = Promise.resolve();
+
+  /** Creates the file if it does not exist. What it contains now counts as right. */
+  static async open(name: string, ports: RepairPorts): Promise<GuardedFile> {
+    const flags = constants.O_RDWR | constants.O_CREAT;
+    const handle = await open(join(ports.root, name), flags, FILE_MODE);
+    const file = new GuardedFile(name, handle, ports);
+    file.#known = await handle.stat();
+    file.#content = await contentOf(partsOf(handle, file.#known.size), SMALL_FILE_BYTES);
+    return file;
+  }
+
+  private constructor(name: string, handle: FileHandle, ports: RepairPorts) {
+    this.#name = name;
+    this.#path = join(ports.root, name);
+    this.#handle = handle;
+    this.#ports = ports;
+  }
+
+  /** In bytes. */
+  get size(): number {
+    return this.#content.size;
+  }
+
+  /** Whether the file has a copy in memory even if it is not small. The next `check` reads a missing copy. */
+  keepInMemory(isKept: boolean): void {
+    this.#copyBytesMax = isKept ? Infinity : SMALL_FILE_BYTES;
+    this.#content.limitCopy(this.#copyBytesMax);
+  }
+
+  readNow(offset: number, length: number): Uint8Array {
+    const data = new Uint8Array(length);
+    return data.subarray(0, readSync(this.#handle.fd, data, 0, length, offset));
+  }
+
+  append(data: Uint8Array, isDurable: boolean): Promise<void> {
+    return this.#write(async () => {
+      // A write with O_DSYNC makes only its own bytes durable, not earlier ones.
+      const isDirect = isDurable && !this.#isUnsynced;
+      const syncing = isDirect ? (this.#syncing ??= await openSyncing(this.#path)) : null;
+      await writeAll((syncing ?? this.#handle).fd, data, this.size);
+      if (isDurable && syncing === null) await syncData(this.#handle.fd);
+      this.#isUnsynced = !isDurable;
+      this.#content.add(data);
+    });
+  }
+
+  truncate(size: number): Promise<void> {
+    return this.#write(async () => {
+      this.#content = await contentOf(this.#parts(size), this.#copyBytesMax);
+      this.#isUnsynced = true;
+      await this.#handle.truncate(size);
+    });
+  }
+
+  sync(): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#handle.sync();
+      this.#isUnsynced = false;
+      if (this.#isTouched()) await this.#verify();
+    });
+  }
+
+  rename(name: string): Promise<void> {
+    return this.#write(async () => {
+      const path = join(this.#ports.root, name);
+      await replaceFile(this.#path, path);
+      this.#name = name;
+      this.#path = path;
+    });
+  }
+
+  /** Repairs the file if necessary. `isLast`: no later check follows. Rejects if that is not possible. */
+  async check(isLast = false): Promise<void> {
+    const isSuspect = !(await this.#readsBack(isLast));
+    await this.#inTurn(async () => {
+      if (this.#isClosed) return;
+      if (isSuspect || this.#isTouched()) await this.#verify();
+      if (this.#content.hasCopy || this.size > this.#copyBytesMax) return;
+      const content = await contentOf(this.#parts(this.size), this.#copyBytesMax);
+      content.limitCopy(this.#copyBytesMax);
+      if (isEqual(content, this.#content)) this.#content = content;
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#inTurn(async () => {
+      this.#isClosed = true;
+      await this.#handle.close();
+      await this.#syncing?.close();
+    });
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => undefined);
+    return done;
+  }
+
+  /**
+   * Checks before the write, because the write hides an earlier change of size and time. Checks after it, because the
+   * node may acknowledge only what a restart would find under this name.
+   */
+  #write(work: () => Promise<void>): Promise<void> {
+    return this.#inTurn(async () => {
+      if (this.#isTouched()) await this.#verify();
+      this.#isTorn = true;
+      await work();
+      this.#isTorn = false;
+      this.#writtenAt ??= performance.now();
+      const found = statusOf(this.#path);
+      if (isSameFile(found, this.#known) && found?.size === this.size) this.#known = found;
+      else await this.#verify();
+    });
+  }
+
+  #isTouched(): boolean {
+    return !isUnchanged(statusOf(this.#path), this.#known);
+  }
+
+  /** Only the bytes show a change that happened during a write of the node. Writes continue while this reads them. */
+  async #readsBack(isLast: boolean): Promise<boolean> {
+    const { size, crc, hasCopy } = this.#content;
+    if (this.#writtenAt === null || !hasCopy) return true;
+    if (!isLast && performance.now() < this.#writtenAt + size / REREAD_BYTES_PER_MS) return true;
+    this.#writtenAt = null;
+    const found = await contentOf(partsOf(this.#handle, size), 0).catch(() => null);
+    return found !== null && isEqual(found, { size, crc });
+  }
+
+  /** Returns when the path leads to this descriptor, and the content is right and durable. */
+  async #verify(): Promise<void> {
+    for (;;) {
+      const found = statusOf(this.#path);
+      const change = await this.#change();
+      if (change === null) {
+        // Another program may have written the same bytes without a sync.
+        if (!this.#isTorn) await this.#handle.sync();
+        this.#known = found;
+        return;
+      }
+      await pause(SETTLE_MS);
+      try {
+        if (await this.#repair(change)) continue;
+      } catch (error) {
+        if (!isOutOfDescriptors(error)) throw error;
+        await pause(NO_DESCRIPTOR_PAUSE_MS);
+        continue;
+      }
+      await pause(DAMAGED_MS);
+      if (!isUnchanged(statusOf(this.#path), found)) continue;
+      throw new Error(
+        `${this.#path} was ${change} by another program, and the node has no complete copy of it. It stops, so that it ` +
+          `neither votes nor acknowledges. Run: relevo inspect ${this.#ports.root}`,
+      );
+    }
+  }
+
+  async #change(): Promise<Change | null> {
+    // Inode numbers may need all 64 bits. The quick checks use rounded ones, which cost less.
+    const found = statSync(this.#path, { bigint: true, throwIfNoEntry: false });
+    if (found === undefined) return 'removed';
+    if (!isSameFile(found, await this.#handle.stat({ bigint: true }))) return 'replaced';
+    if (found.size < this.size) return 'shortened';
+    const content = await contentOf(partsOf(this.#handle, this.size), 0);
+    if (!isEqual(content, this.#content)) return 'overwritten';
+    return found.size > this.size && !this.#isTorn ? 'extended' : null;
+  }
+
+  /** Returns false if there is no complete copy. It makes a new file, because an editor may still write to the old one. */
+  async #repair(change: Change): Promise<boolean> {
+    await this.#ports.prepare(dirname(this.#name));
+    const unfinished = `${this.#path}.repair${UNFINISHED}`;
+    let spare = await open(unfinished, 'w+', FILE_MODE);
+    try {
+      const written = new FileContent(0);
+      for await (const part of this.#parts(this.size)) {
+        await writeAll(spare.fd, part, written.size);
+        written.add(part);
+      }
+      if (!isEqual(written, this.#content)) return false;
+      await spare.sync();
+      const kept = await this.#ports.keepForeign(this.#name, change);
+      // Windows cannot replace a file that is open.
+      [this.#handle, spare] = [spare, this.#handle];
+      await spare.close();
+      await this.#syncing?.close();
+      this.#syncing = null;
+      await replaceFile(unfinished, this.#path);
+      await this.#ports.finish(this.#name, change, kept);
+      return true;
+    } finally {
+      await spare.close();
+      await rm(unfinished, { force: true });
+    }
+  }
+
+  #parts(size: number): ByteSource {
+    return this.#content.copy(size) ?? partsOf(this.#handle, size);
+  }
+}
+
+/** Undefined: there is no such file. It blocks, because the kernel answers from memory, faster than the thread pool could. */
+export const statusOf = (path: string): Stats | undefined =>
+  statSync(path, { throwIfNoEntry: false });
+
+const isSameFile = (one?: StatsBase<unknown>, other?: StatsBase<unknown>): boolean =>
+  one?.ino === other?.ino && one?.dev === other?.dev;
+
+/** Compares the time of the last change of status, because `cp -p` and `touch` can set the other times. */
+export const isUnchanged = (one?: Stats, other?: Stats): boolean =>
+  isSameFile(one, other) && one?.size === other?.size && one?.ctimeMs === other?.ctimeMs;
+
+type ByteSource = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+type Summary = Pick<FileContent, 'size' | 'crc'>;
+
+const isEqual = (one: Summary, other: Summary): boolean =>
+  one.size === other.size && one.crc === other.crc;
+
+/** At most the first `size` bytes. Each part is valid until the next one is read. */
+async function* partsOf(handle: FileHandle, size: number): AsyncIterable<Uint8Array> {
+  const buffer = new Uint8Array(Math.min(size, READ_BYTES));
+  for (let at = 0; at < size;) {
+    const { bytesRead } = await handle.read(buffer, 0, Math.min(buffer.length, size - at), at);
+    if (bytesRead === 0) return;
+    yield buffer.subarray(0, bytesRead);
+    at += bytesRead;
+  }
+}
+
+async function contentOf(parts: ByteSource, copyBytesMax: number): Promise<FileContent> {
+  const content = new FileContent(copyBytesMax);
+  for await (const part of parts) content.add(part);
+  return content;
+}
+
+/**
+ * A descriptor whose writes return when the data is durable. It needs one trip through the thread pool, where a write
+ * and a sync need two. Only on Linux, where a write with O_DSYNC equals a write and an fdatasync (open(2)); on macOS
+ * it does not flush the drive's cache. Null if there is none now: a write and a sync have the same effect.
+ */
+async function openSyncing(path: string): Promise<FileHandle | null> {
+  if (process.platform !== 'linux') return null;
+  return open(path, constants.O_RDWR | constants.O_DSYNC).catch(() => null);
+}
+
+// The write path uses file descriptors and callbacks, because the promises of a FileHandle cost several times as much.
+
+async function writeAll(file: number, data: Uint8Array, position: number): Promise<void> {
+  for (let done = 0; done < data.length;) {
+    done += await writeSome(file, data, done, position + done);
+  }
+}
+
+function writeSome(file: number, data: Uint8Array, from: number, at: number): Promise<number> {
+  return new Promise((resolve, reject) =>
+    write(file, data, from, data.length - from, at, (error, written) => {
+      if (error === null) resolve(written);
+      else reject(error);
+    }),
+  );
+}
+
+const syncData = promisify(fdatasync);

@@ -1,0 +1,168 @@
+/**
+ * Keeps keys.txt up to date: the current keys and values, for people. It is written beside the replica and not through its
+ * storage, because nothing depends on it: the node never reads it, and a failure must not stop the node.
+ */
+import type { Stats } from 'node:fs';
+import { open, rename, rm, type FileHandle } from 'node:fs/promises';
+import { join } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { setTimeout as pause } from 'node:timers/promises';
+import { KeyListing, type Store } from '../../../../core/kv/index.js';
+import { KEYS, UNFINISHED } from '../../../../core/storage/index.js';
+import { FILE_MODE } from '../../../../runtime/config/index.js';
+import type { DirectoryLease } from '../../../../runtime/lifecycle/index.js';
+import type { Log } from '../../../../runtime/telemetry/index.js';
+import { bytesNeeded, KeysFileSchedule } from '../../core/keys-file-schedule.js';
+import { spareBytes } from './free-space.js';
+import { isUnchanged, statusOf } from './guarded-file.js';
+
+/** A sync of the log may have to wait for all unsynced bytes on its disk, so there are never many. */
+const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
+
+export interface KeysSource {
+  /** A snapshot from another node replaces it. */
+  readonly store: Store;
+  readonly raft: { readonly commitIndex: number; readonly leader: number | null };
+}
+
+export class KeysFile {
+  readonly #directory: string;
+  readonly #path: string;
+  readonly #source: KeysSource;
+  readonly #lease: DirectoryLease;
+  readonly #log: Log;
+  readonly #schedule: KeysFileSchedule;
+  #timer: NodeJS.Timeout | undefined;
+  #timerAt = Infinity;
+  #writing: Promise<void> | null = null;
+  #isClosed = false;
+  #isFailing = false;
+  #failures = 0;
+  /** The status of the file after the last write; undefined: a write is due anyway. */
+  #written: Stats | undefined;
+
+  constructor(directory: string, source: KeysSource, lease: DirectoryLease, log: Log) {
+    this.#directory = directory;
+    this.#path = join(directory, KEYS);
+    this.#source = source;
+    this.#lease = lease;
+    this.#log = log;
+    this.#schedule = new KeysFileSchedule(source.raft.commitIndex);
+  }
+
+  /** How often a write has failed. */
+  get failures(): number {
+    return this.#failures;
+  }
+
+  /** Plans a write if the keys have changed. It is cheap enough to call after each event. `now`: `performance.now()`. */
+  update(now: number): void {
+    this.#schedule.follow(this.#source.raft.leader, now);
+    if (this.#writing !== null || this.#isClosed) return;
+    const dueAt = this.#schedule.dueAt(this.#source.store);
+    if (dueAt >= this.#timerAt) return;
+    clearTimeout(this.#timer);
+    this.#timerAt = dueAt;
+    this.#timer = setTimeout(() => this.#begin(), Math.max(0, dueAt - now));
+  }
+
+  /** Plans a write if another program has touched the file. Otherwise a quiet node would show wrong keys for ever. */
+  check(): void {
+    if (this.#written === undefined || isUnchanged(statusOf(this.#path), this.#written)) return;
+    const next = 'the node writes it again and never reads it; change keys with relevo set';
+    this.#log('warn', 'keys.txt was touched by another program', { path: this.#path, next });
+    this.#written = undefined;
+    this.#schedule.abandoned();
+    this.update(performance.now());
+  }
+
+  /** The log found the disk full. */
+  diskFull(): void {
+    this.#schedule.diskFull();
+  }
+
+  /** Gives up a write that is in progress. The file stays as it is. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    await this.#writing;
+  }
+
+  #begin(): void {
+    const { store } = this.#source;
+    this.#timerAt = Infinity;
+    this.#written = undefined;
+    this.#schedule.began(store, performance.now());
+    this.#writing = this.#replace(store)
+      .catch((error: unknown) => this.#failed(error))
+      .finally(() => {
+        this.#writing = null;
+        this.update(performance.now());
+      });
+  }
+
+  async #replace(store: Store): Promise<void> {
+    const listing = KeyListing.at(store, store.revision);
+    if (listing === null) throw new Error(`revision ${store.revision} cannot be read`);
+    const unfinished = this.#path + UNFINISHED;
+    try {
+      await this.#checkRoom(store, 0);
+      await this.#lease.sure();
+      const file = await open(unfinished, 'wx', FILE_MODE);
+      const isComplete = await this.#fill(file, listing, store).finally(() => file.close());
+      await this.#lease.sure();
+      if (!isComplete) {
+        this.#schedule.abandoned();
+        await rm(unfinished);
+        return;
+      }
+      await rename(unfinished, this.#path);
+      this.#written = statusOf(this.#path);
+    } finally {
+      listing.close();
+    }
+    if (this.#isFailing) this.#log('info', 'keys.txt is written again', { path: this.#path });
+    this.#isFailing = false;
+  }
+
+  /** Returns false if the node stops, or has replaced its store. Other events run between the slices. */
+  async #fill(file: FileHandle, listing: KeyListing, store: Store): Promise<boolean> {
+    let written = 0;
+    let synced = 0;
+    for (let lines = listing.next(); lines !== null; lines = listing.next()) {
+      await file.writeFile(lines);
+      const restMs = this.#schedule.restsUntil - performance.now();
+      if (restMs > 0) await pause(restMs);
+      if (this.#isClosed || store !== this.#source.store) return false;
+      written += lines.length;
+      if (written - synced < UNSYNCED_BYTES_MAX) continue;
+      await file.datasync();
+      synced = written;
+      await this.#checkRoom(store, written);
+    }
+    await file.datasync();
+    return true;
+  }
+
+  async #checkRoom(store: Store, writtenBytes: number): Promise<void> {
+    const missing = bytesNeeded(store, writtenBytes) - (await spareBytes(this.#directory));
+    if (missing <= 0) return;
+    const mebibytes = Math.ceil(missing / 1024 ** 2);
+    throw new Error(`the disk is nearly full, and the log needs the rest; free ${mebibytes} MiB`);
+  }
+
+  /** Also removes the old file: it would mislead, and the log may need its space. */
+  async #failed(error: unknown): Promise<void> {
+    this.#failures += 1;
+    this.#schedule.failed(performance.now());
+    if (!this.#isFailing) {
+      const message = error instanceof Error ? error.message : String(error);
+      const next = 'the node works without this file, and tries again';
+      this.#log('warn', 'keys.txt is not written', { path: this.#path, message, next });
+    }
+    this.#isFailing = true;
+    if (!this.#lease.isSure()) return;
+    const paths = [this.#path + UNFINISHED, this.#path];
+    await Promise.allSettled(paths.map((path) => rm(path, { force: true })));
+  }
+}

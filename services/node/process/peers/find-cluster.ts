@@ -1,0 +1,107 @@
+/** Finds out which cluster a node with an empty data directory belongs to. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { endpointText, type NodeConfig } from '../../../../runtime/config/index.js';
+import { nodeId, type Entry, type NodeId } from '../../../../core/raft/index.js';
+import { listMembers } from '../../../../runtime/rpc/admin/admin.js';
+import { StartRefused } from '../../../../runtime/lifecycle/index.js';
+import { clusterNameOf } from '../../../../core/session/cluster-id.js';
+import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+import type { Log } from '../../../../runtime/telemetry/index.js';
+import type { Replica } from '../../core/replica.js';
+
+/** See `Identity`. */
+export interface FoundCluster {
+  readonly clusterId: string;
+  readonly voters: readonly NodeId[];
+}
+
+/** The other nodes of a new cluster start at the same time, so this must be short. */
+const ANSWER_MS_MAX = 1_000;
+const AGAIN_MS = 1_000;
+
+/**
+ * Asks the other nodes in NODES. If none of them has data, the cluster forms now, from the nodes in NODES. With
+ * CLUSTER_STATE=existing, asks until one answers. `identity`: for these connections; null: no TLS. Throws `StartRefused`
+ * if the cluster has another name.
+ */
+export async function findCluster(
+  config: NodeConfig,
+  identity: TlsIdentity | null,
+  log: Log,
+): Promise<FoundCluster> {
+  for (let asked = 0; ; asked += 1) {
+    const found = await askNodes(config, identity);
+    if (found !== null) {
+      refuseOther(config, found.clusterId);
+      return found;
+    }
+    if (config.clusterIsNew) {
+      return { clusterId: config.clusterId, voters: config.nodes.map(({ id }) => nodeId(id)) };
+    }
+    const message = `CLUSTER_STATE is existing, and no node in NODES has answered: ${config.nodeList}`;
+    if (asked === 0) log('warn', 'looks for its cluster', { message });
+    await sleep(AGAIN_MS);
+  }
+}
+
+/**
+ * For a node that formed a cluster and has no data yet: whether the others in NODES have formed one without it, because its
+ * list was another one when it first started. Its votes never counted there, so it may forget its own cluster. Throws
+ * `StartRefused` if the other cluster has another name.
+ */
+export async function isElsewhere(
+  config: NodeConfig,
+  identity: TlsIdentity | null,
+  { clusterId }: Pick<FoundCluster, 'clusterId'>,
+): Promise<boolean> {
+  const found = await askNodes(config, identity);
+  if (found === null || found.clusterId === clusterId) return false;
+  refuseOther(config, found.clusterId);
+  return true;
+}
+
+/**
+ * Throws `StartRefused` if this node has always been a cluster of its own, but NODES lists others. It would serve alone, and its operator
+ * would believe that the data is replicated. That happens with a machine image that was made after a trial.
+ */
+export function refuseLoneData(
+  config: NodeConfig,
+  { raft, store, firstVoters }: Replica,
+  log: readonly Entry[],
+): void {
+  const isAlone =
+    firstVoters.every((node) => node === config.nodeId) &&
+    store.highestMember === 0 &&
+    log.every(({ body }) => body.kind !== 'membership');
+  if (!isAlone || raft.lastIndex === 0 || config.nodes.length === 1 || !config.clusterIsNew) return;
+  throw new StartRefused(
+    `DATA_DIR ${config.dataDirectory} has the data of a cluster of one node, but NODES lists ${config.nodes.length}. For a new cluster, move ` +
+      'the data directories of all nodes away. To keep the data, set CLUSTER_STATE=existing, and add each other node with: relevo member add',
+  );
+}
+
+async function askNodes(
+  { nodeId: self, nodes }: NodeConfig,
+  identity: TlsIdentity | null,
+): Promise<FoundCluster | null> {
+  const others = nodes.filter(({ id }) => id !== self);
+  const answers = await Promise.all(
+    others.map(({ host, port }) =>
+      listMembers(endpointText(host, port), identity, ANSWER_MS_MAX).catch(() => null),
+    ),
+  );
+  // The node with the longest log knows the newest cluster.
+  const [newest] = answers
+    .filter((answer) => answer !== null && answer.lastIndex > 0)
+    .sort((one, other) => (other?.lastIndex ?? 0) - (one?.lastIndex ?? 0));
+  if (!newest) return null;
+  return { clusterId: newest.clusterId, voters: newest.firstVoters.map(nodeId) };
+}
+
+function refuseOther({ clusterName, nodeList }: NodeConfig, clusterId: string): void {
+  const found = clusterNameOf(clusterId);
+  if (found === clusterName) return;
+  throw new StartRefused(
+    `CLUSTER_NAME is ${clusterName}, and the nodes in NODES (${nodeList}) belong to cluster ${found}; correct one of them`,
+  );
+}

@@ -1,0 +1,344 @@
+/** The streams between this node and its peers: to each peer one outgoing and one incoming stream. */
+import {
+  endpointText,
+  listsConflict,
+  nodeAddressOf,
+  nodeAddressText,
+  nodeListOf,
+  type NodeAddress,
+  type NodeConfig,
+} from '../../../../runtime/config/index.js';
+import { StartRefused } from '../../../../runtime/lifecycle/index.js';
+import { isMember, nodeId, type Membership, type NodeId } from '../../../../core/raft/index.js';
+import type { GrpcServer } from '../../../../runtime/rpc/peer/index.js';
+import {
+  type Envelope,
+  type HostNames,
+  PeerLink,
+  type PeerLinkEvents,
+  type PeerServerHandler,
+  servePeers,
+  RejectionLog,
+  type PeerGreeting,
+} from '../../../../runtime/rpc/peer/index.js';
+import { envelopeBytes } from '../../../../runtime/rpc/peer/envelope.js';
+import {
+  ConnectionWatch,
+  type MissingConnection,
+} from '../../../../runtime/rpc/transport/connection-watch.js';
+import type { NodeState } from '../../../../core/session/frames.js';
+import { commonProtocol, releaseOf, type Program } from '../../../../core/session/versions.js';
+import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+import { PeerTraffic } from '../../core/status/peer-traffic.js';
+import type { PeerMessage, ReplicaEvent } from '../../core/ports.js';
+import { allMembers, notMemberText } from '../../core/members.js';
+import type { Replica } from '../../core/replica.js';
+import { fromWire, toWire } from './peer-codec.js';
+import type { Log } from '../../../../runtime/telemetry/index.js';
+
+export interface PeersConfig extends Pick<
+  NodeConfig,
+  'nodeId' | 'name' | 'clusterId' | 'nodeList' | 'nodes' | 'fastHttp2'
+> {
+  readonly storeId: string;
+  readonly capacity: number;
+  readonly incarnation: string;
+  readonly program: Program;
+}
+
+export interface PeersEvents {
+  /** The TLS identity of this node for its peers; null: connections without TLS. */
+  readonly identity: TlsIdentity | null;
+  /** Resolves the host names of the peers. */
+  readonly names: HostNames;
+  readonly event: (event: ReplicaEvent) => void;
+  /** This node was removed from the cluster. The process must stop. */
+  readonly removed: (error: StartRefused) => void;
+  readonly log: Log;
+}
+
+const clock = (): number => performance.now();
+
+export class Peers {
+  readonly #config: PeersConfig;
+  readonly #events: PeersEvents;
+  readonly #replica: Replica;
+  readonly #links = new Map<number, PeerLink>();
+  /** The last greeting of each peer. */
+  readonly #greetings = new Map<NodeId, PeerGreeting>();
+  /** Where this node answers, as in NODES. */
+  readonly #address: string;
+  /** Ends the incoming stream of a peer. */
+  readonly #disconnect: (peer: number) => void;
+  readonly #malformed = new RejectionLog(({ address, why, count }) => {
+    this.#events.log('warn', 'malformed peer message', { address, message: why, count });
+  });
+  /** The peers that have a stream to this node. */
+  readonly #incoming = new Set<number>();
+  readonly #traffic = new Map<number, PeerTraffic>();
+  readonly #watch: ConnectionWatch;
+  #isClosed = false;
+
+  constructor(server: GrpcServer, config: PeersConfig, replica: Replica, events: PeersEvents) {
+    this.#config = config;
+    this.#events = events;
+    this.#replica = replica;
+    const own = config.nodes.find(({ id }) => id === config.nodeId);
+    this.#address = own === undefined ? '' : nodeAddressText(own);
+    this.#watch = new ConnectionWatch(() => this.#missing(), events.names, events.log);
+    const refusals = new RejectionLog(({ address, why, count }) => {
+      events.log('warn', 'peer refused', { address, message: why, count });
+    });
+    const handler: PeerServerHandler = {
+      greeting: () => this.#greeting(0),
+      refusal: (greeting) => replica.checkDirectory(nodeId(greeting.nodeId), greeting),
+      exclusion: ({ nodeId: peer, address }) =>
+        this.#isExcluded(peer) ? notMemberText(nodeId(peer), address) : null,
+      opened: (greeting) => {
+        refusals.forget();
+        this.#incoming.add(greeting.nodeId);
+        this.trafficOf(greeting.nodeId).broken();
+        this.#greeted(greeting);
+        this.#links.get(greeting.nodeId)?.hurry();
+      },
+      messages: (from, messages) => {
+        this.#receive(nodeId(from), messages);
+      },
+      receiving: (from) => events.event({ type: 'peer-receiving', peer: nodeId(from) }),
+      closed: (from) => {
+        this.#incoming.delete(from);
+        this.trafficOf(from).broken();
+        events.log('info', 'peer stream closed', { peer: from });
+        events.event({ type: 'peer-broken', peer: nodeId(from) });
+        // Ends the link to a peer that is no member.
+        if (this.#links.has(from) && !this.#isClosed) this.connect();
+      },
+      refused: (address, message) => {
+        refusals.addOnce(address, message);
+      },
+    };
+    const { identity } = events;
+    const certified = { certifiedNode: (peer: string) => server.certifiedNode(peer) };
+    this.#disconnect = servePeers(server, handler, identity === null ? {} : certified);
+  }
+
+  /**
+   * Connects to the other members. Call it again when the members change. A node that is no member also connects to the
+   * nodes in NODES, to say where it is.
+   */
+  connect(): void {
+    const members = allMembers(this.#replica.raft.membership).map(Number);
+    const { nodeId: self, nodes } = this.#config;
+    const listed = members.includes(self) ? [] : nodes.map(({ id }) => id);
+    const wanted = new Set([...members, ...listed]);
+    wanted.delete(self);
+    for (const [id, link] of this.#links) {
+      if (wanted.has(id)) continue;
+      link.close();
+      this.#links.delete(id);
+      this.#traffic.delete(id);
+    }
+    for (const id of wanted) if (!this.#links.has(id)) this.#links.set(id, this.#link(id));
+  }
+
+  /** Returns false if the message was certainly not sent. */
+  send(to: NodeId, message: PeerMessage): boolean {
+    const link = this.#links.get(to);
+    const traffic = this.trafficOf(to);
+    // Checked before encoding, to save the work. Raft repeats important messages.
+    if (link?.connected === true && !this.#isStranger(to)) {
+      const envelope = toWire(message, this.#replica.storage);
+      if (link.send(envelope)) {
+        traffic.sent(message, envelopeBytes(envelope), clock);
+        return true;
+      }
+    }
+    traffic.sendFailures += 1;
+    return false;
+  }
+
+  /** Since the start. */
+  trafficOf(peer: number): PeerTraffic {
+    let traffic = this.#traffic.get(peer);
+    if (traffic === undefined) this.#traffic.set(peer, (traffic = new PeerTraffic()));
+    return traffic;
+  }
+
+  /** Also false for a peer that this node rejects, because nothing is sent to it. */
+  connectedTo(peer: number): boolean {
+    return (this.#links.get(peer)?.connected ?? false) && this.checkPeer(peer) === null;
+  }
+
+  /** Why this node rejects the peer; null if it accepts it. */
+  checkPeer(peer: number): string | null {
+    const greeting = this.#greetings.get(nodeId(peer));
+    return greeting === undefined ? null : this.#replica.checkDirectory(nodeId(peer), greeting);
+  }
+
+  /** The bytes for this peer that wait in the send buffer. */
+  pendingBytes(peer: number): number {
+    return this.#links.get(peer)?.pendingBytes ?? 0;
+  }
+
+  /** Adds why peers can't be reached to the state of this node. */
+  withProblems(state: NodeState): NodeState {
+    const connectionProblems = this.#watch.problems;
+    return connectionProblems === undefined ? state : { ...state, connectionProblems };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#watch.close();
+    for (const link of this.#links.values()) link.close();
+  }
+
+  /** Whether this node leads, and the peer is certainly no member. */
+  #isExcluded(peer: number): boolean {
+    const { raft, leadsSurely } = this.#replica;
+    const isIn = (membership: Membership): boolean => isMember(membership, nodeId(peer));
+    return !isIn(raft.membership) && leadsSurely && !isIn(raft.membershipAt(raft.commitIndex));
+  }
+
+  #addressesOf(peer: number): Omit<NodeAddress, 'id'>[] {
+    const known = this.#replica.addressesOf(nodeId(peer));
+    const greeted = this.#greetings.get(nodeId(peer))?.address ?? '';
+    return (known.length > 0 ? known : [greeted]).flatMap((text) => nodeAddressOf(text) ?? []);
+  }
+
+  #missing(): MissingConnection[] {
+    const { raft, store } = this.#replica;
+    return [...this.#links].flatMap(([node, { connected, failure }]): MissingConnection[] => {
+      if (connected && this.#incoming.has(node)) return [];
+      const name =
+        store.memberOf(node)?.name || this.#greetings.get(nodeId(node))?.name || `node ${node}`;
+      if (!connected) {
+        const destinations = this.#addressesOf(node).map(({ host, port, peerPort }) => {
+          return { kind: 'node', host, port: peerPort, otherPort: port } as const;
+        });
+        return [{ node, name, destinations, failure }];
+      }
+      const own = nodeAddressOf(this.#address);
+      const isExpected = isMember(raft.membership, nodeId(this.#config.nodeId));
+      if (own === null || !isExpected || this.#isStranger(nodeId(node))) return [];
+      const incoming =
+        `this node reaches ${name}, but ${name} does not reach ${endpointText(own.host, own.peerPort)}. Allow TCP ` +
+        `port ${own.peerPort} in the firewall or security group of this host, and check that address`;
+      return [{ node, name, destinations: [], failure, incoming }];
+    });
+  }
+
+  #link(peer: number): PeerLink {
+    const { event, log, identity, names } = this.#events;
+    const events: PeerLinkEvents = {
+      connected: (greeting) => {
+        const protocol = commonProtocol(greeting, this.#config.program);
+        const of = releaseOf(greeting);
+        event({ type: 'peer-admission', peer: nodeId(peer), refusal: null });
+        const { name, address, nodeList: theirs } = greeting;
+        log('info', 'connected to peer', { peer, name, address, of, protocol });
+        const ours = this.#config.nodeList;
+        const isWrong = listsConflict(nodeListOf(theirs) ?? [], this.#config.nodes);
+        if (theirs !== ours) {
+          log(isWrong ? 'warn' : 'info', 'NODES of a peer differs', { peer, theirs, ours });
+        }
+        this.#greeted(greeting);
+      },
+      lost: ({ redialRefused, newIncarnation, message }) => {
+        this.trafficOf(peer).broken();
+        log('info', 'lost peer', { peer, redialRefused, newIncarnation, message });
+        event({ type: 'peer-broken', peer: nodeId(peer) });
+        if (redialRefused || newIncarnation) event({ type: 'peer-lost', peer: nodeId(peer) });
+      },
+      refused: (message, isNoMember) => {
+        log('warn', 'refused by peer', { peer, message });
+        if (isNoMember && this.#replica.raft.lastIndex > 0) {
+          this.#events.removed(new StartRefused(`this node was removed. ${message}`));
+        }
+        event({ type: 'peer-admission', peer: nodeId(peer), refusal: message });
+      },
+    };
+    return new PeerLink(
+      () => this.#addressesOf(peer).map(({ host, peerPort }) => endpointText(host, peerPort)),
+      () => this.#greeting(peer),
+      events,
+      { identity, names, fastHttp2: this.#config.fastHttp2 },
+    );
+  }
+
+  #greeting(toNodeId: number): PeerGreeting {
+    const { nodeId: id, name, clusterId, storeId, incarnation, nodeList } = this.#config;
+    const { release, protocolMin, protocolMax, formatMax } = this.#config.program;
+    const { recordedAt, recordedStores, origin } = this.#replica.directory;
+    return {
+      release,
+      protocolMin,
+      protocolMax,
+      formatMax,
+      formatLevel: this.#replica.store.formatLevel,
+      clusterId,
+      nodeId: id,
+      name,
+      storeId,
+      recordedAt,
+      recordedStores,
+      origin,
+      incarnation,
+      // If the log has entries, a peer with an empty directory lost its data, or joined late.
+      hasHistory: this.#replica.raft.lastIndex > 0,
+      toNodeId,
+      nodeList,
+      address: this.#address,
+      capacity: this.#config.capacity,
+    };
+  }
+
+  #greeted(greeting: PeerGreeting): void {
+    const { storeId, name, address, capacity, hasHistory, formatMax } = greeting;
+    const peer = nodeId(greeting.nodeId);
+    this.#greetings.set(peer, greeting);
+    const refusal = this.#replica.checkDirectory(peer, greeting);
+    if (refusal !== null) {
+      this.#events.log('warn', 'stranger', { peer, message: refusal });
+      return;
+    }
+    this.#events.event({
+      type: 'peer-greeted',
+      peer,
+      storeId,
+      name,
+      address,
+      capacity,
+      hasHistory,
+      formatMax,
+    });
+  }
+
+  /** Whether the peer has a known id but another data directory. No messages are exchanged with such a peer. */
+  #isStranger(peer: NodeId): boolean {
+    return this.checkPeer(peer) !== null;
+  }
+
+  /** Drops the whole batch if one message is malformed. Raft repeats important messages. */
+  #receive(from: NodeId, batch: readonly Envelope[]): void {
+    if (this.#isStranger(from)) return;
+    if (this.#isExcluded(from)) {
+      // It connects again, and learns that it was removed.
+      this.#disconnect(from);
+      return;
+    }
+    // A node that was away may not know its leader as a member yet, and must still answer it.
+    if (!this.#links.has(from) && !this.#isClosed) this.#links.set(from, this.#link(from));
+    let messages: PeerMessage[];
+    try {
+      messages = batch.map(fromWire);
+    } catch (error) {
+      this.#malformed.add(this.#greetings.get(from)?.address ?? '', String(error));
+      return;
+    }
+    const traffic = this.trafficOf(from);
+    messages.forEach((message, at) =>
+      traffic.received(message, envelopeBytes(batch[at] as Envelope), clock),
+    );
+    this.#events.event({ type: 'peer', from, messages });
+  }
+}

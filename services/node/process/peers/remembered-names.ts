@@ -1,0 +1,49 @@
+/**
+ * Saves the last IP addresses of the peers in the data directory, so that a restarted node finds its peers while DNS is
+ * not available. Only host names are saved; if there are none, there is no file.
+ */
+import { readFile, rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { FILE_MODE } from '../../../../runtime/config/index.js';
+import { HostNames } from '../../../../runtime/rpc/peer/index.js';
+import type { Log } from '../../../../runtime/telemetry/index.js';
+
+const FILE = 'addresses.json';
+
+export async function rememberedNames(directory: string, log: Log): Promise<HostNames> {
+  const path = join(directory, FILE);
+  let writing = Promise.resolve();
+  return new HostNames({
+    remembered: await readAddresses(path),
+    changed: (addresses) => {
+      writing = writing
+        .then(() => writeAddresses(path, addresses))
+        .catch((error: unknown) =>
+          log('warn', 'addresses not kept', { path, message: String(error) }),
+        );
+    },
+    stale: (host, addresses, why) =>
+      log('warn', 'name does not resolve', { host, message: why, dialsInstead: addresses }),
+  });
+}
+
+/** A missing or invalid file counts as empty, because DNS can provide all addresses again. */
+async function readAddresses(path: string): Promise<Record<string, string>> {
+  const text = await readFile(path, 'utf8').catch(() => '{}');
+  try {
+    const found: unknown = JSON.parse(text);
+    if (typeof found !== 'object' || found === null) return {};
+    const entries = Object.entries(found);
+    return Object.fromEntries(entries.filter(([, address]) => typeof address === 'string'));
+  } catch {
+    return {};
+  }
+}
+
+async function writeAddresses(
+  path: string,
+  addresses: Readonly<Record<string, string>>,
+): Promise<void> {
+  await writeFile(`${path}.tmp`, `${JSON.stringify(addresses)}\n`, { mode: FILE_MODE });
+  await rename(`${path}.tmp`, path);
+}

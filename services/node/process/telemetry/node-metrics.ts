@@ -1,0 +1,234 @@
+/** The Prometheus metrics of a node. */
+import { isHalted } from '../../../../runtime/rpc/admin/cluster-health.js';
+import { statfsSync } from 'node:fs';
+import type { LeaderTimeout } from '../../../../core/session/frames.js';
+import type { NodeConfig } from '../../../../runtime/config/index.js';
+import { addProcessMetrics, bucketReading } from '../../../../runtime/lifecycle/index.js';
+import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+import type { Metrics } from '../../../../runtime/telemetry/index.js';
+import { allMembers } from '../../core/members.js';
+import { addEtcdMetrics } from './etcd-metrics.js';
+import type { RunningNode } from '../start.js';
+
+export function addNodeMetrics(
+  metrics: Metrics,
+  node: RunningNode,
+  config: NodeConfig,
+  identities: Readonly<Record<string, TlsIdentity | null>>,
+): void {
+  addProcessMetrics(metrics, node.durations, identities);
+  metrics.gauge('relevo_disk_free_bytes', 'Free space on the disk of the data directory.', () =>
+    freeBytes(config.dataDirectory),
+  );
+  metrics.counter(
+    'relevo_keys_file_failures_total',
+    'Times that keys.txt could not be written.',
+    () => node.keysFile.failures,
+  );
+  addEtcdMetrics(metrics, node, config.nodeId);
+  addRaftMetrics(metrics, node);
+  addTimeoutMetrics(metrics, node);
+  addWorkMetrics(metrics, node);
+  addSizeMetrics(metrics, node);
+  metrics.gauge(
+    'relevo_peer_connected',
+    '1 while the stream to this peer is up.',
+    () =>
+      allMembers(node.replica.raft.membership)
+        .filter((peer) => peer !== config.nodeId)
+        .map((peer) => ({ labels: { peer }, value: node.connectedTo(peer) ? 1 : 0 })),
+    ['peer'],
+  );
+  const { syncs } = node.disk;
+  const bounds = syncs.boundsMs.map((ms) => ms / 1_000);
+  metrics.bucketed(
+    'relevo_log_sync_seconds',
+    'Duration of one write and sync of the log.',
+    bounds,
+    [],
+    () => [bucketReading(syncs)],
+  );
+}
+
+function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
+  const { raft } = replica;
+  const takesPart = (): boolean => !isHalted(replica.state());
+  metrics.gauge(
+    'relevo_node_healthy',
+    '1 if this node is healthy, 0 if it has a problem. `relevo cluster` shows which.',
+    () => (replica.state().problem === '' ? 1 : 0),
+  );
+  metrics.gauge(
+    'relevo_state_differs',
+    '1 while the data of this node differs from that of another one, and no majority agrees with this node.',
+    () => (replica.stateCheck.difference === null ? 0 : 1),
+  );
+  metrics.gauge(
+    'relevo_state_agreed_index',
+    'The newest snapshot at which a majority had the same data as this node.',
+    () => replica.stateCheck.agreedIndex,
+  );
+  metrics.gauge('relevo_raft_term', 'The current term.', () => raft.term);
+  metrics.gauge('relevo_raft_is_leader', '1 while this node leads.', () =>
+    raft.role === 'leader' && takesPart() ? 1 : 0,
+  );
+  metrics.gauge('relevo_raft_has_leader', '1 while this node knows who leads.', () =>
+    raft.leader !== null && takesPart() ? 1 : 0,
+  );
+  metrics.gauge('relevo_raft_last_index', 'Index of the last entry.', () => raft.lastIndex);
+  metrics.gauge(
+    'relevo_raft_commit_index',
+    'The highest index that this node knows to be committed.',
+    () => raft.commitIndex,
+  );
+  metrics.gauge(
+    'relevo_raft_durable_index',
+    'The highest index that is on the disk of this node.',
+    () => raft.durableIndex,
+  );
+  metrics.gauge(
+    'relevo_applied_index',
+    'The highest index that this node has applied.',
+    () => replica.store.appliedIndex,
+  );
+  metrics.gauge(
+    'relevo_lag_entries',
+    'Entries known to be committed and not applied here.',
+    () => raft.commitIndex - replica.store.appliedIndex,
+  );
+  metrics.gauge(
+    'relevo_follower_match_index',
+    'On the leader: the highest index that is on the disk of each follower.',
+    () =>
+      raft.progress().map(({ node, matchIndex }) => ({
+        labels: { peer: node },
+        value: matchIndex,
+      })),
+    ['peer'],
+  );
+}
+
+function addTimeoutMetrics(metrics: Metrics, { replica }: RunningNode): void {
+  const read = (field: keyof LeaderTimeout): number => replica.state().timeout?.[field] ?? 0;
+  metrics.gauge(
+    'relevo_leader_timeout_seconds',
+    'How long this node waits for a silent leader. With a fixed ELECTION_TIMEOUT: its upper end.',
+    () => read('ms') / 1_000,
+  );
+  metrics.gauge(
+    'relevo_leader_round_trip_seconds',
+    'The measured round trip to the leader; 0 with a fixed ELECTION_TIMEOUT.',
+    () => read('roundTripUs') / 1_000_000,
+  );
+  metrics.gauge(
+    'relevo_leader_longest_delay_seconds',
+    'By how much a recent heartbeat was late at most; 0 with a fixed ELECTION_TIMEOUT.',
+    () => read('longestDelayMs') / 1_000,
+  );
+  metrics.counter(
+    'relevo_wrong_suspicions_total',
+    'How often this node suspected a leader that was alive.',
+    () => read('wrongSuspicions'),
+  );
+}
+
+function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
+  const { replica } = node;
+  const { counters } = replica;
+  const exported = [
+    ['relevo_elections_total', 'Elections in which this node was a candidate.', 'elections'],
+    [
+      'relevo_leader_changes_total',
+      'How often this node saw the leader change or disappear.',
+      'leaderChanges',
+    ],
+    ['relevo_proposals_total', 'Entries proposed while it led.', 'proposed'],
+    ['relevo_commits_measured_total', 'Entries whose commit time was measured.', 'commits'],
+    ['relevo_applied_total', 'Entries applied.', 'applied'],
+    ['relevo_reads_total', 'Linearizable reads answered by this node.', 'readsServed'],
+    ['relevo_stale_reads_total', 'Stale reads answered by this node.', 'staleReadsServed'],
+    ['relevo_forwarded_total', 'Requests sent on to the leader.', 'forwarded'],
+    ['relevo_sessions_expired_total', 'Idle sessions it ended while it led.', 'sessionsExpired'],
+    ['relevo_leases_expired_total', 'Leases it ended while it led.', 'leasesExpired'],
+    ['relevo_snapshots_saved_total', 'Snapshots written.', 'snapshotsSaved'],
+    ['relevo_snapshots_installed_total', 'Snapshots received.', 'snapshotsInstalled'],
+    [
+      'relevo_snapshots_failed_total',
+      'Snapshots given up for an unreadable line.',
+      'snapshotsFailed',
+    ],
+    [
+      'relevo_unreadable_commands_total',
+      'Commands whose text did not read back.',
+      'commandsRefused',
+    ],
+  ] as const;
+  for (const [name, help, counter] of exported)
+    metrics.counter(name, help, () => counters[counter]);
+  metrics.counter(
+    'relevo_commit_seconds_total',
+    "Total time of the measured entries from the leader's log to the disks of a majority.",
+    () => counters.commitMs / 1_000,
+  );
+  metrics.gauge(
+    'relevo_event_work_max',
+    'The most work that one event did, in units: keys touched, and bytes by 256.',
+    () => counters.workOfEventMax,
+  );
+  metrics.gauge('relevo_revision', "The state's revision.", () => replica.store.revision);
+  metrics.gauge('relevo_data_bytes', 'Memory that the data takes, approximately.', () => {
+    return replica.store.memory;
+  });
+  metrics.gauge(
+    'relevo_data_limit_bytes',
+    'The limit of the data size. Above it, writes that add data are refused.',
+    () => {
+      return replica.store.quota;
+    },
+  );
+  metrics.gauge('relevo_sessions', 'Open client sessions.', () => replica.store.sessionCount);
+  metrics.gauge('relevo_leases', 'Leases that exist.', () => replica.store.leaseCount);
+  metrics.gauge('relevo_waiting_reads', 'Reads that wait on this node.', () => {
+    return replica.load.waitingReads;
+  });
+  metrics.gauge(
+    'relevo_open_ranges',
+    'Long ranges that are being read, and hold on to history.',
+    () => {
+      return replica.load.openRanges;
+    },
+  );
+  metrics.gauge('relevo_connections', 'Proxies and clients connected.', () => node.connections());
+  metrics.gauge('relevo_snapshot_index', 'Index of the newest snapshot.', () => {
+    return replica.state().snapshotIndex;
+  });
+}
+
+/** How large the state is. All of it is in memory. */
+function addSizeMetrics(metrics: Metrics, { replica }: RunningNode): void {
+  const { counters } = replica;
+  metrics.gauge('relevo_keys', 'Current keys.', () => replica.store.keyCount);
+  metrics.gauge(
+    'relevo_history_bytes',
+    'Older versions of keys, which a compaction removes.',
+    () => {
+      return replica.store.historyBytes;
+    },
+  );
+  metrics.gauge('relevo_snapshot_bytes', 'Size of the newest snapshot.', () => {
+    return replica.raft.snapshot?.size ?? 0;
+  });
+  metrics.gauge('relevo_snapshot_seconds', 'How long writing the newest snapshot took.', () => {
+    return counters.snapshotMs / 1_000;
+  });
+}
+
+/** The free bytes on the disk of the directory; -1 if they are unknown. */
+function freeBytes(directory: string): number {
+  try {
+    const { bavail, bsize } = statfsSync(directory);
+    return bavail * bsize;
+  } catch {
+    return -1;
+  }
+}

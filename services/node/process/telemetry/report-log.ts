@@ -1,0 +1,106 @@
+/** Writes the reports of a replica to the log. */
+import { loggedRequestId } from '../../../../core/diagnostics/request-log.js';
+import type { Report } from '../../core/ports.js';
+import { describeLoss, named, type Names } from '../../core/status/report-text.js';
+import { requestErrors } from '../../../../runtime/rpc/request-errors.js';
+import type { Log } from '../../../../runtime/telemetry/index.js';
+
+const BUG = 'This is a bug, but no data is lost. See docs/runbooks/unreadable-entry.md.';
+
+/** `log` must add the term to lines without one. In decisions, node ids are replaced by names. */
+export function logReport(
+  report: Report,
+  log: Log,
+  names: Names,
+  /** Returns the text to log for a decision, or null to leave out a repeated one. */
+  tell: (text: string) => string | null,
+): void {
+  switch (report.type) {
+    case 'decision': {
+      const text = tell(named(report.text, names));
+      if (text !== null) log('info', 'decision', { text });
+      return;
+    }
+    case 'role':
+    case 'membership':
+    case 'snapshot':
+    case 'recovered': {
+      const { type, ...data } = report;
+      log('info', type, data);
+      return;
+    }
+    case 'request': {
+      const { outcome, session, sequence, code } = report;
+      const request = loggedRequestId(session, sequence);
+      log(outcome === 'unknown' ? 'warn' : 'info', `request ${outcome}`, { request, code });
+      return;
+    }
+    case 'request-error':
+      requestErrors.add('node', 'request', report.error);
+      return;
+    case 'more-requests':
+      log('warn', 'more requests', {
+        requests: report.requests,
+        why: 'these were also refused or have an unknown outcome; they have no lines of their own',
+      });
+      return;
+    case 'disk-full':
+    case 'failed':
+    case 'unreadable-entry':
+    case 'command-refused':
+    case 'snapshot-failed':
+    case 'state-differs':
+    case 'state-agrees':
+    case 'entries-lost':
+      logFailure(report, log, tell);
+  }
+}
+
+type Routine = 'decision' | 'role' | 'membership' | 'snapshot' | 'recovered';
+type AboutRequests = 'request' | 'request-error' | 'more-requests';
+/** The reports about failures of this node, its disk or its data. */
+type FailureReport = Exclude<Report, { readonly type: Routine | AboutRequests }>;
+
+function logFailure(report: FailureReport, log: Log, tell: (text: string) => string | null): void {
+  switch (report.type) {
+    case 'disk-full':
+      log('error', 'disk full', {
+        message: report.message,
+        remedy:
+          'Free space on the disk of DATA_DIR. Then this node takes part again by itself. It keeps what it ' +
+          'acknowledged, and answers only stale reads meanwhile.',
+      });
+      return;
+    case 'failed':
+      log('error', 'disk failed', { message: report.message });
+      return;
+    case 'unreadable-entry':
+      log('error', 'unreadable entry', { message: report.message });
+      return;
+    case 'command-refused': {
+      const message = tell(report.message);
+      if (message !== null) log('error', 'command refused', { message, remedy: BUG });
+      return;
+    }
+    case 'snapshot-failed':
+      log('error', 'snapshot failed', {
+        index: report.index,
+        message: report.message,
+        remedy: BUG,
+      });
+      return;
+    case 'state-differs':
+      log('error', 'state differs', { message: report.message });
+      return;
+    case 'state-agrees':
+      log('info', 'state no longer differs', {});
+      return;
+    case 'entries-lost':
+      log('warn', 'entries lost', {
+        message: describeLoss(report),
+        remedy:
+          'The leader sends them again, and until then this node votes only for nodes that have them. Check the drive, ' +
+          'and never start a node from a copy of its directory.',
+      });
+  }
+}

@@ -1,0 +1,33 @@
+/** The outages, which the comparison with etcd does not have. */
+import {
+  checksAt,
+  checksPage,
+  healthPage,
+  type Consistency,
+  type Probe,
+} from './health-endpoints.js';
+
+const WITHOUT_LEADER = new Map<Consistency, Probe>([
+  ['serializable', { type: 'answered', alarms: [] }],
+  ['linearizable', { type: 'no-leader' }],
+]);
+
+test('without a leader the cluster is alive, but not ready', () => {
+  const pageAt = (path: string, ...excluded: string[]) =>
+    checksPage(checksAt(path, excluded) ?? [], WITHOUT_LEADER, false);
+  expect(pageAt('/livez')).toEqual({ isHealthy: true, text: 'ok\n' });
+  expect(pageAt('/readyz').text).toContain('[-]linearizable_read failed: etcdserver: no leader\n');
+  expect(pageAt('/readyz').isHealthy).toBe(false);
+  expect(pageAt('/readyz', 'linearizable_read').isHealthy).toBe(true);
+});
+
+test.each<[Probe, string]>([
+  [{ type: 'no-leader' }, 'RAFT NO LEADER'],
+  [{ type: 'failed', message: 'late' }, 'RANGE ERROR:late'],
+  [{ type: 'answered', alarms: ['NOSPACE', '7'] }, 'ALARM UNKNOWN'],
+])("/health gives etcd's reason for %j", (probe, reason) => {
+  expect(healthPage(probe, ['NOSPACE'])).toEqual({
+    isHealthy: false,
+    text: `{"health":"false","reason":"${reason}"}\n`,
+  });
+});

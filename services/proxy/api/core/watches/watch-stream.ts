@@ -1,0 +1,404 @@
+/**
+ * One stream of etcdserverpb.Watch. Each watch on it is a call at the back end, which continues over lost nodes. The stream answers
+ * the requests in order, gives the ids, and slows the back end down for a slow client. Source: etcd's API guarantees, and
+ * server/etcdserver/api/v3rpc/watch.go.
+ */
+import { NO_BYTES } from '../../../../../core/session/frames.js';
+import { decode, encode, type Int64 } from '../../../../../core/protobuf/index.js';
+import {
+  Position,
+  WatchRequest,
+  type WatchCreateRequest,
+} from '../../../../../proto/generated/messages.js';
+import {
+  failureWith,
+  type CallEvent,
+  type CallMachine,
+  type CallPorts,
+  type Failure,
+  type Headers,
+  type Result,
+} from '../machine.js';
+import { ServedWatch } from './served-watch.js';
+import { WatchBacklog, type UnreadLimit } from './watch-backlog.js';
+import { WatchProgress } from './watch-progress.js';
+import { reasonOf, REFUSALS, WatchResponses } from './watch-responses.js';
+import { updateOf, type EventGroup, type WatchUpdate, type WatchUpdates } from './watch-updates.js';
+
+export interface WatchConfig {
+  /** A watch that allows fragments gets only responses below this size, or with one event. */
+  readonly fragmentBytesMax: number;
+  /** The interval of progress notifications, for watches with `progress_notify`. */
+  readonly progressEveryMs: number;
+}
+
+/** All streams of a proxy share these. */
+export interface WatchDependencies {
+  readonly config: WatchConfig;
+  readonly headers: Headers;
+  readonly updates: WatchUpdates;
+  readonly unread: UnreadLimit;
+}
+
+/** Each request causes a response. So a client that does not read may send only this many. */
+const REQUESTS_WHILE_FULL_MAX = 32;
+/** Further requests wait in the connection while so many are not answered. */
+const UNANSWERED_MAX = 256;
+/** Limits the fields and the filters of a request. There are two different filters. */
+const REQUEST_PARTS_MAX = 1_024;
+/** How many ids of compacted watches a stream keeps. */
+const COMPACTED_IDS_MAX = 1_024;
+/** The pause of a watch for whose events the proxy had no room. */
+const PAUSE_MS = 250;
+
+type BackEndEvent = Extract<CallEvent, { readonly id: number }>;
+
+/** The back end begins the watch at once. Its events wait here until all earlier requests are answered. */
+interface Creation {
+  readonly kind: 'create';
+  readonly request: WatchCreateRequest;
+  readonly events: BackEndEvent[];
+}
+
+type Unanswered =
+  | Creation
+  | { readonly kind: 'refuse'; readonly reason: string }
+  | { readonly kind: 'cancel'; readonly watchId: Int64 }
+  | { readonly kind: 'progress' };
+
+/** A message or the result of a watch, on its way to the client. */
+interface Delivery {
+  readonly watch: ServedWatch;
+  readonly update: WatchUpdate;
+  readonly isResult: boolean;
+}
+
+export class WatchStream implements CallMachine {
+  readonly #ports: CallPorts;
+  readonly #headers: Headers;
+  readonly #updates: WatchUpdates;
+  readonly #responses: WatchResponses;
+  readonly #progress: WatchProgress;
+  readonly #backlog: WatchBacklog<Delivery>;
+  /** The oldest first. */
+  readonly #unanswered: Unanswered[] = [];
+  /** By the id of the call. */
+  readonly #creations = new Map<number, Creation>();
+  readonly #byId = new Map<Int64, ServedWatch>();
+  readonly #byCallId = new Map<number, ServedWatch>();
+  /** As in etcd, a compacted watch keeps its id until the client cancels it, and the stream reports no progress so long. */
+  readonly #compactedIds = new Set<Int64>();
+  /** They have no call at the back end, and get a new one at `#resumeAt`, or when the client has read. Each with its position. */
+  readonly #paused = new Map<ServedWatch, Uint8Array | undefined>();
+  #resumeAt = Infinity;
+  #nextId = 0;
+  #lastCallId = 0;
+  #requestsWhileFull = 0;
+  #isClosed = false;
+
+  /** `address`: of the client. */
+  constructor(
+    ports: CallPorts,
+    { config, headers, updates, unread }: WatchDependencies,
+    address: string,
+  ) {
+    this.#ports = ports;
+    this.#headers = headers;
+    this.#updates = updates;
+    this.#backlog = new WatchBacklog(unread, address);
+    this.#responses = new WatchResponses(ports, headers, config.fragmentBytesMax);
+    this.#progress = new WatchProgress({
+      ports,
+      headers,
+      responses: this.#responses,
+      watches: this.#byId,
+      everyMs: config.progressEveryMs,
+      release: () => this.#releaseAll(),
+    });
+  }
+
+  get takesRequests(): boolean {
+    return (
+      this.#requestsWhileFull < REQUESTS_WHILE_FULL_MAX && this.#unanswered.length < UNANSWERED_MAX
+    );
+  }
+
+  get deadline(): number {
+    if (this.#isClosed) return Infinity;
+    return Math.min(this.#progress.deadline, this.#responses.isFull ? Infinity : this.#resumeAt);
+  }
+
+  handle(event: CallEvent, now: number): void {
+    if (this.#isClosed) return;
+    this.#take(event, now);
+    this.#answerRequests(now);
+    if (now >= this.#resumeAt && !this.#responses.isFull) this.#resume();
+    this.#progress.step(now);
+    if (this.#progress.hasStopped) this.#interrupt('the proxy stops, or reaches no node');
+  }
+
+  #take(event: CallEvent, now: number): void {
+    switch (event.type) {
+      case 'request':
+        this.#takeRequest(decode(WatchRequest, event.message, REQUEST_PARTS_MAX));
+        return;
+      case 'message':
+      case 'result':
+        this.#takeFromBackEnd(event, now);
+        return;
+      case 'drained':
+        this.#drain(now);
+        return;
+      case 'stopping':
+        this.#progress.stop(now);
+        return;
+      case 'cancelled':
+        this.#close(null);
+        return;
+      case 'tick':
+      case 'requests-ended':
+      // The client still gets its events, as in etcd.
+    }
+  }
+
+  #takeRequest({ createRequest, cancelRequest, progressRequest }: WatchRequest): void {
+    if (this.#responses.isFull) this.#requestsWhileFull += 1;
+    if (createRequest !== undefined) this.#unanswered.push(this.#beginCreation(createRequest));
+    else if (progressRequest !== undefined) this.#unanswered.push({ kind: 'progress' });
+    else if (cancelRequest !== undefined) {
+      this.#unanswered.push({ kind: 'cancel', watchId: cancelRequest.watchId });
+    }
+  }
+
+  #beginCreation(request: WatchCreateRequest): Unanswered {
+    if (request.startRevision < 0) return { kind: 'refuse', reason: REFUSALS.negativeRevision };
+    const creation: Creation = { kind: 'create', request, events: [] };
+    // A client that reconnects continues after a revision that it has seen. Only a revision that nobody has seen may be in the future.
+    const seenRevision = request.startRevision - 1;
+    const wasSeen = seenRevision > 0 && seenRevision <= this.#headers.highestRevision;
+    const position = wasSeen ? encode(Position, { seenRevision }).slice() : undefined;
+    this.#creations.set(this.#call(request, position), creation);
+    return creation;
+  }
+
+  /** Begins a watch at the back end. Returns the id of the call. */
+  #call(request: WatchCreateRequest, position: Uint8Array | undefined): number {
+    const createRequest = { ...request, watchId: 0, fragment: false, progressNotify: false };
+    // A copy, because the watch may last long.
+    this.#ports.watch(
+      ++this.#lastCallId,
+      encode(WatchRequest, { createRequest }).slice(),
+      position,
+    );
+    return this.#lastCallId;
+  }
+
+  #answerRequests(now: number): void {
+    for (let [next] = this.#unanswered; next !== undefined; [next] = this.#unanswered) {
+      if (next.kind === 'create' && next.events.length === 0) return;
+      this.#unanswered.shift();
+      if (next.kind === 'create') this.#answerCreation(next, now);
+      else if (next.kind === 'refuse') this.#responses.refused(next.reason);
+      else if (next.kind === 'cancel') this.#cancel(next.watchId);
+      else if (this.#compactedIds.size === 0) this.#progress.request();
+    }
+  }
+
+  #answerCreation({ request, events }: Creation, now: number): void {
+    const [first, ...later] = events as [BackEndEvent, ...BackEndEvent[]];
+    this.#creations.delete(first.id);
+    // The back end checks the rights, which etcd does before it looks at the range and the id.
+    const isRefused = first.type === 'result' && !isReplaced(first.result);
+    const refusal = isRefused ? reasonIn(first.result) : this.#refusalOf(request);
+    if (isRefused || refusal !== '') {
+      this.#ports.cancel(first.id);
+      this.#responses.refused(refusal);
+      return;
+    }
+    const id = request.watchId === 0 ? this.#newId() : request.watchId;
+    if (first.type === 'result') {
+      this.#ports.cancel(first.id);
+      this.#responses.created({ id, createdAt: this.#headers.revision });
+      this.#compacted(id, this.#compactRevisionFor(first.result), reasonIn(first.result));
+      return;
+    }
+    const watch = new ServedWatch(id, first.id, request, updateOf(first.payload), this.#updates);
+    this.#byId.set(id, watch);
+    this.#byCallId.set(first.id, watch);
+    this.#responses.created(watch);
+    this.#progress.add(watch, now);
+    this.#ports.taken(first.id);
+    for (const event of later) this.#takeFromBackEnd(event, now);
+  }
+
+  /** Why the watch can't be created; empty: it can. */
+  #refusalOf({ watchId, key, rangeEnd }: WatchCreateRequest): string {
+    if (rangeEnd !== '' && rangeEnd !== '\0' && key >= rangeEnd) return REFUSALS.emptyRange;
+    return watchId !== 0 && this.#isTaken(watchId) ? REFUSALS.duplicateId : '';
+  }
+
+  #isTaken(id: Int64): boolean {
+    return this.#byId.has(id) || this.#compactedIds.has(id);
+  }
+
+  /** Gives no id twice, because clients also cancel watches that have ended already. */
+  #newId(): number {
+    while (this.#isTaken(this.#nextId)) this.#nextId += 1;
+    return this.#nextId++;
+  }
+
+  /** An unknown id gets no response. */
+  #cancel(id: Int64): void {
+    const watch = this.#byId.get(id);
+    if (watch !== undefined) this.#remove(watch);
+    if (watch !== undefined || this.#compactedIds.delete(id)) this.#responses.canceled(id);
+  }
+
+  #takeFromBackEnd(event: BackEndEvent, now: number): void {
+    const watch = this.#byCallId.get(event.id);
+    if (
+      event.type === 'result' &&
+      event.result.outcome !== 'ok' &&
+      event.result.code === 'closed'
+    ) {
+      this.#interrupt(event.result.message);
+    } else if (watch === undefined) this.#creations.get(event.id)?.events.push(event);
+    else if (event.type === 'result') this.#takeResult(watch, event.result, now);
+    else {
+      const update = this.#updates.read(event.payload, this.#backlog.updates);
+      if (this.#backlog.hasRoom(update, this.#responses.isFull))
+        this.#offer({ watch, update, isResult: false }, now);
+      else this.#pause(watch, event.position ?? NO_BYTES, now);
+    }
+  }
+
+  #takeResult(watch: ServedWatch, result: Result, now: number): void {
+    if (hasLostLogin(result)) this.#interrupt(reasonIn(result));
+    else if (result.outcome === 'ok')
+      this.#offer({ watch, update: updateOf(result.payload), isResult: true }, now);
+    else this.#end(watch, reasonOf(result), this.#compactRevisionFor(result));
+  }
+
+  #offer(delivery: Delivery, now: number): void {
+    if (this.#responses.isFull) this.#backlog.add(delivery);
+    else this.#deliver(delivery, now);
+  }
+
+  #drain(now: number): void {
+    const responses = this.#responses;
+    responses.isFull = false;
+    this.#requestsWhileFull = 0;
+    this.#backlog.drained();
+    for (const delivery of this.#backlog.take(() => !responses.isFull))
+      this.#deliver(delivery, now);
+  }
+
+  #deliver({ watch, update, isResult }: Delivery, now: number): void {
+    if (this.#byId.get(watch.id) !== watch) return;
+    if (isResult) {
+      this.#end(watch, update.cancelReason, update.compactRevision);
+      return;
+    }
+    watch.isUntaken = true;
+    this.#send(watch, watch.take(update, this.#progress.limit));
+    this.#progress.heard(watch, update, now);
+    // A node does not say by itself that there are no further past events.
+    if (watch.isGathering) this.#ports.askProgress(watch.callId);
+    if (this.#responses.isFull) this.#backlog.filled(update);
+  }
+
+  /** While events wait for the progress of other watches, the back end gets no credit. */
+  #send(watch: ServedWatch, responses: readonly EventGroup[]): void {
+    for (const response of responses) this.#responses.events(watch, response);
+    if (!watch.isUntaken || (watch.holdsEvents && !watch.isGathering)) return;
+    watch.isUntaken = false;
+    this.#ports.taken(watch.callId);
+  }
+
+  #releaseAll(): void {
+    for (const watch of this.#byId.values()) {
+      if (!watch.isGathering) this.#send(watch, watch.release(this.#progress.limit));
+    }
+  }
+
+  /** The events stay in the history of the back end, where they cost nothing. etcd does not end the watch of a slow client either. */
+  #pause(watch: ServedWatch, position: Uint8Array, now: number): void {
+    this.#endCall(watch);
+    const { seenRevision, seenEpoch } = decode(Position, position);
+    this.#paused.set(
+      watch,
+      seenRevision === 0 ? undefined : encode(Position, { seenRevision, seenEpoch }).slice(),
+    );
+    this.#resumeAt = Math.min(this.#resumeAt, now + PAUSE_MS);
+  }
+
+  #resume(): void {
+    this.#resumeAt = Infinity;
+    for (const [watch, position] of this.#paused) {
+      watch.dropIncomplete();
+      watch.callId = this.#call({ ...watch.request, startRevision: watch.revision + 1 }, position);
+      this.#byCallId.set(watch.callId, watch);
+    }
+    this.#paused.clear();
+  }
+
+  /** The back end has ended the watch. `compactRevision`: not 0 if its next events are compacted. */
+  #end(watch: ServedWatch, cancelReason: string, compactRevision: number): void {
+    this.#send(watch, watch.release(Infinity));
+    this.#remove(watch);
+    if (compactRevision === 0) this.#responses.canceled(watch.id, cancelReason);
+    else this.#compacted(watch.id, compactRevision, cancelReason);
+  }
+
+  #compacted(id: Int64, compactRevision: number, cancelReason: string): void {
+    if (this.#compactedIds.size < COMPACTED_IDS_MAX) this.#compactedIds.add(id);
+    this.#responses.compacted(id, compactRevision, cancelReason);
+  }
+
+  /** A replaced cluster is reported as a compaction, because etcd's clients then read their keys again. They ignore other reasons. */
+  #compactRevisionFor(result: Result): number {
+    return isReplaced(result) ? Math.max(1, this.#headers.revision) : 0;
+  }
+
+  #remove(watch: ServedWatch): void {
+    this.#byId.delete(watch.id);
+    this.#paused.delete(watch);
+    this.#progress.forget(watch);
+    this.#endCall(watch);
+    watch.clear();
+  }
+
+  #endCall(watch: ServedWatch): void {
+    if (this.#byCallId.delete(watch.callId)) this.#ports.cancel(watch.callId);
+    watch.callId = 0;
+  }
+
+  /** For etcd's clients, a cancelled watch is over. After an error of the whole stream, they connect and log in again, and continue. */
+  #interrupt(message: string): void {
+    if (this.#isClosed) return;
+    this.#progress.tellAll();
+    this.#close(failureWith('watch-interrupted', message));
+  }
+
+  #close(failure: Failure | null): void {
+    this.#isClosed = true;
+    for (const watch of this.#byId.values()) watch.clear();
+    for (const table of [this.#byId, this.#byCallId, this.#creations, this.#paused]) table.clear();
+    this.#unanswered.length = 0;
+    this.#backlog.clear();
+    this.#ports.end(failure);
+  }
+}
+
+const isReplaced = (result: Result): boolean =>
+  result.outcome !== 'ok' && result.code === 'cluster-replaced';
+
+function reasonIn(result: Result): string {
+  return result.outcome === 'ok' ? updateOf(result.payload).cancelReason : reasonOf(result);
+}
+
+/** A member of etcd says this in a response, if a watch begins there again after a pause. */
+function hasLostLogin(result: Result): boolean {
+  if (result.outcome === 'ok') return reasonIn(result).includes('invalid auth token');
+  return result.code === 'login-expired' || result.code === 'not-authenticated';
+}

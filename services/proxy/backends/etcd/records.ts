@@ -1,0 +1,111 @@
+/**
+ * The proxies' own keys in etcd. They come last, so that they can be cut off from every range: clients and their watches never
+ * see them. Our decoder reads the same fields in a message as etcd's, or refuses it. So a client can't show one key to the proxy, and
+ * another to etcd.
+ */
+import type { MethodName } from '../../../../core/api/methods.js';
+import { isOurLease, RECORDS_PREFIX } from '../../../../core/api/reserved.js';
+import {
+  decodeViews,
+  encode,
+  type Int64,
+  type MessageType,
+} from '../../../../core/protobuf/index.js';
+import {
+  Compare,
+  DeleteRangeRequest,
+  LeaseGrantRequest,
+  LeaseKeepAliveRequest,
+  LeaseRevokeRequest,
+  LeaseTimeToLiveRequest,
+  PutRequest,
+  RangeRequest,
+  TxnRequest,
+  WatchRequest,
+} from '../../../../proto/generated/messages.js';
+import { apiError } from '../../api/errors.js';
+import { decodeTxn, type Operation, type Txn } from './transactions.js';
+
+export const RECORDS = Buffer.from(RECORDS_PREFIX, 'latin1');
+
+export function recordKey(lease: number, record: number): Uint8Array {
+  return Buffer.concat([RECORDS, Buffer.from(`${lease.toString(36)}/${record.toString(36)}`)]);
+}
+
+/**
+ * The request without the proxies' keys in its ranges. Throws a `RelevoError` if it names a key or a lease of the proxies, or a
+ * `MalformedMessage`.
+ */
+export function cutRecords(method: MethodName, request: Uint8Array): Uint8Array {
+  return CUTS[method]?.(request) ?? request;
+}
+
+const CUTS: Partial<Record<MethodName, (request: Uint8Array) => Uint8Array>> = {
+  Range: (request) => cutRange(RangeRequest, request),
+  Put: checkPut,
+  DeleteRange: (request) => cutRange(DeleteRangeRequest, request),
+  Txn: (request) => encode(TxnRequest, cutTxn(decodeTxn(request))),
+  Watch: cutWatch,
+  LeaseGrant: (request) => checkLease(LeaseGrantRequest, request),
+  LeaseRevoke: (request) => checkLease(LeaseRevokeRequest, request),
+  LeaseKeepAlive: (request) => checkLease(LeaseKeepAliveRequest, request),
+  LeaseTimeToLive: (request) => checkLease(LeaseTimeToLiveRequest, request),
+};
+
+export interface Keys {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+}
+
+/** Of a field that comes twice, the last one counts. */
+function cutRange(type: MessageType<unknown, Keys>, message: Uint8Array): Uint8Array {
+  if (!reachesRecords(decodeViews(type, message))) return message;
+  return Buffer.concat([message, encode(type, { rangeEnd: RECORDS })]);
+}
+
+function checkPut(request: Uint8Array): Uint8Array {
+  checkKey(decodeViews(PutRequest, request).key);
+  return request;
+}
+
+function cutTxn({ compare, success, failure }: Txn): Txn {
+  return {
+    compare: compare.map((each) => cutRange(Compare, each)),
+    success: success.map(cutOperation),
+    failure: failure.map(cutOperation),
+  };
+}
+
+function cutOperation(operation: Operation): Operation {
+  const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
+  return {
+    requestRange: requestRange && cutRange(RangeRequest, requestRange),
+    requestPut: requestPut && checkPut(requestPut),
+    requestDeleteRange: requestDeleteRange && cutRange(DeleteRangeRequest, requestDeleteRange),
+    requestTxn: requestTxn && cutTxn(requestTxn),
+  };
+}
+
+function cutWatch(request: Uint8Array): Uint8Array {
+  const { createRequest } = decodeViews(WatchRequest, request);
+  if (createRequest === undefined || !reachesRecords(createRequest)) return request;
+  return encode(WatchRequest, { createRequest: { ...createRequest, rangeEnd: RECORDS } });
+}
+
+function checkLease(type: MessageType<unknown, { ID: Int64 }>, request: Uint8Array): Uint8Array {
+  if (!isOurLease(decodeViews(type, request).ID)) return request;
+  throw apiError('invalid', 'this lease is reserved for the proxies of Relevo');
+}
+
+/** Throws if the range even begins there. */
+function reachesRecords({ key, rangeEnd }: Keys): boolean {
+  checkKey(key);
+  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
+  return isOpen || Buffer.compare(rangeEnd, RECORDS) > 0;
+}
+
+function checkKey(key: Uint8Array): void {
+  if (Buffer.compare(key, RECORDS) < 0) return;
+  const text = 'keys from \\xff\\xff\\xff\\xffrelevo/ on are reserved for the proxies of Relevo';
+  throw apiError('invalid', text);
+}

@@ -1,0 +1,207 @@
+/** Relevo's nodes as the back end of the API. They check and answer the requests. The proxy only completes the header. */
+import { METHODS, type Method, type Route } from '../../../../core/api/methods.js';
+import { mayOmitPairs } from '../../../../core/api/omitted-pairs.js';
+import type { Purpose } from '../../../../core/api/purposes.js';
+import { NO_BYTES } from '../../../../core/session/frames.js';
+import { alarmName } from '../../../../core/kv/index.js';
+import { decode, encode } from '../../../../core/protobuf/index.js';
+import {
+  AlarmResponse,
+  CheckRightsRequest,
+  CompactionResponse as OnlyHeader,
+  DescribeClusterResponse,
+  RangeRequest,
+  ResponseHeader,
+} from '../../../../proto/generated/messages.js';
+import { FRAME_BYTES_MAX } from '../../../../runtime/rpc/http2/frames.js';
+import {
+  detached,
+  joined,
+  LongMessage,
+  type EncodedMessage,
+} from '../../../../runtime/rpc/server/long-message.js';
+import { RelevoError, type Done, type EncodedRequest } from '../../../client/index.js';
+import { apiError, LoginBeforeRepeat } from '../../api/errors.js';
+import type { ApiCall, Cluster } from '../../api/handler.js';
+import { pairsOf } from '../../api/range-stream.js';
+import {
+  beganAgain,
+  envelopeOf,
+  routeOf,
+  type TakePart,
+  type Upstream,
+} from '../../api/upstream.js';
+import type { ClusterFacts } from './cluster-facts.js';
+import { LargeResponses } from './large-responses.js';
+
+/** Field 1, with a length. */
+const HEADER_TAG = 0x0a;
+
+/** A stream holds the messages that are on their way to it: eight of 256 KiB, or more with large values. */
+const STREAM_BYTES = 8 * 1024 * 1024;
+
+/** `best-effort`: linearizable while the cluster has a leader, and otherwise from any node. */
+type Freshness = 'linearizable' | 'best-effort';
+/** How long a best-effort read waits for a majority. */
+const FRESH_MS_MAX = 1_000;
+
+export class NodeCluster implements Cluster {
+  readonly hasExtensions = true;
+  readonly facts: ClusterFacts;
+  readonly watch: Cluster['watch'];
+  readonly #upstream: Upstream;
+  readonly #large: LargeResponses;
+
+  constructor(upstream: Upstream, facts: ClusterFacts) {
+    this.facts = facts;
+    this.watch = (...watch) => upstream.watch(facts.revision, ...watch);
+    this.#upstream = upstream;
+    this.#large = new LargeResponses(upstream, this.#responseOf);
+  }
+
+  get revision(): number {
+    return this.facts.revision;
+  }
+
+  get highestRevision(): number {
+    return this.facts.answered.highest;
+  }
+
+  header(revision: number): ResponseHeader {
+    return this.facts.header(this.facts.speaker?.nodeId ?? 0, revision);
+  }
+
+  answer(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
+    return method.name === 'Range'
+      ? this.#range(method, request, call)
+      : this.send(method, request, call);
+  }
+
+  send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
+    const { name } = method;
+    if (name === 'Range' || name === 'HeldRange')
+      return this.#range(method, request, call).then(joined);
+    if (name === 'LeaseTimeToLive') return this.#large.timeToLive(request, call);
+    const route = routeOf(method, request);
+    const envelope = envelopeOf(method, route, request);
+    if (name === 'Txn' && route !== 'write') return this.#large.read(envelope, call);
+    const response = mayOmitPairs(name)
+      ? this.#large.write(name, envelope, call)
+      : this.#upstream.send(envelope, call, this.#responseOf);
+    return call.requestId === null ? response : response.catch(explainExpiry);
+  }
+
+  /**
+   * Reads a range of any size. `take` gets RangeResponses with nothing but pairs. Resolves with the last part, which is a complete
+   * response. If the range has begun again with that part, `take` gets an empty first part before.
+   */
+  async readInParts(request: Uint8Array, call: ApiCall, take: TakePart): Promise<Uint8Array> {
+    const envelope = this.#rangeEnvelope(METHODS.Range, decode(RangeRequest, request), request);
+    const last = await this.#upstream.held.stream(call, STREAM_BYTES, () =>
+      this.#upstream.readInParts(envelope, call, (part, isFirst) => take(pairsOf(part), isFirst)),
+    );
+    if (beganAgain(last)) await take(NO_BYTES, true);
+    return this.#responseOf(last);
+  }
+
+  /**
+   * Rejects unless the caller has the right for this purpose. Any node may answer if the cluster has no users or no leader, so that
+   * its status can be read in an outage.
+   */
+  async checkRights(purpose: Purpose, call: ApiCall): Promise<void> {
+    const { leader } = this.facts;
+    const mayBeStale = leader === null || leader.authEnabled === false || leader.problem !== '';
+    const request = encode(CheckRightsRequest, { purpose });
+    const envelope = envelopeOf(METHODS.CheckRights, mayBeStale ? 'staleRead' : 'read', request);
+    await this.#upstream.send(envelope, call, () => undefined);
+  }
+
+  /** The members, the alarms and the sizes. The caller needs a login. */
+  async describe(freshness: Freshness, call: ApiCall): Promise<DescribeClusterResponse> {
+    const ask = async (route: Route, asking: ApiCall) => {
+      const envelope = envelopeOf(METHODS.DescribeCluster, route, NO_BYTES);
+      return decode(
+        DescribeClusterResponse,
+        await this.#upstream.send(envelope, asking, this.#responseOf),
+      );
+    };
+    if (freshness === 'linearizable') return ask('read', call);
+    if (this.facts.leader?.problem !== '') return ask('staleRead', call);
+    // The majority may be lost although the leader does not know it yet.
+    const deadline = Math.min(call.deadline, Date.now() + FRESH_MS_MAX);
+    return ask('read', { ...call, deadline }).catch((error: unknown) => {
+      if (error instanceof RelevoError && error.outcome === 'refused') throw error;
+      return ask('staleRead', call);
+    });
+  }
+
+  /** See `Api.alarms`. */
+  async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {
+    const envelope = envelopeOf(
+      METHODS.ListAlarms,
+      isLinearizable ? 'read' : 'staleRead',
+      NO_BYTES,
+    );
+    const response = await this.#upstream.send(envelope, call, this.#responseOf);
+    return decode(AlarmResponse, response).alarms.map(({ alarm }) => alarmName(alarm));
+  }
+
+  #range(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
+    const range = decode(RangeRequest, request);
+    const envelope = this.#rangeEnvelope(method, range, request);
+    const upstream = this.#upstream;
+    return upstream.held.read(call, (need) =>
+      range.rangeEnd === ''
+        ? upstream.send(envelope, call, this.#partsOf)
+        : upstream
+            .collect(envelope, call, need)
+            .then(([parts, last]) => this.#partsOf(last, parts)),
+    );
+  }
+
+  /**
+   * A node waits for a revision that it does not have yet, if old data is allowed. Only a linearizable read finds out that no node
+   * has it.
+   */
+  #rangeEnvelope(method: Method, range: RangeRequest, request: Uint8Array): EncodedRequest {
+    const isKnown = range.revision <= 0 || range.revision <= this.revision;
+    return envelopeOf(method, isKnown ? METHODS.Range.route(range) : 'read', request);
+  }
+
+  readonly #responseOf = (done: Done): Uint8Array => joined(this.#partsOf(done));
+
+  /** Encoded messages, one after the other, are one message with the pairs of all, and the last `count`. */
+  readonly #partsOf = (last: Done, parts: readonly Uint8Array[] = NO_PARTS): EncodedMessage => {
+    const { payload, servedBy } = last;
+    const end = endOfHeader(payload);
+    const { revision } = decode(ResponseHeader, payload.subarray(2, end));
+    const header = encode(OnlyHeader, { header: this.facts.header(servedBy, revision) });
+    if (end === payload.length && parts.length === 0) return header;
+    const earlier = parts.map((part) => part.subarray(endOfHeader(part)));
+    const rest = payload.subarray(end);
+    return parts.length === 0 && rest.length < FRAME_BYTES_MAX
+      ? Buffer.concat([header, rest])
+      : new LongMessage([header, ...earlier, detached(rest)]);
+  };
+}
+
+const NO_PARTS: readonly Uint8Array[] = [];
+
+/** The header of a node is the first field and has only the revision, so its length takes one byte. */
+function endOfHeader(response: Uint8Array): number {
+  const length = response[1] ?? Infinity;
+  if (response[0] === HEADER_TAG && length < 0x80) return 2 + length;
+  const text = 'a node sent a response without a header; install the same release on all hosts';
+  throw new RelevoError('malformed', 'unknown', text);
+}
+
+/** For a write with a request id. Its client would take these errors for timeouts, and repeat the write for ever. */
+function explainExpiry(error: unknown): never {
+  const code = error instanceof RelevoError ? error.code : '';
+  if (code === 'login-expired' || code === 'not-authenticated') throw new LoginBeforeRepeat(code);
+  if (code !== 'session-expired') throw error;
+  const text =
+    'the session of this request id has ended, so this request was refused; it is not known whether an earlier one with the ' +
+    'same id was carried out';
+  throw apiError('session-expired', text);
+}

@@ -1,0 +1,86 @@
+/** The methods that the proxy answers itself in front of Relevo's nodes. A row with the route `proxy` must be here. */
+import { METHODS, type ProxyMethodName } from '../../../../core/api/methods.js';
+import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
+import {
+  ListLeasesRequest,
+  ListLeasesResponse,
+  RangeStreamResponse,
+  type LeaseDescription,
+} from '../../../../proto/generated/messages.js';
+import { decoding } from '../../api/dispatch.js';
+import { apiError } from '../../api/errors.js';
+import type { Handlers, ServerStreamHandler, UnaryHandler } from '../../api/handler.js';
+import { timeoutOf } from '../../api/open-call.js';
+import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
+import type { Upstream } from '../../api/upstream.js';
+import type { AskLeader } from '../../process/ask-leader.js';
+import type { MachineMethodName } from '../../api/core/index.js';
+import type { ClientSessions } from './client-sessions.js';
+import type { NodeCluster } from './cluster.js';
+import { maintenanceHandlers } from './maintenance.js';
+import { memberHandlers, type Addresses } from './members.js';
+import { snapshotHandler } from './snapshot.js';
+
+export interface HandlerDependencies extends Addresses {
+  readonly askLeader: AskLeader;
+  readonly upstream: Upstream;
+  readonly sessions: ClientSessions;
+  /** How long a session without writes lives. */
+  readonly sessionTimeoutMs: () => number;
+}
+
+export function nodeHandlers(
+  cluster: NodeCluster,
+  dependencies: HandlerDependencies,
+): Handlers<Exclude<ProxyMethodName, MachineMethodName> | 'Snapshot'> {
+  const { askLeader, sessions, sessionTimeoutMs } = dependencies;
+  return {
+    ...memberHandlers(cluster, dependencies, askLeader),
+    ...maintenanceHandlers(cluster, askLeader),
+    RangeStream: rangeStream(cluster),
+    Snapshot: snapshotHandler(dependencies.upstream),
+    LeaseLeases: leaseLeases(cluster),
+    OpenSession: decoding(METHODS.OpenSession, async (_request, call) => ({
+      session: await sessions.open(call.caller, timeoutOf(call)),
+      header: cluster.facts.ownHeader(),
+      timeoutMs: sessionTimeoutMs(),
+    })),
+  };
+}
+
+/** As in etcd, only the last message has a header, `more` and `count`. */
+function rangeStream(cluster: NodeCluster): ServerStreamHandler {
+  return async (request, call, responses) => {
+    checkRangeStream(request);
+    let hasBegun = false;
+    const last = await cluster.readInParts(request, call, (pairs, isFirst) => {
+      // The range began again at a newer revision, because the old one was compacted.
+      if (isFirst && hasBegun) throw apiError('revision-compacted');
+      if (pairs.length === 0) return null;
+      hasBegun = true;
+      responses.write(encode(RangeStreamResponse, { rangeResponse: pairs }));
+      return responses.drained();
+    });
+    for (const rangeResponse of splitPairs(last)) {
+      responses.write(encode(RangeStreamResponse, { rangeResponse }));
+    }
+  };
+}
+
+function leaseLeases(cluster: NodeCluster): UnaryHandler {
+  return decoding(METHODS.LeaseLeases, async (_request, call) => {
+    const all: { ID: Int64 }[] = [];
+    let after: LeaseDescription | undefined;
+    for (;;) {
+      const page = await cluster.send(
+        METHODS.ListLeases,
+        encode(ListLeasesRequest, { after }),
+        call,
+      );
+      const { header, leases, more } = decode(ListLeasesResponse, page);
+      for (const { lease } of leases) all.push({ ID: lease });
+      if (!more) return { header, leases: all };
+      after = leases.at(-1);
+    }
+  });
+}

@@ -1,0 +1,153 @@
+/** etcdserverpb.Maintenance. */
+import { createHash } from 'node:crypto';
+import { Status } from '../../../../core/api/errors.js';
+import { METHODS } from '../../../../core/api/methods.js';
+import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../../../../core/api/version.js';
+import { alarmName } from '../../../../core/kv/index.js';
+import { decode, decodeViews, encode } from '../../../../core/protobuf/index.js';
+import {
+  AlarmAction,
+  AlarmRequest,
+  AlarmResponse,
+  AlarmType,
+  DowngradeAction,
+  RangeRequest,
+  RangeResponse,
+  type AlarmMember,
+  type DescribeClusterResponse,
+  type HashKVResponse,
+  type StatusResponse,
+} from '../../../../proto/generated/messages.js';
+import { AdminFailed } from '../../../../runtime/rpc/admin/admin.js';
+import { decoding } from '../../api/dispatch.js';
+import { apiError } from '../../api/errors.js';
+import type { ApiCall } from '../../api/handler.js';
+import type { AskLeader } from '../../process/ask-leader.js';
+import { pairsOf } from '../../api/range-stream.js';
+import type { NodeCluster } from './cluster.js';
+import type { ClusterFacts } from './cluster-facts.js';
+import { isNodeId } from './members.js';
+
+export function maintenanceHandlers(cluster: NodeCluster, askLeader: AskLeader) {
+  const { facts } = cluster;
+  return {
+    Status: decoding(METHODS.Status, async (_request, call) => {
+      if (facts.speaker === null) throw noNode();
+      return statusOf(facts, await cluster.describe('best-effort', call));
+    }),
+    Alarm: decoding(METHODS.Alarm, (request, call) => answerAlarm(cluster, request, call)),
+    // Deleted data leaves the memory and the files by itself. As in etcd, the response has no header.
+    Defragment: decoding(METHODS.Defragment, async (_request, call) => {
+      await cluster.checkRights('defragment', call);
+      return {};
+    }),
+    MoveLeader: decoding(METHODS.MoveLeader, async ({ targetID: to }, call) => {
+      await cluster.checkRights('move leader', call);
+      // To a node, 0 means any follower.
+      if (!isNodeId(to)) throw apiError('bad-transferee');
+      try {
+        await askLeader(
+          'change',
+          (leader, ...others) => leader.transferLeadership({ to }, ...others),
+          call,
+        );
+      } catch (error) {
+        const status: number | null = error instanceof AdminFailed ? error.code : null;
+        throw status === Status.invalidArgument ? apiError('bad-transferee') : error;
+      }
+      return {};
+    }),
+    Hash: decoding(METHODS.Hash, (_request, call) => hashOf(cluster, 0, call)),
+    HashKV: decoding(METHODS.HashKV, ({ revision }, call) => hashOf(cluster, revision, call)),
+    Downgrade: decoding(METHODS.Downgrade, async ({ action, version }, call) => {
+      await cluster.checkRights('downgrade', call);
+      if (action === DowngradeAction.CANCEL) {
+        return { header: facts.ownHeader(), version: ETCD_CLUSTER_VERSION };
+      }
+      // No release of etcd can read the files of the nodes, so no version is a valid target.
+      const isVersion = /^\d+\.\d+(?:\.\d+(?:[-+][\w.+-]+)?)?$/.test(version);
+      throw apiError(isVersion ? 'bad-downgrade-target' : 'bad-downgrade-format');
+    }),
+  };
+}
+
+const noNode = (): Error => apiError('no-leader', 'no node is connected to this proxy');
+
+async function answerAlarm(
+  cluster: NodeCluster,
+  request: AlarmRequest,
+  call: ApiCall,
+): Promise<AlarmResponse> {
+  const { action, alarm, memberID } = request;
+  if (action !== AlarmAction.GET) {
+    const changed = await cluster.send(METHODS.ChangeAlarm, encode(AlarmRequest, request), call);
+    const response = decode(AlarmResponse, changed);
+    if (action === AlarmAction.ACTIVATE || response.alarms.length > 0) return response;
+  }
+  // An alarm that the cluster has raised itself ends with its cause. Until then it is also in the response to DEACTIVATE.
+  const description = await cluster.describe('best-effort', call);
+  const alarms = alarmsOf(cluster.facts, description).filter((each) =>
+    action === AlarmAction.GET
+      ? alarm === AlarmType.NONE || each.alarm === alarm
+      : each.alarm === alarm && each.memberID === memberID,
+  );
+  return { header: description.header, alarms };
+}
+
+/** Of all pairs as of a revision; 0: the newest. It shows whether data have changed, but differs from the hash in etcd. */
+async function hashOf(
+  cluster: NodeCluster,
+  revision: number,
+  call: ApiCall,
+): Promise<HashKVResponse> {
+  await cluster.checkRights('hash', call);
+  let hash = createHash('sha256');
+  const all = encode(RangeRequest, { key: '\0', rangeEnd: '\0', revision });
+  const last = await cluster.readInParts(all, call, (pairs, isFirst) => {
+    if (isFirst) hash = createHash('sha256');
+    hash.update(pairs);
+  });
+  const { header } = decodeViews(RangeResponse, last);
+  const { compactRevision } = await cluster.describe('best-effort', call);
+  return {
+    header,
+    hash: hash.update(pairsOf(last)).digest().readUInt32BE(),
+    hashRevision: revision === 0 ? (header?.revision ?? 0) : revision,
+    compactRevision: compactRevision === 0 ? -1 : compactRevision,
+  };
+}
+
+/** Describes the leader, so that clients find it at this address. */
+function statusOf(facts: ClusterFacts, description: DescribeClusterResponse): StatusResponse {
+  const { speaker, leader } = facts;
+  if (speaker === null) throw noNode();
+  const { dataBytes, appliedIndex } = description;
+  const alarms = alarmsOf(facts, description).map(
+    ({ memberID, alarm }) =>
+      `${memberID === 0 ? '' : `memberID:${memberID} `}alarm:${alarmName(alarm)}`,
+  );
+  return {
+    header: facts.ownHeader(),
+    version: ETCD_VERSION,
+    storageVersion: `${ETCD_CLUSTER_VERSION}.0`,
+    // `etcdctl endpoint status` divides by it.
+    dbSize: Math.max(1, dataBytes),
+    dbSizeInUse: Math.max(1, dataBytes),
+    dbSizeQuota: speaker.dataLimitBytes,
+    leader: leader?.nodeId ?? 0,
+    raftIndex: Math.max(speaker.commitIndex, appliedIndex),
+    raftTerm: facts.term,
+    raftAppliedIndex: Math.max(speaker.appliedIndex, appliedIndex),
+    errors: leader === null ? ['etcdserver: no leader', ...alarms] : alarms,
+    isLearner: false,
+    downgradeInfo: { enabled: false, targetVersion: '' },
+  };
+}
+
+/** Those of the replicated state, and CORRUPT for each node whose data differs. That node stops by itself, so writes continue. */
+function alarmsOf(facts: ClusterFacts, { alarms }: DescribeClusterResponse): AlarmMember[] {
+  const differing = facts.states
+    .filter(({ stateDifference }) => stateDifference !== undefined)
+    .map(({ nodeId }) => ({ memberID: nodeId, alarm: AlarmType.CORRUPT }));
+  return [...differing, ...alarms];
+}

@@ -1,0 +1,45 @@
+import { ClientLink, PendingRequest } from './requests/pending-request.js';
+import { RequestQueue } from './election-queue.js';
+import { ROUTER_DEFAULTS } from './types.js';
+import { write } from '../testing/bench.js';
+
+const one = new ClientLink(1);
+const other = new ClientLink(2);
+let queue: RequestQueue;
+
+const add = (client: ClientLink, order: number): void => {
+  queue.add(new PendingRequest(client, write(order), 'write', order, 0, Infinity));
+};
+
+/** The orders of the requests, as they leave the queue. */
+function taken(mayGo: (pending: PendingRequest) => boolean = () => true): number[] {
+  const orders: number[] = [];
+  for (let next = queue.next('write', mayGo); next !== null; next = queue.next('write', mayGo)) {
+    queue.take(next);
+    orders.push(next.order);
+  }
+  return orders;
+}
+
+beforeEach(() => {
+  queue = new RequestQueue({ ...ROUTER_DEFAULTS, nodes: [1] });
+  for (const order of [3, 4, 1, 2]) add(one, order);
+  for (const order of [5, 6]) add(other, order);
+});
+
+test('clients take turns, and the requests of each go in the order of their arrival', () => {
+  expect(taken()).toEqual([1, 5, 2, 6, 3, 4]);
+  expect([queue.length, queue.bytes, queue.has('write')]).toEqual([0, 0, false]);
+});
+
+test('a client whose request may not go does not hold up the others', () => {
+  expect(taken(({ client }) => client === other)).toEqual([5, 6]);
+  expect(taken()).toEqual([1, 2, 3, 4]);
+});
+
+test('requests are removed wherever they wait', () => {
+  const removed = queue.removeUnless(({ order }) => order % 2 === 0);
+  expect(removed.map(({ order }) => order)).toEqual([1, 3, 5]);
+  expect([queue.length, queue.bytes]).toEqual([3, 3]);
+  expect(taken()).toEqual([2, 6, 4]);
+});

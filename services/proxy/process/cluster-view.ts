@@ -1,0 +1,37 @@
+/** The cluster as this proxy sees it, for `relevo cluster`, readiness, metrics and the page. */
+import type { ProxyConfig } from '../../../runtime/config/index.js';
+import {
+  evaluateHealth,
+  unheardState,
+  type ClusterView,
+} from '../../../runtime/rpc/admin/admin.js';
+import type { Backend } from '../backends/backend.js';
+import { failoverStatus } from '../core/metrics/failover-meter.js';
+import type { RouterView } from '../core/types.js';
+
+export function clusterView(
+  { name: servedBy }: ProxyConfig,
+  known: Backend,
+  { nodes, queued, lastFailover }: RouterView,
+): ClusterView {
+  const now = performance.now();
+  const heardNodes = nodes.map(({ id, state, connected, heard, reads, writes }) => ({
+    state: state === null ? unheardState(id, known.reportedName(id)) : state,
+    silentMs: heard === null ? 0 : Math.max(0, Math.round(now - heard)),
+    address: known.addressOf(id),
+    connected,
+    reads,
+    writes,
+  }));
+  const { clusterId, connectionProblems } = known;
+  const clockMs = Date.now();
+  return {
+    ...evaluateHealth(heardNodes),
+    clusterId,
+    queued,
+    servedBy,
+    clockMs,
+    connectionProblems,
+    ...(lastFailover && { lastFailover: failoverStatus(lastFailover, now) }),
+  };
+}

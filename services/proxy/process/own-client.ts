@@ -1,0 +1,54 @@
+/**
+ * The proxy's own client, for callers without a session. It calls the same router directly, without a network. Its
+ * connections have negative ids, because the ids of streams are positive.
+ */
+import process from 'node:process';
+import type { Link, LinkEvents, Transport } from '../../client/index.js';
+import type { Reply, Request, Welcome } from '../../../core/session/frames.js';
+import type { RouterEvent } from '../core/types.js';
+
+export class OwnClient implements Transport {
+  readonly #welcome: () => Welcome;
+  readonly #handle: (event: RouterEvent) => void;
+  readonly #links = new Map<number, LinkEvents>();
+  #lastConnection = 0;
+
+  constructor(welcome: () => Welcome, handle: (event: RouterEvent) => void) {
+    this.#welcome = welcome;
+    this.#handle = handle;
+  }
+
+  /** Answers in a later turn of the event loop, as a network would. */
+  reply(connection: number, replies: readonly Reply[]): void {
+    setImmediate(() => {
+      this.#links.get(connection)?.replies(replies);
+    });
+  }
+
+  dial(_endpoint: string, events: LinkEvents): Link {
+    this.#lastConnection -= 1;
+    const connection = this.#lastConnection;
+    this.#links.set(connection, events);
+    this.#handle({ type: 'client-opened', connection });
+    setImmediate(() => {
+      this.#links.get(connection)?.connected(this.#welcome());
+    });
+    let unsent: Request[] = [];
+    const flush = (): void => {
+      const requests = unsent;
+      unsent = [];
+      if (requests.length > 0) this.#handle({ type: 'client-requests', connection, requests });
+    };
+    return {
+      // The calls that arrive together become one event of the router.
+      send: (requests) => {
+        if (unsent.length === 0) process.nextTick(flush);
+        for (const request of requests) unsent.push(request);
+      },
+      close: () => {
+        flush();
+        if (this.#links.delete(connection)) this.#handle({ type: 'client-closed', connection });
+      },
+    };
+  }
+}

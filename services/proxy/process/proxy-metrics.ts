@@ -1,0 +1,186 @@
+/** The metrics of a proxy (/metrics). The router counts them anyway; they are read only when they are requested. */
+import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
+import { bucketReading } from '../../../runtime/lifecycle/index.js';
+import { outcomeName } from '../../../runtime/rpc/errors.js';
+import { Outcome } from '../../../core/session/frames.js';
+import type { Metrics, MetricValue } from '../../../runtime/telemetry/index.js';
+import { REQUEST_TYPES } from '../core/requests/request-type.js';
+import { LATENCY_BOUNDS_MS } from '../core/metrics/request-metrics.js';
+import type { RouterNodeView, RouterView } from '../core/types.js';
+
+export function addProxyMetrics(
+  metrics: Metrics,
+  view: () => RouterView,
+  cluster: () => ClusterView,
+  nameOf: (node: number) => string,
+): void {
+  addNodeMetrics(metrics, view, nameOf);
+  addHealthMetrics(metrics, cluster);
+  addServedMetrics(metrics, view);
+  addFailoverMetrics(metrics, view);
+  const gauge = (name: string, help: string, read: (view: RouterView) => number): void =>
+    metrics.gauge(`relevo_proxy_${name}`, help, () => read(view()));
+  const counter = (name: string, help: string, read: (view: RouterView) => number): void =>
+    metrics.counter(`relevo_proxy_${name}_total`, help, () => read(view()));
+  gauge(
+    'has_leader',
+    '1 if the proxy knows a leader to which it can send writes, otherwise 0.',
+    ({ leader }) => (leader ? 1 : 0),
+  );
+  gauge('clients', 'Number of open client streams.', ({ clients }) => clients);
+  gauge(
+    'queue_requests',
+    'Number of requests that wait for a node, or for their turn.',
+    ({ queued }) => queued,
+  );
+  gauge('queue_bytes', 'Size of these requests, in bytes.', ({ queuedBytes }) => queuedBytes);
+  gauge(
+    'in_flight',
+    'Number of requests that were sent to nodes and have no answer yet.',
+    ({ inFlight }) => inFlight,
+  );
+  gauge('watches', 'Number of open watches.', ({ watches }) => watches);
+  // etcd has it on its client port. The nodes count the same watches.
+  metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Open watches.', () => view().watches);
+  counter(
+    'resends',
+    'Number of requests that were sent again, to another node or a new leader.',
+    ({ resends }) => resends,
+  );
+  counter(
+    'overloaded',
+    'Number of requests that were rejected because of a limit.',
+    ({ overloaded }) => overloaded,
+  );
+  counter(
+    'timeouts',
+    'Number of requests that timed out in the proxy.',
+    ({ timedOut }) => timedOut,
+  );
+}
+
+/** Uses the same definition of health as `relevo cluster`. */
+function addHealthMetrics(metrics: Metrics, cluster: () => ClusterView): void {
+  metrics.gauge(
+    'relevo_cluster_serves',
+    '1 if the cluster accepts writes, which needs a leader and a majority; otherwise 0.',
+    () => (cluster().health.serves ? 1 : 0),
+  );
+  metrics.gauge(
+    'relevo_cluster_voters',
+    'Number of voting nodes, including nodes that are down.',
+    () => {
+      return cluster().health.voters;
+    },
+  );
+  metrics.gauge(
+    'relevo_cluster_failures_tolerated',
+    'How many more voting nodes can fail before writes stop.',
+    () => cluster().health.failuresTolerated,
+  );
+  metrics.gauge(
+    'relevo_cluster_node_healthy',
+    '1 if the node is healthy. 0 if it has a problem, which the label `problem` names.',
+    () =>
+      cluster().nodes.map(({ state, problem }) => ({
+        labels: { id: state?.nodeId ?? 0, node: state?.name ?? '', problem },
+        value: problem === '' ? 1 : 0,
+      })),
+    ['id', 'node', 'problem'],
+  );
+}
+
+function addFailoverMetrics(metrics: Metrics, view: () => RouterView): void {
+  metrics.counter(
+    'relevo_proxy_failovers_total',
+    'Number of changes of the leader that this proxy has measured.',
+    () => view().failovers,
+  );
+  metrics.gauge(
+    'relevo_proxy_last_failover_seconds',
+    'Duration of the last failover, by phase: detection, election and resumption. 0: not measured.',
+    () => {
+      const { detectionMs, electionMs, resumptionMs } = view().lastFailover ?? {};
+      const phases = { detection: detectionMs, election: electionMs, resumption: resumptionMs };
+      return Object.entries(phases).map(([phase, ms = 0]) => ({
+        labels: { phase },
+        value: ms / 1_000,
+      }));
+    },
+    ['phase'],
+  );
+}
+
+/** The types of requests as labels. */
+const KINDS = { write: 'write', read: 'read', stale: 'stale-read', watch: 'watch' } as const;
+const OUTCOMES = [Outcome.ok, Outcome.notDone, Outcome.refused, Outcome.unknown];
+
+function addServedMetrics(metrics: Metrics, view: () => RouterView): void {
+  metrics.bucketed(
+    'relevo_proxy_request_seconds',
+    'Time from the arrival of an accepted request until its answer, for all outcomes.',
+    LATENCY_BOUNDS_MS.map((ms) => ms / 1_000),
+    ['kind'],
+    () => {
+      const { served } = view();
+      return REQUEST_TYPES.map((type) => bucketReading(served[type], { kind: KINDS[type] }));
+    },
+  );
+  metrics.counter(
+    'relevo_proxy_requests_total',
+    'Number of answered requests, by outcome: ok, not-done, refused or unknown.',
+    () => {
+      const { served } = view();
+      return REQUEST_TYPES.flatMap((type) =>
+        OUTCOMES.map((outcome) => ({
+          labels: { kind: KINDS[type], outcome: outcomeName(outcome) },
+          value: served[type].outcomes[outcome] ?? 0,
+        })),
+      );
+    },
+    ['kind', 'outcome'],
+  );
+}
+
+function addNodeMetrics(
+  metrics: Metrics,
+  view: () => RouterView,
+  nameOf: (node: number) => string,
+): void {
+  const readings = (read: (node: RouterNodeView) => number) => (): MetricValue =>
+    view().nodes.map((node) => ({
+      labels: { node: nameOf(node.id), id: node.id },
+      value: read(node),
+    }));
+  const labels = ['node', 'id'];
+  metrics.counter(
+    'relevo_proxy_node_reads_total',
+    'Number of reads that the node has answered.',
+    readings(({ reads }) => reads),
+    labels,
+  );
+  metrics.counter(
+    'relevo_proxy_node_writes_total',
+    'Number of writes that the node has answered.',
+    readings(({ writes }) => writes),
+    labels,
+  );
+  metrics.gauge(
+    'relevo_proxy_node_connected',
+    '1 if the proxy is connected to the node, otherwise 0.',
+    readings(({ connected }) => (connected ? 1 : 0)),
+    labels,
+  );
+  metrics.gauge(
+    'relevo_proxy_node_timeout_seconds',
+    'After this silence the proxy sends no more requests to the node.',
+    readings(({ timeoutMs }) => timeoutMs / 1_000),
+    labels,
+  );
+  metrics.gauge(
+    'relevo_proxy_node_in_flight',
+    'Number of requests that were sent to the node and have no answer yet.',
+    readings(({ inFlight }) => inFlight),
+    labels,
+  );
+}

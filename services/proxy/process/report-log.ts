@@ -1,0 +1,86 @@
+/** Writes the router's reports, and the other events of a proxy, to the log. Each line has the current term. */
+import { loggedRequestId } from '../../../core/diagnostics/request-log.js';
+import { outcomeName } from '../../../runtime/rpc/errors.js';
+import { Outcome } from '../../../core/session/frames.js';
+import type { RequestReport, RouterReport } from '../core/types.js';
+import type { Log } from '../../../runtime/telemetry/index.js';
+
+export class ReportLog {
+  readonly #log: Log;
+  readonly #nameOf: (node: number) => string;
+  /** The term of the last known leader; 0: there was none yet. */
+  #term = 0;
+
+  constructor(log: Log, nameOf: (node: number) => string) {
+    this.#log = log;
+    this.#nameOf = nameOf;
+  }
+
+  readonly line: Log = (level, event, data) =>
+    this.#log(level, event, this.#term === 0 ? data : { term: this.#term, ...data });
+
+  report(report: RouterReport): void {
+    switch (report.type) {
+      case 'leader':
+        this.#term = report.term;
+        this.line('info', 'leader', { leader: this.#nameOf(report.node) });
+        return;
+      case 'through-follower':
+        this.#term = report.term;
+        this.line('warn', 'leader unreachable', {
+          leader: this.#nameOf(report.leader),
+          through: this.#nameOf(report.node),
+        });
+        return;
+      case 'no-leader':
+        this.line('warn', 'no leader', { previous: this.#nameOf(report.previous) });
+        return;
+      case 'cut-off':
+        if (report.reason === null) this.line('info', 'no longer cut off', {});
+        // A proxy may start before its nodes. If they can't be reached for another reason, that has its own warning.
+        else
+          this.line(this.#term === 0 && report.reason === 'no-node' ? 'info' : 'warn', 'cut off', {
+            reason: report.reason,
+          });
+        return;
+      case 'readers':
+        this.line('info', 'nodes for reads', {
+          nodes: report.nodes.map((node) => this.#nameOf(node)),
+        });
+        return;
+      case 'taken-back': {
+        const { requests, reason } = report;
+        this.line('info', 'requests withdrawn', {
+          peer: this.#nameOf(report.node),
+          requests,
+          reason,
+        });
+        return;
+      }
+      case 'request':
+        this.#request(report);
+        return;
+      case 'more-requests':
+        this.line('warn', 'more requests', {
+          requests: report.requests,
+          why: 'these also failed or were slow in that second; they have no lines of their own',
+        });
+    }
+  }
+
+  #request({ requestType, session, sequence, outcome, code, node, ms }: RequestReport): void {
+    const isSlow = outcome === Outcome.ok;
+    const request = loggedRequestId(session, sequence);
+    this.line(outcome === Outcome.refused ? 'info' : 'warn', `request ${wordOf(outcome)}`, {
+      ...(request !== undefined && { request }),
+      kind: requestType,
+      ...(isSlow ? {} : { code }),
+      ...(node === 0 ? {} : { peer: this.#nameOf(node) }),
+      ms: Math.round(ms),
+    });
+  }
+}
+
+function wordOf(outcome: number): string {
+  return outcome === Outcome.ok ? 'slow' : outcomeName(outcome).replace('-', ' ');
+}

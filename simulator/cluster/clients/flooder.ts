@@ -1,0 +1,85 @@
+/**
+ * An abusive client that uses up a node's resources: sessions that it never uses, reads at revisions far in the future,
+ * a range whose parts it does not take, and more requests at once than one event handles.
+ */
+import { emptyRequest, Outcome, RequestKind, type Request } from '../../../core/session/frames.js';
+import { encodeRequest } from '../../../services/client/core/encoded-request.js';
+import type { Stream } from '../network.js';
+import { Process } from '../process.js';
+import type { WireMessage, Signal } from '../process.js';
+
+const SESSIONS = 150;
+const FAR_READS = 300;
+const READS = 1_500;
+const FAR_REVISION = 1e12;
+const TIMEOUT_MS = 20_000;
+
+const EVERYTHING = { key: '\0', rangeEnd: '\0' };
+
+export class Flooder extends Process {
+  private nextId = 1;
+
+  /** Floods the target on a new connection. Earlier connections stay open. */
+  flood(target: Process): void {
+    this.start();
+    const greeting: WireMessage = { type: 'greeting', from: 'client', name: this.name };
+    this.world.network.dial('session', this.number, target.number, greeting, this.world.now);
+  }
+
+  /** Clients accept no connections. */
+  accept(): WireMessage | null {
+    return null;
+  }
+
+  protected boot(): void {
+    this.nextId = 1;
+  }
+
+  protected die(): void {
+    this.say('floods nobody any more');
+  }
+
+  protected tick(): void {
+    this.say('has nothing to do by itself');
+  }
+
+  protected deadline(): number {
+    return Infinity;
+  }
+
+  protected take(signal: Exclude<Signal, { type: 'wake' }>): void {
+    if (signal.type === 'opened') this.opened(signal.stream);
+    else if (signal.type === 'received') this.received(signal.messages);
+  }
+
+  private opened(stream: Stream<WireMessage>): void {
+    const read = encodeRequest('Range', EVERYTHING);
+    const staleRead = encodeRequest('Range', EVERYTHING, true);
+    const requests = [
+      ...this.requests(SESSIONS, { kind: RequestKind.openSession }),
+      ...this.requests(FAR_READS, { ...staleRead, minRevision: FAR_REVISION }),
+      // Request one part, and never grant another.
+      ...this.requests(1, { ...staleRead, credit: 1 }),
+      ...this.requests(READS, read),
+    ];
+    const message: WireMessage = { type: 'requests', requests: this.requestsOnWire(requests) };
+    this.world.network.send(stream.id, 0, message, this.world.now);
+  }
+
+  private requests(count: number, asked: Partial<Request> & Pick<Request, 'kind'>): Request[] {
+    return Array.from({ length: count }, () => ({
+      ...emptyRequest(this.nextId++, asked.kind),
+      timeoutMs: TIMEOUT_MS,
+      ...asked,
+    }));
+  }
+
+  private received(messages: readonly WireMessage[]): void {
+    for (const message of messages) {
+      if (message.type !== 'replies') continue;
+      for (const { outcome, code } of message.replies) {
+        if (outcome !== Outcome.ok) this.world.count(`flood answered: ${code}`);
+      }
+    }
+  }
+}

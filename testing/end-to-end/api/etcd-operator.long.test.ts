@@ -1,0 +1,122 @@
+/** What an operator of etcd sees while nodes join or fail, or the data is full. The comparison with etcd has no such events. */
+import { until, type Cluster } from '../../../tools/cluster/index.js';
+import { Subject } from '../../etcd/behaviours/subject.js';
+import { withCluster, type TemporaryOptions } from '../temporary.js';
+
+const TEST_MS_MAX = 180_000;
+const WAIT_MS_MAX = 60_000;
+
+function withSubject(
+  options: TemporaryOptions,
+  body: (subject: Subject, cluster: Cluster) => Promise<void>,
+): Promise<void> {
+  return withCluster(options, async ({ cluster }) => {
+    const subject = new Subject(cluster.endpoints[0] ?? '', 0);
+    await body(subject, cluster).finally(() => subject.close());
+  });
+}
+
+test(
+  'a new voter is promoted when it has the log, and a new learner is not',
+  () =>
+    withSubject({ nodes: 1 }, async (subject, cluster) => {
+      const join = async (peerURL: string, isLearner: boolean): Promise<void> => {
+        const node = await cluster.addNode();
+        const { member } = await subject.exact<{ member: { ID: string } }>('Cluster/MemberAdd', {
+          peerURLs: [peerURL],
+          isLearner,
+        });
+        expect(member.ID).toBe(String(node.id));
+        await cluster.start(node.name);
+        await cluster.waitUntilReady();
+      };
+      await join('http://second.invalid:2380', true);
+      await join('http://third.invalid:2380', false);
+      await until(
+        'there are two voters',
+        async () => (await cluster.status()).health.voters === 2,
+        WAIT_MS_MAX,
+      );
+      const [, second, third] = cluster.nodes;
+      const { members } = await subject.exact<{ members: { isLearner?: boolean }[] }>(
+        'Cluster/MemberList',
+        { linearizable: true },
+      );
+      expect(members.slice(1)).toMatchObject([
+        { name: second?.name, peerURLs: ['http://second.invalid:2380'], isLearner: true },
+        { name: third?.name, peerURLs: ['http://third.invalid:2380'] },
+      ]);
+      await subject.exact('Cluster/MemberPromote', { ID: second?.id });
+      await until(
+        'there are three voters',
+        async () => (await cluster.status()).health.voters === 3,
+        WAIT_MS_MAX,
+      );
+    }),
+  TEST_MS_MAX,
+);
+
+test(
+  'at the quota, /health has the alarm NOSPACE until there is room again',
+  () =>
+    withSubject({ nodes: 1, environment: { MAX_DATA_BYTES: '1MiB' } }, async (subject) => {
+      let count = 0;
+      const put = () => subject.call('KV/Put', { key: `k${count++}`, value: 'x'.repeat(200_000) });
+      await until('a put is refused', async () => 'error' in (await put()), WAIT_MS_MAX);
+      expect(await subject.http('/health')).toEqual({
+        status: 503,
+        body: { health: 'false', reason: 'ALARM NOSPACE' },
+      });
+      expect(await subject.http('/health?exclude=NOSPACE')).toMatchObject({ status: 200 });
+      expect(await subject.http('/readyz')).toMatchObject({ status: 200 });
+      await subject.call('KV/DeleteRange', { key: 'k', range_end: 'l' });
+      await until(
+        'it is healthy',
+        async () => (await subject.http('/health'))['status'] === 200,
+        WAIT_MS_MAX,
+      );
+    }),
+  TEST_MS_MAX,
+);
+
+test(
+  'without a majority, status and members are still answered, and the metrics show the outage',
+  () =>
+    withSubject({ nodes: 3 }, async (subject, cluster) => {
+      const [first, second, third] = cluster.nodes;
+      await cluster.kill(first?.name ?? '');
+      await subject.exact('KV/Put', { key: Buffer.from('a') });
+      expect(await subject.call('Cluster/MemberRemove', { ID: second?.id ?? 0 })).toEqual({
+        code: 14,
+        error: 'etcdserver: unhealthy cluster',
+      });
+      await cluster.kill(third?.name ?? '');
+      const metrics = async (): Promise<string> =>
+        (await subject.http('/metrics'))['body'] as string;
+      await until(
+        'no leader is known',
+        async () => /^etcd_server_has_leader 0$/m.test(await metrics()),
+        WAIT_MS_MAX,
+      );
+      expect(await metrics()).toMatch(
+        new RegExp(
+          `^etcd_network_peer_sent_failures_total\\{To="${first?.id.toString(16)}",proxy=".+"\\} [1-9]`,
+          'm',
+        ),
+      );
+      expect(await subject.http('/health')).toMatchObject({ body: { reason: 'RAFT NO LEADER' } });
+      const pages = ['/readyz', '/livez', '/health?serializable=true'].map((path) =>
+        subject.http(path),
+      );
+      expect(await Promise.all(pages)).toMatchObject([
+        { status: 503 },
+        { status: 200 },
+        { status: 200 },
+      ]);
+      expect(await subject.call('Maintenance/Status')).toMatchObject({
+        errors: ['etcdserver: no leader'],
+      });
+      expect((await subject.call('Cluster/MemberList'))['members']).toHaveLength(3);
+    }),
+  TEST_MS_MAX,
+);

@@ -1,0 +1,142 @@
+/** `relevo doctor` on a real cluster, with and without problems. */
+import { Cluster } from '../../../tools/cluster/index.js';
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
+
+interface Found {
+  readonly grade: string;
+  readonly what: string;
+  readonly seen: string;
+  readonly remedy: string;
+}
+
+let directory = '';
+let cluster: Cluster;
+
+beforeAll(async () => {
+  directory = mkdtempSync(join(tmpdir(), 'relevo-doctor-'));
+  const dataDirectory = join(directory, 'data');
+  cluster = await Cluster.start({ dataDirectory, ports: 'random', tls: true });
+}, 60_000);
+
+afterAll(async () => {
+  await cluster.stopAll();
+  rmSync(directory, { recursive: true, force: true });
+}, 30_000);
+
+type Kind = 'node' | 'proxy' | 'client';
+
+/** Only the settings that a host of each kind has. */
+function settingsOf(kind: Kind): Record<string, string> {
+  const [ada] = cluster.nodes;
+  const nodes = cluster.nodes.map(
+    ({ id, port, peerPort }) => `${id}=127.0.0.1:${port}/${peerPort}`,
+  );
+  const certificates = (path: string) => ({ TLS_DIR: join(directory, 'data/tls', path) });
+  const NODES = nodes.join(',');
+  switch (kind) {
+    case 'node':
+      return {
+        NODE_ID: '6787',
+        NODES,
+        DATA_DIR: ada?.dataDirectory ?? '',
+        ...certificates('nodes/ada'),
+      };
+    case 'proxy':
+      return { NODES, ...certificates('proxies/proxy') };
+    case 'client':
+      return { RELEVO_ENDPOINTS: cluster.endpoints[0] ?? '', ...certificates('nodes/ada') };
+  }
+}
+
+/** Runs the doctor as on a host of this kind, with changed settings. The doctor detects the kind itself. */
+function doctor(
+  changed: Record<string, string> = {},
+  kind: Kind = 'node',
+): Promise<{ exit: number; found: Found[] }> {
+  const env = { PATH: process.env['PATH'], ...settingsOf(kind), ...changed };
+  const words = [COMMAND, 'doctor', '-o', 'json'];
+  return new Promise((resolve, reject) => {
+    execFile(process.execPath, words, { env, cwd: directory }, (error, stdout, stderr) => {
+      const exit = error === null ? 0 : Number(error.code);
+      if (stdout === '') reject(new Error(stderr));
+      else resolve({ exit, found: JSON.parse(stdout) as Found[] });
+    });
+  });
+}
+
+const named = (found: readonly Found[], what: string): Found | undefined =>
+  found.find((each) => each.what === what);
+
+test('a healthy cluster has no findings', async () => {
+  const { exit, found } = await doctor();
+  expect(found.filter(({ grade }) => grade === 'bad')).toEqual([]);
+  expect(exit).toBe(0);
+  const looked = found.map(({ what }) => what);
+  for (const what of [
+    'Node.js',
+    'peer certificate',
+    'disk space',
+    'disk latency',
+    'clock of node 6788',
+    'health',
+    'releases',
+  ]) {
+    expect(looked).toContain(what);
+  }
+  expect(named(found, 'port for peers of node 6788')?.seen).toMatch(/connected to/);
+});
+
+test.each(['node', 'proxy', 'client'] as const)(
+  'the settings that a %s has are enough, with TLS as well',
+  async (kind) => {
+    const { exit, found } = await doctor({}, kind);
+    expect(found.filter(({ grade }) => grade === 'bad')).toEqual([]);
+    expect(exit).toBe(0);
+    const clocks = found.filter(({ what }) => what.startsWith('clock of'));
+    expect(clocks).toHaveLength(kind === 'client' ? 1 : 3);
+    for (const { seen } of clocks) expect(seen).toMatch(/from the clock of this host/);
+    const skipped = found.filter(({ grade }) => grade === 'skipped').map(({ what }) => what);
+    expect(skipped).toEqual(kind === 'client' ? ['list of nodes'] : []);
+  },
+);
+
+test('each problem is named, with what to do', async () => {
+  await cluster.kill('cy');
+  writeFileSync(join(directory, 'no-directory'), '');
+  const [ada, bob] = cluster.nodes;
+  const NODES = [
+    `6787=127.0.0.1:${ada?.port}/${ada?.peerPort}`,
+    `6788=127.0.0.1:${bob?.port}/${bob?.peerPort}`,
+    '6789=no-such-host.invalid:1',
+  ].join(',');
+  const { exit, found } = await doctor({ NODES, TLS_DIR: directory, CLUSTER_NAME: 'other' });
+  expect(exit).toBe(1);
+  expect(named(found, 'name of node 6789')).toMatchObject({
+    grade: 'bad',
+    remedy: expect.stringMatching(/NODES/) as string,
+  });
+  expect(named(found, 'server certificate')?.grade).toBe('bad');
+  for (const { grade, remedy } of found)
+    if (grade === 'warn' || grade === 'bad') expect(remedy).not.toBe('');
+  await cluster.start('cy');
+  await cluster.waitUntilReady();
+});
+
+test('the wrong cluster, a list of other nodes and a node that is gone are told apart', async () => {
+  await cluster.kill('cy');
+  const { exit, found } = await doctor({ CLUSTER_NAME: 'other' });
+  // One more failure would stop writes.
+  expect(exit).toBe(6);
+  expect(named(found, 'cluster')).toMatchObject({ grade: 'bad' });
+  expect(named(found, 'port for clients of node 6789')?.seen).toMatch(/connection refused/);
+  expect(named(found, 'clock of node 6789')?.grade).toBe('skipped');
+  expect(named(found, 'node cy')).toMatchObject({ grade: 'bad', seen: 'unreachable' });
+  expect(named(found, 'health')?.seen).toContain('one more failure stops writes');
+  await cluster.start('cy');
+  await cluster.waitUntilReady();
+});

@@ -1,0 +1,120 @@
+/** Real nodes whose files were changed and still have valid checksums, as after a bug. */
+import { execFile } from 'node:child_process';
+import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { logIndex, term } from '../../../core/raft/index.js';
+import { encodeEntries } from '../../../core/storage/index.js';
+import { lineFile } from '../../../core/storage/snapshot/line-file.js';
+import { waitForEqualFiles, type Cluster, type ClusterNode } from '../../../tools/cluster/index.js';
+import { until, untilRecorded, withCluster } from '../temporary.js';
+
+const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
+const PATIENT = { electionTimeout: '1500-3000ms' };
+const WAIT_MS = 60_000;
+
+function relevo(cluster: Cluster, ...words: string[]): Promise<{ exit: number; text: string }> {
+  const env = { PATH: process.env['PATH'], RELEVO_ENDPOINTS: cluster.endpoints.join() };
+  return new Promise((resolve) => {
+    const options = { env, cwd: cluster.dataDirectory };
+    const child = execFile(process.execPath, [COMMAND, ...words], options, (_, out, err) => {
+      resolve({ exit: child.exitCode ?? -1, text: out + err });
+    });
+  });
+}
+
+function newestFile({ dataDirectory }: ClusterNode, folder: 'data' | 'log'): string {
+  const names = readdirSync(join(dataDirectory, folder)).filter((name) =>
+    /^\d+\.jsonl$/.test(name),
+  );
+  return join(dataDirectory, folder, names.sort().at(-1) ?? '');
+}
+
+function changeSnapshot(node: ClusterNode, from: string, to: string): void {
+  const path = newestFile(node, 'data');
+  const [header, ...lines] = readFileSync(path, 'utf8').replace(from, to).split('\n').slice(0, -2);
+  writeFileSync(path, Buffer.concat([...lineFile(Buffer.from(`${header}\n`), lines)]));
+}
+
+/** Returns the index of the new entry. */
+function appendEntry(node: ClusterNode, text: string): number {
+  const path = newestFile(node, 'log');
+  const lines = readFileSync(path, 'utf8').split('\n');
+  const line = lines.findLast((each) => each.startsWith('{"index"')) ?? '';
+  const last = JSON.parse(line) as { index: number; term: number; crc: string };
+  const position = { index: logIndex(last.index + 1), term: term(last.term) };
+  const entry = { ...position, body: { kind: 'command', text } } as const;
+  appendFileSync(path, encodeEntries(last.crc, [entry]).bytes);
+  return entry.index;
+}
+
+async function pageOf({ httpPort }: ClusterNode, path: string): Promise<string> {
+  const response = await fetch(`http://127.0.0.1:${httpPort}${path}`).catch(() => null);
+  return (await response?.text()) ?? '';
+}
+
+async function etcdAlarms(cluster: Cluster): Promise<unknown> {
+  const url = `http://${cluster.endpoints[0]}/v3/maintenance/alarm`;
+  const response = await fetch(url, { method: 'POST', body: '{}' });
+  return ((await response.json()) as { alarms?: unknown }).alarms ?? [];
+}
+
+test('a node with other data raises an alarm everywhere and serves no clients, until it is replaced', async () => {
+  await withCluster(PATIENT, async ({ cluster, connect }) => {
+    const client = await connect();
+    await client.put('key', 'right');
+    await untilRecorded(cluster);
+    await waitForEqualFiles(cluster.nodes, ['key'], WAIT_MS);
+    const cy = cluster.node('cy');
+    await cluster.stop('cy');
+    changeSnapshot(cy, '"right"', '"wrong"');
+    await cluster.start('cy');
+    const problemOfCy = async () => (await cluster.status()).nodes.at(-1)?.problem;
+    await until('cy has diverged', async () => (await problemOfCy()) === 'diverged', WAIT_MS);
+
+    const shown = await relevo(cluster, 'cluster');
+    expect(shown).toEqual({ exit: 6, text: expect.stringContaining('(diverged)') as string });
+    const doctor = await relevo(cluster, 'doctor');
+    expect(doctor).toEqual({
+      exit: 6,
+      text: expect.stringContaining('state-differs.md') as string,
+    });
+    const metrics = await Promise.all(cluster.nodes.map((node) => pageOf(node, '/metrics')));
+    const alarms = metrics.map((text) => /^relevo_state_differs\S* (\d)/m.exec(text)?.[1]);
+    expect(alarms).toEqual(['0', '0', '1']);
+    expect(await pageOf(cy, '/readyz')).toContain('diverged');
+    expect(await etcdAlarms(cluster)).toEqual([{ memberID: String(cy.id), alarm: 'CORRUPT' }]);
+    for (let n = 0; n < 10; n++) expect((await client.get('key'))?.text).toBe('right');
+    const stale = (await connect('cy')).get('key', { consistency: 'stale', timeoutMs: 2_000 });
+    await expect(stale).rejects.toMatchObject({ outcome: 'not-done' });
+
+    await cluster.stop('cy');
+    rmSync(cy.dataDirectory, { recursive: true });
+    await cluster.start('cy');
+    expect(await relevo(cluster, 'member', 'replace', String(cy.id))).toMatchObject({ exit: 0 });
+    await cluster.waitUntilReady();
+    const agrees = async () =>
+      /^relevo_state_agreed_index\S* [1-9]/m.test(await pageOf(cy, '/metrics'));
+    await until('the majority agrees with cy', agrees, WAIT_MS);
+    expect(await relevo(cluster, 'cluster')).toMatchObject({ exit: 0 });
+    expect(await etcdAlarms(cluster)).toEqual([]);
+  });
+}, 240_000);
+
+test('a node ends with status 2 at a committed entry that it cannot read, and recover skips nothing', async () => {
+  await withCluster({ ...PATIENT, nodes: 1 }, async ({ cluster, connect }) => {
+    await (await connect()).put('key', 'value');
+    const ada = cluster.node('ada');
+    await cluster.stop('ada');
+    const index = appendEntry(ada, '"erase":{"key":"key"}');
+    await cluster.start('ada');
+    await until('ada has ended', () => ada.process.exit !== null, WAIT_MS);
+    expect(ada.process.exit?.code).toBe(2);
+    const log = readFileSync(ada.process.settings.logFile, 'utf8');
+    expect(log).toContain(`ada cannot read the committed entry ${index}`);
+    expect(await relevo(cluster, 'recover', ada.dataDirectory)).toEqual({
+      exit: 2,
+      text: expect.stringContaining(`cannot read entry ${index}`) as string,
+    });
+  });
+}, 120_000);

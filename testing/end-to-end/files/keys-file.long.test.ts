@@ -1,0 +1,162 @@
+/** keys.txt on real nodes, and the commands that show and compare it. */
+import { createHash } from 'node:crypto';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { status as codes } from '@grpc/grpc-js';
+import { adminClient } from '../../../runtime/rpc/admin/admin.js';
+import { FORWARDED_MAX } from '../../../runtime/rpc/admin/hash-keys.js';
+import { runRelevo, type Answered } from '../service.js';
+import { followersOf, sharedCluster, until } from '../temporary.js';
+
+const shared = sharedCluster({ environment: { SNAPSHOT_ENTRIES: '100', TRAILING_ENTRIES: '10' } });
+
+const pathOf = (name: string): string =>
+  join(shared().cluster.node(name).dataDirectory, 'keys.txt');
+
+function textOf(name: string): string {
+  try {
+    return readFileSync(pathOf(name), 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+/** Waits until all nodes have written this revision. Returns their different texts. */
+async function textsAt(revision: number): Promise<string[]> {
+  const texts = (): string[] => shared().cluster.nodes.map(({ name }) => textOf(name));
+  await until(`every keys.txt has revision ${revision}`, () =>
+    texts().every((text) => text.startsWith(`# revision ${revision}\n`)),
+  );
+  return [...new Set(texts())];
+}
+
+test('every node shows the current keys and values in the same file', async () => {
+  const client = await shared().connect();
+  await client.put('greeting', 'hi');
+  await client.put('config', '{"città": "Roma"}');
+  await client.put('greeting', 'hello');
+
+  expect(await textsAt(4)).toEqual([
+    '# revision 4\nconfig = {"città": "Roma"}\ngreeting = hello\n',
+  ]);
+});
+
+test('inspect describes the entries, and --follow shows new ones', async () => {
+  const { cluster, connect } = shared();
+  const { dataDirectory } = cluster.node('ada');
+  const client = await connect();
+  const { child, answered } = runRelevo(['inspect', '--follow', dataDirectory], dataDirectory);
+  try {
+    let out = '';
+    child.stdout?.on('data', (data: Buffer) => (out += data.toString()));
+    await until('it has begun', () => out.includes('ENTRY'));
+    await client.put('hostile', '\u009b2J\u202e');
+    await client.put('x', '1');
+    await until('it shows the put', () => /^\d+ +\d+ +put x = 1$/m.test(out));
+  } finally {
+    child.kill('SIGINT');
+  }
+  expect(await answered).toMatchObject({ status: 130, err: '' });
+
+  const { out } = await runRelevo(['inspect', dataDirectory], dataDirectory).answered;
+  expect(out).toMatch(/ put x = 1$/m);
+  expect(out).not.toContain('note');
+  const json = await runRelevo(['inspect', '--json', dataDirectory], dataDirectory).answered;
+  expect(out + json.out).not.toMatch(/[\u009b\u202e]/);
+  expect(JSON.stringify(JSON.parse(json.out))).toContain('\u009b2J\u202e');
+});
+
+function compareNodes(...flags: string[]): Promise<Answered> {
+  return runRelevo(['inspect', '--cluster', ...flags], shared().cluster.dataDirectory).answered;
+}
+
+test('inspect --cluster shows the checksum of keys.txt, through a proxy and through a node', async () => {
+  const { cluster, connect } = shared();
+  const { revision } = await (await connect()).put('compared', 'yes');
+  const [text = ''] = await textsAt(revision);
+  const sha256 = createHash('sha256').update(text).digest('hex');
+
+  for (const endpoint of [cluster.endpoints.join(), cluster.node('bob').address]) {
+    const { status, out } = await compareNodes('--json', '--endpoints', endpoint);
+    expect(status).toBe(0);
+    expect(JSON.parse(out)).toMatchObject({
+      revision,
+      nodes: [{ sha256 }, { sha256 }, { sha256 }],
+    });
+  }
+});
+
+test('a flood of requests for checksums does not become a flood of connections to a node', async () => {
+  const { cluster } = shared();
+  const node = (await cluster.status()).nodes[0]?.state?.nodeId ?? 0;
+  const admin = adminClient(cluster.endpoints[0] ?? '', null);
+  const ask = (revision: number): Promise<codes> =>
+    new Promise((resolve) => {
+      admin.hashKeys({ node, revision }, (error) => resolve(error?.code ?? codes.OK));
+    });
+  try {
+    // The node waits for this revision, so the calls overlap.
+    const flood = Array.from({ length: 2 * FORWARDED_MAX }, () => ask(Number.MAX_SAFE_INTEGER));
+    expect(new Set(await Promise.all(flood))).toEqual(
+      new Set([codes.OK, codes.RESOURCE_EXHAUSTED]),
+    );
+    expect(await ask(0)).toBe(codes.OK);
+  } finally {
+    admin.close();
+  }
+});
+
+test('inspect --cluster gives its verdict under writes, and names a node that is gone', async () => {
+  const { cluster, connect } = shared();
+  const client = await connect();
+  const [gone = ''] = await followersOf(cluster);
+  await cluster.kill(gone);
+  const compared = compareNodes('--endpoints', cluster.endpoints.join());
+  const ended = new AbortController();
+  void compared.finally(() => ended.abort());
+  for (let count = 0; !ended.signal.aborted; count++) await client.put('count', String(count));
+
+  const { status, out } = await compared;
+  expect(out).toContain(`${gone} is not compared: it is unreachable`);
+  expect(out).toMatch(/^equal: \w+ and \w+ have/m);
+  expect(status).toBe(0);
+  await cluster.start(gone);
+  await cluster.waitUntilReady();
+});
+
+test('a start does not read it, and writes it again without a new write', async () => {
+  const { cluster, connect } = shared();
+  const { revision } = await (await connect()).put('kept', 'yes');
+  const before = await textsAt(revision);
+  const [damaged = '', missing = ''] = await followersOf(cluster);
+  await Promise.all([cluster.kill(damaged), cluster.kill(missing)]);
+  writeFileSync(pathOf(damaged), '# revision 999\nkept = no\n');
+  writeFileSync(`${pathOf(damaged)}.tmp`, 'half');
+  rmSync(pathOf(missing));
+  await Promise.all([cluster.start(damaged), cluster.start(missing)]);
+
+  expect(await textsAt(revision)).toEqual(before);
+  await cluster.waitUntilReady();
+});
+
+test('a node that caught up by a snapshot has the same file', async () => {
+  const { cluster, connect } = shared();
+  const client = await connect();
+  const [behind = ''] = await followersOf(cluster);
+  await cluster.kill(behind);
+  await Promise.all(Array.from({ length: 300 }, (_, at) => client.put(`key ${at}`, 'value')));
+  const { revision } = await client.put('last', 'one');
+  await until('the others have a snapshot of all entries', async () => {
+    const { nodes } = await cluster.status();
+    const others = nodes.filter(({ state }) => state?.name !== behind);
+    return others.every(
+      ({ state }) => state?.revision === revision && state.snapshotIndex > state.lastIndex - 5,
+    );
+  });
+  await cluster.start(behind);
+
+  expect(await textsAt(revision)).toHaveLength(1);
+  const metrics = await fetch(`http://127.0.0.1:${cluster.node(behind).httpPort}/metrics`);
+  expect(await metrics.text()).toMatch(/^relevo_snapshots_installed_total\S* [1-9]/m);
+  await cluster.waitUntilReady();
+});

@@ -1,0 +1,263 @@
+/** No generated id comes twice, and running clients notice a cluster with other data. docs/decisions/epochs.md lists the ids. */
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { Relevo } from '../../../services/client/index.js';
+import { untilItAnswers } from '../../../tools/bench/etcd/etcd-cluster.js';
+import type { Cluster, ClusterNode } from '../../../tools/cluster/index.js';
+import { Watches } from '../../etcd/watches.js';
+import { until, untilRecorded, withCluster, withIdleCluster } from '../temporary.js';
+
+const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
+const FOLLOWER = join(import.meta.dirname, '../../../dist/services/follower/main.js');
+const TEST_MS_MAX = 120_000;
+
+const run = (...words: string[]) =>
+  promisify(execFile)(process.execPath, words, { timeout: 60_000 });
+const wipe = ({ dataDirectory }: ClusterNode): void => rmSync(dataDirectory, { recursive: true });
+const logOf = ({ process }: ClusterNode): string => readFileSync(process.settings.logFile, 'utf8');
+
+async function backUp(cluster: Cluster, name: string): Promise<string> {
+  const file = join(cluster.dataDirectory, name);
+  await run(COMMAND, 'backup', file, '--endpoints', cluster.endpoints.join());
+  return file;
+}
+
+async function restore(cluster: Cluster, node: ClusterNode, file: string): Promise<void> {
+  const nodes = cluster.nodes.map(({ id, address }) => `${id}=${address}`).join();
+  wipe(node);
+  await run(
+    COMMAND,
+    'restore',
+    file,
+    node.dataDirectory,
+    `--nodes=${nodes}`,
+    `--cluster-name=${cluster.name}`,
+    `--node-id=${node.id}`,
+  );
+}
+
+async function post<Response>(cluster: Cluster, path: string, body: object): Promise<Response> {
+  const request = { method: 'POST', headers: { connection: 'close' }, body: JSON.stringify(body) };
+  const response = await fetch(`http://${cluster.endpoints.join()}/v3/${path}`, request);
+  if (!response.ok) throw new Error(await response.text());
+  return (await response.json()) as Response;
+}
+
+/** The ids that a program gets, which does the same in each life of the cluster. */
+async function idsOf(cluster: Cluster, client: Relevo) {
+  const { requestId } = await client.put('config', 'first');
+  const lock = await client.lock('job', { ttl: 600 });
+  const { header } = await post<{ header: { cluster_id: string } }>(cluster, 'kv/range', {
+    key: 'YQ==',
+  });
+  const ids = {
+    session: requestId.split(':')[0],
+    lease: lock.lease,
+    lockKey: lock.key,
+    cluster: header.cluster_id,
+  };
+  return { lock, ids };
+}
+
+/** Each takes its copy of the data, and returns what the operator later does to the stopped node. */
+const REPLACEMENTS: Record<
+  string,
+  (cluster: Cluster, node: ClusterNode) => Promise<() => unknown>
+> = {
+  wiped: (_: Cluster, node: ClusterNode) => Promise.resolve(() => wipe(node)),
+  async restored(cluster: Cluster, node: ClusterNode) {
+    const file = await backUp(cluster, 'backup');
+    return () => restore(cluster, node, file);
+  },
+  async 'set back'(cluster: Cluster, node: ClusterNode) {
+    const copy = `${node.dataDirectory}.copy`;
+    await cluster.stop(node.name);
+    cpSync(node.dataDirectory, copy, { recursive: true });
+    await cluster.start(node.name);
+    await cluster.waitUntilReady();
+    return () => {
+      wipe(node);
+      cpSync(copy, node.dataDirectory, { recursive: true });
+    };
+  },
+};
+
+test.each(Object.entries(REPLACEMENTS))(
+  'a cluster that is %s behind running clients gives new ids, and ends their locks and watches',
+  (how, prepare) =>
+    withIdleCluster({ nodes: 1 }, async ({ cluster, connect }) => {
+      // After `waitUntilReady`, a node with an empty disk would no longer form a new cluster.
+      await cluster.startAll();
+      await untilItAnswers(cluster.endpoints.join());
+      const replace = await prepare(cluster, cluster.node('ada'));
+      const old = await connect();
+      const before = await idsOf(cluster, old);
+      let revision = 0;
+      for (let n = 0; n < 20; n++) ({ revision } = await old.put('other', 'old'));
+      await post(cluster, 'kv/range', { key: btoa('config') });
+      const watch = old.watch({ key: 'config' });
+      await watch.next();
+      await old.election('boss').campaign('old');
+      const leaders = old.election('boss').observe();
+      await leaders.next();
+      const lost = once(before.lock.signal, 'abort');
+
+      await cluster.stop('ada');
+      await replace();
+      await cluster.start('ada');
+      await cluster.waitUntilReady();
+      const after = await idsOf(cluster, await connect());
+
+      const names = Object.keys(before.ids) as (keyof typeof before.ids)[];
+      expect(names.filter((name) => before.ids[name] === after.ids[name])).toEqual(
+        how === 'set back' ? ['cluster'] : [],
+      );
+      const reading = async (): Promise<void> => {
+        for await (const { changes } of watch) expect(changes).toEqual([]);
+      };
+      await expect(reading()).rejects.toMatchObject({ code: 'cluster-replaced' });
+      await lost;
+      expect((await old.txn({ compares: [before.lock.isOwner] })).succeeded).toBe(false);
+      await old.put('config', 'the old client can go on');
+      expect((await leaders.next()).value).toBeNull();
+
+      // As an etcd client continues after its stream has broken.
+      const stream = new Watches(cluster.endpoints.join());
+      const { responses } = await stream.create({
+        key: Buffer.from('config'),
+        start_revision: revision + 1,
+      });
+      await stream.untilRevision(Infinity).finally(() => stream.close());
+      expect(responses[1]).toHaveProperty('compact_revision');
+    }),
+  TEST_MS_MAX,
+);
+
+test(
+  'a lock leaves numbered keys alone, and also a key that has the name of its own',
+  () =>
+    withCluster({ nodes: 1 }, async ({ connect }) => {
+      const client = await connect();
+      const fill = (name: string, first: number) => {
+        const keys = Array.from({ length: 100 }, (_, at) => `${name}/${(first + at).toString(16)}`);
+        return client.txn({ success: keys.map((key) => ({ kind: 'put', key, value: 'data' })) });
+      };
+      await fill('orders', 1);
+      expect(await client.tryLock('orders')).toBeNull();
+      await fill('guessed', Number((await client.lease.grant(60)).lease));
+      await expect(client.tryLock('guessed')).rejects.toMatchObject({ code: 'key-in-use' });
+      const { pairs } = await client.range({ all: true });
+      expect(pairs.filter(({ text }) => text === 'data')).toHaveLength(200);
+    }),
+  TEST_MS_MAX,
+);
+
+test(
+  'the id of a removed member is not given again, also after a restart or a recovery',
+  () =>
+    withCluster({ nodes: 1 }, async ({ cluster }) => {
+      const ids: string[] = [];
+      for (const next of ['add', 'restart', 'recover', 'end']) {
+        const learner = { peerURLs: ['http://127.0.0.1:9'], isLearner: true };
+        const { member } = await post<{ member: { ID: string } }>(
+          cluster,
+          'cluster/member/add',
+          learner,
+        );
+        ids.push(member.ID);
+        await post(cluster, 'cluster/member/remove', { ID: member.ID });
+        if (next === 'add' || next === 'end') continue;
+        await cluster.stop('ada');
+        if (next === 'recover')
+          await run(COMMAND, 'recover', cluster.node('ada').dataDirectory, '--new-cluster');
+        await cluster.start('ada');
+        await cluster.waitUntilReady();
+      }
+      expect(new Set(ids).size).toBe(4);
+    }),
+  TEST_MS_MAX,
+);
+
+test(
+  'a node that was restored from another backup is refused, and answers no read',
+  () =>
+    withCluster({}, async ({ cluster, connect }) => {
+      const client = await connect();
+      await client.put('k', 'older');
+      const older = await backUp(cluster, 'older');
+      await client.put('k', 'newer');
+      const newer = await backUp(cluster, 'newer');
+      for (const { name } of cluster.nodes) await cluster.kill(name);
+      for (const node of cluster.nodes)
+        await restore(cluster, node, node.name === 'cy' ? older : newer);
+      for (const { name } of cluster.nodes) await cluster.start(name);
+      await until('cy is refused', () =>
+        logOf(cluster.node('cy')).includes('the same backup on all hosts'),
+      );
+      for (let n = 0; n < 6; n++) expect((await client.get('k'))?.text).toBe('newer');
+    }),
+  TEST_MS_MAX,
+);
+
+test(
+  'a node from before a wipe is refused by one that it never knew',
+  () =>
+    withIdleCluster({}, async ({ cluster, connect }) => {
+      for (const { name } of cluster.proxies) await cluster.start(name);
+      for (const name of ['ada', 'bob']) await cluster.start(name);
+      const client = await connect();
+      await client.put('k', 'old');
+      await client.put('k', 'old');
+      for (const name of ['ada', 'bob']) await cluster.stop(name);
+      wipe(cluster.node('bob'));
+      for (const name of ['bob', 'cy']) await cluster.start(name);
+      await client.put('k', 'new');
+      await cluster.start('ada');
+      await until('cy refuses ada', () => logOf(cluster.node('cy')).includes('from before a wipe'));
+      for (let n = 0; n < 6; n++) expect((await client.get('k'))?.text).toBe('new');
+    }),
+  TEST_MS_MAX,
+);
+
+test(
+  'the data of a cluster of one does not start as one of three',
+  () =>
+    withCluster({ nodes: 1 }, async ({ cluster }) => {
+      await untilRecorded(cluster);
+      await cluster.stop('ada');
+      const { id, address, dataDirectory, httpPort } = cluster.node('ada');
+      const nodes = `${id}=${address},1=127.0.0.1:1,2=127.0.0.1:2`;
+      const started = run(
+        FOLLOWER,
+        `--nodes=${nodes}`,
+        `--node-id=${id}`,
+        '--node-name=ada',
+        `--http-port=${httpPort}`,
+        `--data-dir=${dataDirectory}`,
+        `--cluster-name=${cluster.name}`,
+      );
+      await expect(started).rejects.toThrow(/a cluster of one node, but NODES lists 3/);
+    }),
+  TEST_MS_MAX,
+);
+
+test(
+  'a node that was forgotten in a restore does not keep the proxy from the others',
+  () =>
+    withCluster({}, async ({ cluster, connect }) => {
+      const client = await connect();
+      await client.put('k', 'saved');
+      const file = await backUp(cluster, 'backup');
+      await client.put('k', 'discarded');
+      const restored = cluster.nodes.slice(0, 2);
+      for (const { name } of restored) await cluster.kill(name);
+      for (const node of restored) await restore(cluster, node, file);
+      for (const { name } of restored) await cluster.start(name);
+      await untilItAnswers(cluster.endpoints.join());
+      expect((await client.get('k'))?.text).toBe('saved');
+    }),
+  TEST_MS_MAX,
+);

@@ -1,0 +1,103 @@
+/** A real Prometheus runs every query of the Grafana dashboard, while the leader of a real cluster dies. */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Load, type Cluster } from '../../../tools/cluster/index.js';
+import { portsOfCluster, until, withCluster } from '../temporary.js';
+import { needs } from '../../jest/needs.js';
+
+const FILE = join(import.meta.dirname, '../../../deploy/monitoring/grafana/relevo.json');
+const isInstalled = spawnSync('prometheus', ['--version']).status === 0;
+
+interface Series {
+  readonly metric: Readonly<Record<string, string>>;
+  readonly values: readonly (readonly [time: number, value: string])[];
+}
+type Query = (expression: string) => Promise<readonly Series[]>;
+
+interface Dashboard {
+  readonly panels: readonly {
+    readonly title: string;
+    readonly targets?: readonly { readonly expr: string }[];
+  }[];
+  readonly annotations: {
+    /** Older releases of Grafana read `expr`, and newer ones `target`. */
+    readonly list: readonly { readonly expr: string; readonly target: { readonly expr: string } }[];
+  };
+}
+
+/** Gives `body` a function that runs a query over the whole time since Prometheus was started. */
+async function withPrometheus(
+  { nodes, proxies }: Cluster,
+  body: (query: Query) => Promise<void>,
+): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'relevo-prometheus-'));
+  const targets = [...nodes, ...proxies].map(({ httpPort }) => `127.0.0.1:${httpPort}`);
+  const scrape = {
+    job_name: 'relevo',
+    scrape_interval: '1s',
+    static_configs: [{ targets }],
+  };
+  // JSON is valid YAML.
+  writeFileSync(join(folder, 'prometheus.yml'), JSON.stringify({ scrape_configs: [scrape] }));
+  const address = `127.0.0.1:${portsOfCluster().first}`;
+  const child = spawn(
+    'prometheus',
+    [
+      `--config.file=${join(folder, 'prometheus.yml')}`,
+      `--storage.tsdb.path=${join(folder, 'data')}`,
+      `--web.listen-address=${address}`,
+    ],
+    { stdio: 'ignore' },
+  );
+  const ended = once(child, 'exit');
+  const began = Date.now() / 1_000;
+  const query: Query = async (expression) => {
+    const range = { start: String(began), end: String(Date.now() / 1_000), step: '1' };
+    const words = new URLSearchParams({ query: expression, ...range });
+    const response = await fetch(`http://${address}/api/v1/query_range?${words.toString()}`);
+    const answer = (await response.json()) as { error?: string; data?: { result: Series[] } };
+    if (answer.data === undefined) throw new Error(`${expression}: ${answer.error}`);
+    return answer.data.result;
+  };
+  try {
+    await until('Prometheus answers', () => query('up').then(Boolean, () => false));
+    await body(query);
+  } finally {
+    child.kill();
+    await ended;
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+needs('prometheus', isInstalled)('Prometheus', () => {
+  test('has data for each panel of the dashboard, and for the mark of a failover', async () => {
+    const text = readFileSync(FILE, 'utf8').replaceAll('$job', 'relevo');
+    const { panels, annotations } = JSON.parse(text) as Dashboard;
+    await withCluster({ tls: true }, async ({ cluster, connect }) => {
+      await withPrometheus(cluster, async (query) => {
+        const clients = [await connect()];
+        const load = new Load({ clients, callers: 10, writesPerSecond: 100, prefix: 'load/' });
+        load.start();
+        const leaders = async (): Promise<number> =>
+          (await query('relevo_raft_is_leader == 1')).length;
+        await until('a leader is shown', async () => (await leaders()) === 1);
+        await cluster.kill((await cluster.leader()) ?? '');
+        await until('the next leader is shown', async () => (await leaders()) === 2);
+        const empty: string[] = [];
+        for (const panel of panels) {
+          const found = await Promise.all(panel.targets?.map(({ expr }) => query(expr)) ?? []);
+          if (panel.targets !== undefined && found.flat().length === 0) empty.push(panel.title);
+        }
+        await load.stop();
+        expect(empty).toEqual([]);
+        for (const { expr, target } of annotations.list) {
+          expect(target.expr).toBe(expr);
+          expect((await query(expr)).length).toBeGreaterThan(0);
+        }
+      });
+    });
+  }, 120_000);
+});

@@ -1,0 +1,172 @@
+/** Each check of the hostile client finds a fault that is planted in a real cluster. */
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { CUT, snapshotPath } from '../../core/storage/paths.js';
+import { Random } from '../../simulator/cluster/random.js';
+import { REPOSITORY } from '../fault-injection/repository.js';
+import { attackCalls } from './attacks/calls.js';
+import { attackHttp } from './attacks/http.js';
+import { Round, type Attack } from './attacks/round.js';
+import { attackSession } from './attacks/session.js';
+import { clearScene, setScene, violationOf, type Scene } from './campaign.js';
+import type { Violation } from './checks/violation.js';
+import { Corpus } from './inputs/corpus.js';
+import { Schema } from './inputs/schema.js';
+
+const TEST_MS = 300_000;
+const ROUNDS_MAX = 100;
+const SCHEMA = new Schema(REPOSITORY);
+const OPTIONS = { tree: REPOSITORY, seed: 1, patienceMs: 30_000 };
+
+const key = (text: string): { key: Buffer } => ({ key: Buffer.from(text) });
+const textOf = (violation: Violation | null): string =>
+  violation === null ? 'none' : `${violation.check}: ${violation.message}`;
+
+/** The tests share a cluster. Each repairs its fault, or plants one that is reported before those of earlier tests. */
+describe('the hostile client', () => {
+  let scene: Scene;
+  const random = new Random(1);
+  const arsenal = { random, schema: SCHEMA, corpus: new Corpus(random) };
+  const check = async (): Promise<string> => textOf(await violationOf(scene.inspector.check()));
+  const call = (method: string, request: object) => scene.inspector.root.call(method, request);
+
+  beforeAll(async () => {
+    scene = await setScene(OPTIONS, SCHEMA);
+  }, TEST_MS);
+  afterAll(() => clearScene(scene));
+
+  /**
+   * Attacks with the certificate of `name`, which the checks treat as that of no user, until a response shows a
+   * violation.
+   */
+  async function attackAs(
+    name: 'reader' | 'root',
+    attack: Attack,
+    wanted: string,
+  ): Promise<string> {
+    const { target, secrets } = scene;
+    const origin = { address: '127.0.0.2', tls: target.certificate(name) };
+    for (let left = ROUNDS_MAX; left > 0; left -= 1) {
+      const round = new Round(
+        random.pick(target.ports.filter(({ kind }) => kind === 'proxy')),
+        secrets,
+      );
+      await attack(round, { user: null, token: '', origin }, arsenal);
+      round.close();
+      const found = round.violations.find(({ violation }) => violation.message.includes(wanted));
+      if (found !== undefined) return textOf(found.violation);
+    }
+    return textOf(null);
+  }
+
+  const steps: readonly (readonly [string, () => Promise<string>, RegExp])[] = [
+    ['nothing in a sound cluster', check, /^none$/],
+    ...[attackSession, attackCalls, attackHttp].map(
+      (attack) =>
+        [
+          `a secret in a response to ${attack.name}`,
+          () => attackAs('reader', attack, 'pub/'),
+          /^secret-leaked: .* gives away a value of pub\//,
+        ] as const,
+    ),
+    [
+      'a process that ended',
+      async () => {
+        const victim = scene.target.cluster.process('proxy-2');
+        if (victim.pid !== null) process.kill(victim.pid, 'SIGKILL');
+        const found = await check();
+        await scene.target.restart([victim]);
+        return found;
+      },
+      /^process-ended: proxy-2 ended \(SIGKILL\)/,
+    ],
+    [
+      'a client that is not served',
+      async () => {
+        await scene.target.cluster.kill('proxy-2');
+        const found = await check();
+        await scene.target.restart([scene.target.cluster.process('proxy-2')]);
+        return found;
+      },
+      /^not-served: KV\/Put of a normal client failed/,
+    ],
+    [
+      'links that are lost again and again',
+      async () => {
+        await scene.target.restart([scene.target.cluster.process('cy')]);
+        const found = await check();
+        scene.inspector.forgetLostLinks();
+        return found;
+      },
+      /^not-served: proxies lose their links/,
+    ],
+    [
+      'an acknowledged write that is lost',
+      () => call('KV/DeleteRange', key('app/counter')).then(check),
+      /^rights: a write of the normal client is lost/,
+    ],
+    [
+      'a write that was undone again',
+      async () => {
+        await scene.inspector.check();
+        await call('KV/Put', key('brief'));
+        await call('KV/DeleteRange', key('brief'));
+        return check();
+      },
+      /^rights: somebody else wrote/,
+    ],
+    [
+      'snapshots that differ',
+      async () => {
+        const file = join(scene.target.cluster.node('cy').dataDirectory, snapshotPath(2 ** 40));
+        writeFileSync(file, 'another state\n');
+        const found = textOf(await violationOf(scene.inspector.checkRestart(1_000)));
+        rmSync(file);
+        return found;
+      },
+      /^restart: snapshots differ/,
+    ],
+    [
+      'a node that does not start again',
+      async () => {
+        const file = join(scene.target.cluster.node('cy').dataDirectory, CUT);
+        writeFileSync(file, 'damaged');
+        const found = textOf(await violationOf(scene.inspector.checkRestart()));
+        rmSync(file);
+        await scene.target.restart(scene.target.processes);
+        scene.inspector.forgetLostLinks();
+        return found;
+      },
+      /^restart: the cluster does not start again/,
+    ],
+    [
+      'a compaction',
+      () => call('KV/Compact', { revision: 3 }).then(check),
+      /^rights: the history changed/,
+    ],
+    [
+      'a new role',
+      () => call('Auth/RoleAdd', { name: 'planted' }).then(check),
+      /^rights: the users and roles changed/,
+    ],
+    [
+      'a changed key',
+      () => call('KV/Put', key('secret/a')).then(check),
+      /^rights: the keys changed/,
+    ],
+    [
+      'a method for root that answers OK',
+      () => attackAs('root', attackCalls, 'needs no root'),
+      /^rights: .* needs no root/,
+    ],
+  ];
+
+  test.each(steps)(
+    'finds %s',
+    async (_what, plant, expected) => {
+      expect(await plant()).toMatch(expected);
+    },
+    TEST_MS,
+  );
+});

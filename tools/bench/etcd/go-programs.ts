@@ -1,0 +1,14 @@
+/** Programs that `npm run proof -- etcd-clients` builds from etcd's newest release. */
+import { existsSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+
+const built = (name: string): string =>
+  fileURLToPath(new URL(`../../../../results/etcd-clients/go/bin/${name}`, import.meta.url));
+
+export const GO_CALLERS = built('callers');
+export const GO_CROWD = built('crowd');
+export const GO_HARNESS = built('harness');
+export const GO_LARGE = built('large');
+/** The installed etcd, if no newer one was built. */
+export const NEWEST_ETCD = existsSync(built('etcd')) ? built('etcd') : 'etcd';
+export const HOW_TO_BUILD = 'npm run proof -- etcd-clients --only go builds it, if Go is installed';

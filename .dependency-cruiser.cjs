@@ -9,6 +9,16 @@ const MAIN = '(^|/)main\\.ts$';
 const MESSAGES = 'proto/generated';
 
 const API = ['core/api', 'core/protobuf', MESSAGES];
+/** The session protocol, and the small modules that any program may use. */
+const BASICS = [
+  'core/session',
+  'core/collections',
+  'core/text',
+  'core/diagnostics',
+  'core/failure-detector',
+];
+/** The state machine of a node, with its two roles. */
+const REPLICA = ['services/node/core', 'services/leader/core', 'services/follower/core'];
 
 /** What the files below each folder may import, besides the folder itself. The most specific folder counts. */
 const ALLOWED = [
@@ -19,40 +29,60 @@ const ALLOWED = [
   ['core/bbolt', [], 'The file format of bbolt does not depend on what etcd keeps in it.'],
   [
     'core/kv',
-    [...API, 'core/bbolt'],
+    [...API, 'core/bbolt', 'core/collections', 'core/text'],
     'The replicated state applies commands, and does not know what orders them.',
   ],
-  ['core/call', ['core/api'], 'Requests and replies do not depend on their payloads.'],
+  ['core/collections', [], 'A collection does not depend on its items.'],
+  ['core/text', [], 'Functions on text depend on nothing.'],
+  ['core/diagnostics', [...BASICS, 'core/api'], 'Every program explains failures in the same way.'],
+  [
+    'core/session',
+    [...BASICS, 'core/api'],
+    'Requests and replies do not depend on their payloads.',
+  ],
   [
     'core/storage',
-    ['core/raft', 'core/call', 'core/protobuf'],
+    ['core/raft', ...BASICS, 'core/protobuf'],
     'The storage keeps entries and votes; their text is opaque to it. It uses only the byte functions of the codec.',
   ],
-  ['services/leader/core', ['core'], 'What a leader does is decided without I/O.'],
-  ['services/follower/core', ['core'], 'What a follower does is decided without I/O.'],
+  [
+    'services/leader/core',
+    ['core', 'services/node/core'],
+    'What a leader does is decided without I/O.',
+  ],
+  [
+    'services/follower/core',
+    ['core', 'services/node/core'],
+    'What a follower does is decided without I/O.',
+  ],
   [
     'services/node/core',
-    ['core', 'services/leader/core', 'services/follower/core', MESSAGES],
+    ['core', ...REPLICA, MESSAGES],
     'A node composes the core modules into one state machine.',
   ],
   [
     'services/proxy/core',
-    ['core/call', 'core/failure-detector', 'core/kv', ...API],
+    [...BASICS, 'core/kv', ...API],
     'The router sees nodes from outside, through requests and replies.',
   ],
   [
     'services/client/core',
-    ['core/call', ...API],
+    [...BASICS, ...API],
     'The client session depends only on requests and replies.',
   ],
   [
     'services/node',
-    ['core', 'services/leader/core', 'services/follower/core', 'runtime', MESSAGES],
+    ['core', 'services/leader', 'services/follower', 'runtime', MESSAGES],
     'A node knows no proxy and no client.',
   ],
+  ...['services/leader', 'services/follower'].map((role) => [
+    role,
+    ['core', 'services/node', 'runtime', MESSAGES],
+    'A role uses its node, and not the other role.',
+  ]),
   [
     'services/proxy',
-    ['core', 'runtime', 'services/client', MESSAGES],
+    ['core', 'runtime', 'services/client', 'dashboard/server', MESSAGES],
     'A proxy reaches nodes over the network only, so that it can run on a host of its own.',
   ],
   [
@@ -62,18 +92,19 @@ const ALLOWED = [
   ],
   [
     'services/client',
-    ['core/call', 'runtime/rpc', 'runtime/tls', ...API],
+    [...BASICS, 'runtime/rpc', 'runtime/tls', ...API],
     'The library is embedded in other programs: it brings the protocol and nothing else.',
   ],
-  [
-    'runtime',
-    ['core/call', ...API],
-    'Code that all processes share does not depend on any service.',
-  ],
+  ['runtime', [...BASICS, ...API], 'Code that all processes share does not depend on any service.'],
   [
     'simulator',
-    ['core', 'services/[^/]+/core', MESSAGES],
+    ['core', 'services/.+/core', MESSAGES],
     'Simulated worlds drive the pure code: a real disk or socket would make a seed irreproducible.',
+  ],
+  [
+    'dashboard/server',
+    ['core', 'runtime', 'services/proxy', 'services/client', MESSAGES],
+    'The server of the dashboard runs in the proxy, so it is production code.',
   ],
   [
     'dashboard',
@@ -122,6 +153,13 @@ module.exports = {
       to: { dependencyTypes: ['core', 'npm', 'npm-dev', 'npm-optional', 'npm-peer', 'npm-no-pkg'] },
     },
     {
+      name: 'pure-code-imports-pure-code',
+      comment: 'A core/ folder decides, and the code around it does the I/O.',
+      severity: 'error',
+      from: { path: '^services/.+/core/', pathNot: TEST },
+      to: { path: '^(runtime|services|dashboard)/', pathNot: isPure },
+    },
+    {
       name: 'nothing-imports-main',
       comment:
         'A main.ts starts a process as soon as it is loaded; move shared code to another file.',
@@ -158,7 +196,7 @@ module.exports = {
       name: 'no-development-package-in-production',
       comment: 'Hosts install only what is in `dependencies`.',
       severity: 'error',
-      from: { path: '^(core|runtime|services)/', pathNot: TEST },
+      from: { path: '^(core|runtime|services|dashboard/server)/', pathNot: TEST },
       to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
     },
   ],

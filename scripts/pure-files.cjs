@@ -16,7 +16,7 @@ function patternOf(globs) {
   const sources = globs.map((glob) =>
     glob
       .replace(/[.+^${}()|[\]\\]/g, '\\$&')
-      .replace(/\*\*\/\*|\*/g, (stars) => (stars === '*' ? '[^/]*' : '.*')),
+      .replace(/\*\*\/|\*/g, (stars) => (stars === '*' ? '[^/]*' : '(?:.*/|)')),
   );
   return `^(?:${sources.join('|')})$`;
 }

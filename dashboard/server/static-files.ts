@@ -47,6 +47,5 @@ export function staticFiles(folder: string): ReadonlyMap<string, StaticFile> | n
 
 /** The build puts the files into dist/site, and the artefact into site/. Null: the page was not built. */
 export function builtDashboard(): ReadonlyMap<string, StaticFile> | null {
-  const at = (folder: string) => staticFiles(fileURLToPath(new URL(folder, import.meta.url)));
-  return at('../../site') ?? at('../../site');
+  return staticFiles(fileURLToPath(new URL('../../site', import.meta.url)));
 }

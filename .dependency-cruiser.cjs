@@ -47,12 +47,12 @@ const ALLOWED = [
   ],
   [
     'services/leader/core',
-    ['core', 'services/node/core'],
+    ['core', 'services/node/core', MESSAGES],
     'What a leader does is decided without I/O.',
   ],
   [
     'services/follower/core',
-    ['core', 'services/node/core'],
+    ['core', 'services/node/core', MESSAGES],
     'What a follower does is decided without I/O.',
   ],
   [

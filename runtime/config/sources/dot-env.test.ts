@@ -8,7 +8,7 @@ import {
   loadProxyConfig,
   settingsDirectory,
 } from '../index.js';
-import { nearest } from '../../../core/text/nearest.js';
+import { nearest } from '../../text/nearest.js';
 
 let stood: string;
 let project: string;

@@ -6,7 +6,7 @@ import { ownerProblem } from '../../lifecycle/file-owner.js';
 import type { Environment } from './environment.js';
 import { adviceForVariable } from '../etcd-flags.js';
 import { namesOf, PREFIX } from './names.js';
-import { nearest } from '../../../core/text/nearest.js';
+import { nearest } from '../../text/nearest.js';
 import type { Problem } from '../problem.js';
 import { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from '../settings/index.js';
 

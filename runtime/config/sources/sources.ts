@@ -7,7 +7,7 @@ import { DOT_ENV, misspeltVariables, readDotEnv, type DotEnvOwner } from './dot-
 import type { Environment } from './environment.js';
 import { adviceForFlag, ignoredEtcdVariables } from '../etcd-flags.js';
 import { isServiceLink, namesOf, prefixedName } from './names.js';
-import { nearest } from '../../../core/text/nearest.js';
+import { nearest } from '../../text/nearest.js';
 import type { Problem } from '../problem.js';
 import type { SettingTable } from '../setting.js';
 

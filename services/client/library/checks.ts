@@ -3,7 +3,7 @@
  * condition of a write. `signatures.ts` has the tables. A schema library would copy each argument, on every call.
  */
 import { escapeControl } from '../../../core/text/safe-text.js';
-import { nearest } from '../../../core/text/nearest.js';
+import { nearest } from '../../../runtime/text/nearest.js';
 
 /**
  * Returns null for a right value. Otherwise it returns the text that follows the name of the value, such as `.ttl has to be ...`.

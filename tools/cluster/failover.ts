@@ -92,7 +92,7 @@ export function describeEnd(report: EndReport): string {
   const frozen = how === 'SIGSTOP';
   const back = frozen ? `resume ${name}` : `start ${name}`;
   const gone = goneMs === null ? [] : [{ ms: goneMs, text: led ? 'leader gone' : 'gone' }];
-  const parts = [`${name} ${VERBS[how]} (${how}, pid ${pid})`];
+  const parts = [`${name} ${COMMANDS[how]} (${how}, pid ${pid})`];
   if (takeover === null) {
     parts.push(...gone.map(({ ms, text }) => `${text} ${rounded(ms)}`));
     if (!majorityLeft) parts.push(`no majority is left, so writes wait; to continue: ${back}`);
@@ -113,7 +113,7 @@ export function describeEnd(report: EndReport): string {
   return [...parts, ...times.map(({ text }) => text)].join(' · ');
 }
 
-const VERBS: Readonly<Record<How, string>> = {
+const COMMANDS: Readonly<Record<How, string>> = {
   SIGKILL: 'killed',
   SIGTERM: 'stopped',
   SIGSTOP: 'paused',

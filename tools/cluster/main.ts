@@ -17,7 +17,7 @@ import { ControlSocket } from './control-socket.js';
 import type { Control } from './control.js';
 import { ClusterError, unwritable } from './error.js';
 import { parseStartOptions, type StartOptions } from './options.js';
-import { promptVerbs } from './prompt-commands.js';
+import { promptCommands } from './prompt-commands.js';
 import { smoke } from './smoke/smoke.js';
 import { smokeLines } from './smoke/smoke-report.js';
 import { wrapped } from './wrap.js';
@@ -112,7 +112,7 @@ async function stayUp(cluster: Cluster, ending: Ending): Promise<void> {
   const prompt = new Prompt({
     cli,
     settings: settingsFor(cluster.endpoints, cli, cluster.tlsDirectory),
-    verbs: promptVerbs(cluster),
+    commands: promptCommands(cluster),
     historyFile: join(cluster.dataDirectory, '.prompt-history'),
     input: process.stdin,
     output: process.stdout,

@@ -5,11 +5,11 @@ import {
   leaderOf,
   optional,
   required,
-  VERBS,
-  clusterVerb,
+  COMMANDS,
+  clusterCommand,
   type Invocation,
   type NodeView,
-  type Verb,
+  type Command,
 } from '../../services/client/cli/index.js';
 import type { Cluster } from './cluster.js';
 import { ClusterError } from './error.js';
@@ -26,12 +26,12 @@ const NOTE_MS = 2_500;
  * All commands: those of the client, and those for processes. `files` reads the cluster's own folders, and `cluster`
  * knows which processes are paused.
  */
-export function promptVerbs(cluster: Cluster): readonly Verb[] {
-  const files = VERBS.find((verb) => verb.name === 'files');
+export function promptCommands(cluster: Cluster): readonly Command[] {
+  const files = COMMANDS.find((command) => command.name === 'files');
   if (files === undefined) throw new Error('the client has no command "files"');
   return [
-    ...VERBS.filter(({ name }) => name !== 'files' && name !== 'cluster'),
-    clusterVerb((node) => withProcess(cluster, node)),
+    ...COMMANDS.filter(({ name }) => name !== 'files' && name !== 'cluster'),
+    clusterCommand((node) => withProcess(cluster, node)),
     filesOf(cluster, files),
     endingOf(cluster, {
       name: 'kill',
@@ -82,12 +82,12 @@ interface Ending {
   readonly name: string;
   readonly how: How;
   readonly summary: string;
-  readonly example?: Verb['example'] & {};
+  readonly example?: Command['example'] & {};
   /** The states of the nodes that completion offers. */
   readonly states: readonly ProcessState[];
 }
 
-function endingOf(cluster: Cluster, { how, ...described }: Ending): Verb {
+function endingOf(cluster: Cluster, { how, ...described }: Ending): Command {
   const form = { ...described, usage: '<leader|NAME>' };
   return onNode(cluster, form, async (invocation, node) => {
     if (how === 'SIGSTOP' && cluster.node(node).process.state === 'paused') {
@@ -101,7 +101,7 @@ function endingOf(cluster: Cluster, { how, ...described }: Ending): Verb {
   });
 }
 
-function start(cluster: Cluster): Verb {
+function start(cluster: Cluster): Command {
   const startOne = (invocation: Invocation, node: string): Promise<ExitCode> =>
     back(cluster, invocation, node, () => cluster.start(node));
   const example = ['start', 'start the nodes that do not run'] as const;
@@ -121,7 +121,7 @@ function start(cluster: Cluster): Verb {
   };
 }
 
-function thaw(cluster: Cluster): Verb {
+function thaw(cluster: Cluster): Command {
   const form = { name: 'resume', usage: '<NAME>', summary: 'continue a paused node (SIGCONT)' };
   return onNode(cluster, { ...form, states: ['paused'] }, (invocation, node) => {
     const { state } = cluster.node(node).process;
@@ -134,7 +134,7 @@ function thaw(cluster: Cluster): Verb {
   });
 }
 
-function addNode(cluster: Cluster): Verb {
+function addNode(cluster: Cluster): Command {
   return {
     name: 'add-node',
     usage: '',
@@ -150,7 +150,7 @@ function addNode(cluster: Cluster): Verb {
   };
 }
 
-function removeNode(cluster: Cluster): Verb {
+function removeNode(cluster: Cluster): Command {
   const summary = 'remove a node from the cluster, and end its process; its files stay';
   const form = { name: 'remove-node', usage: '<leader|NAME>', summary } as const;
   return onNode(
@@ -199,7 +199,7 @@ function print({ print: printer, cli }: Invocation, text: string): void {
   for (const line of lines) printer.line(line);
 }
 
-function filesOf(cluster: Cluster, files: Verb): Verb {
+function filesOf(cluster: Cluster, files: Command): Command {
   return {
     ...files,
     example: ['files leader', 'list the data files of the leader, which are text'],
@@ -218,11 +218,11 @@ type NodeWork = (invocation: Invocation, node: string) => Promise<ExitCode>;
 
 function onNode(
   cluster: Cluster,
-  form: Pick<Verb, 'name' | 'usage' | 'summary' | 'example'> & {
+  form: Pick<Command, 'name' | 'usage' | 'summary' | 'example'> & {
     readonly states: readonly ProcessState[];
   },
   work: NodeWork,
-): Verb {
+): Command {
   const { states, ...described } = form;
   return {
     ...described,

@@ -61,9 +61,9 @@ export async function deploy(
     ...(options.email !== undefined && { AlarmEmail: options.email }),
   });
   world.say('Deployed. The hosts need one or two minutes to start. Then:');
-  for (const verb of ['status', 'shell client', 'dashboard', 'destroy']) {
-    if (verb !== 'shell client' || plan.client !== null)
-      world.say(`  ${commandFor(cluster, verb)}`);
+  for (const command of ['status', 'shell client', 'dashboard', 'destroy']) {
+    if (command !== 'shell client' || plan.client !== null)
+      world.say(`  ${commandFor(cluster, command)}`);
   }
 }
 

@@ -1,4 +1,4 @@
-/** `relevo-aws VERB`: see USAGE. */
+/** `relevo-aws COMMAND`: see USAGE. */
 import { join } from 'node:path';
 import process from 'node:process';
 import { runOperator } from './run.js';

@@ -1,4 +1,4 @@
-/** Dispatches the verbs. Wrong arguments print the usage, and exit with status 2. */
+/** Dispatches the commands. Wrong arguments print the usage, and exit with status 2. */
 import { parseArgs } from 'node:util';
 import { placeOf, planOf } from '../lib/plan.js';
 import type { Plan } from '../lib/plan.js';
@@ -14,7 +14,7 @@ import { inspect, leader, logs, shell, status } from './watch.js';
 import { Complaint } from './world.js';
 import type { World } from './world.js';
 
-export const USAGE = `relevo-aws VERB [--cluster NAME] [--yes]
+export const USAGE = `relevo-aws COMMAND [--cluster NAME] [--yes]
 
   deploy [--profile minimal|production] [--nodes 1|3|5] [--artefact FILE] [--plain]
          [--role NAME | --instance-profile NAME] [--instance-type TYPE] [--email ADDRESS]
@@ -98,14 +98,14 @@ export async function runOperator(
     return 2;
   }
   const { values, positionals } = parsed;
-  const [verb = '', ...words] = positionals;
+  const [command = '', ...words] = positionals;
   const { cluster, yes, artefact, role, email } = values;
   const [one = '', two = ''] = words;
-  // For every verb: the name of the cluster becomes part of filters, in which * would match other clusters.
+  // For every command: the name of the cluster becomes part of filters, in which * would match other clusters.
   const plan = planFrom(values);
   const certificates = values.certificates ?? directory;
 
-  const verbs: Readonly<Record<string, { words: number; run: () => Promise<unknown> }>> = {
+  const commands: Readonly<Record<string, { words: number; run: () => Promise<unknown> }>> = {
     deploy: {
       words: 0,
       run: () =>
@@ -139,12 +139,12 @@ export async function runOperator(
       run: () => (values.data ? destroyAll : destroyHosts)(world, cluster, yes),
     },
   };
-  const chosen = verbs[verb];
+  const chosen = commands[command];
   if (values.help || chosen?.words !== words.length) {
     world.say(USAGE);
     return values.help ? 0 : 2;
   }
-  // Verbs that run an interactive command return its status.
+  // Commands that run an interactive command return its status.
   const result = await chosen.run();
   return typeof result === 'number' ? result : 0;
 }

@@ -1,4 +1,4 @@
-/** The verbs that only observe: status, the leader, files, logs and a shell. */
+/** The commands that only observe: status, the leader, files, logs and a shell. */
 import { CLUSTER_ANSWERS, leaderOf, RELEVO } from './cluster.js';
 import { consoleOf, hostNamed, hostsOf, runOn } from './hosts.js';
 import type { World } from './world.js';

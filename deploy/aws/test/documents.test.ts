@@ -14,15 +14,15 @@ const ROOT = join(PACKAGE, '../..');
 const RUNBOOKS = join(ROOT, 'docs/runbooks');
 const text = (file: string): string => readFileSync(file, 'utf8');
 
-test('every verb in README.md and the runbooks is one of relevo-aws', () => {
+test('every command in README.md and the runbooks is one of relevo-aws', () => {
   const documents = [join(PACKAGE, 'README.md'), ...files(RUNBOOKS)];
   const used = documents.flatMap((file) =>
-    [...text(file).matchAll(/relevo-aws ([a-z][a-z-]*)/g)].map(([, verb = '']) => verb),
+    [...text(file).matchAll(/relevo-aws ([a-z][a-z-]*)/g)].map(([, command = '']) => command),
   );
-  const known = new Set([...USAGE.matchAll(/^ {2}([a-z][a-z-]*)/gm)].map(([, verb]) => verb));
+  const known = new Set([...USAGE.matchAll(/^ {2}([a-z][a-z-]*)/gm)].map(([, command]) => command));
   assert.ok(used.length > 10);
   assert.deepEqual(
-    used.filter((verb) => !known.has(verb)),
+    used.filter((command) => !known.has(command)),
     [],
   );
 });

@@ -1,4 +1,4 @@
-/** relevo-aws: the exact calls of `aws` that each verb makes. Destructive verbs must ask first. */
+/** relevo-aws: the exact calls of `aws` that each command makes. Destructive commands must ask first. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -29,7 +29,7 @@ const ARTEFACT = () => join(folder, 'relevo.tgz');
 const KEY = `artefacts/relevo-${SUM.slice(0, 12)}.tgz`;
 const run = (...words: string[]) => runOperator(words, amazon, join(folder, 'certificates'));
 
-describe('verbs that observe', () => {
+describe('commands that observe', () => {
   test('leader asks a host of the cluster', async () => {
     assert.equal(await run('leader'), 0);
     assert.deepEqual(amazon.lines, ['bob']);
@@ -135,7 +135,7 @@ describe('verbs that observe', () => {
   });
 });
 
-describe('destructive verbs', () => {
+describe('destructive commands', () => {
   const changing = [
     'terminate-instances',
     'delete-stack',
@@ -143,13 +143,13 @@ describe('destructive verbs', () => {
     'update-stack',
     'put-parameter',
   ];
-  const verbs = [
+  const commands = [
     ['deploy', '--artefact', 'x'],
     ['terminate-leader'],
     ['restore', 's3://b/x.jsonl.gz', 'relevo-2'],
     ['destroy'],
   ];
-  for (const words of verbs) {
+  for (const words of commands) {
     test(`${words[0] ?? ''} does nothing without a yes`, async () => {
       await assert.rejects(run(...words), /nothing was changed/);
       assert.deepEqual(
@@ -198,7 +198,7 @@ describe('destructive verbs', () => {
   });
 });
 
-describe('verbs that change the cluster', () => {
+describe('commands that change the cluster', () => {
   test('upgrade goes through followers, the leader after a transfer, then the rest', async () => {
     assert.equal(await run('upgrade', '--artefact', ARTEFACT()), 0);
     assert.deepEqual(amazon.of('cp'), [
@@ -253,8 +253,8 @@ describe('deploy', () => {
     certificates();
     assert.equal(await run('deploy', '--artefact', ARTEFACT(), '--yes'), 0);
     const order = amazon.calls
-      .map(([, verb = '', , stack = '']) => (verb === 'deploy' ? `deploy ${stack}` : verb))
-      .filter((verb) => /^deploy|^cp$|^put-parameter$|termination/.test(verb));
+      .map(([, command = '', , stack = '']) => (command === 'deploy' ? `deploy ${stack}` : command))
+      .filter((command) => /^deploy|^cp$|^put-parameter$|termination/.test(command));
     assert.deepEqual(order, [
       'deploy relevo-data',
       'update-termination-protection',

@@ -1,6 +1,6 @@
 /** The type of a command: what commander must know about it, and what it does. */
 import { existsSync } from 'node:fs';
-import type { Command } from 'commander';
+import type { Command as Parser } from 'commander';
 import type { LeaseId } from '../index.js';
 import type { Invocation } from './invocation.js';
 import { UsageError, type ExitCode } from './exit-code.js';
@@ -8,7 +8,7 @@ import { UsageError, type ExitCode } from './exit-code.js';
 export type Arguments = readonly (string | readonly string[] | undefined)[];
 export type Options = Readonly<Record<string, unknown>>;
 
-export interface Verb {
+export interface Command {
   readonly name: string;
   readonly aliases?: readonly string[];
   /** In commander's notation, for example `<key> [value]`. */
@@ -22,11 +22,11 @@ export interface Verb {
   readonly isBrief?: true;
   /** The names of the nodes, if the program that owns the prompt knows them better than the proxy. */
   nodes?(): readonly string[];
-  options?(command: Command): void;
+  options?(parser: Parser): void;
   run(invocation: Invocation, args: Arguments, options: Options): Promise<ExitCode>;
 }
 
-/** Part of the help of verbs that take values. */
+/** Part of the help of commands that take values. */
 export const VALUES_HELP = `
 At the prompt, JSON needs no quotes: set k {"a": 1}. Put quotes around a value with spaces; they are not part of
 the value: set k "two words". To write quotes, add another pair: set k '"quoted"'.
@@ -65,12 +65,12 @@ export function refuseExisting(file: string, { force }: Options): void {
 }
 
 /** One line for each command that has an example. */
-export function examplesOf(verbs: readonly Verb[]): string {
-  const examples = verbs.flatMap(({ example }) => (example === undefined ? [] : [example]));
+export function examplesOf(commands: readonly Command[]): string {
+  const examples = commands.flatMap(({ example }) => (example === undefined ? [] : [example]));
   const width = Math.max(...examples.map(([line]) => line.length));
   return examples.map(([line, does]) => `  ${line.padEnd(width)}   ${does}\n`).join('');
 }
 
-export function verbNamed(verbs: readonly Verb[], name = ''): Verb | undefined {
-  return verbs.find((verb) => verb.name === name || verb.aliases?.includes(name));
+export function findCommand(commands: readonly Command[], name = ''): Command | undefined {
+  return commands.find((command) => command.name === name || command.aliases?.includes(name));
 }

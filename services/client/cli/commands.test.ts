@@ -241,11 +241,11 @@ describe('exit codes and messages', () => {
     expect(err).toContain(`Request id: ${world.node.lastRequestId}`);
   });
 
-  test('help all is 0, names every verb and the exit codes', async () => {
+  test('help all is 0, names every command and the exit codes', async () => {
     const { exit, out } = await world.run('help', 'all');
 
     expect(exit).toBe(0);
-    for (const verb of [
+    for (const command of [
       'set',
       'get',
       'del',
@@ -256,7 +256,7 @@ describe('exit codes and messages', () => {
       'files',
       'completion',
     ]) {
-      expect(out).toMatch(new RegExp(`^  ${verb}\\b`, 'm'));
+      expect(out).toMatch(new RegExp(`^  ${command}\\b`, 'm'));
     }
     expect(out).toContain('Exit codes');
   });
@@ -267,11 +267,11 @@ describe('help and version', () => {
     expect(await world.run('--version')).toMatchObject({ exit: 0, out: 'relevo 0.0.0\n', err: '' });
   });
 
-  test('help VERB explains each, by its other names too', async () => {
-    for (const verb of ['get', 'put', 'list', 'cluster', 'inspect', 'completion']) {
-      const { exit, out } = await world.run('help', verb);
-      expect({ verb, exit, out }).toMatchObject({ exit: 0 });
-      expect(out).toMatch(new RegExp(`^Usage: relevo .*\\b${verb}\\b`));
+  test('help COMMAND explains each, by its other names too', async () => {
+    for (const command of ['get', 'put', 'list', 'cluster', 'inspect', 'completion']) {
+      const { exit, out } = await world.run('help', command);
+      expect({ command, exit, out }).toMatchObject({ exit: 0 });
+      expect(out).toMatch(new RegExp(`^Usage: relevo .*\\b${command}\\b`));
     }
   });
 

@@ -1,4 +1,4 @@
-/** What a verb needs for its work: settings, connections and output. */
+/** What a command needs for its work: settings, connections and output. */
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type {
   HashKeysRequest,

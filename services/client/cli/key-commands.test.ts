@@ -6,7 +6,7 @@ import type { ReportedNode } from '../../../runtime/rpc/admin/admin.js';
 import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
 import { AdminRefused } from './cluster/status-client.js';
 import { TestWorld, type HeardCluster } from './testing/test-world.js';
-import { clusterVerb } from './commands/cluster.js';
+import { clusterCommand } from './commands/cluster.js';
 import { needs } from '../../../testing/jest/needs.js';
 
 let world: TestWorld;
@@ -129,8 +129,8 @@ describe('cluster', () => {
     world.isTerminal = true;
     world.environment = { NO_COLOR: '1' };
     const problem = { problem: 'paused', problemText: 'its process is paused; type: resume bob' };
-    world.verbs = [
-      clusterVerb((node) => (node.state?.name === 'bob' ? { ...node, ...problem } : node)),
+    world.commands = [
+      clusterCommand((node) => (node.state?.name === 'bob' ? { ...node, ...problem } : node)),
     ];
 
     const { out } = await world.run('cluster');
@@ -438,7 +438,7 @@ describe('files', () => {
 });
 
 needs('bash', spawnSync('bash', ['-c', 'true']).status === 0)('completion', () => {
-  test('is a script that bash accepts, with every verb', async () => {
+  test('is a script that bash accepts, with every command', async () => {
     const { exit, out } = await world.run('completion', 'bash');
 
     expect(exit).toBe(0);

@@ -2,7 +2,7 @@
 import { UsageError } from './exit-code.js';
 import type { Options } from './command.js';
 
-/** For each option: the commands that use it, as `verb` or `verb action`. `of`: it is an option of that verb, and not a global one. */
+/** For each option: the commands that use it, as `command` or `command action`. `of`: it is an option of that command, and not a global one. */
 export const OPTION_SCOPES: readonly { flag: string; of?: string; usedBy: string }[] = [
   {
     flag: '--request-id',
@@ -19,12 +19,12 @@ export const OPTION_SCOPES: readonly { flag: string; of?: string; usedBy: string
   { flag: '--wait', of: 'member', usedBy: 'member promote, member replace' },
 ];
 
-/** Throws a UsageError. `verb` is empty for a prompt or a script. `action`: the first argument. */
-export function refuseUnusedOptions(options: Options, verb = '', action = ''): void {
-  for (const { flag, of = verb, usedBy } of OPTION_SCOPES) {
+/** Throws a UsageError. `command` is empty for a prompt or a script. `action`: the first argument. */
+export function refuseUnusedOptions(options: Options, command = '', action = ''): void {
+  for (const { flag, of = command, usedBy } of OPTION_SCOPES) {
     const name = flag.slice(2).replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
-    if (of !== verb || options[name] === undefined) continue;
-    if (usedBy.split(', ').some((each) => each === verb || each === `${verb} ${action}`)) continue;
+    if (of !== command || options[name] === undefined) continue;
+    if (usedBy.split(', ').some((each) => each === command || each === `${command} ${action}`)) continue;
     throw new UsageError(`${flag} has no effect here; it is an option of: ${usedBy}`);
   }
 }

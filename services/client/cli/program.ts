@@ -4,11 +4,11 @@ import { printable } from './output/escapes.js';
 import { ExitCode, exitCodeOf } from './exit-code.js';
 import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
-import type { Verb } from './command.js';
+import type { Command } from './command.js';
 import { invocationDirectory, misspeltVariables } from '../../../runtime/config/index.js';
 import { onSignals } from '../../../runtime/lifecycle/signals.js';
 
-export async function runProgram(verbs: readonly Verb[]): Promise<void> {
+export async function runProgram(commands: readonly Command[]): Promise<void> {
   const interrupt = new AbortController();
   onSignals(['SIGINT'], () => {
     if (interrupt.signal.aborted) process.exit(ExitCode.interrupted);
@@ -25,7 +25,7 @@ export async function runProgram(verbs: readonly Verb[]): Promise<void> {
     historyFile: homeHistoryFile(process.env),
   };
   try {
-    await cli.exit(await runCli(process.argv.slice(2), verbs, cli, terminal, interrupt.signal));
+    await cli.exit(await runCli(process.argv.slice(2), commands, cli, terminal, interrupt.signal));
   } catch (error) {
     const exit = exitCodeOf(error);
     if (exit === null) throw error;

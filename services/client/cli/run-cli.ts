@@ -1,5 +1,5 @@
 /** The whole program `relevo`: runs one command, or a prompt, or a script from standard input. */
-import { Command, CommanderError } from 'commander';
+import { Command as Parser, CommanderError } from 'commander';
 import { Connections } from './connections.js';
 import { ExitCode } from './exit-code.js';
 import { refuseUnusedOptions } from './option-scopes.js';
@@ -7,7 +7,7 @@ import { Prompt } from './prompt/prompt.js';
 import { runCommand } from './run-command.js';
 import { runLine } from './prompt/run-line.js';
 import { addGlobalOptions, settingsOf, type Settings } from './settings.js';
-import type { Verb } from './command.js';
+import type { Command } from './command.js';
 import type { CliEnvironment } from './environment.js';
 
 const SUMMARY = 'The client of a Relevo cluster. Without a command, it opens a prompt.';
@@ -22,7 +22,7 @@ export interface Terminal {
 /** `words`: the arguments without the name of the program. `signal` is aborted at Ctrl+C. */
 export async function runCli(
   words: readonly string[],
-  verbs: readonly Verb[],
+  commands: readonly Command[],
   cli: CliEnvironment,
   terminal: Terminal,
   signal: AbortSignal,
@@ -30,17 +30,17 @@ export async function runCli(
   const settings = settingsWithoutCommand(words, cli);
   if (settings !== null) {
     return terminal.isInteractive
-      ? new Prompt({ ...terminal, cli, settings, verbs }).run()
-      : runScript(settings, verbs, cli, signal);
+      ? new Prompt({ ...terminal, cli, settings, commands }).run()
+      : runScript(settings, commands, cli, signal);
   }
   const connections = new Connections(cli);
-  const context = { cli, connections, verbs, signal, summary: SUMMARY };
+  const context = { cli, connections, commands, signal, summary: SUMMARY };
   return endedBy(await runCommand(words, context), connections);
 }
 
 /** Null: the arguments contain a command, or a mistake that `runCommand` explains better. */
 function settingsWithoutCommand(words: readonly string[], cli: CliEnvironment): Settings | null {
-  const program = addGlobalOptions(new Command())
+  const program = addGlobalOptions(new Parser())
     .helpOption(false)
     .helpCommand(false)
     .exitOverride()
@@ -60,7 +60,7 @@ function settingsWithoutCommand(words: readonly string[], cli: CliEnvironment): 
 /** Runs all lines. The exit code is that of the last line that did not end with 0. */
 async function runScript(
   settings: Settings,
-  verbs: readonly Verb[],
+  commands: readonly Command[],
   cli: CliEnvironment,
   signal: AbortSignal,
 ): Promise<ExitCode> {
@@ -69,7 +69,7 @@ async function runScript(
   let exit: ExitCode = ExitCode.ok;
   for (const line of text.split('\n')) {
     if (signal.aborted) return endedBy(ExitCode.interrupted, connections);
-    const ended = await runLine(line, { cli, settings, verbs, connections, signal });
+    const ended = await runLine(line, { cli, settings, commands, connections, signal });
     if (ended !== ExitCode.ok) exit = ended;
   }
   return endedBy(exit, connections);

@@ -1,6 +1,6 @@
-/** Runs one command: parses the arguments, runs the verb, and explains errors. */
+/** Runs one command: parses the arguments, runs the command, and explains errors. */
 import { isAnswerMissing } from '../../../core/api/errors.js';
-import { Command, CommanderError, Help } from 'commander';
+import { Command as Parser, CommanderError, Help } from 'commander';
 import { withoutSecrets } from '../../../core/text/safe-text.js';
 import { RelevoError } from '../index.js';
 import { printable } from './output/escapes.js';
@@ -11,13 +11,13 @@ import { refuseUnusedOptions } from './option-scopes.js';
 import { OutageWatch } from './cluster/outage-watch.js';
 import { addGlobalOptions, settingsOf, type Form } from './settings.js';
 import { mayHavePassword, quoted } from './prompt/shell-words.js';
-import { examplesOf, optional, verbNamed, type Verb } from './command.js';
+import { examplesOf, optional, findCommand, type Command } from './command.js';
 import type { CliEnvironment } from './environment.js';
 
 export interface CommandContext {
   readonly cli: CliEnvironment;
   readonly connections: Connections;
-  readonly verbs: readonly Verb[];
+  readonly commands: readonly Command[];
   /** Aborted at Ctrl+C. */
   readonly signal: AbortSignal;
   /** Shown in the help. */
@@ -58,7 +58,7 @@ export async function runCommand(
     result.exit = exit;
   });
   try {
-    await program.parseAsync([...helpOf(words, context.verbs)], { from: 'user' });
+    await program.parseAsync([...helpOf(words, context.commands)], { from: 'user' });
     return result.exit;
   } catch (error) {
     return reportError(error, words, context);
@@ -66,13 +66,13 @@ export async function runCommand(
 }
 
 /** One screen for a newcomer. `help all` has the rest. */
-function overview({ cli, verbs, summary }: CommandContext): string {
+function overview({ cli, commands, summary }: CommandContext): string {
   const wrap = (text: string): string => new Help().boxWrap(text, Math.min(cli.stdout.columns, 80));
   return [
     `Usage: ${cli.command} [options] [command]\n`,
     `${wrap(summary)}\n`,
-    `Examples:\n${examplesOf(verbs)}`,
-    `${wrap(`Commands: ${verbs.map(({ name }) => name).join(', ')}`)}\n`,
+    `Examples:\n${examplesOf(commands)}`,
+    `${wrap(`Commands: ${commands.map(({ name }) => name).join(', ')}`)}\n`,
     'Common options:',
     '  --endpoints HOST:PORT   the proxy, if it is on another host',
     '  --user NAME:PASSWORD    log in as this user',
@@ -82,20 +82,20 @@ function overview({ cli, verbs, summary }: CommandContext): string {
 }
 
 /** For `help` with an unknown command, commander would print the whole help and exit with 0. */
-function helpOf(words: readonly string[], verbs: readonly Verb[]): readonly string[] {
+function helpOf(words: readonly string[], commands: readonly Command[]): readonly string[] {
   const [first, name] = words;
   if (first !== 'help' || name === undefined || name === 'help') return words;
   if (name === 'all') return ['help'];
-  return verbNamed(verbs, name) === undefined ? [name] : words;
+  return findCommand(commands, name) === undefined ? [name] : words;
 }
 
 function buildProgram(
   words: readonly string[],
   context: CommandContext,
   ended: (exit: ExitCode) => void,
-): Command {
+): Parser {
   const { cli } = context;
-  const program = new Command('relevo')
+  const program = new Parser('relevo')
     .description(context.summary)
     .version(context.cli.version, '-V, --version')
     .configureHelp({ minWidthToWrap: HELP_COLUMNS_MIN })
@@ -109,7 +109,7 @@ function buildProgram(
     .showHelpAfterError('(see: help COMMAND)')
     .addHelpText('after', EXIT_CODES);
   addGlobalOptions(program, context.form);
-  for (const verb of context.verbs) addVerb(program, verb, context, ended);
+  for (const command of context.commands) addCommand(program, command, context, ended);
   return program;
 }
 
@@ -121,31 +121,31 @@ function withoutPasswords(error: string, words: readonly string[]): string {
   });
 }
 
-function addVerb(
-  program: Command,
-  verb: Verb,
+function addCommand(
+  program: Parser,
+  command: Command,
   context: CommandContext,
   ended: (exit: ExitCode) => void,
 ): void {
-  const command = program.command(`${verb.name} ${verb.usage}`.trim()).description(verb.summary);
-  command.showHelpAfterError(`(see: help ${verb.name})`);
-  if (verb.aliases !== undefined) command.aliases([...verb.aliases]);
-  verb.options?.(command);
+  const parser = program.command(`${command.name} ${command.usage}`.trim()).description(command.summary);
+  parser.showHelpAfterError(`(see: help ${command.name})`);
+  if (command.aliases !== undefined) parser.aliases([...command.aliases]);
+  command.options?.(parser);
   // Commander would keep only the last value: `del --prefix a --prefix b`.
-  for (const option of command.options.filter(({ required }) => required)) {
+  for (const option of parser.options.filter(({ required }) => required)) {
     const event = `option:${option.name()}`;
     let count = 0;
-    command.on(event, () => {
+    parser.on(event, () => {
       if (++count > 1) throw new UsageError(`--${option.name()} can be given only once`);
     });
   }
-  command.action(async (...received: unknown[]) => {
+  parser.action(async (...received: unknown[]) => {
     // Commander passes the arguments, then the options, then the command.
     const args = received.slice(0, -2) as (string | string[] | undefined)[];
-    const flags = command.optsWithGlobals<Record<string, unknown>>();
-    refuseUnusedOptions(flags, verb.name, optional(args, 0));
+    const flags = parser.optsWithGlobals<Record<string, unknown>>();
+    refuseUnusedOptions(flags, command.name, optional(args, 0));
     const settings = settingsOf(flags, context.cli);
-    const watch = new OutageWatch(settings, context.cli, verb.isBrief === true);
+    const watch = new OutageWatch(settings, context.cli, command.isBrief === true);
     const exit = await watch.run(context.signal, (signal) => {
       const invocation = new Invocation(
         settings,
@@ -154,7 +154,7 @@ function addVerb(
         signal,
         watch.connecting,
       );
-      return verb.run(invocation, args, flags);
+      return command.run(invocation, args, flags);
     });
     ended(exit);
   });
@@ -163,7 +163,7 @@ function addVerb(
 function reportError(
   error: unknown,
   words: readonly string[],
-  { cli, signal, verbs }: CommandContext,
+  { cli, signal, commands }: CommandContext,
 ): ExitCode {
   // Commander has already printed the error. Help and version also end here, with exit code 0.
   if (error instanceof CommanderError) return error.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
@@ -175,14 +175,14 @@ function reportError(
     cli.stderr.write(`relevo: ${printable(error.message)}\n`);
     if (error instanceof RelevoError) cli.stderr.write(adviceFor(error, words, cli.command));
     else if (error instanceof UsageError && !(error instanceof PreconditionFailed))
-      cli.stderr.write(`${hintFor(words, verbs)}\n`);
+      cli.stderr.write(`${hintFor(words, commands)}\n`);
   }
   return cancelled ? ExitCode.interrupted : exit;
 }
 
-function hintFor(words: readonly string[], verbs: readonly Verb[]): string {
-  const verb = words.find((word) => verbNamed(verbs, word) !== undefined);
-  return `(see: help ${verb ?? 'COMMAND'})`;
+function hintFor(words: readonly string[], commands: readonly Command[]): string {
+  const command = words.find((word) => findCommand(commands, word) !== undefined);
+  return `(see: help ${command ?? 'COMMAND'})`;
 }
 
 /** For an unknown outcome: prints the command that repeats this write, which then happens at most once. */

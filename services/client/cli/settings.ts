@@ -1,5 +1,5 @@
-/** The options that every verb has. Their order of priority: flags, environment, .env, defaults. */
-import { InvalidArgumentError, Option, type Command } from 'commander';
+/** The options that every command has. Their order of priority: flags, environment, .env, defaults. */
+import { InvalidArgumentError, Option, type Command as Parser } from 'commander';
 import { int64Of } from '../../../core/protobuf/index.js';
 import { loadClientConfig, type ClientConfig } from '../../../runtime/config/index.js';
 import { parseRequestId, type LeaseId } from '../index.js';
@@ -33,7 +33,7 @@ const CONFIG_FLAGS = {
   plaintext: '--plaintext',
 } as const;
 
-export function addGlobalOptions(command: Command, form: Form = 'table'): Command {
+export function addGlobalOptions(parser: Parser, form: Form = 'table'): Parser {
   const options = [
     new Option(
       '--endpoints <list>',
@@ -66,7 +66,7 @@ export function addGlobalOptions(command: Command, form: Form = 'table'): Comman
     new Option('--key64', 'keys and prefixes in the command are base64'),
     new Option('--value64', 'values in the command are base64'),
   ];
-  for (const option of options) command.addOption(option);
+  for (const option of options) parser.addOption(option);
   return command;
 }
 

@@ -1,5 +1,5 @@
 /** The program `relevo` of the npm package: the commands that need nothing but a connection to the cluster. */
-import { withRemoteVerbs } from '../cli/commands/remote.js';
+import { withRemoteCommands } from '../cli/commands/remote.js';
 import { runProgram } from '../cli/program.js';
 
-await runProgram(withRemoteVerbs([]));
+await runProgram(withRemoteCommands([]));

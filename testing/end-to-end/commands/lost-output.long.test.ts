@@ -16,7 +16,7 @@ import {
 import { basename, join } from 'node:path';
 import { lockDirectory, LOCK_FILES } from '../../../runtime/lifecycle/index.js';
 import { ExitCode } from '../../../services/client/cli/exit-code.js';
-import { VERBS } from '../../../services/client/cli/commands/index.js';
+import { COMMANDS } from '../../../services/client/cli/commands/index.js';
 import { needs } from '../../jest/needs.js';
 import { runRelevo } from '../service.js';
 import { sharedCluster, withCluster } from '../temporary.js';
@@ -95,7 +95,7 @@ needs('prlimit', spawnSync('prlimit', ['--version']).status === 0)('relevo', () 
     cpSync(model, folder, { recursive: true });
   });
 
-  test.each(VERBS.map(({ name }) => PRINTS[name] ?? `help ${name}`))(
+  test.each(COMMANDS.map(({ name }) => PRINTS[name] ?? `help ${name}`))(
     '%s fails if the disk has room for one byte of its output',
     async (line) => {
       writeFileSync(join(folder, 'out'), '');

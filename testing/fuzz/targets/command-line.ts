@@ -4,7 +4,7 @@ import { ExitCode, UsageError } from '../../../services/client/cli/exit-code.js'
 import { runCommand } from '../../../services/client/cli/run-command.js';
 import { quoted, splitWords } from '../../../services/client/cli/prompt/shell-words.js';
 import { TestWorld } from '../../../services/client/cli/testing/test-world.js';
-import { VERBS } from '../../../services/client/cli/commands/index.js';
+import { COMMANDS } from '../../../services/client/cli/commands/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { hostileText } from '../mutations/hostile.js';
 import { mutateText } from '../mutations/text.js';
@@ -32,7 +32,7 @@ const ELSEWHERE = [
   'transfer',
   'files',
 ];
-const HERE = VERBS.filter(({ name }) => !ELSEWHERE.includes(name));
+const HERE = COMMANDS.filter(({ name }) => !ELSEWHERE.includes(name));
 
 const LINES: readonly (readonly string[])[] = [
   ['set', 'a', '1'],
@@ -81,7 +81,7 @@ export const commandWords: Target = {
     const context = {
       cli: world,
       connections,
-      verbs: HERE,
+      commands: HERE,
       signal: ended.signal,
       summary: 'a test',
     };

@@ -1,4 +1,3 @@
-import type { Command } from 'commander';
 import { Auth, fromBytes, type Pair as KvPair } from '../../../../core/kv/index.js';
 import {
   RelevoError,
@@ -13,19 +12,19 @@ import { BackupStream, BackupWriter } from '../backup/backup-output.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { Progress } from '../output/progress.js';
-import { refuseExisting, required, type Verb } from '../command.js';
+import { refuseExisting, required, type Command } from '../command.js';
 
 /** The limit for the whole backup, whatever its size. `readAll` gives up earlier if no data arrives. */
 const TIMEOUT_MS = 3_600_000;
 const END_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
-export const backup: Verb = {
+export const backup: Command = {
   name: 'backup',
   usage: '<file>',
   summary: 'write all keys at one revision to a text file with checksums (- for standard output)',
   completes: 'none',
-  options(command: Command) {
-    command.option('--force', 'replace the file if it exists');
+  options(parser) {
+    parser.option('--force', 'replace the file if it exists');
   },
   async run(invocation, args, options) {
     const file = required(args, 0);

@@ -1,25 +1,24 @@
-import type { Command } from 'commander';
 import type { Compare, Data, Pair, TxnResult } from '../../index.js';
 import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { pairJson } from '../output/printer.js';
 import { wholeNumber } from '../settings.js';
-import { list, numberOption, required, VALUES_HELP, type Options, type Verb } from '../command.js';
+import { list, numberOption, required, VALUES_HELP, type Options, type Command } from '../command.js';
 import { reportWritten } from './written.js';
 
 const USAGE =
   'expected cas KEY OLD NEW, or cas KEY NEW --absent (if the key does not exist), or cas KEY NEW --rev N ' +
   '(if the key has not changed since revision N)';
 
-export const cas: Verb = {
+export const cas: Command = {
   name: 'cas',
   usage: '<key> <values...>',
   summary: 'write NEW only if the value is OLD: cas KEY OLD NEW; exit code 1 if it is not',
   completes: 'key',
   isBrief: true,
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('--absent', 'write only if the key does not exist: cas KEY NEW --absent')
       .option(
         '--rev <revision>',

@@ -1,4 +1,3 @@
-import type { Command } from 'commander';
 import type {
   Certificate,
   CertificateFolder,
@@ -8,20 +7,20 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { whileLocked } from '../files/locked-directory.js';
 import { wholeNumber } from '../settings.js';
-import { numberOption, required, type Options, type Verb } from '../command.js';
+import { numberOption, required, type Options, type Command } from '../command.js';
 
 const DAYS = 90;
 const RENEW_DAYS = 30;
 /** Ten years, because a new authority means new files for every process. */
 const AUTHORITY_DAYS = 3_650;
 
-export const certs: Verb = {
+export const certs: Command = {
   name: 'certs',
   usage: '<directory>',
   summary: 'create the authorities and certificates of a cluster, and renew those that expire soon',
   completes: 'none',
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('--nodes <list>', 'id=name@host,...; several hosts of a node: id=name@host1+host2')
       .option('--proxies <list>', 'name@host,...')
       .option('--clients <list>', 'name,...')
@@ -45,7 +44,7 @@ export const certs: Verb = {
     if (days < 1 || days > AUTHORITY_DAYS) {
       throw new UsageError(`--days ${days}: expected 1 to ${AUTHORITY_DAYS} days`);
     }
-    // Loaded here, because only this verb needs the library.
+    // Loaded here, because only this command needs the library.
     const { CertificateFolder, IncompleteFolder } =
       await import('../../../../runtime/tls/authority/index.js');
     const terms = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };

@@ -1,5 +1,4 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Command } from 'commander';
 import { healthText, isHalted, type ClusterView } from '../../../../runtime/rpc/admin/admin.js';
 import { connectionCauses } from '../../../../runtime/rpc/admin/connection-causes.js';
 import { explainFailover, explainTimeouts } from '../../../../runtime/rpc/admin/failover-text.js';
@@ -10,7 +9,7 @@ import type { Invocation } from '../invocation.js';
 import { quotaUsageOf } from '../cluster/quota-usage.js';
 import { ExitCode, exitCodeOf, exitCodeOfHealth } from '../exit-code.js';
 import { tableLines, type Printer } from '../output/printer.js';
-import type { Verb } from '../command.js';
+import type { Command } from '../command.js';
 
 const REDRAW_MS = 500;
 const CLEAR = '\x1b[H\x1b[J';
@@ -44,13 +43,13 @@ const ROLE_NAMES: Readonly<Record<number, string>> = {
   [NodeRole.NODE_ROLE_LEARNER]: 'learner',
 };
 
-export const cluster = clusterVerb();
+export const cluster = clusterCommand();
 
 /**
  * `withProcess` may correct what the cluster says of a node, by a caller that sees the process of the node. The cluster
  * sees only that a node does not answer.
  */
-export function clusterVerb(withProcess: (node: NodeView) => NodeView = (node) => node): Verb {
+export function clusterCommand(withProcess: (node: NodeView) => NodeView = (node) => node): Command {
   const statusOf = async (invocation: Invocation): Promise<ClusterView> => {
     const status = await withNames(invocation, await invocation.status());
     return { ...status, nodes: status.nodes.map(withProcess) };
@@ -63,8 +62,8 @@ export function clusterVerb(withProcess: (node: NodeView) => NodeView = (node) =
       'show the role, health, log and address of each node; exit code 0 if all are healthy, otherwise 5 to 7',
     example: ['cluster', 'show the nodes, and which one leads'],
     completes: 'none',
-    options(command: Command) {
-      command.option('-w, --watch', 'refresh the table until you press Ctrl+C');
+    options(parser) {
+      parser.option('-w, --watch', 'refresh the table until you press Ctrl+C');
     },
     async run(invocation, _args, options) {
       if (options['watch'] !== true) return show(invocation, await statusOf(invocation));

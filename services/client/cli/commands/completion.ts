@@ -1,10 +1,10 @@
-import { Command } from 'commander';
+import { Command as Parser } from 'commander';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { addGlobalOptions, FORMS } from '../settings.js';
-import { required, type Verb } from '../command.js';
+import { required, type Command } from '../command.js';
 
 /** Prints a completion script for the shell. The script asks `relevo` for the keys, so they are up to date. */
-export function completionOf(verbs: () => readonly Verb[]): Verb {
+export function completionOf(commands: () => readonly Command[]): Command {
   return {
     name: 'completion',
     usage: '<shell>',
@@ -12,9 +12,9 @@ export function completionOf(verbs: () => readonly Verb[]): Verb {
     completes: 'none',
     run({ print }, args) {
       const shell = required(args, 0);
-      if (shell === 'bash') print.line(bashScript(verbs()));
+      if (shell === 'bash') print.line(bashScript(commands()));
       else if (shell === 'zsh')
-        print.line(`autoload -Uz bashcompinit\nbashcompinit\n${bashScript(verbs())}`);
+        print.line(`autoload -Uz bashcompinit\nbashcompinit\n${bashScript(commands())}`);
       else throw new UsageError(`no completion for "${shell}"; expected bash or zsh`);
       return Promise.resolve(ExitCode.ok);
     },
@@ -22,17 +22,17 @@ export function completionOf(verbs: () => readonly Verb[]): Verb {
 }
 
 const OPTIONS = [
-  ...addGlobalOptions(new Command()).options.map(({ long }) => long),
+  ...addGlobalOptions(new Parser()).options.map(({ long }) => long),
   '--help',
   '--version',
 ].join(' ');
 
 /** zsh also understands this script, through bashcompinit. */
-function bashScript(verbs: readonly Verb[]): string {
-  const names = verbs.flatMap((verb) => [verb.name, ...(verb.aliases ?? [])]);
-  const withKeys = verbs
-    .filter((verb) => verb.completes === 'key')
-    .flatMap((verb) => [verb.name, ...(verb.aliases ?? [])]);
+function bashScript(commands: readonly Command[]): string {
+  const names = commands.flatMap((command) => [command.name, ...(command.aliases ?? [])]);
+  const withKeys = commands
+    .filter((command) => command.completes === 'key')
+    .flatMap((command) => [command.name, ...(command.aliases ?? [])]);
   return `_relevo() {
   local current="\${COMP_WORDS[COMP_CWORD]}" before="\${COMP_WORDS[COMP_CWORD-1]}"
   case "$before" in

@@ -1,20 +1,19 @@
-import type { Command } from 'commander';
 import type { KeySelector } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { optional, type Options, type Verb } from '../command.js';
+import { optional, type Options, type Command } from '../command.js';
 import { reportMissing } from './missing.js';
 import { reportWritten } from './written.js';
 
-export const del: Verb = {
+export const del: Command = {
   name: 'del',
   aliases: ['delete'],
   usage: '[key]',
   summary: 'delete a key, or all keys with a prefix; exit code 1 if there were none',
   completes: 'key',
   isBrief: true,
-  options(command: Command) {
-    command.option('--prefix <prefix>', 'delete all keys that start with this text');
+  options(parser) {
+    parser.option('--prefix <prefix>', 'delete all keys that start with this text');
   },
   async run(invocation, args, options) {
     const argument = optional(args, 0);

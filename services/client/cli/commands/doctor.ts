@@ -1,4 +1,3 @@
-import type { Command } from 'commander';
 import {
   endpointOf,
   endpointText,
@@ -25,20 +24,20 @@ import { bad, poor, skipped, well, type Finding } from '../doctor/finding.js';
 import { reachFindings, type Target } from '../doctor/reach.js';
 import { ExitCode, exitCodeOfHealth, UsageError } from '../exit-code.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
-import type { Options, Verb } from '../command.js';
+import type { Options, Command } from '../command.js';
 
 const ROLES: readonly HostRole[] = ['node', 'proxy', 'client'];
 const NODE_MAJOR_MIN = 20;
 const STATUS_MS_MAX = 3_000;
 
-export const doctor: Verb = {
+export const doctor: Command = {
   name: 'doctor',
   usage: '',
   summary:
     'check this host, its connections and the cluster for problems; exit codes as for cluster, or 1 for any other problem',
   completes: 'none',
-  options(command: Command) {
-    command.option(
+  options(parser) {
+    parser.option(
       '--as <role>',
       'the role of this host: node or proxy (checks the settings of that service), or client (checks RELEVO_ENDPOINTS); default: what its settings tell',
     );

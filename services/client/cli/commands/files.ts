@@ -4,9 +4,9 @@ import { leaderOf } from '../cluster/status-client.js';
 import { listDataFiles, type DataFile } from '../files/data-files.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { checkReadable } from '../inspect/data-directory.js';
-import { required, type Verb } from '../command.js';
+import { required, type Command } from '../command.js';
 
-export const files: Verb = {
+export const files: Command = {
   name: 'files',
   usage: '<node>',
   summary:

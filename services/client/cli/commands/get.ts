@@ -1,22 +1,21 @@
-import type { Command } from 'commander';
 import type { Pair } from '../../index.js';
 import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { pairJson } from '../output/printer.js';
 import { wholeNumber } from '../settings.js';
-import { numberOption, required, type Verb } from '../command.js';
+import { numberOption, required, type Command } from '../command.js';
 import { reportMissing } from './missing.js';
 
-export const get: Verb = {
+export const get: Command = {
   name: 'get',
   usage: '<key>',
   summary: 'read a value; exit code 1 if the key does not exist',
   example: ['get greeting', 'read it'],
   completes: 'key',
   isBrief: true,
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('--rev <revision>', 'read the value at this revision', wholeNumber)
       .option(
         '--min-rev <revision>',

@@ -1,23 +1,22 @@
-import type { Command } from 'commander';
 import type { Change, KeyHistory } from '../../index.js';
 import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { wholeNumber } from '../settings.js';
-import { numberOption, required, type Verb } from '../command.js';
+import { numberOption, required, type Command } from '../command.js';
 import { changeJson } from './watch.js';
 
 const CHANGES_SHOWN = 100;
 
-export const history: Verb = {
+export const history: Command = {
   name: 'history',
   usage: '<key>',
   summary: 'show what happened to a key, the newest change last; exit code 1 if nothing is known',
   example: ['history greeting', 'show all its values'],
   completes: 'key',
   isBrief: true,
-  options(command: Command) {
-    command.option(
+  options(parser) {
+    parser.option(
       '--limit <changes>',
       `show only the newest changes, at most this many (default: ${CHANGES_SHOWN})`,
       wholeNumber,

@@ -1,26 +1,26 @@
 /** The cases follow from the files in this folder, so a new command can't be forgotten. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import type { Verb } from '../command.js';
-import { VERBS } from './index.js';
+import type { Command } from '../command.js';
+import { COMMANDS } from './index.js';
 
 const FOLDER = fileURLToPath(new URL('.', import.meta.url));
 const FILES = readdirSync(FOLDER).filter((file) => !file.endsWith('.test.ts'));
 
-const isVerb = (value: unknown): value is Verb =>
+const isCommand = (value: unknown): value is Command =>
   typeof value === 'object' && value !== null && 'usage' in value && 'run' in value;
 
 test('every command in this folder is listed in remote.ts or index.ts', async () => {
   const modules = await Promise.all(FILES.map((file) => import(FOLDER + file) as Promise<object>));
-  const found = modules.flatMap((module) => Object.values(module).filter(isVerb));
+  const found = modules.flatMap((module) => Object.values(module).filter(isCommand));
   // `completion` is made from the list itself.
   const names = [...found.map(({ name }) => name), 'completion'];
-  expect(VERBS.map(({ name }) => name).sort()).toEqual(names.sort());
+  expect(COMMANDS.map(({ name }) => name).sort()).toEqual(names.sort());
 });
 
 test('the table in docs/getting-started.md has every command', () => {
   const page = readFileSync(`${FOLDER}../../../../docs/getting-started.md`, 'utf8');
   const firstCells = (page.match(/^\|[^|]*/gm) ?? []).join('');
-  const missing = VERBS.filter(({ name }) => !new RegExp(`\`${name}[ \`]`).test(firstCells));
+  const missing = COMMANDS.filter(({ name }) => !new RegExp(`\`${name}[ \`]`).test(firstCells));
   expect(missing.map(({ name }) => name)).toEqual([]);
 });

@@ -4,8 +4,8 @@ import { doctor } from './doctor.js';
 import { files } from './files.js';
 import { inspect } from './inspect.js';
 import { recover } from './recover.js';
-import { withRemoteVerbs } from './remote.js';
+import { withRemoteCommands } from './remote.js';
 import { restore } from './restore.js';
 import { rolling } from './rolling.js';
 
-export const VERBS = withRemoteVerbs([restore, recover, files, inspect, rolling, doctor, certs]);
+export const COMMANDS = withRemoteCommands([restore, recover, files, inspect, rolling, doctor, certs]);

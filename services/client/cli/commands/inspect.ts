@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { Option, type Command } from 'commander';
+import { Option } from 'commander';
 import { escapeControl, escapeLines } from '../../../../core/text/safe-text.js';
 import {
   compare,
@@ -29,7 +29,7 @@ import { followLog } from '../inspect/follow-log.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { tableLines, type Printer } from '../output/printer.js';
 import { wholeNumber } from '../settings.js';
-import { list, numberOption, type Options, type Verb } from '../command.js';
+import { list, numberOption, type Options, type Command } from '../command.js';
 
 const ENTRIES_SHOWN = 10;
 const ATTEMPTS_MAX = 5;
@@ -39,14 +39,14 @@ const WHY: Readonly<Record<Exclude<Standing, 'committed'>, string>> = {
   unconfirmed: 'the entry may not be synced to disk, so a crash could lose it',
 };
 
-export const inspect: Verb = {
+export const inspect: Command = {
   name: 'inspect',
   usage: '[directories...]',
   summary:
     'show the log of a data directory (default: DATA_DIR), or compare nodes; exit code 1 if one is damaged or they differ',
   completes: 'none',
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('-f, --follow', 'show new log entries as they are written, until you press Ctrl+C')
       .addOption(
         new Option('--cluster', 'compare the keys of all nodes; works from any host').conflicts([

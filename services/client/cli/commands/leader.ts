@@ -1,8 +1,8 @@
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
 import { ExitCode } from '../exit-code.js';
-import type { Verb } from '../command.js';
+import type { Command } from '../command.js';
 
-export const leader: Verb = {
+export const leader: Command = {
   name: 'leader',
   usage: '',
   summary: 'show the name, address and term of the node that leads; exit code 7 if there is none',

@@ -5,7 +5,7 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
 import { leaseId, seconds } from '../settings.js';
 import { leaseOption, type Options } from '../command.js';
-import { verbOf, type Actions } from './subcommands.js';
+import { withSubcommands, type Actions } from './subcommands.js';
 import { reportWritten } from './written.js';
 
 type Action = (invocation: Invocation, word: string, options: Options) => Promise<ExitCode>;
@@ -18,7 +18,7 @@ const ACTIONS: Actions<Action> = {
   list: ['', listAll],
 };
 
-export const lease = verbOf(
+export const lease = withSubcommands(
   'lease',
   'keys that are deleted together, unless a client keeps their lease alive',
   ACTIONS,

@@ -1,6 +1,5 @@
 /** `lock` and `elect`, like those of etcdctl. They hold their key until Ctrl+C, or while a program runs. */
 import { once } from 'node:events';
-import type { Command } from 'commander';
 import type { LockOptions, Ownership } from '../../index.js';
 import { shown } from '../output/bytes.js';
 import { printableLine } from '../output/escapes.js';
@@ -9,17 +8,17 @@ import type { Invocation } from '../invocation.js';
 import { Job } from '../lock/job.js';
 import { pairJson } from '../output/printer.js';
 import { seconds } from '../settings.js';
-import { list, numberOption, optional, required, type Options, type Verb } from '../command.js';
+import { list, numberOption, optional, required, type Options, type Command } from '../command.js';
 
 const TTL_HELP = 'if this program dies, the next one wins after this time (default: 10s)';
 
-export const lock: Verb = {
+export const lock: Command = {
   name: 'lock',
   usage: '<name> [program...]',
   summary: 'wait for a lock, and hold it while a program runs, or until you press Ctrl+C',
   completes: 'none',
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('--ttl <time>', TTL_HELP, seconds)
       .option('--try', 'do not wait; exit code 1 if somebody else holds the lock')
       .addHelpText(
@@ -50,14 +49,14 @@ that it writes to must refuse a lower revision than it has seen.`,
   },
 };
 
-export const elect: Verb = {
+export const elect: Command = {
   name: 'elect',
   usage: '<name> [value]',
   summary:
     'campaign with a value, and lead until you press Ctrl+C; without a value, show each leader',
   completes: 'none',
-  options(command: Command) {
-    command.option('--ttl <time>', TTL_HELP, seconds);
+  options(parser) {
+    parser.option('--ttl <time>', TTL_HELP, seconds);
   },
   async run(call, args, options) {
     const [name, value] = [nameOf(required(args, 0)), optional(args, 1)];

@@ -1,4 +1,4 @@
-import { Option, type Command } from 'commander';
+import { Option } from 'commander';
 import type { Pair, RangeOptions } from '../../index.js';
 import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
@@ -7,11 +7,11 @@ import { pages } from '../pages.js';
 import { bytesJson } from '../../library/results.js';
 import { PAIR_HEAD, pairJson, pairRow } from '../output/printer.js';
 import { wholeNumber } from '../settings.js';
-import { numberOption, optional, type Options, type Verb } from '../command.js';
+import { numberOption, optional, type Options, type Command } from '../command.js';
 
 const LINE_FEED = new Uint8Array([0x0a]);
 
-export const ls: Verb = {
+export const ls: Command = {
   name: 'ls',
   aliases: ['list'],
   usage: '[prefix]',
@@ -19,8 +19,8 @@ export const ls: Verb = {
   example: ['ls', 'list all keys'],
   completes: 'key',
   isBrief: true,
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('--limit <count>', 'show at most this many keys', wholeNumber)
       .option('--keys', 'show only the keys')
       .addOption(new Option('--count', 'show only the number of keys').conflicts('limit'))

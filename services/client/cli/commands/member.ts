@@ -11,7 +11,7 @@ import { joinInstructions, newMember } from '../cluster/new-member.js';
 import { duration } from '../settings.js';
 import { leaderOf, StatusUnavailable } from '../cluster/status-client.js';
 import { numberOption } from '../command.js';
-import { verbOf, type Actions } from './subcommands.js';
+import { withSubcommands, type Actions } from './subcommands.js';
 
 const WAIT_MS_MAX = 600_000;
 const LOOK_MS = 200;
@@ -55,7 +55,7 @@ const ACTIONS: Actions<Action> = {
   ],
 };
 
-export const member = verbOf(
+export const member = withSubcommands(
   'member',
   'show or change the members',
   ACTIONS,

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import process from 'node:process';
-import { InvalidArgumentError, type Command } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import { RelevoError } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
@@ -8,7 +8,7 @@ import { Display, type Verdict } from '../probe/display.js';
 import { Probe, type Summary } from '../probe/run.js';
 import { libraryStore, type ProbeStore } from '../probe/store.js';
 import { seconds, wholeNumber } from '../settings.js';
-import { numberOption, type Options, type Verb } from '../command.js';
+import { numberOption, type Options, type Command } from '../command.js';
 
 const WRITES_PER_SECOND = 20;
 const WRITES_PER_SECOND_MAX = 1_000;
@@ -35,14 +35,14 @@ Exit codes, also after Ctrl+C:
   1  a write failed, was lost, or was applied twice
   4  the cluster did not answer at the end, so the last writes are not checked`;
 
-export const probe: Verb = {
+export const probe: Command = {
   name: 'probe',
   usage: '',
   summary:
     'write continuously, and show what a failover does: the leader, each pause, and writes that fail, are lost, or are applied twice',
   completes: 'none',
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('--seconds <number>', 'stop after this time (default: at Ctrl+C)', seconds)
       .option('--rate <number>', 'writes per second, at most', rate, WRITES_PER_SECOND)
       .option('--prefix <text>', 'the keys begin with this text', 'probe/')

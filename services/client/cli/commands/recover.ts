@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { Command } from 'commander';
 import { clusterNameOf } from '../../../../core/session/cluster-id.js';
 import { restoredHead, tableLines } from '../../../../core/kv/index.js';
 import { restoreDirectory } from '../../../../core/storage/index.js';
@@ -18,16 +17,16 @@ import { checkReadable } from '../inspect/data-directory.js';
 import { whileLocked } from '../files/locked-directory.js';
 import { Progress } from '../output/progress.js';
 import { survivorIn, type Survivor } from '../backup/survivor.js';
-import { optional, refuseExisting, required, type Verb } from '../command.js';
+import { optional, refuseExisting, required, type Command } from '../command.js';
 
-export const recover: Verb = {
+export const recover: Command = {
   name: 'recover',
   usage: '<directory> [file]',
   summary:
     'if a majority of the nodes is lost: show the data of a surviving node, make a new cluster from it, or write a backup',
   completes: 'none',
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('--new-cluster', 'turn this node into a new cluster with one member')
       .option('--force', 'replace the file if it exists');
   },

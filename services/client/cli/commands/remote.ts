@@ -1,5 +1,5 @@
 /** The commands that need nothing but a connection to the cluster, in the order of the help. */
-import type { Verb } from '../command.js';
+import type { Command } from '../command.js';
 import { backup } from './backup.js';
 import { cas } from './cas.js';
 import { cluster } from './cluster.js';
@@ -19,8 +19,8 @@ import { auth, role, user } from './users.js';
 import { watch } from './watch.js';
 
 /** `others` are shown after them. */
-export function withRemoteVerbs(others: readonly Verb[]): readonly Verb[] {
-  const verbs: readonly Verb[] = [
+export function withRemoteCommands(others: readonly Command[]): readonly Command[] {
+  const commands: readonly Command[] = [
     set,
     get,
     del,
@@ -41,7 +41,7 @@ export function withRemoteVerbs(others: readonly Verb[]): readonly Verb[] {
     role,
     backup,
     ...others,
-    completionOf(() => verbs),
+    completionOf(() => commands),
   ];
-  return verbs;
+  return commands;
 }

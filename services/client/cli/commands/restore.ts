@@ -1,7 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Command } from 'commander';
 import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/index.js';
 import { LOCK_FILES } from '../../../../runtime/lifecycle/index.js';
 import type { BackupTables } from '../../../../core/kv/index.js';
@@ -15,9 +14,9 @@ import type { Invocation } from '../invocation.js';
 import { whileLocked } from '../files/locked-directory.js';
 import { Progress } from '../output/progress.js';
 import { argvOf } from '../settings.js';
-import { optional, required, type Options, type Verb } from '../command.js';
+import { optional, required, type Options, type Command } from '../command.js';
 
-/** The settings of a node that determine its directory, by the names of this verb's options. */
+/** The settings of a node that determine its directory, by the names of this command's options. */
 const NODE_FLAGS = {
   nodes: '--nodes',
   clusterName: '--cluster-name',
@@ -26,14 +25,14 @@ const NODE_FLAGS = {
   dataDir: '--data-dir',
 } as const;
 
-export const restore: Verb = {
+export const restore: Command = {
   name: 'restore',
   usage: '<file> [directory]',
   summary:
     'create the data directory of a node for a new cluster, from a backup, a data file of a node, or a snapshot of etcd',
   completes: 'none',
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('--node-id <id>', 'id of the node (NODE_ID)')
       .option('--nodes <list>', 'nodes of the new cluster (NODES)')
       .option('--cluster-name <name>', 'name of the new cluster (CLUSTER_NAME)')

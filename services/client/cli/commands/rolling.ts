@@ -1,6 +1,5 @@
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Command } from 'commander';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { healthText } from '../../../../runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
@@ -8,7 +7,7 @@ import { AdminUnknown, leaderOf } from '../cluster/status-client.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { duration, wholeNumber } from '../settings.js';
 import { problemAmong, problemOfNewcomer } from '../cluster/compatibility.js';
-import { numberOption, type Verb } from '../command.js';
+import { numberOption, type Command } from '../command.js';
 
 const BACK_MS_MAX = 120_000;
 /** In entries. The next node waits until no node is further behind than this. */
@@ -19,14 +18,14 @@ const NOTICED_MS_MAX = 3_000;
 
 const LEADER = NodeRole.NODE_ROLE_LEADER;
 
-export const rolling: Verb = {
+export const rolling: Command = {
   name: 'rolling',
   usage: '',
   summary:
     'run a command for one node at a time, followers first, so that no request fails; for an upgrade, use the relevo command of the new release',
   completes: 'none',
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .requiredOption(
         '--run <command>',
         'shell command for each node, with {name}, {id} and {host}: ssh {host} sudo systemctl restart relevo-node',

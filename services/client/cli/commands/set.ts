@@ -1,10 +1,9 @@
-import type { Command } from 'commander';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { leaseId, seconds } from '../settings.js';
-import { leaseOption, numberOption, required, VALUES_HELP, type Verb } from '../command.js';
+import { leaseOption, numberOption, required, VALUES_HELP, type Command } from '../command.js';
 import { reportWritten } from './written.js';
 
-export const set: Verb = {
+export const set: Command = {
   name: 'set',
   aliases: ['put'],
   usage: '<key> <value>',
@@ -12,8 +11,8 @@ export const set: Verb = {
   example: ['set greeting hello', 'write a key'],
   completes: 'key',
   isBrief: true,
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('--ttl <time>', 'delete the key after this time, such as 30s or 5m', seconds)
       .option('--lease <id>', 'delete the key when this lease ends (see: lease)', leaseId)
       .addHelpText('after', VALUES_HELP);

@@ -1,8 +1,8 @@
 /** Commands whose first argument is an action, such as `user add NAME`. */
-import type { Command } from 'commander';
+import type { Command as Parser } from 'commander';
 import type { Invocation } from '../invocation.js';
 import { UsageError, type ExitCode } from '../exit-code.js';
-import { list, required, type Options, type Verb } from '../command.js';
+import { list, required, type Options, type Command } from '../command.js';
 
 /** What the user has typed after the action. */
 export interface Words {
@@ -16,16 +16,16 @@ export type Actions<Run> = Readonly<Record<string, readonly [usage: string, run:
 
 interface More {
   readonly help: string;
-  readonly options?: (command: Command) => unknown;
+  readonly options?: (parser: Parser) => unknown;
 }
 
-export function verbOf<Run>(
+export function withSubcommands<Run>(
   name: string,
   what: string,
   actions: Actions<Run>,
   carryOut: (run: Run, given: Words) => Promise<ExitCode>,
   { help, options }: More,
-): Verb {
+): Command {
   const all = Object.entries(actions)
     .map(([action, [usage]]) => `${action} ${usage}`.trim())
     .join(', ');
@@ -34,9 +34,9 @@ export function verbOf<Run>(
     usage: '<action> [args...]',
     summary: `${what}: ${all}`,
     completes: 'none',
-    options(command) {
-      options?.(command);
-      command.addHelpText('after', help);
+    options(parser) {
+      options?.(parser);
+      parser.addHelpText('after', help);
     },
     run(invocation, args, given) {
       const action = required(args, 0);

@@ -1,9 +1,9 @@
 import type { ClusterResponse } from '../../../../proto/generated/relevo/v1/admin.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { optional, type Verb } from '../command.js';
+import { optional, type Command } from '../command.js';
 
-export const transfer: Verb = {
+export const transfer: Command = {
   name: 'transfer',
   usage: '[name]',
   summary:

@@ -4,7 +4,7 @@ import { shown } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Options } from '../command.js';
-import { verbOf, type Actions, type Words } from './subcommands.js';
+import { withSubcommands, type Actions, type Words } from './subcommands.js';
 
 type Action = (auth: Auth, given: Words, write: WriteOptions) => Promise<unknown>;
 
@@ -74,18 +74,18 @@ const ROLE: Actions<Action> = {
   ],
 };
 
-export const auth = verbOf('auth', 'show or change whether requests need a login', AUTH, carryOut, {
+export const auth = withSubcommands('auth', 'show or change whether requests need a login', AUTH, carryOut, {
   help: `
 auth enable SECRET      adds the user root with this password, and from then on every request needs a user
 relevo --user root:SECRET ...   sends a command as this user (or set RELEVO_USER)
 A password that is only - is read from standard input.`,
 });
 
-export const user = verbOf('user', 'show or change the users', USER, carryOut, {
+export const user = withSubcommands('user', 'show or change the users', USER, carryOut, {
   help: '\nA user without a password cannot log in with one, and cannot get one later. A password that is only - is read from standard input.',
 });
 
-export const role = verbOf(
+export const role = withSubcommands(
   'role',
   'show or change the roles, which give users access to keys',
   ROLE,

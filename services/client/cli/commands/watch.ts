@@ -1,4 +1,3 @@
-import type { Command } from 'commander';
 import type { Change } from '../../index.js';
 import { bytesJson } from '../../library/results.js';
 import { shown } from '../output/bytes.js';
@@ -6,15 +5,15 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { pairJson } from '../output/printer.js';
 import { wholeNumber } from '../settings.js';
-import { numberOption, optional, type Verb } from '../command.js';
+import { numberOption, optional, type Command } from '../command.js';
 
-export const watch: Verb = {
+export const watch: Command = {
   name: 'watch',
   usage: '[prefix]',
   summary: 'show every change until you press Ctrl+C; it continues after a failover',
   completes: 'key',
-  options(command: Command) {
-    command
+  options(parser) {
+    parser
       .option('--from <revision>', 'begin with the changes of an earlier revision', wholeNumber)
       .option('--count <changes>', 'stop after this number of changes', wholeNumber);
   },

@@ -1,4 +1,4 @@
-/** Reports a write that was done; all verbs that write use this. */
+/** Reports a write that was done; all commands that write use this. */
 import type { Written } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 

@@ -3,13 +3,13 @@ import { Completer } from './complete.js';
 import { Connections } from '../connections.js';
 import { settingsFor } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
-import { VERBS } from '../commands/index.js';
-import type { Verb } from '../command.js';
+import { COMMANDS } from '../commands/index.js';
+import type { Command } from '../command.js';
 
 let world: TestWorld;
 let completer: Completer;
 
-const START: Verb = {
+const START: Command = {
   name: 'start',
   usage: '<NAME>',
   summary: 'start a node',
@@ -21,7 +21,7 @@ const START: Verb = {
 beforeEach(async () => {
   world = new TestWorld();
   completer = new Completer(
-    [...VERBS, START],
+    [...COMMANDS, START],
     new Connections(world),
     settingsFor(['127.0.0.1:1'], world),
   );
@@ -43,9 +43,9 @@ describe('completion at the prompt', () => {
 
   test.each(['get', 'set', 'put', 'del', 'cas', 'ls', 'history', 'watch'])(
     'offers keys after %s',
-    async (verb) => {
-      expect(await offered(`${verb} ap`)).toEqual(['apple', 'apricot']);
-      expect(await offered(`${verb} b`)).toEqual(['banana ']);
+    async (command) => {
+      expect(await offered(`${command} ap`)).toEqual(['apple', 'apricot']);
+      expect(await offered(`${command} b`)).toEqual(['banana ']);
     },
   );
 
@@ -106,7 +106,7 @@ describe('completion at the prompt', () => {
     expect(await offered('files ')).toEqual(['leader', 'ada']);
   });
 
-  test("offers flags, the verb's own too, and their values", async () => {
+  test("offers flags, the command's own too, and their values", async () => {
     expect(await offered('get --m')).toEqual(['--min-rev ']);
     expect(await offered('ls --k')).toEqual(['--key', '--key64', '--keys']);
     expect(await offered('set --m')).toEqual([]);

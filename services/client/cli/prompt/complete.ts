@@ -1,11 +1,11 @@
 /** What the prompt offers when the user presses Tab. */
-import { Command, type Option } from 'commander';
+import { Command as Parser, type Option } from 'commander';
 import { printableLine } from '../output/escapes.js';
 import { leaderOf } from '../cluster/status-client.js';
 import type { Connections } from '../connections.js';
 import { addGlobalOptions, type Settings } from '../settings.js';
 import { quoted } from './shell-words.js';
-import { verbNamed, type Verb } from '../command.js';
+import { findCommand, type Command } from '../command.js';
 
 const KEYS_MAX = 50;
 /** After a longer wait, Tab would seem not to work. */
@@ -15,12 +15,12 @@ const ANSWER_MS_MAX = 500;
 export type Completion = [candidates: string[], part: string];
 
 export class Completer {
-  readonly #verbs: readonly Verb[];
+  readonly #commands: readonly Command[];
   readonly #connections: Connections;
   readonly #settings: Settings;
 
-  constructor(verbs: readonly Verb[], connections: Connections, settings: Settings) {
-    this.#verbs = verbs;
+  constructor(commands: readonly Command[], connections: Connections, settings: Settings) {
+    this.#commands = commands;
     this.#connections = connections;
     this.#settings = { ...settings, timeoutMs: ANSWER_MS_MAX };
   }
@@ -38,36 +38,36 @@ export class Completer {
   /** `before`: the words that are complete. */
   async #candidates(before: readonly string[], part: string): Promise<readonly string[]> {
     const given = before[0] === 'relevo' ? before.slice(1) : before;
-    const { verbs, rest } = this.#reading(given);
-    const [name, ...others] = verbs;
-    const verb = verbNamed(this.#verbs, name);
-    const options = optionsOf(verb);
+    const { commands, rest } = this.#reading(given);
+    const [name, ...others] = commands;
+    const command = findCommand(this.#commands, name);
+    const options = optionsOf(command);
     if (rest !== null) return rest.argChoices ?? (await this.#valuesOf(rest, part));
     if (part.startsWith('-')) return [...options.flatMap(({ long }) => long ?? []), '--help'];
-    const names = this.#verbs.map((each) => each.name);
+    const names = this.#commands.map((each) => each.name);
     if (name === undefined) return [...names, 'help', 'exit'];
     if (others.length > 0) return [];
     if (name === 'help') return names;
-    if (verb?.completes === 'node') return verb.nodes?.() ?? (await this.#nodes());
-    return verb?.completes === 'key' ? this.#keys(part) : [];
+    if (command?.completes === 'node') return command.nodes?.() ?? (await this.#nodes());
+    return command?.completes === 'key' ? this.#keys(part) : [];
   }
 
-  /** The verb and its arguments; `rest`: the option whose value is being typed. */
-  #reading(words: readonly string[]): { verbs: readonly string[]; rest: Option | null } {
-    const verbs: string[] = [];
+  /** The command and its arguments; `rest`: the option whose value is being typed. */
+  #reading(words: readonly string[]): { commands: readonly string[]; rest: Option | null } {
+    const commands: string[] = [];
     let rest: Option | null = null;
     for (const word of words) {
       if (rest !== null) {
         rest = null;
       } else if (word.startsWith('-')) {
-        const options = optionsOf(verbNamed(this.#verbs, verbs[0]));
+        const options = optionsOf(findCommand(this.#commands, commands[0]));
         const option = options.find(({ long, short }) => long === word || short === word);
         rest = option?.required === true ? option : null;
       } else {
-        verbs.push(word);
+        commands.push(word);
       }
     }
-    return { verbs, rest };
+    return { commands, rest };
   }
 
   async #valuesOf({ long }: Option, part: string): Promise<readonly string[]> {
@@ -97,8 +97,8 @@ export class Completer {
   }
 }
 
-function optionsOf(verb: Verb | undefined): readonly Option[] {
-  const command = addGlobalOptions(new Command());
-  verb?.options?.(command);
-  return command.options;
+function optionsOf(command: Command | undefined): readonly Option[] {
+  const parser = addGlobalOptions(new Parser());
+  command?.options?.(parser);
+  return parser.options;
 }

@@ -8,8 +8,8 @@ import { settingsFor } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
 import { readHistory } from './history.js';
 import { ExitCode } from '../exit-code.js';
-import { VERBS } from '../commands/index.js';
-import type { Verb } from '../command.js';
+import { COMMANDS } from '../commands/index.js';
+import type { Command } from '../command.js';
 
 const ENTER = '\r';
 const CTRL_C = '\x03';
@@ -24,7 +24,7 @@ class Desk {
   readonly #input = new PassThrough();
   #screen = '';
 
-  constructor(folder: string, more: readonly Verb[] = []) {
+  constructor(folder: string, more: readonly Command[] = []) {
     this.world.isTerminal = true;
     this.world.environment = { NO_COLOR: '1' };
     const output = new PassThrough();
@@ -54,7 +54,7 @@ class Desk {
     this.prompt = new Prompt({
       cli: world,
       settings: settingsFor(['127.0.0.1:1'], world),
-      verbs: [...VERBS, ...more],
+      commands: [...COMMANDS, ...more],
       historyFile: join(folder, 'history'),
       input: this.#input,
       output,
@@ -148,8 +148,8 @@ describe('the prompt', () => {
     await desk.ended;
   });
 
-  test('takes verbs that are handed in, and survives one that breaks', async () => {
-    const broken: Verb = {
+  test('takes commands that are handed in, and survives one that breaks', async () => {
+    const broken: Command = {
       name: 'kill',
       usage: '<node>',
       summary: 'end a node',

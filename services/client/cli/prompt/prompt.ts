@@ -8,7 +8,7 @@ import { readHistory, saveHistory } from './history.js';
 import { Printer, rendered } from '../output/printer.js';
 import { runLine } from './run-line.js';
 import type { Settings } from '../settings.js';
-import type { Verb } from '../command.js';
+import type { Command } from '../command.js';
 import type { CliEnvironment } from '../environment.js';
 
 const STATUS_MS_MAX = 300;
@@ -17,7 +17,7 @@ const HISTORY_LINES = 1_000;
 export interface PromptOptions {
   readonly cli: CliEnvironment;
   readonly settings: Settings;
-  readonly verbs: readonly Verb[];
+  readonly commands: readonly Command[];
   readonly historyFile: string;
   readonly input: NodeJS.ReadableStream;
   readonly output: NodeJS.WritableStream;
@@ -36,10 +36,10 @@ export class Prompt {
   #wake: (() => void) | null = null;
 
   constructor(options: PromptOptions) {
-    const { cli, verbs, settings } = options;
+    const { cli, commands, settings } = options;
     this.#options = options;
     this.#connections = new Connections(cli);
-    this.#completer = new Completer(verbs, this.#connections, settings);
+    this.#completer = new Completer(commands, this.#connections, settings);
     this.#print = new Printer('table', cli);
   }
 
@@ -153,9 +153,9 @@ export class Prompt {
       return;
     }
     this.#running = new AbortController();
-    const { cli, settings, verbs } = this.#options;
+    const { cli, settings, commands } = this.#options;
     const { signal } = this.#running;
-    await runLine(text, { cli, settings, verbs, connections: this.#connections, signal });
+    await runLine(text, { cli, settings, commands, connections: this.#connections, signal });
     this.#running = null;
   }
 }

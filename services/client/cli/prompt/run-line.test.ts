@@ -4,7 +4,7 @@ import { Connections } from '../connections.js';
 import { runLine } from './run-line.js';
 import { settingsFor } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
-import { VERBS } from '../commands/index.js';
+import { COMMANDS } from '../commands/index.js';
 
 test('a line uses the endpoints and the certificate of the prompt, unless it names others', async () => {
   const asked: [readonly string[], ConnectOptions][] = [];
@@ -17,7 +17,7 @@ test('a line uses the endpoints and the certificate of the prompt, unless it nam
   const settings = settingsFor(['127.0.0.1:7'], world, '/etc/relevo/tls');
   const connections = new Connections(world);
   const { signal } = new AbortController();
-  const context = { cli: world, settings, verbs: VERBS, connections, signal };
+  const context = { cli: world, settings, commands: COMMANDS, connections, signal };
   await runLine('get a', context);
   await runLine('get a', context);
   await runLine('get a --tls-dir /etc/other', context);

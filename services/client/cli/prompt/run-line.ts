@@ -6,12 +6,12 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { runCommand, type CommandContext } from '../run-command.js';
 import type { Settings } from '../settings.js';
 import { splitWords } from './shell-words.js';
-import { examplesOf, type Verb } from '../command.js';
+import { examplesOf, type Command } from '../command.js';
 import type { CliEnvironment } from '../environment.js';
 
 export interface LineContext extends Pick<
   CommandContext,
-  'cli' | 'connections' | 'verbs' | 'signal'
+  'cli' | 'connections' | 'commands' | 'signal'
 > {
   /** The defaults for the options of the line. */
   readonly settings: Settings;
@@ -22,7 +22,7 @@ const SUMMARY =
   'To leave, type exit or press Ctrl+D.';
 
 export async function runLine(line: string, context: LineContext): Promise<ExitCode> {
-  const { settings, verbs, connections, signal } = context;
+  const { settings, commands, connections, signal } = context;
   const cli = worldOfLine(context.cli, settings);
   try {
     const words = splitWords(line);
@@ -31,13 +31,13 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
     // A line pasted from a shell works too.
     const own = first === 'relevo' ? words.slice(1) : words;
     if (own.length === 1 && own[0] === 'help') {
-      cli.stdout.write(firstSteps(verbs));
+      cli.stdout.write(firstSteps(commands));
       return ExitCode.ok;
     }
     return await runCommand(own, {
       cli,
       connections,
-      verbs,
+      commands,
       signal,
       summary: SUMMARY,
       form: settings.form,
@@ -56,9 +56,9 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
 }
 
 /** Examples for the first hour. `help all` shows everything. */
-function firstSteps(verbs: readonly Verb[]): string {
+function firstSteps(commands: readonly Command[]): string {
   return (
-    `Type one of these lines, and press Enter:\n${examplesOf(verbs)}` +
+    `Type one of these lines, and press Enter:\n${examplesOf(commands)}` +
     'help all shows all commands and options, and help COMMAND explains one. To leave, type exit.\n'
   );
 }

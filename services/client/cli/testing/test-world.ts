@@ -1,7 +1,7 @@
 /** The `CliEnvironment` for tests: a node in memory, and outputs that the test can read. */
 import { Relevo } from '../../index.js';
 import { runCli, type Terminal } from '../run-cli.js';
-import { VERBS } from '../commands/index.js';
+import { COMMANDS } from '../commands/index.js';
 import type { Failover } from '../../../../proto/generated/relevo/v1/status.js';
 import { evaluateHealth, type ReportedNode } from '../../../../runtime/rpc/admin/admin.js';
 import type {
@@ -14,7 +14,7 @@ import type {
 import { PROGRAM } from '../../../../core/session/versions.js';
 import type { ExitCode } from '../exit-code.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
-import type { Verb } from '../command.js';
+import type { Command } from '../command.js';
 import type { Output, CliEnvironment } from '../environment.js';
 import { MemoryNode } from './memory-node.js';
 
@@ -45,7 +45,7 @@ export class TestWorld implements CliEnvironment {
   folder = '/nowhere';
   input: Uint8Array = new Uint8Array(0);
   isTerminal = false;
-  verbs: readonly Verb[] = VERBS;
+  commands: readonly Command[] = COMMANDS;
   columns = 80;
   cluster: HeardCluster | null = null;
   /** The result of a leadership transfer to the node with this id. */
@@ -102,7 +102,7 @@ export class TestWorld implements CliEnvironment {
   }
 
   async runUntil(signal: AbortSignal, ...words: string[]): Promise<Ran> {
-    return this.catching(() => runCli(words, this.verbs, this, NO_TERMINAL, signal));
+    return this.catching(() => runCli(words, this.commands, this, NO_TERMINAL, signal));
   }
 
   /** Returns the output that is written during `work`. */

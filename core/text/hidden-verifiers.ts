@@ -1,13 +1,16 @@
-/** Keeps the hashes of passwords out of what a node shows of its log and its snapshots. */
+/**
+ * Hides password hashes ("verifiers") when the text of a log or a snapshot is displayed, so that a reader cannot use them
+ * to guess passwords offline.
+ */
 
-/** The quotes within keys, values and names are escaped, so this matches only the member itself. */
-const MEMBER = /(?<!\\)("verifier":")([^"\n]{1,60})/g;
-/** How much text before a piece `withoutVerifiers` needs, because the piece may begin within a hash. */
+/** The quotes within keys, values and names are escaped, so this matches only the JSON field itself. */
+const VERIFIER_FIELD = /(?<!\\)("verifier":")([^"\n]{1,60})/g;
+/** An excerpt of a file may begin inside a hash. Pass this many preceding characters to `withoutVerifiers` with it. */
 export const VERIFIER_CONTEXT_LENGTH = 80;
 
 /** Replaces the hashes by asterisks. The length stays the same. */
 export function withoutVerifiers(text: string): string {
-  return text.replace(MEMBER, (_, name: string, verifier: string) => {
+  return text.replace(VERIFIER_FIELD, (_, name: string, verifier: string) => {
     return name + '*'.repeat(verifier.length);
   });
 }

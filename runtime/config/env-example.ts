@@ -1,4 +1,5 @@
 /** Generates .env.example and the text of --help from the tables of settings (R11). */
+import wrapAnsi from 'wrap-ansi';
 import type { Setting, SettingTable } from './setting.js';
 import {
   CLIENT_SETTINGS,
@@ -163,14 +164,5 @@ function without(table: SettingTable, others: Settings): Settings {
 }
 
 function wrapped(text: string, indent: string, width = WIDTH): string {
-  const lines: string[] = [];
-  let line = indent;
-  for (const word of text.split(' ')) {
-    if (line.length + word.length > width && line.trim() !== indent.trim()) {
-      lines.push(line.trimEnd());
-      line = indent;
-    }
-    line += `${word} `;
-  }
-  return [...lines, line.trimEnd()].join('\n');
+  return wrapAnsi(text, width - indent.length).replace(/^/gm, indent);
 }

@@ -1,43 +1,32 @@
-/** Suggests a known name for a misspelt one. */
+/** Suggests a known name for a misspelt one, for the "did you mean" hints of the settings and of the client library. */
+import leven from 'leven';
 
-/** The maximum number of typing errors: one for every LETTERS_A_SLIP letters, and never more than SLIPS_MAX. */
-const SLIPS_MAX = 3;
-const LETTERS_A_SLIP = 4;
+/** A word may have one typo for every four letters, and three at most. With more, a suggestion would be a wild guess. */
+const LETTERS_PER_TYPO = 4;
+const TYPOS_MAX = 3;
 
-/** Returns the most similar name of `known`; null if none is similar enough. */
+/** Returns the name in `known` that is most similar to `word`, or null if none is similar enough. */
 export function nearest(word: string, known: readonly string[]): string | null {
-  const most = Math.min(SLIPS_MAX, Math.floor(word.length / LETTERS_A_SLIP));
-  let found: string | null = null;
-  let least = most + 1;
-  for (const each of known) {
+  let best: string | null = null;
+  let fewestTypos = Math.min(TYPOS_MAX, Math.floor(word.length / LETTERS_PER_TYPO)) + 1;
+  for (const name of known) {
     // The difference in length is a lower bound for the distance. This skips very long words quickly.
-    if (Math.abs(word.length - each.length) >= least) continue;
-    const slips = slipsBetween(word, each);
-    if (slips >= least) continue;
-    least = slips;
-    found = each;
+    if (Math.abs(word.length - name.length) >= fewestTypos) continue;
+    const typos = countTypos(word, name);
+    if (typos >= fewestTypos) continue;
+    fewestTypos = typos;
+    best = name;
   }
-  return found;
+  return best;
 }
 
-/** The edit distance: letters to delete, insert, replace, or swap with their neighbour (Damerau, 1964). */
-function slipsBetween(one: string, other: string): number {
-  let before: number[] = [];
-  let above = Array.from({ length: other.length + 1 }, (_, at) => at);
-  for (let row = 1; row <= one.length; row += 1) {
-    const here = [row];
-    for (let at = 1; at <= other.length; at += 1) {
-      const same = one[row - 1] === other[at - 1];
-      const isSwapped = one[row - 1] === other[at - 2] && one[row - 2] === other[at - 1];
-      here[at] = Math.min(
-        (above[at] ?? 0) + 1,
-        (here[at - 1] ?? 0) + 1,
-        (above[at - 1] ?? 0) + (same ? 0 : 1),
-        isSwapped ? (before[at - 2] ?? Infinity) + 1 : Infinity,
-      );
-    }
-    before = above;
-    above = here;
+/** The Levenshtein distance, except that one swap of neighbouring letters (PROT for PORT) counts as one typo, not two. */
+function countTypos(word: string, name: string): number {
+  let typos = leven(word, name);
+  for (let at = 1; at < word.length; at += 1) {
+    const swapped =
+      word.slice(0, at - 1) + word.charAt(at) + word.charAt(at - 1) + word.slice(at + 1);
+    typos = Math.min(typos, 1 + leven(swapped, name));
   }
-  return above[other.length] ?? 0;
+  return typos;
 }

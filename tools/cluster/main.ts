@@ -20,7 +20,7 @@ import { parseStartOptions, type StartOptions } from './options.js';
 import { promptCommands } from './prompt-commands.js';
 import { smoke } from './smoke/smoke.js';
 import { smokeLines } from './smoke/smoke-report.js';
-import { wrapped } from './wrap.js';
+import { wrapLines } from './wrap.js';
 import { onSignals } from '../../runtime/lifecycle/signals.js';
 
 // npm runs this in the package's folder, but paths are relative to the user's folder.
@@ -33,7 +33,7 @@ const say = (text: string): void => {
 
 const sayAll = (lines: readonly string[]): void => {
   const columns = process.stdout.isTTY ? process.stdout.columns || Infinity : Infinity;
-  for (const line of lines.flatMap((each) => wrapped(each, columns))) say(line);
+  for (const line of lines.flatMap((each) => wrapLines(each, columns))) say(line);
 };
 
 process.exit(await main());

@@ -17,7 +17,7 @@ import { comeBack, describeComeback } from './comeback.js';
 import { describeEnd, endNode, type How } from './failover.js';
 import { addMember, promote, removeMember } from './members.js';
 import type { ProcessState } from './process.js';
-import { wrapped } from './wrap.js';
+import { wrapLines } from './wrap.js';
 
 /** When to show a note while a command waits. Even a failover from a paused leader is usually faster. */
 const NOTE_MS = 2_500;
@@ -195,7 +195,7 @@ async function noted<Result>(
 }
 
 function print({ print: printer, cli }: Invocation, text: string): void {
-  const lines = printer.decorated ? wrapped(text, cli.stdout.columns) : text.split('\n');
+  const lines = printer.decorated ? wrapLines(text, cli.stdout.columns) : text.split('\n');
   for (const line of lines) printer.line(line);
 }
 

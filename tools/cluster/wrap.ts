@@ -1,27 +1,16 @@
-/** Wraps lines that are too long for the terminal. */
+/** Wraps the messages of `npm start` to the width of the terminal. */
+import wrapAnsi from 'wrap-ansi';
 
-const PART = ' · ';
+const INDENT = '  ';
 
-/** Breaks lines between parts (` · `) if possible, else between words. Further lines are indented. */
-export function wrapped(text: string, columns: number): readonly string[] {
+/** Returns the lines of `text`. A line that does not fit is broken between words, and its continuation is indented. */
+export function wrapLines(text: string, columns: number): readonly string[] {
   return text.split('\n').flatMap((line) => {
-    const lines = filled(line, PART, columns, '  ');
-    return lines.flatMap((each) => filled(each, ' ', columns, '    '));
+    if (line.length < columns) return [line];
+    const margin = line.slice(0, line.length - line.trimStart().length);
+    // The last column stays free, because some terminals add an empty line after a full one.
+    const width = columns - 1 - margin.length - INDENT.length;
+    const rows = wrapAnsi(line, width).split('\n');
+    return rows.map((row, index) => margin + (index === 0 ? '' : INDENT) + row);
   });
-}
-
-function filled(text: string, separator: string, columns: number, indent: string): string[] {
-  if (text.length < columns) return [text];
-  const lines: string[] = [];
-  let line: string | null = null;
-  for (const piece of text.split(separator)) {
-    const longer: string = line === null ? piece : line + separator + piece;
-    if (line === null || longer.length < columns) {
-      line = longer;
-    } else {
-      lines.push(line);
-      line = indent + piece;
-    }
-  }
-  return line === null ? lines : [...lines, line];
 }

@@ -3,6 +3,7 @@
  * is the same string in both forms.
  */
 import type { ByteString } from '../types.js';
+import { escapeControl } from '../../text/safe-text.js';
 
 /** String.fromCharCode gets the codes as arguments, and the number of arguments is limited. */
 const CODES_AT_ONCE = 8192;
@@ -82,14 +83,8 @@ export function shownKey(key: ByteString): string {
 
 /** Text from outside for use in messages: in quotes, and without control characters that a terminal would execute. */
 export function shownText(text: string): string {
-  return cut(JSON.stringify(text.slice(0, 100)).replace(BEYOND_JSON, escaped));
+  return cut(escapeControl(JSON.stringify(text.slice(0, 100))));
 }
-
-/** Control characters that JSON does not escape: DEL and C1. */
-const BEYOND_JSON = /[\x7f-\x9f]/g;
-
-const escaped = (character: string): string =>
-  `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
 const cut = (shown: string): string => (shown.length <= 80 ? shown : `${shown.slice(0, 80)}...`);
 

@@ -19,6 +19,7 @@ import {
 import { encodeRequest, OK, readStatus } from './headers.js';
 import { encodeFields, HeaderDecoder, type Field } from './hpack.js';
 import { Stream, type CallStatus, type StreamListener } from './stream.js';
+import { escapeControl } from '../../../core/text/safe-text.js';
 
 export interface ClientOptions {
   /** Default: a plaintext connection. */
@@ -186,7 +187,7 @@ export class ClientConnection extends Connection {
     if (type === FrameType.settings) this.removed();
     if (type !== FrameType.goAway) return;
     const code = content.readUInt32BE(4);
-    const text = content.toString('utf8', 8).replace(/\p{Cc}/gu, ' ');
+    const text = escapeControl(content.toString('utf8', 8));
     const details = `the server closes the connection${text === '' ? '' : `: ${text}`}`;
     const known = statusOf(code);
     const why =

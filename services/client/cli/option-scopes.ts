@@ -24,7 +24,8 @@ export function refuseUnusedOptions(options: Options, command = '', action = '')
   for (const { flag, of = command, usedBy } of OPTION_SCOPES) {
     const name = flag.slice(2).replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
     if (of !== command || options[name] === undefined) continue;
-    if (usedBy.split(', ').some((each) => each === command || each === `${command} ${action}`)) continue;
+    if (usedBy.split(', ').some((each) => each === command || each === `${command} ${action}`))
+      continue;
     throw new UsageError(`${flag} has no effect here; it is an option of: ${usedBy}`);
   }
 }

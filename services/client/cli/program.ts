@@ -1,6 +1,6 @@
 /** The program `relevo`, with the given commands. */
 import process from 'node:process';
-import { printable } from './output/escapes.js';
+import { printable } from '../../../core/text/safe-text.js';
 import { ExitCode, exitCodeOf } from './exit-code.js';
 import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';

@@ -1,9 +1,8 @@
 /** Runs one command: parses the arguments, runs the command, and explains errors. */
 import { isAnswerMissing } from '../../../core/api/errors.js';
 import { Command as Parser, CommanderError, Help } from 'commander';
-import { withoutSecrets } from '../../../core/text/safe-text.js';
+import { withoutSecrets, printable } from '../../../core/text/safe-text.js';
 import { RelevoError } from '../index.js';
-import { printable } from './output/escapes.js';
 import { Invocation } from './invocation.js';
 import type { Connections } from './connections.js';
 import { ExitCode, exitCodeOf, Interrupted, PreconditionFailed, UsageError } from './exit-code.js';
@@ -127,7 +126,9 @@ function addCommand(
   context: CommandContext,
   ended: (exit: ExitCode) => void,
 ): void {
-  const parser = program.command(`${command.name} ${command.usage}`.trim()).description(command.summary);
+  const parser = program
+    .command(`${command.name} ${command.usage}`.trim())
+    .description(command.summary);
   parser.showHelpAfterError(`(see: help ${command.name})`);
   if (command.aliases !== undefined) parser.aliases([...command.aliases]);
   command.options?.(parser);

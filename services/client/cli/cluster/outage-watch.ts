@@ -11,7 +11,7 @@ import { streamEnd } from '../../../../runtime/rpc/transport/channel.js';
 import { probeCause } from '../../../../runtime/rpc/transport/port-probe.js';
 import { RelevoError } from '../../index.js';
 import type { CliEnvironment } from '../environment.js';
-import { printable } from '../output/escapes.js';
+import { printable } from '../../../../core/text/safe-text.js';
 import { ExitCode, Interrupted } from '../exit-code.js';
 import type { Settings } from '../settings.js';
 import { StatusUnavailable } from './status-client.js';

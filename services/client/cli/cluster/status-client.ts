@@ -26,7 +26,7 @@ import type {
 } from '../../../../proto/generated/relevo/v1/admin.js';
 import { isOfCluster } from '../../../../core/session/cluster-id.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { printable } from '../output/escapes.js';
+import { printable } from '../../../../core/text/safe-text.js';
 
 /** Another cluster answered than the expected one. No other request was sent to it. */
 export class WrongCluster extends Error {

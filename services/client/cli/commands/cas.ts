@@ -4,7 +4,14 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { pairJson } from '../output/printer.js';
 import { wholeNumber } from '../settings.js';
-import { list, numberOption, required, VALUES_HELP, type Options, type Command } from '../command.js';
+import {
+  list,
+  numberOption,
+  required,
+  VALUES_HELP,
+  type Options,
+  type Command,
+} from '../command.js';
 import { reportWritten } from './written.js';
 
 const USAGE =

@@ -49,7 +49,9 @@ export const cluster = clusterCommand();
  * `withProcess` may correct what the cluster says of a node, by a caller that sees the process of the node. The cluster
  * sees only that a node does not answer.
  */
-export function clusterCommand(withProcess: (node: NodeView) => NodeView = (node) => node): Command {
+export function clusterCommand(
+  withProcess: (node: NodeView) => NodeView = (node) => node,
+): Command {
   const statusOf = async (invocation: Invocation): Promise<ClusterView> => {
     const status = await withNames(invocation, await invocation.status());
     return { ...status, nodes: status.nodes.map(withProcess) };

@@ -1,4 +1,4 @@
-import { printableLine } from '../output/escapes.js';
+import { printableLine } from '../../../../core/text/safe-text.js';
 import type { Invocation } from '../invocation.js';
 import { leaderOf } from '../cluster/status-client.js';
 import { listDataFiles, type DataFile } from '../files/data-files.js';

@@ -8,4 +8,12 @@ import { withRemoteCommands } from './remote.js';
 import { restore } from './restore.js';
 import { rolling } from './rolling.js';
 
-export const COMMANDS = withRemoteCommands([restore, recover, files, inspect, rolling, doctor, certs]);
+export const COMMANDS = withRemoteCommands([
+  restore,
+  recover,
+  files,
+  inspect,
+  rolling,
+  doctor,
+  certs,
+]);

@@ -74,12 +74,18 @@ const ROLE: Actions<Action> = {
   ],
 };
 
-export const auth = withSubcommands('auth', 'show or change whether requests need a login', AUTH, carryOut, {
-  help: `
+export const auth = withSubcommands(
+  'auth',
+  'show or change whether requests need a login',
+  AUTH,
+  carryOut,
+  {
+    help: `
 auth enable SECRET      adds the user root with this password, and from then on every request needs a user
 relevo --user root:SECRET ...   sends a command as this user (or set RELEVO_USER)
 A password that is only - is read from standard input.`,
-});
+  },
+);
 
 export const user = withSubcommands('user', 'show or change the users', USER, carryOut, {
   help: '\nA user without a password cannot log in with one, and cannot get one later. A password that is only - is read from standard input.',

@@ -1,7 +1,7 @@
 /** Log entries in words for people. */
 import { CommandMalformed, describeCommand, decodeCommand } from '../../../../core/kv/index.js';
 import { bodyOf } from '../../../../core/storage/index.js';
-import { printableLine } from '../output/escapes.js';
+import { printableLine } from '../../../../core/text/safe-text.js';
 
 const UNREADABLE = 'an entry that this release cannot read';
 

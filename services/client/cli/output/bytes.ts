@@ -1,5 +1,5 @@
 /** Converts keys and values between the text of the command line and the bytes of the store. */
-import { hexEscape, NAMED_ESCAPES, printableLine } from './escapes.js';
+import { printableLine } from '../../../../core/text/safe-text.js';
 import { UsageError } from '../exit-code.js';
 import { textOf } from '../../library/results.js';
 
@@ -21,16 +21,11 @@ export function argumentBytes(argument: string, isBase64: boolean): Uint8Array {
  */
 export function shown(bytes: Uint8Array): string {
   const text = textOf(bytes);
-  if (text === null) return escapeBytes(bytes);
-  return printableLine(text.replaceAll('\\', '\\\\'));
-}
-
-function escapeBytes(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => {
-    const character = String.fromCharCode(byte);
-    if (byte < 0x20 || byte >= 0x7f) return NAMED_ESCAPES[character] ?? hexEscape(byte);
-    return NAMED_ESCAPES[character] ?? character;
-  }).join('');
+  const escaped = (text ?? Buffer.from(bytes).toString('latin1')).replaceAll('\\', '\\\\');
+  if (text !== null) return printableLine(escaped);
+  return printableLine(
+    escaped.replace(/[\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`),
+  );
 }
 
 /** The smallest key after `key`. */

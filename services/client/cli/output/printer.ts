@@ -1,10 +1,9 @@
 /** Writes answers in the requested format. Only `bytes` lets a control character of another source through. */
 import { randomUUID } from 'node:crypto';
 import Table from 'cli-table3';
-import { escapeLines } from '../../../../core/text/safe-text.js';
+import { escapeLines, printable, printableLine } from '../../../../core/text/safe-text.js';
 import type { Pair } from '../../index.js';
 import { shown } from './bytes.js';
-import { printable, printableLine } from './escapes.js';
 import type { Form } from '../settings.js';
 import type { Output, CliEnvironment } from '../environment.js';
 import { bytesJson } from '../../library/results.js';

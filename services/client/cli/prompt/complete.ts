@@ -1,6 +1,6 @@
 /** What the prompt offers when the user presses Tab. */
 import { Command as Parser, type Option } from 'commander';
-import { printableLine } from '../output/escapes.js';
+import { printableLine } from '../../../../core/text/safe-text.js';
 import { leaderOf } from '../cluster/status-client.js';
 import type { Connections } from '../connections.js';
 import { addGlobalOptions, type Settings } from '../settings.js';

@@ -1,7 +1,7 @@
 /** Runs one line of the prompt, or of a script on standard input. */
 import { isDeepStrictEqual } from 'node:util';
 import { profileOf } from '../../library/security.js';
-import { printable } from '../output/escapes.js';
+import { printable } from '../../../../core/text/safe-text.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { runCommand, type CommandContext } from '../run-command.js';
 import type { Settings } from '../settings.js';

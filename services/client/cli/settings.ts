@@ -67,7 +67,7 @@ export function addGlobalOptions(parser: Parser, form: Form = 'table'): Parser {
     new Option('--value64', 'values in the command are base64'),
   ];
   for (const option of options) parser.addOption(option);
-  return command;
+  return parser;
 }
 
 /** Throws a ConfigError that names all mistakes. */

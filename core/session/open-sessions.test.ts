@@ -74,7 +74,7 @@ test('a client that connects again and again still has what it left open', () =>
   expect(admitted).toHaveLength(most);
   const refusal = all.refusal(new SessionOwner('10.0.0.1'), open(1), MAX, 0);
   expect(refusal).toMatch(
-    /clients at 10.0.0.1 have 200 sessions open.*MAX_SESSIONS_PER_CONNECTION/,
+    /clients at 10.0.0.1 have 200 sessions open.*their share of MAX_SESSIONS/,
   );
   expect(connections(1, '10.0.0.2')).toEqual([true]);
   expect(connections(1, '10.0.0.1', 300_001)).toEqual([true]);

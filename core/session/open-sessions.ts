@@ -71,12 +71,12 @@ export class OpenSessions {
     const sessions = this.#byAddress.get(address) ?? new Map<number, OpenSession>();
     forget(sessions, now);
     if (owner.sessions >= max) {
-      return `this connection has opened MAX_SESSIONS_PER_CONNECTION ${max} sessions; close those that are not needed any more.`;
+      return `this connection has opened ${max} sessions, its share of MAX_SESSIONS; close those that are not needed any more.`;
     }
     if (sessions.size >= max * CONNECTIONS_OF_ADDRESS) {
       return (
-        `clients at ${address} have ${sessions.size} sessions open, ${CONNECTIONS_OF_ADDRESS} times ` +
-        `MAX_SESSIONS_PER_CONNECTION; close those that are not needed any more.`
+        `clients at ${address} have ${sessions.size} sessions open, their share of ` +
+        `MAX_SESSIONS; close those that are not needed any more.`
       );
     }
     this.#byAddress.set(address, sessions);

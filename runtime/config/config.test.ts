@@ -233,12 +233,12 @@ describe('contradictions', () => {
 
 test('sizes and booleans can be written in several ways', () => {
   const config = node(['--reflection', '--max-request-bytes', '1KiB', '--snapshot-bytes=1.5MiB'], {
-    ALLOW_FORCED_ELECTION: 'yes',
+    FAST_HTTP2: 'no',
     HISTORY_BYTES: '1gib',
   });
   expect(config).toMatchObject({
     reflection: true,
-    allowForcedElection: true,
+    fastHttp2: false,
     requestBytesMax: 1024,
     snapshotBytes: 1_572_864,
     historyBytes: 2 ** 30,

@@ -45,7 +45,9 @@ describe.each([
 });
 
 test('an experimental flag is the flag that it became', () => {
-  expect(adviceForFlag('--experimental-snapshot-catchup-entries')).toContain('TRAILING_ENTRIES');
+  expect(adviceForFlag('--experimental-snapshot-catchup-entries')).toContain(
+    'a tenth of SNAPSHOT_ENTRIES',
+  );
 });
 
 test('the advice names only settings that exist', () => {

@@ -36,7 +36,7 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
   row('heartbeat-interval', 'set `HEARTBEAT`, with a unit'),
   row('election-timeout', 'set `ELECTION_TIMEOUT`, with a unit'),
   row('snapshot-count', 'set `SNAPSHOT_ENTRIES`'),
-  row('snapshot-catchup-entries', 'set `TRAILING_ENTRIES`'),
+  row('snapshot-catchup-entries', 'the log keeps a tenth of `SNAPSHOT_ENTRIES`'),
   row('quota-backend-bytes', 'set `MAX_DATA_BYTES`'),
   row('max-request-bytes', 'set `MAX_REQUEST_BYTES`'),
   row('max-txn-ops', 'set `MAX_TXN_OPS`'),

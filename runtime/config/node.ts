@@ -11,6 +11,7 @@ import {
   ownEntry,
   publicHostText,
 } from './host/own-entry.js';
+import { deriveNodeLimits, type NodeLimits } from './limits.js';
 import {
   clusterIdOf,
   DEFAULT_PORT,
@@ -49,7 +50,7 @@ const WELL_KNOWN_NAMES: ReadonlyMap<number, string> = new Map([
 type NodeValues = ValuesOf<typeof NODE_SETTINGS>;
 
 /** The settings (settings/node.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
-export interface NodeConfig extends Omit<NodeValues, keyof Derived>, Derived {
+export interface NodeConfig extends Omit<NodeValues, keyof Derived>, Derived, NodeLimits {
   readonly name: string;
   /** `id=host:port`, sorted by id. */
   readonly nodeList: string;
@@ -141,6 +142,7 @@ function nodeConfig(
   return {
     ...values,
     ...derived,
+    ...deriveNodeLimits(values),
     name,
     nodeList,
     clusterId: clusterIdOf(clusterName, nodes),

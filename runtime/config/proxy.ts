@@ -6,6 +6,7 @@ import { clientProfile, plaintextProblem, type Profile } from '../tls/index.js';
 import { withFolderCluster } from './sources/folder-cluster.js';
 import { freeze } from './freeze.js';
 import { thisMachine, type Machine } from './host/machine.js';
+import { deriveConnectionLimits, type ConnectionLimits } from './limits.js';
 import { nodeListText } from './nodes.js';
 import { publicHostText } from './host/own-entry.js';
 import { endpointText } from './parsers.js';
@@ -23,7 +24,8 @@ type ProxyValues = ValuesOf<typeof PROXY_SETTINGS>;
 type BackendValues = ValuesOf<typeof BACKEND_SETTINGS>;
 
 /** The settings (settings/proxy.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
-export interface ProxyConfig extends Omit<ProxyValues, 'dashboard' | keyof BackendValues> {
+export interface ProxyConfig
+  extends Omit<ProxyValues, 'dashboard' | keyof BackendValues>, ConnectionLimits {
   /** Watches that allow it get larger responses in fragments. */
   readonly fragmentBytesMax: number;
   readonly name: string;
@@ -96,6 +98,7 @@ export function loadProxyConfig(
     sources.given(PROXY_SETTINGS.requestBytesMax.name) === undefined;
   return freeze({
     ...(own as Omit<ProxyValues, keyof BackendValues>),
+    ...deriveConnectionLimits(values.sessionsMax),
     requestBytesMax: leavesLimitToEtcd ? REQUEST_BYTES_CEILING : values.requestBytesMax,
     fragmentBytesMax: values.requestBytesMax + GRPC_OVERHEAD_BYTES,
     name: values.name ?? `proxy-${values.port}`,

@@ -39,7 +39,6 @@ const SETTINGS = {
   SESSION_TIMEOUT: '5s',
   /** Low enough that one address could take all of them in that time, if only its connections were limited. */
   MAX_SESSIONS: '2500',
-  MAX_SESSIONS_PER_CONNECTION: '10',
 };
 /**
  * How much more memory a process may hold at the end than at the start, MiB, and how long it has to get there. A heap

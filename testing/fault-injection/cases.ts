@@ -61,7 +61,7 @@ const NEMESIS: Omit<Row, 'about'> = {
   nodes: 5,
   proxies: TWO_PROXIES,
   // Frequent snapshots and a short log, so that nodes which were away need a snapshot transfer.
-  settings: { SNAPSHOT_ENTRIES: '4000', TRAILING_ENTRIES: '500', QUIET_SNAPSHOT: '2s' },
+  settings: { SNAPSHOT_ENTRIES: '4000', QUIET_SNAPSHOT: '2s' },
   needs: ['disk'],
   clients: ['relevo', 'etcd-api', 'relevo', 'etcd-api'],
   mix: EVERYTHING,

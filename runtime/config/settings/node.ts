@@ -102,15 +102,17 @@ export const NODE_SETTINGS = {
     default: '100000',
     reason:
       'The cluster takes a snapshot after this many log entries, or after half as many entries ' +
-      'as there are keys (at most 2 million) if that is more. Then it removes old log entries. This keeps restarts ' +
-      'short. With many thousand writes a second, it waits for up to 20 s of them.',
+      'as there are keys (at most 2 million) if that is more. Under heavy load it collects up to ' +
+      '20 s of writes first. Snapshots keep restarts short. The log keeps a tenth of this number ' +
+      'of older entries, so that a follower that is a little behind needs no snapshot.',
     parser: parsers.integer(10, MANY),
   }),
   snapshotBytes: setting('SNAPSHOT_BYTES', {
     default: '64MiB',
     reason:
       'The cluster also takes a snapshot after this many bytes of log entries, or after half ' +
-      'the size of the last snapshot if that is more.',
+      'the size of the last snapshot if that is more. This size also limits the older entries ' +
+      'that the log keeps.',
     parser: parsers.byteCount(4 * KIB, 1024 * GIB),
   }),
   quietSnapshotMs: setting('QUIET_SNAPSHOT', {
@@ -119,20 +121,6 @@ export const NODE_SETTINGS = {
       'The cluster also takes a snapshot after this time without a write, if the data has ' +
       'changed. Then the data files show the current data.',
     parser: parsers.duration(10, 86_400_000),
-  }),
-  trailingEntries: setting('TRAILING_ENTRIES', {
-    unit: 'number of entries',
-    default: '10000',
-    reason:
-      'How many log entries before a snapshot are kept. With them, a node that is a little ' +
-      'behind can catch up without a snapshot.',
-    parser: parsers.integer(0, MANY),
-  }),
-  trailingBytes: setting('TRAILING_BYTES', {
-    default: '64MiB',
-    reason:
-      'The maximum size of these log entries. It limits their disk space if values are large.',
-    parser: parsers.byteCount(0, 1024 * GIB),
   }),
   historyRevisions: setting('HISTORY_REVISIONS', {
     unit: 'number of revisions',
@@ -172,27 +160,6 @@ export const NODE_SETTINGS = {
       'Clients then log in again by themselves. Set it equally on all nodes.',
     parser: parsers.duration(1_000, 86_400_000),
   }),
-  sessionsMax: setting('MAX_SESSIONS', {
-    unit: 'number of sessions',
-    default: '100000',
-    reason:
-      'The maximum number of open sessions in the cluster. Every node has all sessions in ' +
-      'memory. At the limit, new sessions are rejected until others end.',
-    parser: parsers.integer(1, 10_000_000),
-  }),
-  waitingReadsMax: setting('MAX_WAITING_READS', {
-    unit: 'number of reads',
-    default: '100000',
-    reason:
-      'The maximum number of reads that wait on this node, for the leader or for a future ' +
-      'revision. More reads are rejected.',
-    parser: parsers.integer(1, 10_000_000),
-  }),
-  waitingReadBytesMax: setting('MAX_WAITING_READ_BYTES', {
-    default: '64MiB',
-    reason: 'The maximum size of the requests of these reads.',
-    parser: parsers.byteCount(64 * KIB, 16 * GIB),
-  }),
   txnOperationsMax: setting('MAX_TXN_OPS', {
     unit: 'number of operations',
     default: '128',
@@ -209,12 +176,5 @@ export const NODE_SETTINGS = {
       'A file for the audit log: who changed users, members or the leader, who deleted data, and ' +
       'who was refused, one JSON object in each line. It has keys, but never values.',
     parser: parsers.path,
-  }),
-  allowForcedElection: setting('ALLOW_FORCED_ELECTION', {
-    default: 'false',
-    reason:
-      'Allows an operator to start an election on this node by hand. It is meant for lessons ' +
-      'and tests.',
-    parser: parsers.truth,
   }),
 } as const;

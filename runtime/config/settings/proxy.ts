@@ -3,7 +3,7 @@ import * as parsers from '../parsers.js';
 import { derived, setting } from '../setting.js';
 import { BACKEND_SETTINGS } from './backend.js';
 import { CLUSTER_SETTINGS, SERVICE_SETTINGS } from './shared.js';
-import { GIB, KIB, MANY } from './units.js';
+import { MANY } from './units.js';
 
 export const PROXY_SETTINGS = {
   name: derived('PROXY_NAME', {
@@ -95,19 +95,6 @@ export const PROXY_SETTINGS = {
       'How long a request waits in the proxy for a leader. An election usually takes two ' +
       'seconds, and ten seconds in a bad case.',
     parser: parsers.duration(10),
-  }),
-  queueRequestsMax: setting('QUEUE_REQUESTS', {
-    unit: 'number of requests',
-    default: '100000',
-    reason:
-      'The maximum number of requests that wait for a leader. More requests fail at once, and ' +
-      'are not carried out.',
-    parser: parsers.integer(1, 10_000_000),
-  }),
-  queueBytesMax: setting('QUEUE_BYTES', {
-    default: '64MiB',
-    reason: 'The maximum size of these requests. It limits memory during an election.',
-    parser: parsers.byteCount(64 * KIB, 16 * GIB),
   }),
   progressEveryMs: setting('WATCH_PROGRESS_INTERVAL', {
     default: '10m',

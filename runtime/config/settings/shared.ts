@@ -63,27 +63,28 @@ export const SERVICE_SETTINGS = {
       'them. At the limit, a new connection replaces an idle one of the address that has the most.',
     parser: parsers.integer(1, 1_000_000),
   }),
-  requestsPerConnection: setting('REQUESTS_PER_CONNECTION', {
+  queueRequestsMax: setting('QUEUE_REQUESTS', {
     unit: 'number of requests',
-    default: '8192',
+    default: '100000',
     reason:
-      'The maximum number of unanswered requests of one client. The client library keeps ' +
-      'further requests until others are answered.',
-    parser: parsers.integer(1, 1_000_000),
+      'The maximum number of waiting requests. In a proxy, requests wait during an election. In a ' +
+      'node, reads wait for the leader or for a future revision. Further requests fail at once, ' +
+      'and have no effect.',
+    parser: parsers.integer(1, 10_000_000),
   }),
-  bytesPerConnection: setting('BYTES_PER_CONNECTION', {
-    default: '16MiB',
-    reason: 'The maximum size of these requests. It limits the memory that one client can use.',
-    parser: parsers.byteCount(64 * KIB, GIB),
+  queueBytesMax: setting('QUEUE_BYTES', {
+    default: '64MiB',
+    reason: 'The maximum total size of the waiting requests. It limits memory during an election.',
+    parser: parsers.byteCount(64 * KIB, 16 * GIB),
   }),
-  sessionsPerConnection: setting('MAX_SESSIONS_PER_CONNECTION', {
+  sessionsMax: setting('MAX_SESSIONS', {
     unit: 'number of sessions',
-    default: '100',
+    default: '100000',
     reason:
-      'The maximum number of sessions that one connection can open. The client library needs ' +
-      'one. All connections from one IP address together, with those that have ended, can open ' +
-      '100 times as many. For clients of a proxy, the proxy checks these limits, not the node.',
-    parser: parsers.integer(1, 1_000_000),
+      'The maximum number of open sessions in the cluster. The client library needs one session. ' +
+      'A connection may open a thousandth of this number (at least 10), and an IP address 100 ' +
+      'times as many as a connection. Set the same value on all nodes and proxies.',
+    parser: parsers.integer(1, 10_000_000),
   }),
   watchesMax: setting('MAX_WATCHES', {
     unit: 'number of watches',

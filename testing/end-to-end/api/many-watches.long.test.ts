@@ -1,4 +1,4 @@
-/** More watches than a connection may have unanswered requests (REQUESTS_PER_CONNECTION): they begin, and move, in turns. */
+/** More watches than a connection may have unanswered requests (8,192): they begin, and move, in turns. */
 import { etcdClient } from '../../../tools/bench/clients.js';
 import { followersOf, leaderOf, until, withCluster } from '../temporary.js';
 

@@ -8,7 +8,7 @@ import { FORWARDED_MAX } from '../../../runtime/rpc/admin/hash-keys.js';
 import { runRelevo, type Answered } from '../service.js';
 import { followersOf, sharedCluster, until } from '../temporary.js';
 
-const shared = sharedCluster({ environment: { SNAPSHOT_ENTRIES: '100', TRAILING_ENTRIES: '10' } });
+const shared = sharedCluster({ environment: { SNAPSHOT_ENTRIES: '100' } });
 
 const pathOf = (name: string): string =>
   join(shared().cluster.node(name).dataDirectory, 'keys.txt');

@@ -16,7 +16,7 @@ const REACH_MS_MAX = 15_000;
 /** How often a stage is repeated if it misses its step, because elections are random. */
 const TRIES = 8;
 const TRY_MS = 2_000;
-/** Beyond what a follower finds in the others' memory (TRAILING_ENTRIES), and what it took unseen. */
+/** Beyond what a follower finds in the others' memory (a tenth of SNAPSHOT_ENTRIES), and what it took unseen. */
 const BEHIND_ENTRIES = 150;
 
 /** Of the leaving that the second death of a start needs. */

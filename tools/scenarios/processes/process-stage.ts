@@ -264,9 +264,6 @@ function electionTimeouts(
 function environmentOf({ heartbeatMs, snapshotEntries }: WorldSpec): Record<string, string> {
   return {
     ...(heartbeatMs === null ? {} : { HEARTBEAT: `${heartbeatMs}ms` }),
-    // Remove the log behind the snapshot at once. Otherwise no node would need to receive the snapshot.
-    ...(snapshotEntries === null
-      ? {}
-      : { SNAPSHOT_ENTRIES: String(snapshotEntries), TRAILING_ENTRIES: '0' }),
+    ...(snapshotEntries === null ? {} : { SNAPSHOT_ENTRIES: String(snapshotEntries) }),
   };
 }

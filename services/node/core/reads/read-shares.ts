@@ -61,16 +61,16 @@ export class ReadShares {
     const { requestsPerConnection, bytesPerConnection, waitingReadsMax, waitingReadBytesMax } =
       bounds;
     if (share !== undefined && !hasRoom(share.reads, requestsPerConnection)) {
-      return `this connection has REQUESTS_PER_CONNECTION ${requestsPerConnection} reads waiting`;
+      return `this connection has its maximum of ${requestsPerConnection} reads waiting`;
     }
     if (share !== undefined && share.bytes + bytes > bytesPerConnection) {
-      return `this connection has reads of BYTES_PER_CONNECTION ${bytesPerConnection} bytes waiting`;
+      return `this connection has its maximum of ${bytesPerConnection} bytes of reads waiting`;
     }
     if (!hasRoom(this.reads, waitingReadsMax)) {
-      return `this node has MAX_WAITING_READS ${waitingReadsMax} reads waiting`;
+      return `this node has QUEUE_REQUESTS ${waitingReadsMax} reads waiting`;
     }
     if (this.reads > 0 && this.bytes + bytes > waitingReadBytesMax) {
-      return `this node has reads of MAX_WAITING_READ_BYTES ${waitingReadBytesMax} bytes waiting`;
+      return `this node has reads of QUEUE_BYTES ${waitingReadBytesMax} bytes waiting`;
     }
     return null;
   }

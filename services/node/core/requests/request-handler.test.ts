@@ -232,14 +232,14 @@ describe('what clients make a node hold is bounded, and one more is told which b
     for (const id of [4, 5, 6]) bench.ask(RequestKind.openSession, id, {}, true);
     bench.settle(0);
     expect(bench.refused).toEqual([[3, 'too-many-sessions']]);
-    expect(bench.replies[0]?.message).toContain('MAX_SESSIONS_PER_CONNECTION 2');
+    expect(bench.replies[0]?.message).toContain('2 sessions, its share of MAX_SESSIONS');
   });
 
   test.each([
-    [{ requestsPerConnection: 2 }, 'REQUESTS_PER_CONNECTION 2'],
-    [{ bytesPerConnection: 2 * READ.payload.length }, 'BYTES_PER_CONNECTION'],
-    [{ waitingReadsMax: 2 }, 'MAX_WAITING_READS 2'],
-    [{ waitingReadBytesMax: 2 * READ.payload.length }, 'MAX_WAITING_READ_BYTES'],
+    [{ requestsPerConnection: 2 }, 'its maximum of 2 reads'],
+    [{ bytesPerConnection: 2 * READ.payload.length }, 'bytes of reads'],
+    [{ waitingReadsMax: 2 }, 'QUEUE_REQUESTS 2'],
+    [{ waitingReadBytesMax: 2 * READ.payload.length }, 'QUEUE_BYTES'],
   ])('reads that wait: %j', (bounds, told) => {
     const bench = new Bench(bounds, { store: begun() });
     const far = { ...READ, minRevision: 1e12 };

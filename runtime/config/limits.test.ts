@@ -1,0 +1,38 @@
+import { loadNodeConfig, loadProxyConfig } from './index.js';
+import { MIB } from './settings/units.js';
+
+const directory = import.meta.dirname;
+
+test('the default limits', () => {
+  const connection = {
+    requestsPerConnection: 8_192,
+    bytesPerConnection: 16 * MIB,
+    sessionsPerConnection: 100,
+  };
+  expect(loadProxyConfig([], {}, directory)).toMatchObject(connection);
+  expect(loadNodeConfig([], {}, directory)).toMatchObject({
+    ...connection,
+    waitingReadsMax: 100_000,
+    waitingReadBytesMax: 64 * MIB,
+    trailingEntries: 10_000,
+    trailingBytes: 64 * MIB,
+  });
+});
+
+test.each([
+  [{ SNAPSHOT_ENTRIES: '105' }, { trailingEntries: 10 }],
+  [{ SNAPSHOT_BYTES: '1MiB' }, { trailingBytes: MIB }],
+  [{ QUEUE_REQUESTS: '7' }, { waitingReadsMax: 7 }],
+  [{ QUEUE_BYTES: '2MiB' }, { waitingReadBytesMax: 2 * MIB }],
+])('with %j, a node has %j', (environment, limits) => {
+  expect(loadNodeConfig([], environment, directory)).toMatchObject(limits);
+});
+
+test.each([
+  ['1000000', 1_000],
+  ['2500', 10],
+])('with MAX_SESSIONS=%s, a connection may open %i sessions', (MAX_SESSIONS, sessions) => {
+  for (const load of [loadNodeConfig, loadProxyConfig]) {
+    expect(load([], { MAX_SESSIONS }, directory).sessionsPerConnection).toBe(sessions);
+  }
+});

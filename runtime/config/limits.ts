@@ -1,0 +1,59 @@
+/**
+ * Computes the limits that have no setting of their own. They become part of the configuration of a node or a proxy. Most follow
+ * from a related setting, so an operator changes one value, and the limits stay in proportion.
+ */
+import type { ValuesOf } from './setting.js';
+import type { NODE_SETTINGS } from './settings/index.js';
+import { MIB } from './settings/units.js';
+
+/** The flow-control window of a session. The client library holds further requests back, so no user needs to raise it. */
+const WINDOW_REQUESTS = 8_192;
+const WINDOW_BYTES = 16 * MIB;
+/** It takes this many connections to use up MAX_SESSIONS, unless the minimum below applies. */
+const CONNECTIONS_TO_FILL_SESSIONS = 1_000;
+const SESSIONS_PER_CONNECTION_MIN = 10;
+/** The log keeps a tenth of SNAPSHOT_ENTRIES before a snapshot. */
+const TRAILING_DIVISOR = 10;
+
+/** The limits for one client connection of a node or a proxy. */
+export interface ConnectionLimits {
+  /** The maximum number of unanswered requests. */
+  readonly requestsPerConnection: number;
+  /** The maximum total size of these requests, in bytes. */
+  readonly bytesPerConnection: number;
+  /** The maximum number of sessions that the connection may have open. */
+  readonly sessionsPerConnection: number;
+}
+
+/** The limits of a node. */
+export interface NodeLimits extends ConnectionLimits {
+  /** The maximum number of reads that wait for the leader or for a future revision. */
+  readonly waitingReadsMax: number;
+  /** The maximum total size of their requests, in bytes. */
+  readonly waitingReadBytesMax: number;
+  /** How many entries before a snapshot stay in the log, so that a follower that is a little behind needs no snapshot. */
+  readonly trailingEntries: number;
+  /** The maximum total size of these entries, in bytes. */
+  readonly trailingBytes: number;
+}
+
+/** Computes the limits for one connection from the value of MAX_SESSIONS. */
+export function deriveConnectionLimits(sessionsMax: number): ConnectionLimits {
+  const share = Math.floor(sessionsMax / CONNECTIONS_TO_FILL_SESSIONS);
+  return {
+    requestsPerConnection: WINDOW_REQUESTS,
+    bytesPerConnection: WINDOW_BYTES,
+    sessionsPerConnection: Math.max(SESSIONS_PER_CONNECTION_MIN, share),
+  };
+}
+
+/** Computes the limits of a node from the values of its settings. */
+export function deriveNodeLimits(values: ValuesOf<typeof NODE_SETTINGS>): NodeLimits {
+  return {
+    ...deriveConnectionLimits(values.sessionsMax),
+    waitingReadsMax: values.queueRequestsMax,
+    waitingReadBytesMax: values.queueBytesMax,
+    trailingEntries: Math.floor(values.snapshotEntries / TRAILING_DIVISOR),
+    trailingBytes: values.snapshotBytes,
+  };
+}

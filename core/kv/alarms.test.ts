@@ -1,7 +1,7 @@
 import { AlarmResponse, AlarmType } from '../../proto/generated/messages.js';
 import { decode } from '../protobuf/index.js';
 import { ALARMS_MAX } from './alarms.js';
-import type { Applied } from './command.js';
+import type { Applied } from './commands/command.js';
 import { answerQuery } from './operations/index.js';
 import { Driver, put, storeFrom } from './testing/driver.js';
 

@@ -1,7 +1,7 @@
 /** The alarms that operators have activated. They are part of the replicated state, and refuse the same writes as in etcd. */
 import { AlarmType } from '../../proto/generated/messages.js';
 import { Malformed, textMember } from './text/json-members.js';
-import * as text from './text/log-text.js';
+import * as text from './text/json-fields.js';
 import { refused } from './refusal.js';
 import type { Operation, Refused } from './types.js';
 import { addsData } from './validation.js';

@@ -1,7 +1,7 @@
 /** The most expensive entries of each kind. The compiler asks for a row when a command or an operation is added. */
 import fc from 'fast-check';
 import { Auth } from './auth/auth.js';
-import type { Command, Write } from './command.js';
+import type { Command, Write } from './commands/command.js';
 import { inRange } from './data/keyspace.js';
 import type { WriteOperation } from './operations/index.js';
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';

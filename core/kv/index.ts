@@ -13,20 +13,20 @@ export { Auth, LOGIN_ENDED, ROOT, type User } from './auth/auth.js';
 export type { Login, LoginTable } from './auth/login-table.js';
 export * from './auth/verifier.js';
 export { fromBase64, toBase64 } from './text/base64.js';
-export { fromBytes, fromText, shownKey, shownText, toBytes, toText } from './text/byte-string.js';
+export { fromBytes, fromText, shownKey, shownText, toBytes, toText } from './text/conversions.js';
 export type { SnapshotCursor } from './snapshot/snapshot-cursor.js';
-export { SnapshotMalformed, SnapshotRestorer } from './snapshot/snapshot-restore.js';
-export { checkedText } from './text/checked-command.js';
-export type * from './command.js';
+export { SnapshotMalformed, SnapshotRestorer } from './snapshot/snapshot-restorer.js';
+export { checkedText } from './commands/checked-command.js';
+export type * from './commands/command.js';
 export {
   CommandMalformed,
   decodeCommand,
   formatRaisedBy,
   RAISE_FORMAT,
-} from './text/command-decoding.js';
-export { describeCommand } from './text/command-description.js';
-export { compaction, encodeCommand } from './text/command-encoding.js';
-export type { RequestLimits } from './limits.js';
+} from './commands/command-decoding.js';
+export { describeCommand } from './commands/command-description.js';
+export { compaction, encodeCommand } from './commands/command-encoding.js';
+export type { RequestLimits } from './operations/limits.js';
 export * from './operations/index.js';
 export type { Compact, CompactResult } from './operations/compact.js';
 export type { LeaseDeadlines } from './operations/definition.js';

@@ -5,7 +5,7 @@
 import type { Items } from './data/item.js';
 import { KeyIndex } from './data/key-index.js';
 import { endOf } from './data/keyspace.js';
-import { firstPlace } from './data/search.js';
+import { firstPlace } from '../collections/binary-search.js';
 import type { Handle } from './data/slabs.js';
 import type { ByteString, KeyRange, LeaseId, LeaseView } from './types.js';
 

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
-import { decodeCommand } from './text/command-decoding.js';
-import { compaction, encodeCommand } from './text/command-encoding.js';
+import { decodeCommand } from './commands/command-decoding.js';
+import { compaction, encodeCommand } from './commands/command-encoding.js';
 import { Store } from './store.js';
 import { Choices, someCommand, someOperation, type CommandContext } from './testing/commands.js';
 import { ModelStore, type Outcome } from './testing/model-store.js';
 import { put, remove, storeFrom, txn } from './testing/driver.js';
-import type { Applied, Command } from './command.js';
+import type { Applied, Command } from './commands/command.js';
 import type { Operation } from './types.js';
 import { isReadOnly } from './validation.js';
 import { sized } from '../../testing/jest/size.js';

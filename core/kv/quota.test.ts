@@ -1,7 +1,7 @@
 /** Everything that a client can make the state hold counts for the quota, and no line of a snapshot grows without bound. */
 import { PROXY_OWNER } from './sessions/session-table.js';
 import { Driver, put, range, remove, storeFrom, txn } from './testing/driver.js';
-import type { Applied } from './command.js';
+import type { Applied } from './commands/command.js';
 import type { AuthChange, Operation } from './types.js';
 
 const MIB = 1024 * 1024;

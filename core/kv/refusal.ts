@@ -1,5 +1,5 @@
 /** The texts of refusals. They are deterministic: they depend only on the command and the state. */
-import { shownKey, shownText } from './text/byte-string.js';
+import { shownKey, shownText } from './text/conversions.js';
 import type { ByteString, KeyRange, LeaseId, RefusalCode, Refused } from './types.js';
 
 export function refused(code: RefusalCode, message: string): Refused {

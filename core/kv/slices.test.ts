@@ -1,10 +1,10 @@
 import fc from 'fast-check';
-import { encodeCommand } from './text/command-encoding.js';
+import { encodeCommand } from './commands/command-encoding.js';
 import { productionRules } from './rules.js';
 import { Store } from './store.js';
 import { Choices, someCommand, someOperation, type CommandContext } from './testing/commands.js';
 import { Driver, EVERYTHING, put, range, remove, txn } from './testing/driver.js';
-import type { Applied, Command } from './command.js';
+import type { Applied, Command } from './commands/command.js';
 import type { Operation } from './types.js';
 import { isReadOnly } from './validation.js';
 

@@ -5,9 +5,9 @@
 import type { Alarm } from './alarms.js';
 import { Auth } from './auth/auth.js';
 import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
-import type { SnapshotRestorer, Restored } from './snapshot/snapshot-restore.js';
-import type { Applied, Command, Write } from './command.js';
-import { decodeCommand } from './text/command-decoding.js';
+import type { SnapshotRestorer, Restored } from './snapshot/snapshot-restorer.js';
+import type { Applied, Command, Write } from './commands/command.js';
+import { decodeCommand } from './commands/command-decoding.js';
 import { rangeResult, TXN_READ_KEYS_MAX } from './ranges/answer-reader.js';
 import {
   branchesOf,

@@ -1,8 +1,8 @@
 /** Checks of an operation that do not need the state. */
-import { shownKey } from './text/byte-string.js';
+import { shownKey } from './text/conversions.js';
 import { endOf } from './data/keyspace.js';
 import { refused } from './refusal.js';
-import { firstPlace, placeAfter } from './data/search.js';
+import { firstPlace, placeAfter } from '../collections/binary-search.js';
 import type { ByteString, KeyRange, Operation, Refused } from './types.js';
 
 /** How deep transactions may be nested; by default, etcd allows 129. This also limits the recursion over operations. */

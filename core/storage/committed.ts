@@ -2,10 +2,10 @@
  * committed.json names an entry that was committed and durable in this directory. An older copy of the newest segment is
  * a valid log, so only another file can show that its end is missing.
  */
-import { isCount, members } from './log/note.js';
+import { isCount, members } from './log/notes-and-headers.js';
 import { COMMITTED, LOG } from './paths.js';
-import { LINE_FEED, seal, unsealFile } from './sealed.js';
-import { damaged } from './recovery/start.js';
+import { LINE_FEED, seal, unsealFile } from './sealed-line.js';
+import { damaged } from './disk/steps.js';
 import type { Owner } from './types.js';
 
 export const committedFile = ({ storeId }: Owner, index: number): Uint8Array =>

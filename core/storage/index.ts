@@ -24,7 +24,7 @@ export {
   type BackupHeader,
 } from './snapshot/backup.js';
 export { LineTooLong, type LineFileReader, type LineFileWriter } from './snapshot/line-file.js';
-export { Refused, type Steps } from './recovery/start.js';
+export { Refused, type Steps } from './disk/steps.js';
 export {
   compare,
   inspect,
@@ -35,4 +35,4 @@ export {
   type EntryStatus as Standing,
 } from './inspect.js';
 export { crc32, useNativeCrc32 } from './crc32.js';
-export type { LineReader } from './log/old-lines.js';
+export type { LineReader } from './log/evicted-lines.js';

@@ -1,6 +1,6 @@
 import { logIndex, nodeId, term } from '../raft/index.js';
 import { commands, StorageHarness } from '../../simulator/cluster/index.js';
-import { voteFile } from './identity.js';
+import { voteFile } from './metadata-files.js';
 import { compare, inspect, type Inspection } from './inspect.js';
 import { segmentPath } from './paths.js';
 

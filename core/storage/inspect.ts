@@ -2,9 +2,9 @@
 import { nodeId, type Membership } from '../raft/index.js';
 import { SnapshotReader, NO_READER } from './snapshot/snapshot-file.js';
 import { crc32, hex } from './crc32.js';
-import { readCut, readIdentity, readVote } from './identity.js';
+import { readCut, readIdentity, readVote } from './metadata-files.js';
 import type { ChainPosition, Note } from './log/log-state.js';
-import { readNote } from './log/note.js';
+import { readNote } from './log/notes-and-headers.js';
 import {
   snapshotPath,
   CUT,
@@ -17,8 +17,8 @@ import {
 } from './paths.js';
 import { recover } from './recovery/recovery.js';
 import { RULES } from './rules.js';
-import { headerOf, LogScanner, type BadLine, type Scan, type SegmentFile } from './log/scan.js';
-import { listDirectory, readFile, readParts, type Steps } from './recovery/start.js';
+import { headerOf, LogScanner, type BadLine, type Scan, type SegmentFile } from './log/log-scanner.js';
+import { listDirectory, readFile, readParts, type Steps } from './disk/steps.js';
 import type { ExpectedIdentity, Identity, Owner, Recovered, StateReader } from './types.js';
 
 /**

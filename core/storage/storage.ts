@@ -11,13 +11,13 @@ import {
 import { NO_READER, type SnapshotContents } from './snapshot/snapshot-file.js';
 import { Snapshots, type SnapshotSource, type Marker } from './snapshot/snapshots.js';
 import { hex } from './crc32.js';
-import { identityFile, voteFile } from './identity.js';
+import { identityFile, voteFile } from './metadata-files.js';
 import { forget, initialise } from './recovery/initialise.js';
 import { SnapshotReceiver } from './snapshot/snapshot-receiver.js';
 import { LogFile } from './log/log-writer.js';
 import { IDENTITY, VOTE } from './paths.js';
 import { recover } from './recovery/recovery.js';
-import { submitAll, type Purpose, type Requests } from './requests.js';
+import { submitAll, type Purpose, type Requests } from './disk/requests.js';
 import { RULES, type StorageRules } from './rules.js';
 import { replaceFile, SEGMENT_BYTES } from './log/segments.js';
 import type {

@@ -4,7 +4,7 @@
  */
 import { entryText } from '../../core/raft/testing/entry-text.js';
 import type { RecoveredWithLines } from '../../simulator/cluster/storage-harness.js';
-import { readHeader, readNote } from '../../core/storage/log/note.js';
+import { readHeader, readNote } from '../../core/storage/log/notes-and-headers.js';
 import { alterations, linesOf, type Alteration, type Thoroughness } from './alterations.js';
 import { CUT } from '../../core/storage/paths.js';
 import {

@@ -5,7 +5,7 @@ import {
   recoverWithLines,
   type RecoveredWithLines,
 } from '../../simulator/cluster/storage-harness.js';
-import { cutFile } from '../../core/storage/identity.js';
+import { cutFile } from '../../core/storage/metadata-files.js';
 import { CUT } from '../../core/storage/paths.js';
 import { RecordingDisk } from './recording-disk.js';
 import { Volume } from './volume.js';

@@ -33,7 +33,7 @@ const lineKinds = (): string[] => [
 /** The member after the term of each entry. */
 const entryKinds = (): string[] => [
   ...namesIn(['core/storage/log/entry-line.ts'], /^const \w+ = '"([\w-]+)":/gm),
-  ...namesIn(['core/kv/text/command-encoding.ts'], /`"([\w-]+)":(?:\{|\$\{JSON\.stringify\(\{)/g),
+  ...namesIn(['core/kv/commands/command-encoding.ts'], /`"([\w-]+)":(?:\{|\$\{JSON\.stringify\(\{)/g),
 ];
 
 const WRITE_KINDS = WRITES.map(({ kind }) => kind);

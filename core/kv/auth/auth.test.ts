@@ -1,10 +1,10 @@
 import fc from 'fast-check';
-import { decodeCommand } from '../text/command-decoding.js';
-import { encodeCommand } from '../text/command-encoding.js';
-import { SnapshotRestorer } from '../snapshot/snapshot-restore.js';
+import { decodeCommand } from '../commands/command-decoding.js';
+import { encodeCommand } from '../commands/command-encoding.js';
+import { SnapshotRestorer } from '../snapshot/snapshot-restorer.js';
 import { Store } from '../store.js';
 import { AUTH_CHANGES } from '../types.js';
-import type { Applied } from '../command.js';
+import type { Applied } from '../commands/command.js';
 import type { WriteOperation } from '../operations/index.js';
 import type { AuthChange, Operation } from '../types.js';
 

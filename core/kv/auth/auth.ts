@@ -8,7 +8,7 @@
 import { endOf } from '../data/keyspace.js';
 import { LoginTable, type Login } from './login-table.js';
 import * as refusal from '../refusal.js';
-import { firstPlace } from '../data/search.js';
+import { firstPlace } from '../../collections/binary-search.js';
 import type {
   AuthChange,
   AuthView,

@@ -6,7 +6,7 @@ import { Column } from './column.js';
 import { isTombstone, type Item, type Items } from './item.js';
 import { KeyIndex } from './key-index.js';
 import { startOf } from './history-position.js';
-import { firstPlace } from './search.js';
+import { firstPlace } from '../../collections/binary-search.js';
 import type { Handle } from './slabs.js';
 import { dataBytesOf } from './stored-pair.js';
 import type { ByteString, ChangesRead, HistoryChange, HistoryPosition } from '../types.js';

@@ -4,7 +4,7 @@
  * Each version also has a sub-revision (`HistoryPosition`), which only watches need.
  */
 import type { KeysOfItems } from './key-index.js';
-import { firstPlace } from './search.js';
+import { firstPlace } from '../../collections/binary-search.js';
 import { lengthAt, Slabs, type Handle } from './slabs.js';
 import { compareKeyAt, dataBytesOf, encodedBytesOf, StoredPair, writePair } from './stored-pair.js';
 import type { ByteString, LeaseId, Pair } from '../types.js';

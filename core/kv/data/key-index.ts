@@ -2,7 +2,7 @@
  * Items in the order of their keys: a B+-tree whose leaves are linked from left to right. A leaf has only the ids of up to 64
  * items, so a key takes about 12 bytes of the JavaScript heap, and the garbage collector has no object to visit for it.
  */
-import { flattened } from '../text/byte-string.js';
+import { flattened } from '../text/conversions.js';
 import type { Handle } from './slabs.js';
 
 /** Knows the key of each item. Keys are byte-strings. */

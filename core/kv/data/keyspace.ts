@@ -7,7 +7,7 @@ import { DeletedKeys } from './deleted-keys.js';
 import { Items, type Item } from './item.js';
 import { ItemWalk } from './item-walk.js';
 import { KeyIndex } from './key-index.js';
-import { restoreChanges } from '../snapshot/restored-changes.js';
+import { restoreChanges } from './restored-changes.js';
 import type { Handle } from './slabs.js';
 import { bytesOfPair, dataBytesOf, type StoredPair } from './stored-pair.js';
 import type {

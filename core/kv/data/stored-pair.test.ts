@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { KeyValue } from '../../../proto/generated/messages.js';
 import { encode, int64Of } from '../../protobuf/index.js';
-import { fromBytes } from '../text/byte-string.js';
+import { fromBytes } from '../text/conversions.js';
 import { compareKeyAt, encodedBytesOf, plainPair, StoredPair, writePair } from './stored-pair.js';
 import type { Pair } from '../types.js';
 import { sized } from '../../../testing/jest/size.js';

@@ -15,7 +15,7 @@ import {
 } from '../../bbolt/index.js';
 import { encode } from '../../protobuf/index.js';
 import type { AuthTables } from '../auth/auth.js';
-import { fromText, toBytes } from '../text/byte-string.js';
+import { fromText, toBytes } from '../text/conversions.js';
 import { startOf } from '../data/history-position.js';
 import { isTombstone } from '../data/item.js';
 import type { Keyspace } from '../data/keyspace.js';

@@ -8,8 +8,8 @@ import {
 } from '../../../proto/generated/messages.js';
 import { DatabaseDamaged, type StoredEntry } from '../../bbolt/index.js';
 import { Auth, type User } from '../auth/auth.js';
-import { shownKey, toText } from '../text/byte-string.js';
-import { endFrom } from '../limits.js';
+import { shownKey, toText } from '../text/conversions.js';
+import { endFrom } from '../operations/limits.js';
 import { ACCESSES, type LeaseId, type Permission } from '../types.js';
 import * as schema from './schema.js';
 import { damaged, revisionIn, stringOf, valueOf } from './stored-versions.js';

@@ -3,7 +3,7 @@ import { AlarmAction, AlarmType } from '../../../proto/generated/messages.js';
 import { int64Of } from '../../protobuf/index.js';
 import { ALARM_FIELDS, alarmName, ALARMS_MAX, type Alarm } from '../alarms.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
-import * as text from '../text/log-text.js';
+import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
 import type { WriteDefinition } from './definition.js';
 

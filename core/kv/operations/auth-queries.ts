@@ -1,7 +1,7 @@
 /** The reads of users and roles. */
 import { isPurpose, PURPOSES, type Purpose } from '../../api/purposes.js';
 import { ROOT } from '../auth/auth.js';
-import { shownText } from '../text/byte-string.js';
+import { shownText } from '../text/conversions.js';
 import { noRole, noUser, refused } from '../refusal.js';
 import { ACCESSES, type Permission } from '../types.js';
 import type { QueryDefinition } from './definition.js';

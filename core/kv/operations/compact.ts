@@ -1,6 +1,6 @@
 /** Removes the history before a revision, which itself stays readable. As in etcd, a client can compact each revision once, also 0. */
 import { FIRST_FORMAT } from '../format-level.js';
-import * as text from '../text/log-text.js';
+import * as text from '../text/json-fields.js';
 import { compactedAway, inFuture } from '../refusal.js';
 import type { WriteDefinition } from './definition.js';
 

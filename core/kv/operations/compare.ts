@@ -1,9 +1,9 @@
 /** The comparisons of a transaction. `execution.ts` evaluates them. */
 import type { Compare as CompareRequest } from '../../../proto/generated/messages.js';
 import { describeKeys, describeValue } from '../text/descriptions.js';
-import { endFrom, keyProblem } from '../limits.js';
+import { endFrom, keyProblem } from './limits.js';
 import { asInt64, int64Text } from '../text/json-members.js';
-import * as text from '../text/log-text.js';
+import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
 import type { Compare, Refused } from '../types.js';
 

@@ -2,8 +2,8 @@
 import { auditedKeys, describeKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
-import { endFrom, keyProblem } from '../limits.js';
-import * as text from '../text/log-text.js';
+import { endFrom, keyProblem } from './limits.js';
+import * as text from '../text/json-fields.js';
 import { outlineOf } from '../sessions/outline.js';
 import { encodable } from '../data/stored-pair.js';
 import type { Delete, DeleteResult } from '../types.js';

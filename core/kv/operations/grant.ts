@@ -1,7 +1,7 @@
 /** Grants a lease. The keys that are put with it are deleted when it ends. */
 import { idAt } from '../epoch.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
-import * as text from '../text/log-text.js';
+import * as text from '../text/json-fields.js';
 import * as refusal from '../refusal.js';
 import { objectQuotaProblem } from '../state.js';
 import type { LeaseId } from '../types.js';

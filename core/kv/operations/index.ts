@@ -3,7 +3,7 @@ import { METHODS, type Method, type NodeMethodName } from '../../api/methods.js'
 import { countedBytesOfWrite, receivedBytesMax } from '../../api/sizes.js';
 import { decode, encode, MalformedMessage, type MessageType } from '../../protobuf/index.js';
 import { LOGIN_ENDED } from '../auth/auth.js';
-import { tooLarge, type RequestLimits } from '../limits.js';
+import { tooLarge, type RequestLimits } from './limits.js';
 import { loginExpired, notAuthenticated, refused } from '../refusal.js';
 import { Rights } from '../auth/rights.js';
 import type { State } from '../state.js';

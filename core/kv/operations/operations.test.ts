@@ -7,12 +7,12 @@ import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../api/me
 import { mayOmitPairs } from '../../api/omitted-pairs.js';
 import { encode, fieldsOf, type MessageType } from '../../protobuf/index.js';
 import { anyMessage } from '../../protobuf/testing/arbitraries.js';
-import { memoryOfAnswer, memoryOfDetails } from '../sessions/cached-answer.js';
-import { checkedText } from '../text/checked-command.js';
+import { memoryOfAnswer, memoryOfDetails } from '../sessions/stored-answer.js';
+import { checkedText } from '../commands/checked-command.js';
 import { plainPair } from '../data/stored-pair.js';
-import type { Applied, Write } from '../command.js';
-import { describeCommand } from '../text/command-description.js';
-import { encodeCommand } from '../text/command-encoding.js';
+import type { Applied, Write } from '../commands/command.js';
+import { describeCommand } from '../commands/command-description.js';
+import { encodeCommand } from '../commands/command-encoding.js';
 import type { Store } from '../store.js';
 import { completed } from '../testing/completion.js';
 import { Driver, EVERYTHING, put, range, storeFrom } from '../testing/driver.js';

@@ -3,7 +3,7 @@
  * (services/leader/core/password-checks.ts).
  */
 import { fromBase64 } from '../text/base64.js';
-import { fromText } from '../text/byte-string.js';
+import { fromText } from '../text/conversions.js';
 import { loginFailed, refused } from '../refusal.js';
 import type { AuthChange, Refused } from '../types.js';
 import { BCRYPT_COST_MAX, BCRYPT_COST_MIN, costOf, PASSWORD_BYTES_MAX } from '../auth/verifier.js';

@@ -1,7 +1,7 @@
 /** Ends a lease, and deletes its keys in one revision. */
 import { endLease } from '../execution.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
-import * as text from '../text/log-text.js';
+import * as text from '../text/json-fields.js';
 import { mayNotEndLease, noLease } from '../refusal.js';
 import type { LeaseId } from '../types.js';
 import type { WriteDefinition } from './definition.js';

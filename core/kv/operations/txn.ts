@@ -4,8 +4,8 @@ import { auditedKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
 import { FIRST_FORMAT } from '../format-level.js';
 import { Malformed } from '../text/json-members.js';
-import type { RequestLimits } from '../limits.js';
-import * as text from '../text/log-text.js';
+import type { RequestLimits } from './limits.js';
+import * as text from '../text/json-fields.js';
 import { outlineOf } from '../sessions/outline.js';
 import { refused } from '../refusal.js';
 import type {

@@ -2,7 +2,7 @@
 import { EventType, FilterType } from '../../../proto/generated/messages.js';
 import { auditedKeys } from '../text/descriptions.js';
 import { startOf } from '../data/history-position.js';
-import { endFrom } from '../limits.js';
+import { endFrom } from './limits.js';
 import { refused } from '../refusal.js';
 import { encodable } from '../data/stored-pair.js';
 import type { Change, Watch, WatchResult } from '../types.js';

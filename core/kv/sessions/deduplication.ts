@@ -1,7 +1,7 @@
 /** Executes each write once. If a session sends a write again, it gets the first answer, or an unknown outcome. */
 import { alarmProblem } from '../alarms.js';
-import { memoryOfDetails, packed, unpacked, type Answer } from './cached-answer.js';
-import type { Write } from '../command.js';
+import { memoryOfDetails, packed, unpacked, type Answer } from './stored-answer.js';
+import type { Write } from '../commands/command.js';
 import { denialOf, writeDefinition, type WriteResult } from '../operations/index.js';
 import { putAtOnce } from '../operations/put.js';
 import * as refusal from '../refusal.js';

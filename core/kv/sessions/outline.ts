@@ -2,7 +2,7 @@
  * Results without their pairs. A node sends these for repeated writes, and instead of very large responses. The caller reads the
  * pairs with ranges of their own (core/api/omitted-pairs.ts). A range whose pairs are left out has `more`.
  */
-import type { Remembered } from './cached-answer.js';
+import type { Remembered } from './stored-answer.js';
 import type { Operation, OperationResult, RangeResult } from '../types.js';
 
 export type ResultOf<Given extends Operation> = Extract<OperationResult, Pick<Given, 'kind'>>;

@@ -2,8 +2,8 @@
  * The sessions of the clients. They remember the executed writes and their answers, so that a write that is sent again
  * is not executed again (dissertation, 6.3). They are part of the replicated state.
  */
-import { placeAfter } from '../data/search.js';
-import { memoryOfAnswer, type StoredAnswer } from './cached-answer.js';
+import { placeAfter } from '../../collections/binary-search.js';
+import { memoryOfAnswer, type StoredAnswer } from './stored-answer.js';
 import type { SessionView } from '../types.js';
 
 /** Maximum number of unconfirmed answers per session, so that one blocked request cannot fill the memory. */

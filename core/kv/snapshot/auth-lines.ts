@@ -1,6 +1,6 @@
 /** The lines of a snapshot about users, roles and logins. */
 import { Auth, type AuthContents, type User } from '../auth/auth.js';
-import * as text from '../text/log-text.js';
+import * as text from '../text/json-fields.js';
 import { ACCESSES } from '../types.js';
 import {
   asMembers,

@@ -1,8 +1,8 @@
 import { BackupCheck, backupHead, restoredLine, tableLines } from './backup.js';
-import { encodeCommand } from '../text/command-encoding.js';
+import { encodeCommand } from '../commands/command-encoding.js';
 import { keyLine } from './state-lines.js';
 import { Store } from '../store.js';
-import type { Command } from '../command.js';
+import type { Command } from '../commands/command.js';
 import type { AuthChange, Pair } from '../types.js';
 import { Driver, put, storeFrom } from '../testing/driver.js';
 

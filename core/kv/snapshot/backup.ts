@@ -1,7 +1,7 @@
 /** The lines of a backup, and the lines that a new cluster starts with when it is restored from one. */
 import { Auth } from '../auth/auth.js';
 import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
-import { SnapshotMalformed } from './snapshot-restore.js';
+import { SnapshotMalformed } from './snapshot-restorer.js';
 import { NO_EPOCHS, RESTORED_REVISION_MAX } from '../epoch.js';
 import { FIRST_FORMAT, FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { Malformed } from '../text/json-members.js';

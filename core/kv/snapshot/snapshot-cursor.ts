@@ -20,7 +20,7 @@ import {
   parseStateLine,
   sessionLine,
 } from './state-lines.js';
-import { SnapshotMalformed } from './snapshot-restore.js';
+import { SnapshotMalformed } from './snapshot-restorer.js';
 import type { Member } from '../members.js';
 import type { ByteString, Pair } from '../types.js';
 import { unitsOf } from '../work.js';

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import type { SnapshotCursor } from './snapshot-cursor.js';
-import { SnapshotMalformed, SnapshotRestorer } from './snapshot-restore.js';
-import { compaction, encodeCommand } from '../text/command-encoding.js';
+import { SnapshotMalformed, SnapshotRestorer } from './snapshot-restorer.js';
+import { compaction, encodeCommand } from '../commands/command-encoding.js';
 import { productionRules, type StateRules } from '../rules.js';
 import { Store } from '../store.js';
 import { Choices, someCommand } from '../testing/commands.js';
 import { Driver, put, remove, storeFrom, txn } from '../testing/driver.js';
-import type { Applied, Command } from '../command.js';
+import type { Applied, Command } from '../commands/command.js';
 import { WorkCounter } from '../work.js';
 import { sized } from '../../../testing/jest/size.js';
 

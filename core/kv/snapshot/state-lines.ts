@@ -7,7 +7,7 @@ import { ALARMS_TEXT, type Alarm } from '../alarms.js';
 import { authLineOf, type AuthLine } from './auth-lines.js';
 import { epochsOf, epochsText, type Epochs } from '../epoch.js';
 import { isRefusalCode } from '../../api/errors.js';
-import { bytesMember } from '../text/log-text.js';
+import { bytesMember } from '../text/json-fields.js';
 import { memberTexts, memberTextsOf } from '../members.js';
 import { isTombstone } from '../data/item.js';
 import {
@@ -27,8 +27,8 @@ import {
 } from '../text/json-members.js';
 import type { Lease } from '../lease-table.js';
 import type { Member } from '../members.js';
-import { COUNT, numberOf, plainForm, POSITIVE } from '../text/plain-form.js';
-import type { Answer, StoredAnswer } from '../sessions/cached-answer.js';
+import { COUNT, numberOf, plainForm, POSITIVE } from '../text/fast-parser.js';
+import type { Answer, StoredAnswer } from '../sessions/stored-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from '../sessions/session-table.js';
 import { type Pair, type RefusalCode } from '../types.js';
 

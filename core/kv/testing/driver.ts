@@ -1,9 +1,9 @@
 /** A store and its log index, for tests. */
-import { encodeCommand } from '../text/command-encoding.js';
+import { encodeCommand } from '../commands/command-encoding.js';
 import type { StateRules } from '../rules.js';
-import { SnapshotRestorer } from '../snapshot/snapshot-restore.js';
+import { SnapshotRestorer } from '../snapshot/snapshot-restorer.js';
 import { Store } from '../store.js';
-import type { Applied, Command } from '../command.js';
+import type { Applied, Command } from '../commands/command.js';
 import type {
   Compare,
   Delete,

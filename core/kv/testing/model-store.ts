@@ -2,7 +2,7 @@
  * The simplest implementation of the replicated state: a full copy of all pairs for each revision, and the complete
  * answer to every write. Tests compare the real store with it.
  */
-import type { Applied, Command } from '../command.js';
+import type { Applied, Command } from '../commands/command.js';
 import type { Compact } from '../operations/compact.js';
 import type { Grant } from '../operations/grant.js';
 import type { Revoke } from '../operations/revoke.js';

@@ -1,6 +1,6 @@
 /** Keys and values in texts for people. */
 import { toBase64 } from './base64.js';
-import { shownKey, toText } from './byte-string.js';
+import { shownKey, toText } from './conversions.js';
 import { readableKey, readableValue } from './readable-bytes.js';
 import type { ByteString, KeyRange, Refused } from '../types.js';
 

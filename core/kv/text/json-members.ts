@@ -1,7 +1,7 @@
 /** Reads the members of parsed JSON. For any invalid content, the functions throw `Malformed`, and nothing else. */
 import { int64Of, type Int64 } from '../../protobuf/index.js';
 import { fromBase64 } from './base64.js';
-import { fromText, isAscii } from './byte-string.js';
+import { fromText, isAscii } from './conversions.js';
 import type { ByteString } from '../types.js';
 
 /** What is wrong with a text, as a continuation of "the command " or "line 12: ". */

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { fromBytes, fromText } from './byte-string.js';
+import { fromBytes, fromText } from './conversions.js';
 import { readableKey, readableValue } from './readable-bytes.js';
 import { sized } from '../../../testing/jest/size.js';
 

@@ -2,7 +2,7 @@
  * Writes keys and values for people: on one line, safe for a terminal, and without ambiguity. Text stays as it is, in any
  * language. The escapes are `\\`, `\n`, `\r`, `\t`, and `\xNN` for one byte, so `printf %b` returns the original bytes.
  */
-import { toBytes } from './byte-string.js';
+import { toBytes } from './conversions.js';
 import type { ByteString } from '../types.js';
 
 const SPACE = 0x20;

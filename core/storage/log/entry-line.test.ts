@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { logIndex, nodeId, term, type Entry, type EntryBody } from '../../raft/index.js';
 import { LogCache } from './log-cache.js';
-import { BEGINNING } from './note.js';
+import { BEGINNING } from './notes-and-headers.js';
 import { decodeLines, encodeEntries, LinesMalformed, StoredEntry } from './entry-line.js';
 
 const NO_CHAIN = '00000000';

@@ -13,7 +13,7 @@ import {
   type Membership,
 } from '../../raft/index.js';
 import { crc32, fromHex, hex, writeHex } from '../crc32.js';
-import { checksumAt, LINE_FEED, TAIL_BYTES, textOf } from '../sealed.js';
+import { checksumAt, LINE_FEED, TAIL_BYTES, textOf } from '../sealed-line.js';
 
 /** The lines of consecutive entries, without notes. Line `n` has the bytes [starts[n], starts[n + 1]). */
 export interface LineRun {

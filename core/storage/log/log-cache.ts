@@ -6,7 +6,7 @@ import { InvariantBroken, type Entry, type EntrySource } from '../../raft/index.
 import { readHex } from '../crc32.js';
 import type { ChainPosition, LogLines, Piece } from './log-state.js';
 import { chained, commandIn, draft, finish, StoredEntry, type LineRun } from './entry-line.js';
-import { TAIL_BYTES, bytesOfLines } from '../sealed.js';
+import { TAIL_BYTES, bytesOfLines } from '../sealed-line.js';
 
 const ARENA_BYTES = 256 * 1024;
 const encoder = new TextEncoder();

@@ -4,8 +4,8 @@
  */
 import { LOG, numberInName, segmentPath } from '../paths.js';
 import { contentOf } from './entry-line.js';
-import { LINE_FEED } from '../sealed.js';
-import { listDirectory, perform, type Steps } from '../recovery/start.js';
+import { LINE_FEED } from '../sealed-line.js';
+import { listDirectory, perform, type Steps } from '../disk/steps.js';
 
 export interface FollowedEntry {
   readonly type: 'entry';

@@ -5,10 +5,10 @@
 import type { Entry } from '../../raft/index.js';
 import type { ChainPosition, LogProgress, LogState, Note, Piece, Segment } from './log-state.js';
 import { LogCache } from './log-cache.js';
-import { noteLine } from './note.js';
-import { readPiece } from './old-lines.js';
+import { noteLine } from './notes-and-headers.js';
+import { readPiece } from './evicted-lines.js';
 import { LOG, segmentPath } from '../paths.js';
-import { submit, submitAll, type Requests } from '../requests.js';
+import { submit, submitAll, type Requests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
 import {
   lastOf,

@@ -1,7 +1,7 @@
 /** The files of the log, and the operations that change them. A crash between them never leaves a gap in the log. */
 import type { ChainPosition, Segment } from './log-state.js';
-import { cutFile } from '../identity.js';
-import { headerLine } from './note.js';
+import { cutFile } from '../metadata-files.js';
+import { headerLine } from './notes-and-headers.js';
 import { CUT, LOG, segmentPath, UNFINISHED } from '../paths.js';
 import type { StorageRules } from '../rules.js';
 import type { DiskOperation, Owner } from '../types.js';

@@ -1,11 +1,11 @@
 /** Creates a new data directory. identity.json is written last, because a directory without it counts as blank. */
 import { term, type Vote } from '../../raft/index.js';
-import { identityFile, voteFile } from '../identity.js';
-import { BEGINNING } from '../log/note.js';
+import { identityFile, voteFile } from '../metadata-files.js';
+import { BEGINNING } from '../log/notes-and-headers.js';
 import { DATA, IDENTITY, LOG, QUARANTINE, README, segmentPath, VOTE } from '../paths.js';
 import { RULES } from '../rules.js';
 import { newFile, newSegment, replaceFile } from '../log/segments.js';
-import { performAll, type Steps } from './start.js';
+import { performAll, type Steps } from '../disk/steps.js';
 import type { ChainPosition } from '../log/log-state.js';
 import type { DiskOperation, Identity } from '../types.js';
 

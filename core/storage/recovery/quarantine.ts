@@ -2,7 +2,7 @@
 import { QUARANTINE } from '../paths.js';
 import type { StorageRules } from '../rules.js';
 import { newFile, syncDirectory } from '../log/segments.js';
-import { listDirectory, perform, performAll, type Steps } from './start.js';
+import { listDirectory, perform, performAll, type Steps } from '../disk/steps.js';
 
 const KEPT_MAX = 16;
 const encoder = new TextEncoder();

@@ -6,7 +6,7 @@ import {
   type RecoveredWithLines,
 } from '../../../simulator/cluster/index.js';
 import { segmentPath } from '../paths.js';
-import { noteLine } from '../log/note.js';
+import { noteLine } from '../log/notes-and-headers.js';
 import {
   withSnapshot,
   isRefusal,

@@ -6,8 +6,8 @@ import { isOfCluster } from '../../session/cluster-id.js';
 import { logIndex, term, type SnapshotMeta } from '../../raft/index.js';
 import { checkCommitted } from '../committed.js';
 import { NO_READER, SnapshotReader, type SnapshotContents } from '../snapshot/snapshot-file.js';
-import { readCut, readIdentity, readVote, type Cut } from '../identity.js';
-import { checkCluster, checkOwner, readHeaderOf, shownId } from './owner.js';
+import { readCut, readIdentity, readVote, type Cut } from '../metadata-files.js';
+import { checkCluster, checkOwner, readHeaderOf, shownId } from './owner-checks.js';
 import {
   snapshotPath,
   COMMITTED,
@@ -24,10 +24,10 @@ import {
 } from '../paths.js';
 import { moveAside } from './quarantine.js';
 import { RULES, type StorageRules } from '../rules.js';
-import { PieceReader, type LineReader } from '../log/old-lines.js';
-import { validateLog, repairLog, readSegments, settleLog } from './recovery-log.js';
-import { LogScanner, type Scan } from '../log/scan.js';
-import { LINE_FEED } from '../sealed.js';
+import { PieceReader, type LineReader } from '../log/evicted-lines.js';
+import { validateLog, repairLog, readSegments, settleLog } from './log-recovery.js';
+import { LogScanner, type Scan } from '../log/log-scanner.js';
+import { LINE_FEED } from '../sealed-line.js';
 import { endOfCut } from '../log/segments.js';
 import {
   damaged,
@@ -39,7 +39,7 @@ import {
   Refused,
   RESTORE,
   type Steps,
-} from './start.js';
+} from '../disk/steps.js';
 import type {
   Blank,
   ExpectedIdentity,

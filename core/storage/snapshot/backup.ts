@@ -6,12 +6,12 @@ import { logIndex, nodeId, term, type Vote } from '../../raft/index.js';
 import { snapshotHeader, readSnapshotHeader } from './snapshot-file.js';
 import { emptyLog, initialise } from '../recovery/initialise.js';
 import { lineFile, LineFileReader, LineFileWriter, type HeaderForm } from './line-file.js';
-import { FORMAT, members } from '../log/note.js';
+import { FORMAT, members } from '../log/notes-and-headers.js';
 import { snapshotPath, DATA, UNFINISHED } from '../paths.js';
 import { RULES } from '../rules.js';
-import { seal, unseal } from '../sealed.js';
+import { seal, unseal } from '../sealed-line.js';
 import { finishFile, writePart } from '../log/segments.js';
-import { performAll, type Steps } from '../recovery/start.js';
+import { performAll, type Steps } from '../disk/steps.js';
 import type { DiskOperation, Identity, StateReader } from '../types.js';
 
 export interface BackupHeader {

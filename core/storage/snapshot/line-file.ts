@@ -4,7 +4,7 @@
  */
 import { crc32, fromHex, hex } from '../crc32.js';
 import { concatenate } from '../log/log-cache.js';
-import { LINE_FEED, textOf, bytesOfLines } from '../sealed.js';
+import { LINE_FEED, textOf, bytesOfLines } from '../sealed-line.js';
 import type { StateReader } from '../types.js';
 
 const encoder = new TextEncoder();

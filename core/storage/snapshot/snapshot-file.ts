@@ -3,9 +3,9 @@ import { logIndex, term, type SnapshotMeta, type Membership } from '../../raft/i
 import { hex } from '../crc32.js';
 import { LineFileReader, type HeaderForm } from './line-file.js';
 import type { ChainPosition } from '../log/log-state.js';
-import { FORMAT, isCount, members, readPosition } from '../log/note.js';
+import { FORMAT, isCount, members, readPosition } from '../log/notes-and-headers.js';
 import { membershipOf } from '../log/entry-line.js';
-import { seal, unseal } from '../sealed.js';
+import { seal, unseal } from '../sealed-line.js';
 import type { SnapshotHash, StateReader } from '../types.js';
 
 /** The cluster that the snapshot belongs to, its position in the log, and the membership there. */

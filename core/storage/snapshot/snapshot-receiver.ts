@@ -6,7 +6,7 @@ import { logIndex, type SnapshotMeta } from '../../raft/index.js';
 import { SnapshotReader, type SnapshotContents } from './snapshot-file.js';
 import { snapshotPath, DATA, PARTIAL } from '../paths.js';
 import { membershipText } from '../log/entry-line.js';
-import { submit, submitAll, type Requests } from '../requests.js';
+import { submit, submitAll, type Requests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
 import { finishFile, writePart } from '../log/segments.js';
 import type { Owner, StateReader, StorageEvent } from '../types.js';

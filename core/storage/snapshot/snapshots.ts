@@ -8,7 +8,7 @@ import { LineFileWriter } from './line-file.js';
 import { concatenate } from '../log/log-cache.js';
 import type { ChainPosition } from '../log/log-state.js';
 import { snapshotPath, DATA, UNFINISHED } from '../paths.js';
-import { submit, submitAll, type Requests } from '../requests.js';
+import { submit, submitAll, type Requests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
 import { finishFile, syncDirectory, writePart } from '../log/segments.js';
 import type { DiskOperation, Owner, Recovered, SnapshotHash } from '../types.js';

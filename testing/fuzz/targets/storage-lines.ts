@@ -12,14 +12,14 @@ import {
   readIdentity,
   readVote,
   voteFile,
-} from '../../../core/storage/identity.js';
+} from '../../../core/storage/metadata-files.js';
 import {
   headerLine,
   isOtherFormat,
   noteLine,
   readHeader,
   readNote,
-} from '../../../core/storage/log/note.js';
+} from '../../../core/storage/log/notes-and-headers.js';
 import { mutateBytes, splice } from '../mutations/bytes.js';
 import { pooled } from '../sources/pool.js';
 import {

@@ -57,7 +57,7 @@ export const MEMORY: readonly SourceBug[] = [
   {
     name: 'log-file-decoded-at-once',
     what: 'A restart decodes each log file at once, and keeps it as one piece.',
-    file: 'core/storage/log/scan.ts',
+    file: 'core/storage/log/log-scanner.ts',
     edits: [
       { text: 'const BLOCK_BYTES = 256 * 1024;', replacement: 'const BLOCK_BYTES = Infinity;' },
     ],

@@ -7,7 +7,7 @@ import { readHex } from '../crc32.js';
 import type { Piece, Segment } from './log-state.js';
 import { segmentPath } from '../paths.js';
 import { chained } from './entry-line.js';
-import { checksumAt, LINE_FEED, TAIL_BYTES } from '../sealed.js';
+import { checksumAt, LINE_FEED, TAIL_BYTES } from '../sealed-line.js';
 import type { Disk } from '../types.js';
 
 export type LineReader = Pick<Required<Disk>, 'readNow'>;

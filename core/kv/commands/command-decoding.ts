@@ -1,6 +1,6 @@
 /** Parses the texts that command-encoding.ts writes. */
-import { flattened } from './byte-string.js';
-import type { Command, Write } from '../command.js';
+import { flattened } from '../text/conversions.js';
+import type { Command, Write } from './command.js';
 import { FIRST_FORMAT } from '../format-level.js';
 import {
   asInt64,
@@ -11,11 +11,11 @@ import {
   parseMembers,
   textMember,
   type Members,
-} from './json-members.js';
+} from '../text/json-members.js';
 import { memberTextsOf } from '../members.js';
 import type { WriteOperation } from '../operations/index.js';
 import { WRITES } from '../operations/table.js';
-import { COUNT, numberOf, plainForm, POSITIVE, TEXT } from './plain-form.js';
+import { COUNT, numberOf, plainForm, POSITIVE, TEXT } from '../text/fast-parser.js';
 import type { Put } from '../types.js';
 
 /** The text is not a valid command. The message says why. */

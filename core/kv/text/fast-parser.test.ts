@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { int64Of } from '../../protobuf/index.js';
-import { CommandMalformed, decodeAnyCommand, decodeCommand } from './command-decoding.js';
-import { encodeCommand } from './command-encoding.js';
+import { CommandMalformed, decodeAnyCommand, decodeCommand } from '../commands/command-decoding.js';
+import { encodeCommand } from '../commands/command-encoding.js';
 import { Malformed } from './json-members.js';
-import { COUNT, numberOf, TEXT } from './plain-form.js';
+import { COUNT, numberOf, TEXT } from './fast-parser.js';
 import { keyLine, oldLine, parseAnyLine, parseStateLine } from '../snapshot/state-lines.js';
 import { sized } from '../../../testing/jest/size.js';
 

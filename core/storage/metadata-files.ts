@@ -1,7 +1,7 @@
 /** The files identity.json, vote.json and log/cut.json. Each has one sealed line. */
 import { logIndex, nodeId, term, type LogPosition, type Vote } from '../raft/index.js';
-import { FORMAT, isCount, members } from './log/note.js';
-import { seal, unsealFile } from './sealed.js';
+import { FORMAT, isCount, members } from './log/notes-and-headers.js';
+import { seal, unsealFile } from './sealed-line.js';
 import type { Identity, Owner } from './types.js';
 
 export const identityFile = (identity: Identity): Uint8Array =>

@@ -3,7 +3,7 @@
  */
 import type { ChainPosition, LogState, LogLines, Segment } from '../log/log-state.js';
 import { LogCache } from '../log/log-cache.js';
-import type { SegmentHeader } from '../log/note.js';
+import type { SegmentHeader } from '../log/notes-and-headers.js';
 import { LOG, numberInName, QUARANTINE, segmentPath } from '../paths.js';
 import { setAside } from './quarantine.js';
 import type { StorageRules } from '../rules.js';
@@ -13,9 +13,9 @@ import {
   type LogScanner,
   type Scan,
   type SegmentFile,
-} from '../log/scan.js';
+} from '../log/log-scanner.js';
 import { replacement, syncDirectory } from '../log/segments.js';
-import { damaged, perform, performAll, readFile, type Steps } from './start.js';
+import { damaged, perform, performAll, readFile, type Steps } from '../disk/steps.js';
 import type { Owner } from '../types.js';
 
 const NOTHING = new Uint8Array(0);

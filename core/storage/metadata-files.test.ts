@@ -1,5 +1,5 @@
 import { logIndex, nodeId, term, type Vote } from '../raft/index.js';
-import { readVote, voteFile } from './identity.js';
+import { readVote, voteFile } from './metadata-files.js';
 
 const owner = { clusterId: 'a1b2', storeId: '5f0e' };
 

@@ -1,7 +1,7 @@
 /** What log entries contain. */
-import type { Member } from './members.js';
-import type { WriteOperation, WriteResult } from './operations/index.js';
-import type { LeaseId, LogIn, Refused } from './types.js';
+import type { Member } from '../members.js';
+import type { WriteOperation, WriteResult } from '../operations/index.js';
+import type { LeaseId, LogIn, Refused } from '../types.js';
 
 export type Command =
   | {

@@ -1,9 +1,9 @@
 /** Builds the change log of a restored state, in slices. */
-import type { ChangeLog } from '../data/change-log.js';
-import { Column } from '../data/column.js';
-import type { ItemWalk } from '../data/item-walk.js';
-import { isTombstone } from '../data/item.js';
-import { dataBytesOf } from '../data/stored-pair.js';
+import type { ChangeLog } from './change-log.js';
+import { Column } from './column.js';
+import type { ItemWalk } from './item-walk.js';
+import { isTombstone } from './item.js';
+import { dataBytesOf } from './stored-pair.js';
 import type { Steps, WorkCounter } from '../work.js';
 
 /** The number of different digits in one pass of the sort. */

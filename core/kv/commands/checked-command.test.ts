@@ -3,7 +3,7 @@ import { checkedText, COMMAND_BYTES_MAX } from './checked-command.js';
 import { encodeCommand } from './command-encoding.js';
 import { Choices, someCommand } from '../testing/commands.js';
 import { put, range, remove, txn } from '../testing/driver.js';
-import type { Command } from '../command.js';
+import type { Command } from './command.js';
 import type { WriteOperation } from '../operations/index.js';
 import type { Operation } from '../types.js';
 

@@ -3,11 +3,11 @@
  */
 import { logIndex, term, type Entry } from '../../raft/index.js';
 import type { ChainPosition, Segment } from './log-state.js';
-import { BEGINNING, isOtherFormat, readHeader, readNote, type SegmentHeader } from './note.js';
-import { RecoveredPiece, type PieceReader } from './old-lines.js';
+import { BEGINNING, isOtherFormat, readHeader, readNote, type SegmentHeader } from './notes-and-headers.js';
+import { RecoveredPiece, type PieceReader } from './evicted-lines.js';
 import { segmentPath } from '../paths.js';
 import { readEntry, skipLine, StoredEntry, withoutText, type LineCursor } from './entry-line.js';
-import { LINE_FEED, TAIL_BYTES } from '../sealed.js';
+import { LINE_FEED, TAIL_BYTES } from '../sealed-line.js';
 
 export interface SegmentFile {
   /** The index in its name. */

@@ -1,5 +1,5 @@
 /** Commands for people, such as `put x = 1`. They leave out the bookkeeping of sessions, and all secrets. */
-import type { Command } from '../command.js';
+import type { Command } from './command.js';
 import { writeDefinition } from '../operations/index.js';
 
 /** One line. Keys and values are escaped as in keys.txt; names are not escaped. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { fromBase64, toBase64 } from './base64.js';
-import { fromBytes, fromText, shownKey, toBytes, toText } from './byte-string.js';
+import { fromBytes, fromText, shownKey, toBytes, toText } from './conversions.js';
 
 const byteStrings = fc.uint8Array({ maxLength: 40 }).map((bytes) => String.fromCharCode(...bytes));
 

@@ -2,8 +2,8 @@
  * The text form of commands: the members of a JSON object without its braces, as they appear in a log line. Each
  * command has exactly one text. The text of a write is declared with its operation (`log-text.ts`).
  */
-import type { Command } from '../command.js';
-import { int64Text } from './json-members.js';
+import type { Command } from './command.js';
+import { int64Text } from '../text/json-members.js';
 import { memberTexts } from '../members.js';
 import { writeDefinition } from '../operations/index.js';
 

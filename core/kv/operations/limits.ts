@@ -2,8 +2,8 @@
  * The limits of one request. They are settings of the node that gets it, so only `parse` may use them, never `execute`. They do
  * not apply to a value that a write computes: bound that with a constant.
  */
-import { refused } from './refusal.js';
-import type { ByteString, KeyRange, Refused } from './types.js';
+import { refused } from '../refusal.js';
+import type { ByteString, KeyRange, Refused } from '../types.js';
 
 export interface RequestLimits {
   readonly requestBytesMax: number;

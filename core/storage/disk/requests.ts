@@ -1,6 +1,6 @@
 /** The requests that the disk has not completed, and the purpose of each one. */
-import type { LogIndex, Vote } from '../raft/index.js';
-import type { Disk, DiskLane, DiskOperation, Identity } from './types.js';
+import type { LogIndex, Vote } from '../../raft/index.js';
+import type { Disk, DiskLane, DiskOperation, Identity } from '../types.js';
 
 /** What a request is for. It decides what happens when the request is completed. */
 export type Purpose =

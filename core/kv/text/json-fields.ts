@@ -5,7 +5,7 @@
  */
 import type { Int64 } from '../../protobuf/index.js';
 import { toBase64 } from './base64.js';
-import { toText } from './byte-string.js';
+import { toText } from './conversions.js';
 import {
   asInt64,
   asMembers,

@@ -4,10 +4,10 @@
  * give them another state than the leader's.
  */
 import { REQUEST_BYTES_CEILING } from '../../api/sizes.js';
-import { fromText } from './byte-string.js';
+import { fromText } from '../text/conversions.js';
 import { decodeCommand } from './command-decoding.js';
 import { encodeCommand } from './command-encoding.js';
-import type { Command } from '../command.js';
+import type { Command } from './command.js';
 
 /**
  * The longest text of a command, in bytes of UTF-8. The keys and values of the largest request take up to twice their size, and the

@@ -4,7 +4,7 @@ import { compaction, encodeCommand } from './command-encoding.js';
 import { Store } from '../store.js';
 import { Choices, someCommand } from '../testing/commands.js';
 import { put, range, remove, storeFrom, txn } from '../testing/driver.js';
-import type { Command } from '../command.js';
+import type { Command } from './command.js';
 import type { Operation } from '../types.js';
 
 function write(operation: Operation, session = 0, sequence = 0, lowestAwaited = 0): Command {

@@ -1,7 +1,7 @@
 /** Checks which cluster and node the files in a directory belong to. The files of another owner are refused. */
 import { readSnapshotHeader, type SnapshotHeader } from '../snapshot/snapshot-file.js';
-import { LINE_FEED } from '../sealed.js';
-import { perform, Refused, type Steps } from './start.js';
+import { LINE_FEED } from '../sealed-line.js';
+import { perform, Refused, type Steps } from '../disk/steps.js';
 import type { Identity, Owner } from '../types.js';
 
 const REMEDY =

@@ -1,7 +1,7 @@
 /** The lines of a log that are not entries: the header of a segment, and the notes of the node. */
 import { fromHex, hex } from '../crc32.js';
 import type { ChainPosition, Note } from './log-state.js';
-import { seal, unseal } from '../sealed.js';
+import { seal, unseal } from '../sealed-line.js';
 import type { Owner } from '../types.js';
 
 export const FORMAT = 1;

@@ -1,21 +1,16 @@
 /**
- * A file on a disk that may lose power: its durable content, the writes since, and all contents that a power cut may
+ * A file of the simulator's disk at one moment, with all contents that a power cut at that moment may
  * leave. Each sector that was written since the last sync may have any of its versions. The length may be any that the
  * file had, or a sector boundary in between. A write may also be torn at any byte.
  */
 import { createHash } from 'node:crypto';
+import { SECTOR_BYTES, type DiskFile, type FileState } from '../../simulator/cluster/disk/file.js';
 
-/** The size of an atomic write, in bytes. */
-export const SECTOR_BYTES = 512;
 /**
  * The block size in bytes. A file system clears the rest of a block that it truncates, and may do so before the
  * truncation.
  */
 const BLOCK_BYTES = 4096;
-
-type Change =
-  | { readonly kind: 'write'; readonly at: number; readonly data: Uint8Array }
-  | { readonly kind: 'truncate'; readonly size: number };
 
 /** A content with its number. Equal numbers mean equal bytes. */
 export interface Contents {
@@ -48,51 +43,17 @@ export interface Possible {
 }
 
 export class Inode {
-  #durable: Uint8Array;
-  #seen: Uint8Array;
-  #changes: Change[] = [];
+  /** The content that programs see. */
+  readonly seen: Uint8Array;
+  readonly #durable: Uint8Array;
+  readonly #changes: FileState['records'];
   #possible: Possible | null = null;
 
-  constructor(contents: Uint8Array = new Uint8Array(0)) {
-    this.#durable = contents;
-    this.#seen = contents;
-  }
-
-  get seen(): Uint8Array {
-    return this.#seen;
-  }
-
-  get isDurable(): boolean {
-    return this.#changes.length === 0;
-  }
-
-  copy(): Inode {
-    const copy = new Inode(this.#durable);
-    copy.#seen = this.#seen;
-    copy.#changes = [...this.#changes];
-    copy.#possible = this.#possible;
-    return copy;
-  }
-
-  append(data: Uint8Array): void {
-    if (data.length > 0) this.#change({ kind: 'write', at: this.#seen.length, data });
-  }
-
-  truncate(size: number): void {
-    if (size !== this.#seen.length) this.#change({ kind: 'truncate', size });
-  }
-
-  #change(change: Change): void {
-    this.#changes.push(change);
-    this.#seen = applied(this.#seen, change);
-    this.#possible = null;
-  }
-
-  sync(): void {
-    if (this.isDurable) return;
-    this.#durable = this.#seen;
-    this.#changes = [];
-    this.#possible = null;
+  constructor(file: DiskFile) {
+    const { durable, records } = file.dump();
+    this.seen = file.contents().slice();
+    this.#durable = durable;
+    this.#changes = records;
   }
 
   possible(interner: Interner, countMax: number): Possible {
@@ -106,8 +67,9 @@ export class Inode {
       const contents = interner.intern(bytes);
       found.set(contents.id, contents);
     };
-    add(this.#seen);
-    if (this.isDurable) return { whole: [...found.values()], torn: [], isCapped: false };
+    add(this.seen);
+    if (this.#changes.length === 0)
+      return { whole: [...found.values()], torn: [], isCapped: false };
     const stages = this.#stages();
     const lengths = this.#lengths(stages);
     const size = Math.max(...lengths);
@@ -123,8 +85,8 @@ export class Inode {
     }
     const whole = [...found.values()];
     found.clear();
-    const kept = Math.min(this.#durable.length, this.#seen.length);
-    for (let at = kept; at < this.#seen.length; at++) add(this.#seen.slice(0, at));
+    const kept = Math.min(this.#durable.length, this.seen.length);
+    for (let at = kept; at < this.seen.length; at++) add(this.seen.slice(0, at));
     for (const { id } of whole) found.delete(id);
     return { whole, torn: [...found.values()], isCapped };
   }
@@ -136,7 +98,7 @@ export class Inode {
     for (const change of this.#changes) {
       const before = stages.at(-1) ?? this.#durable;
       if (change.kind === 'write') {
-        stages.push(applied(before, change));
+        stages.push(overwrite(before, change.at, change.data));
         size = Math.max(size, change.at + change.data.length);
       } else {
         const end = Math.ceil(change.size / BLOCK_BYTES) * BLOCK_BYTES;
@@ -163,9 +125,7 @@ export class Inode {
   }
 }
 
-function applied(bytes: Uint8Array, change: Change): Uint8Array {
-  if (change.kind === 'truncate') return padded(bytes.slice(0, change.size), change.size);
-  const { at, data } = change;
+function overwrite(bytes: Uint8Array, at: number, data: Uint8Array): Uint8Array {
   const result = padded(bytes, Math.max(bytes.length, at + data.length)).slice();
   result.set(data, at);
   return result;

@@ -17,7 +17,7 @@ const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';
 const API_SERVER = 'results/kubernetes/kube-apiserver';
 
 /** The long tests in these folders only compute. */
-const COMPUTING = `'/(simulator|testing/(mutants|storage))/'`;
+const COMPUTING = `'/(simulator|testing/(mutants|power-cuts))/'`;
 
 /** The command for a test program or an npm script. */
 function run(called: string, options = ''): string {

@@ -23,7 +23,8 @@ export interface FileState {
   readonly records: readonly FileRecord[];
 }
 
-const SECTOR_BYTES = 512;
+/** The size of an atomic write. */
+export const SECTOR_BYTES = 512;
 
 /** A byte array that can grow. */
 class Bytes {

@@ -81,7 +81,8 @@ export class DiskNames {
   sync(directory: string, upTo: number): void {
     const waiting: NameChange[] = [];
     for (const change of this.#changes) {
-      if (change.directory === directory && change.number <= upTo) apply(this.#durable, change);
+      if (change.directory === directory && change.number <= upTo)
+        applyChange(this.#durable, change);
       else waiting.push(change);
     }
     this.#changes = waiting;
@@ -96,7 +97,7 @@ export class DiskNames {
   /** Simulates a power failure: each change that was not synced is kept or lost, independently of the others. */
   crash(random: DiskChance): void {
     for (const change of this.#changes) {
-      if (random.next() < 0.5) apply(this.#durable, change);
+      if (random.next() < 0.5) applyChange(this.#durable, change);
     }
     this.#changes = [];
     this.#seen = new Map(this.#durable);
@@ -105,24 +106,24 @@ export class DiskNames {
   #add(path: string, names: NameChange['names'], { number, startAt }: Moment): void {
     const change = { directory: parentOf(path), names, number, startAt };
     this.#changes.push(change);
-    apply(this.#seen, change);
+    applyChange(this.#seen, change);
   }
 
   #rebuilt(): Map<string, number> {
     const names = new Map(this.#durable);
-    for (const change of this.#changes) apply(names, change);
+    for (const change of this.#changes) applyChange(names, change);
     return names;
   }
 }
 
-function apply(to: Map<string, number>, { names }: NameChange): void {
+export function applyChange(to: Map<string, number>, { names }: NameChange): void {
   for (const { path, file } of names) {
     if (file === null) to.delete(path);
     else to.set(path, file);
   }
 }
 
-function parentOf(path: string): string {
+export function parentOf(path: string): string {
   const slash = path.lastIndexOf('/');
   return slash < 0 ? '.' : path.slice(0, slash);
 }

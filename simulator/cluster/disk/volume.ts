@@ -33,14 +33,14 @@ const BLANK: VolumeState = {
 
 export class DiskVolume {
   readonly #files: Map<number, DiskFile>;
-  readonly #names: DiskNames;
+  readonly names: DiskNames;
   #syncs: Sync[];
   #nextFile: number;
   #nextRecord: number;
 
   constructor(from: VolumeState = BLANK) {
     this.#files = new Map(from.files.map(([number, file]) => [number, new DiskFile(file)]));
-    this.#names = new DiskNames(from.names);
+    this.names = new DiskNames(from.names);
     this.#syncs = [...from.syncs];
     this.#nextFile = from.nextFile;
     this.#nextRecord = from.nextRecord;
@@ -49,23 +49,27 @@ export class DiskVolume {
   dump(): VolumeState {
     return {
       files: [...this.#files].map(([number, file]) => [number, file.dump()] as const),
-      names: this.#names.dump(),
+      names: this.names.dump(),
       syncs: [...this.#syncs],
       nextFile: this.#nextFile,
       nextRecord: this.#nextRecord,
     };
   }
 
+  file(number: number): DiskFile | undefined {
+    return this.#files.get(number);
+  }
+
   /** The files as programs see them: names and contents, sorted by name. */
   files(): [string, Uint8Array][] {
-    return this.#names
+    return this.names
       .all()
       .map(([path, file]): [string, Uint8Array] => [path, this.#bytes(file).slice()]);
   }
 
   /** The contents that certainly survive a power failure now, sorted by name. Read-only. */
   durable(beginning: string): Uint8Array[] {
-    return this.#names
+    return this.names
       .durable(beginning)
       .sort(([one], [other]) => (one < other ? -1 : 1))
       .flatMap(([, file]) => this.#files.get(file)?.durable ?? []);
@@ -74,17 +78,17 @@ export class DiskVolume {
   /** Creates a durable file without a request, as an operator or a broken disk might; null removes it. */
   plant(path: string, contents: Uint8Array | null): void {
     if (contents === null) {
-      this.#names.plant(path, null);
+      this.names.plant(path, null);
       return;
     }
     const number = this.#nextFile++;
     this.#files.set(number, new DiskFile({ durable: contents.slice(), records: [] }));
-    this.#names.plant(path, number);
+    this.names.plant(path, number);
   }
 
   /** Damages a file: replaces bytes on the disk itself. */
   spoil(path: string, at: number, data: Uint8Array): void {
-    this.#files.get(this.#names.find(path))?.spoil(at, data);
+    this.#files.get(this.names.find(path))?.spoil(at, data);
   }
 
   /** Applies all syncs that are complete by now, in the order of their submission. */
@@ -100,7 +104,7 @@ export class DiskVolume {
 
   /** Removes changes that have not begun yet. */
   undo(now: number): void {
-    this.#names.undo(now);
+    this.names.undo(now);
     for (const file of this.#files.values()) file.undo(now);
   }
 
@@ -120,8 +124,8 @@ export class DiskVolume {
       this.#makeDurable(sync);
     }
     this.#syncs = [];
-    this.#names.crash(random);
-    const named = this.#names.files();
+    this.names.crash(random);
+    const named = this.names.files();
     for (const [number, file] of this.#files) {
       if (named.has(number)) file.crash(random);
       else this.#files.delete(number);
@@ -147,7 +151,7 @@ export class DiskVolume {
       case 'sync':
         return this.#sync(operation.path, at, doneAt);
       case 'truncate': {
-        const file = this.#files.get(this.#names.find(operation.path));
+        const file = this.#files.get(this.names.find(operation.path));
         if (file === undefined) return missing(operation.path);
         file.truncate(operation.size, at);
         return DONE;
@@ -156,18 +160,18 @@ export class DiskVolume {
         this.#syncs.push({ directory: operation.path, upTo: at.number, doneAt });
         return DONE;
       case 'rename':
-        if (this.#names.find(operation.from) === 0) return missing(operation.from);
-        this.#names.rename(operation.from, operation.to, at);
+        if (this.names.find(operation.from) === 0) return missing(operation.from);
+        this.names.rename(operation.from, operation.to, at);
         return DONE;
       case 'remove':
-        this.#names.remove(operation.path, at);
+        this.names.remove(operation.path, at);
         return DONE;
       case 'make-directory':
         return DONE;
       case 'list':
-        return { ok: true, names: this.#names.list(operation.path) };
+        return { ok: true, names: this.names.list(operation.path) };
       case 'read': {
-        const file = this.#names.find(operation.path);
+        const file = this.names.find(operation.path);
         const { offset, length } = operation;
         if (file === 0) return { ok: true, data: null };
         return { ok: true, data: this.#bytes(file).slice(offset, offset + length) };
@@ -180,17 +184,17 @@ export class DiskVolume {
   }
 
   #create(path: string, at: Moment): DiskFile {
-    const known = this.#files.get(this.#names.find(path));
+    const known = this.#files.get(this.names.find(path));
     if (known !== undefined) return known;
     const number = this.#nextFile++;
     const file = new DiskFile();
     this.#files.set(number, file);
-    this.#names.link(path, number, at);
+    this.names.link(path, number, at);
     return file;
   }
 
   #sync(path: string, { number }: Moment, doneAt: number): DiskResult {
-    const file = this.#names.find(path);
+    const file = this.names.find(path);
     if (file === 0) return missing(path);
     this.#syncs.push({ file, upTo: number, doneAt });
     return DONE;
@@ -198,7 +202,7 @@ export class DiskVolume {
 
   #makeDurable(sync: Sync): void {
     if ('file' in sync) this.#files.get(sync.file)?.sync(sync.upTo);
-    else this.#names.sync(sync.directory, sync.upTo);
+    else this.names.sync(sync.directory, sync.upTo);
   }
 }
 

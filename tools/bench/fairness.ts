@@ -9,6 +9,7 @@ import { CallerProcess } from './caller-process.js';
 import type { LoopResult } from './loops.js';
 import type { Finding } from './finding.js';
 import type { Kind } from './operations.js';
+import { median } from './table.js';
 
 export interface FairnessOptions {
   /** A folder on a real disk. */
@@ -89,9 +90,4 @@ function findingOf(kind: Kind, pairs: readonly Pair[]): Finding {
     // A client that got no answer has no median.
     held: failed === 0 && ratio > 0 && ratio <= RATIO_MAX,
   };
-}
-
-function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  return sorted[Math.floor(sorted.length / 2)] ?? NaN;
 }

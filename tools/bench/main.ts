@@ -9,7 +9,6 @@ import { measureFailover } from './failover.js';
 import { measureFairness } from './fairness.js';
 import { findingsTable, type Finding } from './finding.js';
 import { GO_CALLERS, HOW_TO_BUILD, NEWEST_ETCD } from './etcd/go-programs.js';
-import { measureGrowth, PARTS } from './growth.js';
 import { TITLES, type ClientKind, type Kind } from './operations.js';
 import { plotOf } from './plot.js';
 import { measureSize, SIZE_PARTS } from './size.js';
@@ -101,17 +100,6 @@ command
   .command('over-etcd')
   .description('Measures what a proxy in front of an etcd cluster costs, also with BATCH_PUTS.')
   .action(() => sideBySide(true));
-command
-  .command('growth')
-  .description(
-    'Measures a cluster with a million keys: write rate, pauses, memory, restarts, a new follower.',
-  )
-  .option('--keys <n>', 'number of keys in the large cluster', count, 1_000_000)
-  .option('--small <n>', 'number of keys in the small cluster', count, 10_000)
-  .option('--only <parts>', 'which parts to run', someOf(PARTS), PARTS)
-  .action(async ({ only: parts, ...sizes }: { keys: number; small: number; only: string[] }) => {
-    report(await measureGrowth({ ...command.opts<Options>(), ...sizes, parts, say }));
-  });
 command
   .command('fairness')
   .description('Measures how much a client with 8,000 requests in flight delays another one.')

@@ -1,7 +1,5 @@
 /** The administrative calls to a proxy and to the nodes: their view of the cluster, and a transfer of the leadership. */
-import { setImmediate as turn } from 'node:timers/promises';
-import type { Relevo } from '../../../services/client/index.js';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import { Load, type Cluster } from '../../../tools/cluster/index.js';
 import { StatusClient, ExitCode, exitCodeOf } from '../../../services/client/cli/index.js';
 import type { ClusterResponse } from '../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
@@ -57,12 +55,12 @@ describe('administration', () => {
     // Long enough for a transferee whose disk is busy.
     await withCluster({ electionTimeout: '2000-3000ms' }, async ({ cluster, connect }) => {
       const client = await connect();
-      await client.put('count', '0');
-      const load = new Load(client);
+      const load = new Load({ clients: [client], callers: 4, writesPerSecond: 0, prefix: 'load/' });
+      load.start();
       for (const way of ['proxy', 'follower', 'leader'] as const) {
         const from = await leaderOf(cluster);
         const [to = '', other = ''] = await followersOf(cluster);
-        const before = load.done;
+        const before = load.record.writesAcknowledged;
         const at = way === 'proxy' ? proxyOf(cluster) : way === 'leader' ? from : other;
         const address = way === 'proxy' ? at : cluster.node(at).address;
         const answer = await asking(address, (status) =>
@@ -76,12 +74,12 @@ describe('administration', () => {
         expect(answer.term).toBeGreaterThan(1);
         await until('the proxy follows', async () => (await cluster.leader()) === to);
         // Acknowledged by the new leader.
-        await until('the load goes on', () => load.done > before + 20);
+        await until('the load goes on', () => load.record.writesAcknowledged > before + 20);
       }
-      await load.stop();
-      expect(load.failures).toEqual([]);
-      const { pairs } = await client.range({ prefix: 'load/' });
-      expect(pairs.map(({ version }) => version)).toEqual(Array(load.written).fill(1));
+      const { failures, staleReads, puts } = await load.stop();
+      expect([...failures, ...staleReads]).toEqual([]);
+      const { pairs } = await client.range({ prefix: 'load/once/' });
+      expect(pairs.map(({ version }) => version)).toEqual(Array(puts.size).fill(1));
     });
   }, 60_000);
 
@@ -116,40 +114,6 @@ describe('administration', () => {
     });
   }, 60_000);
 });
-
-/** Writes and reads, a few at a time, until it is stopped. */
-class Load {
-  readonly failures: unknown[] = [];
-  done = 0;
-  written = 0;
-  readonly #client: Relevo;
-  readonly #workers: Promise<void>[];
-  #stopped = false;
-
-  constructor(client: Relevo) {
-    this.#client = client;
-    this.#workers = Array.from({ length: 4 }, () => this.#work());
-  }
-
-  async stop(): Promise<void> {
-    this.#stopped = true;
-    await Promise.all(this.#workers);
-  }
-
-  async #work(): Promise<void> {
-    while (!this.#stopped) {
-      try {
-        this.written += 1;
-        await this.#client.put(`load/${this.written}`, 'x');
-        await this.#client.get('count');
-        this.done += 1;
-      } catch (error) {
-        this.failures.push(error);
-      }
-      await turn();
-    }
-  }
-}
 
 async function asking<Answer>(
   address: string,

@@ -16,7 +16,7 @@ import { Hardware } from '../../fault-injection/hosts/hardware.js';
 import { startSystem } from '../../fault-injection/systems/index.js';
 import type { System } from '../../fault-injection/systems/system.js';
 import { ApiServer, TOKEN } from './api-server.js';
-import { Load, type Report } from './load.js';
+import { ApiClient, type Report } from './api-client.js';
 
 const SOURCES = join(REPOSITORY, 'testing', 'etcd', 'kubernetes', 'go');
 /** The programs, and the logs of the API servers. */
@@ -80,7 +80,7 @@ function go(...words: readonly string[]): boolean {
 
 async function runThroughKills(store: System, kills: number): Promise<Report> {
   const servers: ApiServer[] = [];
-  let load: Load | null = null;
+  let load: ApiClient | null = null;
   try {
     for (const number of [1, 2] as const) {
       const directory = join(RESULTS, `server-${number}`);
@@ -93,7 +93,7 @@ async function runThroughKills(store: System, kills: number): Promise<Report> {
       servers.push(server);
       await server.waitUntilReady();
     }
-    const running = new Load(join(RESULTS, 'client'), [
+    const running = new ApiClient(join(RESULTS, 'client'), [
       ...servers.map(({ address }) => address),
       TOKEN,
     ]);

@@ -19,7 +19,7 @@ const PROGRESS_MS_MAX = 60_000;
 const END_MS_MAX = 60_000;
 const POLL_MS = 20;
 
-export class Load {
+export class ApiClient {
   #last: Report | null = null;
   readonly #child: ChildProcess;
   readonly #closed: Promise<unknown>;

@@ -7,9 +7,9 @@
 import { PROGRAMS } from './programs.js';
 import type { Lane, Stage } from './stage.js';
 
-const ON_NODE_24 = 'bash testing/proof/on-node.sh 24 11';
+const ON_NODE_24 = 'bash scripts/on-node.sh 24 11';
 /** The oldest release that package.json allows, with the npm that it ships. */
-const ON_OLDEST_NODE = 'bash testing/proof/on-node.sh 20.12.0 10.5.0';
+const ON_OLDEST_NODE = 'bash scripts/on-node.sh 20.12.0 10.5.0';
 const REPORT = '--json --outputFile="$REPORT"';
 /** The stage `etcd-clients` builds it. */
 const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';

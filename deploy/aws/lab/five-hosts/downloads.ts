@@ -11,7 +11,7 @@ import { must, run } from '../machine/commands.js';
 export const BUCKET = 'https://bucket.example';
 export const SITES = ['nodejs.org', new URL(BUCKET).hostname];
 
-const ON_NODE = fileURLToPath(new URL('../../../../testing/proof/on-node.sh', import.meta.url));
+const ON_NODE = fileURLToPath(new URL('../../../../scripts/on-node.sh', import.meta.url));
 
 /**
  * Packs Node.js into `folder`, with the same file names and list of checksums as the real site. Uses Node.js 24 if this

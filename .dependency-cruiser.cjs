@@ -184,11 +184,10 @@ module.exports = {
     {
       name: 'every-import-resolves',
       comment:
-        'No rule above checks an unresolved import. The excluded files import bundles, which are ' +
-        'beside them only in the artefact, and a package that only its test installs.',
+        'No rule above checks an unresolved import. The excluded file imports a package that only its test installs.',
       severity: 'error',
       from: {
-        pathNot: '^(scripts/artefact/relevo-node|testing/etcd/clients/javascript/client)[.]js$',
+        pathNot: '^testing/etcd/clients/javascript/client[.]js$',
       },
       to: { couldNotResolve: true },
     },

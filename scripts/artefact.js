@@ -32,13 +32,15 @@ const manifest = {
   engines,
   bin: {
     'relevo-node': 'lib/bin/relevo-node.mjs',
-    'relevo-proxy': 'lib/bin/proxy.mjs',
+    'relevo-proxy': 'lib/bin/relevo-proxy.mjs',
     relevo: 'lib/bin/client.mjs',
   },
 };
 writeArchive(out, `relevo-${version}`, `relevo-${version}`, [
   ...(await bundledPrograms()),
   file('scripts/artefact/relevo-node.js', 'lib/bin/relevo-node.mjs'),
+  file('scripts/artefact/relevo-proxy.js', 'lib/bin/relevo-proxy.mjs'),
+  file('scripts/artefact/launch.js', 'lib/bin/launch.js'),
   // The threads that check passwords load it by its name (services/leader/password-threads.ts).
   file('node_modules/bcryptjs/umd/index.js', 'lib/node_modules/bcryptjs/index.js'),
   file('node_modules/bcryptjs/LICENSE', 'lib/node_modules/bcryptjs/LICENSE'),

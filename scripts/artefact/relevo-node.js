@@ -2,10 +2,11 @@
 // The command `relevo-node` of the artefact, beside the bundled programs. `relevo-node recover DIR` is the same as
 // `relevo recover DIR --new-cluster`, for the host of a node that is left after the majority is lost.
 import process from 'node:process';
+import { launch } from './launch.js';
 
 if (process.argv[2] === 'recover') {
   process.argv.push('--new-cluster');
-  await import('./client.mjs');
+  await launch('./client.mjs');
 } else {
-  await import('./follower.mjs');
+  await launch('./follower.mjs');
 }

@@ -1,5 +1,6 @@
 /** `npm run bench` measures three nodes and a proxy on this host. docs/performance.md has the method and the results. */
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import process from 'node:process';
@@ -19,6 +20,7 @@ import { tableOf } from './table.js';
 import { measureWork } from './work.js';
 
 interface Options {
+  readonly node: number;
   readonly compare?: 'etcd';
   readonly etcd: string;
   readonly beside?: string;
@@ -39,6 +41,9 @@ interface Options {
 const WRONG_USAGE = 2;
 /** The exit status if a program that should be measured is missing. */
 const NOT_RUN = 77;
+/** The release that install.sh and the image use. */
+const SHIPPED_NODE = 24;
+const NPM_RELEASE = '11';
 const KINDS = Object.keys(TITLES);
 
 const command = new Command('npm run bench --')
@@ -48,6 +53,12 @@ const command = new Command('npm run bench --')
   .exitOverride(({ exitCode }) => process.exit(exitCode === 1 ? WRONG_USAGE : exitCode))
   .addOption(
     new Option('--compare <what>', 'also measure this system in the same run').choices(['etcd']),
+  )
+  .option(
+    '--node <major>',
+    'the release of Node.js; npm installs it if another one runs',
+    count,
+    SHIPPED_NODE,
   )
   .option('--etcd <path>', 'the program of etcd', NEWEST_ETCD)
   .option('--beside <path>', 'the program of another release of etcd, to measure it too')
@@ -68,6 +79,7 @@ const command = new Command('npm run bench --')
   .option('--root <dir>', 'folder for the data; it must be on a real disk', 'results/bench')
   .option('--plot <file>', 'also draw the results as SVG')
   .option('--json', 'print the results as JSON')
+  .hook('preAction', switchNodeRelease)
   .action(() => sideBySide(false));
 command
   .command('speed')
@@ -127,6 +139,17 @@ command
   )
   .action(async () => console.log(await measureWork(command.opts<Options>())));
 await command.parseAsync();
+
+/** If another release of Node runs than the chosen one, runs the benchmark on the chosen one, and exits. */
+function switchNodeRelease(benchmark: Command): void {
+  const { node } = benchmark.opts<Options>();
+  if (process.versions.node.startsWith(`${node}.`)) return;
+  const args = ['scripts/on-node.sh', String(node), NPM_RELEASE, 'node', ...process.argv.slice(1)];
+  const { status, error } = spawnSync('bash', args, { stdio: 'inherit' });
+  if (error !== undefined || status === NOT_RUN)
+    say(`Install Node.js ${node}, or add --node ${parseInt(process.versions.node)}.`);
+  process.exit(status ?? NOT_RUN);
+}
 
 async function sideBySide(isOverEtcd: boolean): Promise<void> {
   const options = command.opts<Options>();

@@ -8,6 +8,7 @@ import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { DIRECTORY_MODE, FILE_MODE } from '../../runtime/config/index.js';
 import { ClusterError } from './error.js';
+import { YOUNG_GENERATION_FLAG } from '../../runtime/lifecycle/young-generation.js';
 
 export const PARENT_PIPE = 'RELEVO_PARENT_PIPE';
 
@@ -178,7 +179,10 @@ export class ClusterProcess {
   #spawn(): ChildProcess {
     const { program, launcher = [], environment, workingDirectory, logFile } = this.settings;
     const { nativeArguments: native } = this.settings;
-    const own = native === undefined ? [process.execPath, program] : [program, ...native];
+    const own =
+      native === undefined
+        ? [process.execPath, YOUNG_GENERATION_FLAG, program]
+        : [program, ...native];
     const [command = '', ...args] = [...launcher, ...own];
     mkdirSync(dirname(logFile), { recursive: true, mode: DIRECTORY_MODE });
     const log = openSync(logFile, 'a', FILE_MODE);

@@ -1,6 +1,7 @@
 // The lint rules. All are enforced: there is no list of exempt files, and comments in a file can't turn a rule off
 // (`noInlineConfig`). Generated code is not linted.
 import { defineConfig } from 'eslint/config';
+import jest from 'eslint-plugin-jest';
 import tseslint from 'typescript-eslint';
 import { files as pureFiles, ignores as notPure } from './scripts/pure-files.cjs';
 
@@ -61,6 +62,9 @@ const OURS = {
     'error',
     { argsIgnorePattern: '^_', varsIgnorePattern: '^_', ignoreRestSiblings: true },
   ],
+  '@typescript-eslint/ban-ts-comment': ['error', { 'ts-expect-error': true }],
+  'no-debugger': 'error',
+  'no-warning-comments': 'error',
   eqeqeq: 'error',
   'no-console': 'off',
   'prefer-const': 'error',
@@ -103,9 +107,22 @@ export default defineConfig(
     rules: OURS,
   },
   {
-    // A `describe` may hold all tests of a file, and a test is easier to read in one piece.
     files: ['**/*.test.ts'],
-    rules: { 'max-lines-per-function': 'off' },
+    plugins: { jest },
+    rules: {
+      // A `describe` may hold all tests of a file, and a test is easier to read in one piece.
+      'max-lines-per-function': 'off',
+      'jest/expect-expect': [
+        'error',
+        {
+          assertFunctionNames: ['expect*', 'assert*', 'fc.assert'],
+          additionalTestBlockFunctions: ['posixTest'],
+        },
+      ],
+      'jest/valid-expect': 'error',
+      'jest/no-focused-tests': 'error',
+      'jest/no-disabled-tests': 'error',
+    },
   },
   {
     files: pureFiles,

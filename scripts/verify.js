@@ -50,6 +50,26 @@ const checks = [
     ),
   },
   {
+    name: 'unused code',
+    mend: 'remove it; knip.jsonc lists the programs that nothing imports',
+    run: tool('knip/bin/knip.js', '--no-progress'),
+  },
+  {
+    name: 'links',
+    mend: 'by hand',
+    run: tool(
+      'remark-cli/cli.js',
+      '.',
+      '--use',
+      'remark-validate-links=repository:false',
+      '--ignore-path',
+      '.gitignore',
+      '--frail',
+      '--quiet',
+      '--no-stdout',
+    ),
+  },
+  {
     name: 'protocol lint',
     mend: 'by hand, in proto/',
     run: tool('@bufbuild/buf/bin/buf', 'lint'),

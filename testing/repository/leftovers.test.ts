@@ -5,11 +5,6 @@ import { repositoryFiles, textOf } from './tree.js';
 const word = (...parts: string[]): string => parts.join('');
 
 const LEFTOVERS: readonly (readonly [what: string, pattern: RegExp, where: RegExp])[] = [
-  ['a note to oneself', new RegExp(word('\\b(FIX', 'ME|TO', 'DO|XX', 'X|HA', 'CK)\\b')), /./],
-  ['a silenced lint rule', new RegExp(word('eslint-', 'disable')), /\.(ts|js|cjs)$/],
-  ['a silenced type error', new RegExp(word('@ts-', '(ignore|nocheck|expect-error)')), /\.ts$/],
-  ['a breakpoint', new RegExp(word('^\\s*debug', 'ger;'), 'm'), /\.(ts|js|cjs)$/],
-  ['a focused or skipped test', skippedTest(), /\.test\.ts$/],
   ["a path of a developer's machine", developersPath(), /./],
   [
     "a developer's registry",
@@ -17,12 +12,6 @@ const LEFTOVERS: readonly (readonly [what: string, pattern: RegExp, where: RegEx
     /package-lock\.json$/,
   ],
 ];
-
-function skippedTest(): RegExp {
-  return new RegExp(
-    word('\\b(?:(?:test|it|describe)\\.(?:on', 'ly|sk', 'ip|to', 'do)|x(?:test|it|describe))\\('),
-  );
-}
 
 function developersPath(): RegExp {
   const homes = [
@@ -49,11 +38,6 @@ describe('leftovers', () => {
 
   test('each pattern finds what it looks for', () => {
     const samples: Readonly<Record<string, string>> = {
-      'a note to oneself': word('// FIX', 'ME later'),
-      'a silenced lint rule': word('// eslint-', 'disable-next-line'),
-      'a silenced type error': word('// @ts-', 'ignore'),
-      'a breakpoint': word('  debug', 'ger;'),
-      'a focused or skipped test': word('test.on', "ly('x', () => {});"),
       "a path of a developer's machine": word('see /ho', 'me/ada/notes'),
       "a developer's registry": '"resolved": "http://registry.example/x.tgz"',
     };

@@ -45,6 +45,9 @@ const CARELESS: readonly (readonly [name: string, text: string, rule: string])[]
     '@typescript-eslint/consistent-type-imports',
   ],
   ['spread-literal', 'export const packed = { ...{ a: 1, b: 2 } };', 'no-restricted-syntax'],
+  ['idle.test', "test('idle', () => undefined);", 'jest/expect-expect'],
+  ['focused.test', "test.only('x', () => expect(1).toBe(1));", 'jest/no-focused-tests'],
+  ['skipped.test', "test.skip('x', () => expect(1).toBe(1));", 'jest/no-disabled-tests'],
   ['long-function', LONG_FUNCTION, 'max-lines-per-function'],
   ['long-file', LONG_FILE, 'max-lines'],
 ];

@@ -1,4 +1,4 @@
-/** The scripts, files and headings that package.json and the documents refer to must exist. */
+/** The scripts and files that package.json and the documents refer to must exist. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { PROGRAMS } from '../proof/programs.js';
@@ -37,32 +37,6 @@ describe('names', () => {
     );
     expect(commands.filter(({ name }) => !known.includes(name))).toEqual([]);
   });
-
-  test('every file that a document links to exists', () => {
-    const documents = repositoryFiles().filter((file) => file.endsWith('.md'));
-    const broken = documents.flatMap((file) =>
-      linksIn(textOf(file))
-        .filter((target) => !existsSync(join(ROOT, file, '..', target)))
-        .map((target) => `${file}: ${target}`),
-    );
-    expect(broken).toEqual([]);
-  });
-
-  test('every heading that a document links to exists', () => {
-    const documents = repositoryFiles().filter((file) => file.endsWith('.md'));
-    const links = documents.flatMap((file) =>
-      [...textOf(file).matchAll(/\]\(([\w./-]+\.md)?#([^)]+)\)/g)].map(([, path, anchor = '']) => ({
-        file,
-        target: path === undefined ? file : join(file, '..', path),
-        anchor,
-      })),
-    );
-    expect(links).not.toEqual([]);
-    const broken = links.filter(
-      ({ target, anchor }) => !anchorsIn(textOf(target)).includes(anchor),
-    );
-    expect(broken).toEqual([]);
-  });
 });
 
 /** `npm start` and `npm test` are scripts too. */
@@ -71,20 +45,4 @@ function commandsIn(text: string): string[] {
     /\bnpm (?:run (?:-s |--silent )?((?:proof -- )?[a-z](?:[\w:-]*\w)?)|(start|test)\b)/g,
   );
   return [...commands].map((match) => match[1] ?? match[2] ?? '');
-}
-
-function linksIn(text: string): string[] {
-  return [...text.matchAll(/\]\((?!https?:|#|mailto:)([^)#\s]+)(?:#[^)]*)?\)/g)].map(
-    (match) => match[1] ?? '',
-  );
-}
-
-/** The anchors that GitHub gives to the headings: "What it can't do" becomes `what-it-cant-do`. */
-function anchorsIn(text: string): string[] {
-  return [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>
-    heading
-      .toLowerCase()
-      .replaceAll(/[^\w -]/g, '')
-      .replaceAll(' ', '-'),
-  );
 }

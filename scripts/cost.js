@@ -33,7 +33,7 @@ if (!existsSync('/proc/self/io')) {
 // This process is the client, so its calls count too.
 await import('./cost/reporter.js');
 const { etcdClient, relevoClient } = await import(`${DIST}tools/bench/clients.js`);
-const { operationOf } = await import(`${DIST}tools/bench/operations.js`);
+const { createOperation } = await import(`${DIST}tools/bench/operations.js`);
 
 // Heartbeats depend on time, and not on the operations.
 const settings = { ELECTION_TIMEOUT: '4500-6000ms', HEARTBEAT: '1500ms' };
@@ -50,7 +50,7 @@ async function countAll({ endpoints }, servers) {
   ]) {
     const client = await connect(endpoints, 100);
     for (const kind of ['put', 'get', 'txn']) {
-      const operation = await operationOf(kind, client, 100);
+      const operation = await createOperation(kind, client, 100);
       for (const size of [100, 1]) {
         const burst = async () => {
           await Promise.all(Array.from({ length: size }, (_, n) => operation(n)));
@@ -76,7 +76,7 @@ async function countEventsAndLists(client, processes) {
     for (const what of ['bytes written and sent', 'function calls'])
       found[`etcd API, ${name}: ${what}`] = Math.round(counts[what]);
   };
-  const watchedPut = await operationOf('watched', client, 100);
+  const watchedPut = await createOperation('watched', client, 100);
   await count('1,000 events', () => watchedPut(0).then(() => pause(SETTLE_MS)), 1_000);
   const value = Buffer.alloc(200, 0xfe);
   await Promise.all(

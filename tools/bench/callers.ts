@@ -5,14 +5,14 @@
 import process from 'node:process';
 import { etcdClient, relevoClient } from './clients.js';
 import { runLoop, type LoopOptions, type LoopResult, type Operation } from './loops.js';
-import { keyCount, operationOf, type ClientKind, type Kind } from './operations.js';
+import { keyCount, createOperation, type ClientKind, type Kind } from './operations.js';
 
 export interface Task {
   readonly client: ClientKind;
   readonly endpoints: readonly string[];
   readonly valueBytes: number;
   readonly kind: Kind;
-  /** Null: one operation for each key. */
+  /** With null, the task runs the operation once for each key, and measures nothing. */
   readonly loop: LoopOptions | null;
 }
 
@@ -39,7 +39,7 @@ async function work(task: Task): Promise<LoopResult | null> {
   const client =
     task.client === 'relevo' ? await relevoClient(endpoints) : etcdClient(endpoints, callers);
   try {
-    const operation = await operationOf(kind, client, valueBytes);
+    const operation = await createOperation(kind, client, valueBytes);
     return await (loop === null ? forEachKey(keys, operation) : runLoop(loop, operation));
   } finally {
     await client.close();

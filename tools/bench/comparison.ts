@@ -26,12 +26,12 @@ export interface Row {
   readonly title: string;
   readonly subject: string;
   readonly client: ClientKind;
-  /** The client is the first. */
+  /** The names of the measured processes, beginning with the client. */
   readonly processes: readonly string[];
   readonly rounds: Round[];
 }
 
-interface Entrant {
+interface Participant {
   readonly subject: Subject;
   readonly client: ClientKind;
   readonly callers: CallerProcess;
@@ -42,9 +42,9 @@ const RAMP_MS = 500;
 export async function compare(
   subjects: readonly Subject[],
   plan: Plan,
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): Promise<Row[]> {
-  const entrants = subjects.flatMap((subject) => {
+  const participants = subjects.flatMap((subject) => {
     const clients = plan.clients.map((client) =>
       client === 'relevo' && !subject.isRelevo ? 'etcd' : client,
     );
@@ -56,27 +56,27 @@ export async function compare(
   });
   try {
     const rows: Row[] = [];
-    for (const { callers } of entrants) await callers.fill();
+    for (const { callers } of participants) await callers.fill();
     for (const kind of plan.kinds) {
-      const able = entrants.filter(({ client }) => canRun(client, kind));
+      const capable = participants.filter(({ client }) => canRun(client, kind));
       for (const load of plan.loads) {
-        say(`measuring  ${titleOf(kind, load)} ...`);
-        rows.push(...(await measureCase(able, kind, load, plan)));
+        log(`measuring  ${titleOf(kind, load)} ...`);
+        rows.push(...(await measureCase(capable, kind, load, plan)));
       }
     }
     return rows;
   } finally {
-    for (const { callers } of entrants) await callers.close();
+    for (const { callers } of participants) await callers.close();
   }
 }
 
 async function measureCase(
-  entrants: readonly Entrant[],
+  participants: readonly Participant[],
   kind: Kind,
   load: Load,
   plan: Plan,
 ): Promise<Row[]> {
-  const turns = entrants.map((entrant) => ({ ...entrant, rounds: [] as Round[] }));
+  const turns = participants.map((participant) => ({ ...participant, rounds: [] as Round[] }));
   const options = { ...load, warmUpMs: RAMP_MS, measureMs: 1_000 * plan.seconds };
   for (const { callers } of turns)
     await callers.loop(kind, { ...options, measureMs: 1_000 * plan.warmUp });

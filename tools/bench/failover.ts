@@ -11,7 +11,7 @@ import { LoadRecord } from '../cluster/smoke/load-record.js';
 import { etcdClient, relevoClient, type BenchClient } from './clients.js';
 import type { Finding } from './finding.js';
 import { startRelevo } from './subject.js';
-import { figure, median } from './table.js';
+import { formatNumber, median } from './table.js';
 
 const CALLERS = 100;
 /** Together they make 1,500 puts a second. */
@@ -30,7 +30,7 @@ const APIS = [
 export async function measureFailover(
   root: string,
   kills: number,
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
   for (const { name, connect, gapMsMax } of APIS) {
@@ -46,7 +46,7 @@ export async function measureFailover(
       const gaps: number[] = [];
       while (gaps.length < kills) {
         gaps.push(await gapAfterKill(cluster, load.record));
-        say(`${name}: kill ${gaps.length} of ${kills}, ${figure(gaps.at(-1) ?? NaN)} ms`);
+        log(`${name}: kill ${gaps.length} of ${kills}, ${formatNumber(gaps.at(-1) ?? NaN)} ms`);
       }
       await load.stop();
       await pause(BETWEEN_MS);
@@ -60,17 +60,17 @@ export async function measureFailover(
       findings.push(
         {
           what: `${name}, ${kills} kills: longest time without an acknowledged put, median and worst`,
-          figure: `${figure(median(gaps))} and ${figure(worst)} ms`,
+          result: `${formatNumber(median(gaps))} and ${formatNumber(worst)} ms`,
           target: `<= ${gapMsMax} ms`,
-          held: worst <= gapMsMax,
+          isMet: worst <= gapMsMax,
         },
         {
-          what: `${figure(load.record.writesAcknowledged)} puts; a watch and a lease over etcd's API`,
-          figure: Object.entries(faults)
+          what: `${formatNumber(load.record.writesAcknowledged)} puts; a watch and a lease over etcd's API`,
+          result: Object.entries(faults)
             .map(([what, count]) => `${count} ${what}`)
             .join(', '),
           target: '0',
-          held: Object.values(faults).every((count) => count === 0),
+          isMet: Object.values(faults).every((count) => count === 0),
         },
       );
     } finally {
@@ -82,7 +82,7 @@ export async function measureFailover(
   return findings;
 }
 
-/** In ms. Afterwards, the node runs again. */
+/** Kills and restarts the leader. Returns the longest time without an acknowledged write, in ms. */
 async function gapAfterKill(cluster: Cluster, record: LoadRecord): Promise<number> {
   await pause(BETWEEN_MS);
   const leader = await cluster.leader();
@@ -110,7 +110,7 @@ async function wrongWrites(cluster: Cluster, acknowledged: readonly number[]): P
   );
 }
 
-/** Returns a function that stops it, and says whether the lease and its stream were alive until then. */
+/** Keeps a lease alive. Returns a function that stops this, and says whether the lease and its stream were alive until then. */
 async function keepLease(address: string): Promise<() => boolean> {
   const connection = new ClientConnection(address);
   await connection.call('/etcdserverpb.Lease/LeaseGrant', LeaseGrantRequest.encode(LEASE).finish());
@@ -132,7 +132,7 @@ async function keepLease(address: string): Promise<() => boolean> {
 
 class PacedPuts {
   readonly record = new LoadRecord('');
-  /** For each key. */
+  /** The number of acknowledged puts for each of `KEYS`. */
   readonly acknowledged = KEYS.map(() => 0);
   failed = 0;
   #callers: Promise<void>[] = [];

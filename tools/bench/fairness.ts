@@ -12,13 +12,13 @@ import type { Kind } from './operations.js';
 import { median } from './table.js';
 
 export interface FairnessOptions {
-  /** A folder on a real disk. */
+  /** A directory on a real disk. */
   readonly root: string;
-  /** For each measurement. */
+  /** The length of each measurement. */
   readonly seconds: number;
   /** How often each measurement is repeated. */
   readonly rounds: number;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 const CALLERS = 20;
@@ -34,7 +34,7 @@ interface Pair {
 }
 
 export async function measureFairness(options: FairnessOptions): Promise<Finding[]> {
-  const { root, say } = options;
+  const { root, log } = options;
   mkdirSync(root, { recursive: true });
   const dataDirectory = mkdtempSync(join(root, 'fairness-'));
   const cluster = await Cluster.start({ dataDirectory, nodes: 3, ports: 'random' });
@@ -47,7 +47,7 @@ export async function measureFairness(options: FairnessOptions): Promise<Finding
       await busy.loop(kind, { callers: BUSY_CALLERS, warmUpMs: 0, measureMs: RAMP_MS });
       const pairs: Pair[] = [];
       for (let round = 1; round <= options.rounds; round++) {
-        say(`measuring  ${kind}, round ${round} of ${options.rounds} ...`);
+        log(`measuring  ${kind}, round ${round} of ${options.rounds} ...`);
         pairs.push(await measurePair(client, busy, kind, options.seconds * 1_000));
       }
       findings.push(findingOf(kind, pairs));
@@ -83,11 +83,11 @@ function findingOf(kind: Kind, pairs: readonly Pair[]): Finding {
     what:
       `median latency of a ${kind}, ${CALLERS} callers, beside another client with ` +
       `${BUSY_CALLERS} callers, compared with alone`,
-    figure:
+    result:
       `${ratio.toFixed(2)} x (${beside.toFixed(1)} and ${alone.toFixed(1)} ms)` +
       (failed === 0 ? '' : `, ${failed} failed`),
     target: `${RATIO_MAX} x`,
     // A client that got no answer has no median.
-    held: failed === 0 && ratio > 0 && ratio <= RATIO_MAX,
+    isMet: failed === 0 && ratio > 0 && ratio <= RATIO_MAX,
   };
 }

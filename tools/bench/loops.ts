@@ -3,7 +3,7 @@ import { createHistogram, performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 
 export interface LoopResult {
-  /** Including those of the warm-up. */
+  /** The number of successful operations, including those of the warm-up. */
   readonly operations: number;
   readonly failed: number;
   /** Operations per second that ended after the warm-up. */
@@ -19,10 +19,10 @@ export type Load = { readonly callers: number } | { readonly perSecond: number }
 
 export type LoopOptions = Load & { readonly warmUpMs: number; readonly measureMs: number };
 
-/** `n` is different in each call. */
+/** Sends one request. `n` counts the calls from 0, so that each can choose another key. */
 export type Operation = (n: number) => Promise<unknown>;
 
-const NANOSECONDS = 1e6;
+const NS_PER_MS = 1e6;
 /** In an open loop, further operations start late. That counts as their latency. */
 const IN_FLIGHT_MAX = 5_000;
 
@@ -80,19 +80,19 @@ class Tally {
     this.end = this.#begin + measureMs;
   }
 
-  /** An operation has succeeded. Returns the time. */
+  /** Counts a successful operation that began at `start`. Returns the current time in ms. */
   add(start: number): number {
     const now = performance.now();
     this.operations += 1;
     if (now < this.#begin) return now;
     if (now <= this.end) this.#inTime += 1;
-    this.#latencies.record(Math.max(1, Math.round((now - start) * NANOSECONDS)));
+    this.#latencies.record(Math.max(1, Math.round((now - start) * NS_PER_MS)));
     return now;
   }
 
   result(): LoopResult {
     const { operations, failed } = this;
-    const at = (percent: number): number => this.#latencies.percentile(percent) / NANOSECONDS;
+    const at = (percent: number): number => this.#latencies.percentile(percent) / NS_PER_MS;
     const rate = (1_000 * this.#inTime) / (this.end - this.#begin);
     return { operations, failed, rate, p50: at(50), p99: at(99), p999: at(99.9) };
   }

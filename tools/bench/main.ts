@@ -11,12 +11,12 @@ import { measureFairness } from './fairness.js';
 import { findingsTable, type Finding } from './finding.js';
 import { GO_CALLERS, HOW_TO_BUILD, NEWEST_ETCD } from './etcd/go-programs.js';
 import { TITLES, type ClientKind, type Kind } from './operations.js';
-import { plotOf } from './plot.js';
+import { drawPlot } from './plot.js';
 import { measureSize, SIZE_PARTS } from './size.js';
 import { CASES, measureSpeed } from './speed.js';
 import { measureSteadiness } from './steady.js';
 import { startEtcd, startProxyFor, startRelevo, type Subject } from './subject.js';
-import { tableOf } from './table.js';
+import { formatTable } from './table.js';
 import { measureWork } from './work.js';
 
 interface Options {
@@ -65,10 +65,10 @@ const command = new Command('npm run bench --')
   .option(
     '--clients <list>',
     "relevo (the library), etcd (a small client of etcd's API)",
-    someOf(['relevo', 'etcd']),
+    parseChoices(['relevo', 'etcd']),
     ['relevo', 'etcd'],
   )
-  .option('--kinds <list>', KINDS.join(', '), someOf(KINDS), ['put', 'get'])
+  .option('--kinds <list>', KINDS.join(', '), parseChoices(KINDS), ['put', 'get'])
   .option('--callers <list>', 'closed loops with this many callers', counts, [1, 100, 1_000])
   .option('--rates <list>', 'instead: open loops with this many requests a second', counts)
   .option('--value <bytes>', 'the size of each value', count, 100)
@@ -76,7 +76,7 @@ const command = new Command('npm run bench --')
   .option('--seconds <n>', 'seconds for each measurement', count, 3)
   .option('--warm-up <n>', 'seconds of load before the rounds of each case', count, 8)
   .option('--set <NAME=VALUE>', "a setting for Relevo's processes; may be repeated", setting)
-  .option('--root <dir>', 'folder for the data; it must be on a real disk', 'results/bench')
+  .option('--root <dir>', 'directory for the data; it must be on a real disk', 'results/bench')
   .option('--plot <file>', 'also draw the results as SVG')
   .option('--json', 'print the results as JSON')
   .hook('preAction', switchNodeRelease)
@@ -86,27 +86,33 @@ command
   .description(
     "Compares with etcd at lists, events, leases and large values, with etcd's Go client.",
   )
-  .option('--only <cases>', 'which cases to run', someOf(Object.keys(CASES)), Object.keys(CASES))
+  .option(
+    '--only <cases>',
+    'which cases to run',
+    parseChoices(Object.keys(CASES)),
+    Object.keys(CASES),
+  )
   .action(async ({ only: cases }: { only: string[] }) => {
     const options = command.opts<Options>();
     const machine = checkMachine(options, true, true);
-    show(await measureSpeed({ ...options, cases, say }), machine);
+    show(await measureSpeed({ ...options, cases, log }), machine);
   });
 command
   .command('size')
   .description(
     'Measures memory, restarts and pauses with much data. The parts large and churn are long, and run only if you name them.',
   )
-  .option('--only <parts>', Object.keys(SIZE_PARTS).join(', '), someOf(Object.keys(SIZE_PARTS)), [
-    'values',
-    'keys',
-    'watches',
-  ])
+  .option(
+    '--only <parts>',
+    Object.keys(SIZE_PARTS).join(', '),
+    parseChoices(Object.keys(SIZE_PARTS)),
+    ['values', 'keys', 'watches'],
+  )
   .option('--minutes <n>', 'how long the part churn runs', count, 60)
   .action(async ({ only: parts, minutes }: { only: string[]; minutes: number }) => {
     const options = command.opts<Options>();
     checkMachine(options, true, true);
-    report(await measureSize({ ...options, parts, minutes, say }));
+    report(await measureSize({ ...options, parts, minutes, log }));
   });
 command
   .command('over-etcd')
@@ -115,7 +121,7 @@ command
 command
   .command('fairness')
   .description('Measures how much a client with 8,000 requests in flight delays another one.')
-  .action(async () => report(await measureFairness({ ...command.opts<Options>(), say })));
+  .action(async () => report(await measureFairness({ ...command.opts<Options>(), log })));
 command
   .command('steady')
   .description(
@@ -123,14 +129,14 @@ command
   )
   .option('--minutes <n>', 'how long', count, 60)
   .action(async ({ minutes }: { minutes: number }) => {
-    report(await measureSteadiness(command.opts<Options>().root, minutes, say));
+    report(await measureSteadiness(command.opts<Options>().root, minutes, log));
   });
 command
   .command('failover')
   .description('Kills the leader again and again under 1,500 puts a second, and measures the gaps.')
   .option('--kills <n>', 'how often, for each API', count, 50)
   .action(async ({ kills }: { kills: number }) => {
-    report(await measureFailover(command.opts<Options>().root, kills, say));
+    report(await measureFailover(command.opts<Options>().root, kills, log));
   });
 command
   .command('work')
@@ -147,7 +153,7 @@ function switchNodeRelease(benchmark: Command): void {
   const args = ['scripts/on-node.sh', String(node), NPM_RELEASE, 'node', ...process.argv.slice(1)];
   const { status, error } = spawnSync('bash', args, { stdio: 'inherit' });
   if (error !== undefined || status === NOT_RUN)
-    say(`Install Node.js ${node}, or add --node ${parseInt(process.versions.node)}.`);
+    log(`Install Node.js ${node}, or add --node ${parseInt(process.versions.node)}.`);
   process.exit(status ?? NOT_RUN);
 }
 
@@ -171,7 +177,7 @@ async function sideBySide(isOverEtcd: boolean): Promise<void> {
     }
     const loads =
       rates?.map((perSecond) => ({ perSecond })) ?? options.callers.map((callers) => ({ callers }));
-    show(await compare(subjects, { ...options, loads, valueBytes: options.value }, say), machine);
+    show(await compare(subjects, { ...options, loads, valueBytes: options.value }, log), machine);
   } finally {
     for (const subject of subjects) await subject.stop();
   }
@@ -180,9 +186,9 @@ async function sideBySide(isOverEtcd: boolean): Promise<void> {
 /** Prints and draws the rows. The exit status is 1 if a request has failed. */
 function show(rows: readonly Row[], machine: string): void {
   const { json, plot, rates } = command.opts<Options>();
-  console.log(json === true ? JSON.stringify(rows) : tableOf(rows));
+  console.log(json === true ? JSON.stringify(rows) : formatTable(rows));
   if (plot !== undefined)
-    writeFileSync(plot, plotOf(rows, rates === undefined ? 'rate' : 'p99', machine));
+    writeFileSync(plot, drawPlot(rows, rates === undefined ? 'rate' : 'p99', machine));
   if (rows.some(({ rounds }) => rounds.some(({ failed }) => failed > 0))) process.exitCode = 1;
 }
 
@@ -196,7 +202,7 @@ function checkMachine({ etcd, beside }: Options, needsEtcd: boolean, needsGo = f
   const machine = needsEtcd
     ? `${host}, etcd ${EtcdCluster.installed(etcd) ?? missing(etcd)}`
     : host;
-  say(`machine    ${machine}`);
+  log(`machine    ${machine}`);
   return machine;
 }
 
@@ -205,10 +211,10 @@ function report(findings: readonly Finding[]): void {
   console.log(
     command.opts<Options>().json === true ? JSON.stringify(findings) : findingsTable(findings),
   );
-  if (findings.some(({ held }) => held === false)) process.exitCode = 1;
+  if (findings.some(({ isMet }) => isMet === false)) process.exitCode = 1;
 }
 
-function say(text: string): void {
+function log(text: string): void {
   console.error(text);
 }
 
@@ -221,7 +227,7 @@ function counts(text: string): number[] {
   return text.split(',').map(count);
 }
 
-function someOf(known: readonly string[]): (text: string) => string[] {
+function parseChoices(known: readonly string[]): (text: string) => string[] {
   return (text) => {
     const names = text.split(',');
     if (names.every((name) => known.includes(name))) return names;

@@ -6,7 +6,7 @@ const MAX = /^nodejs_eventloop_lag_max_seconds(?:\{[^}]*\})? (\S+)$/m;
 const P99 = /^nodejs_eventloop_lag_p99_seconds(?:\{[^}]*\})? (\S+)$/m;
 
 /** The interval at which Node measures the delay. The metrics include it. */
-const LOOK_MS = 100;
+const SAMPLE_INTERVAL_MS = 100;
 
 export interface LoopDelay {
   readonly p99Ms: number;
@@ -21,7 +21,7 @@ export async function loopDelay(nodes: Processes): Promise<LoopDelay> {
 
 function worst(texts: readonly string[], line: RegExp): number {
   const delays = texts.map((text) => Number(line.exec(text)?.[1] ?? NaN) * 1000);
-  return Math.max(0, Math.max(...delays) - LOOK_MS);
+  return Math.max(0, Math.max(...delays) - SAMPLE_INTERVAL_MS);
 }
 
 /** The sum over all processes and labels. Throws if no process has the metric. */

@@ -24,15 +24,15 @@ export function canRun(client: ClientKind, kind: Kind): boolean {
 const HOT_WATCHES = 1_000;
 const IDLE_WATCHES = 10_000;
 
-/** 10,000, or fewer if their values would have more than 64 MB. */
+/** A benchmark uses 10,000 keys, or fewer if their values would have more than 64 MB. */
 export const keyCount = (valueBytes: number): number =>
   Math.min(10_000, Math.ceil(64e6 / valueBytes));
 
-/** Keys of eight bytes. */
+/** Makes `length` keys of eight bytes that begin with the letter. */
 const keysOf = (letter: string, length: number): Buffer[] =>
   Array.from({ length }, (_, n) => Buffer.from(letter + String(n).padStart(7, '0')));
 
-export async function operationOf(
+export async function createOperation(
   kind: Kind,
   client: BenchClient,
   valueBytes: number,

@@ -1,16 +1,16 @@
 /** Draws the results of a comparison as SVG: one bar for each system and case. Each case has its own scale. */
 import type { Row } from './comparison.js';
-import { figure, median, ratiosOf, systemOf } from './table.js';
+import { formatNumber, median, ratiosOf, systemOf } from './table.js';
 
 const WIDTH = 760;
 const LEFT = 170;
 const BAR_WIDTH_MAX = 430;
 const LINE = 22;
 const COLORS = { relevo: '#0b6bcb', etcd: '#5aa9e6', go: '#2a9d8f' } as const;
-const OF_ETCD = '#a0a7b0';
+const ETCD_COLOR = '#a0a7b0';
 
-/** `measure`: what the bars show. `machine`: the last line. */
-export function plotOf(rows: readonly Row[], measure: 'rate' | 'p99', machine: string): string {
+/** Returns the SVG text. The bars show `measure`, and the description of the `machine` is the footer. */
+export function drawPlot(rows: readonly Row[], measure: 'rate' | 'p99', machine: string): string {
   const valuesOf = ({ rounds }: Row): number[] => rounds.map((round) => round[measure]);
   const heading = measure === 'rate' ? 'Operations per second' : 'Latency in ms, 99th percentile';
   const parts = [
@@ -53,13 +53,13 @@ function bar(
 ): string[] {
   const x = (value: number): number => Math.round(LEFT + value * scale);
   const [low, high] = [x(Math.min(...values)), x(Math.max(...values))];
-  const color = row.subject.startsWith('etcd') ? OF_ETCD : COLORS[row.client];
-  const ratio = ratios.length === 0 ? '' : ` (${figure(median(ratios))} x)`;
+  const color = row.subject.startsWith('etcd') ? ETCD_COLOR : COLORS[row.client];
+  const ratio = ratios.length === 0 ? '' : ` (${formatNumber(median(ratios))} x)`;
   return [
     text(LEFT - 8, y, systemOf(row), 'text-anchor="end"'),
     `<rect x="${LEFT}" y="${y - 13}" width="${x(median(values)) - LEFT}" height="16" fill="${color}"/>`,
     `<path d="M${low} ${y - 9}v8m0 -4H${high}m0 -4v8" stroke="#1f2328"/>`,
-    text(high + 8, y, figure(median(values)) + ratio),
+    text(high + 8, y, formatNumber(median(values)) + ratio),
   ];
 }
 

@@ -12,15 +12,15 @@ import { usageOf } from './process-usage.js';
 import { untilIdle, type SpeedOptions } from './speed.js';
 import { trend } from './steady.js';
 import { startEtcd, startRelevo, type Subject } from './subject.js';
-import { figure, median } from './table.js';
+import { formatNumber, median } from './table.js';
 
 export interface SizeOptions extends Pick<
   SpeedOptions,
-  'root' | 'etcd' | 'set' | 'rounds' | 'say'
+  'root' | 'etcd' | 'set' | 'rounds' | 'log'
 > {
   /** Names from `SIZE_PARTS`. */
   readonly parts: readonly string[];
-  /** Of the part `churn`. */
+  /** How long the part `churn` runs, in minutes. */
   readonly minutes: number;
 }
 
@@ -33,22 +33,34 @@ const LONG_MS = 1_800_000;
 const WATCHES = 50_000;
 const PERIODS = 20;
 
-export const SIZE_PARTS: Readonly<Record<string, Part>> = { values, keys, watches, large, churn };
+export const SIZE_PARTS: Readonly<Record<string, Part>> = {
+  values: measureValues,
+  keys: measureKeys,
+  watches: measureWatches,
+  large: measureLargeStore,
+  churn: measureChurn,
+};
 
 export async function measureSize(options: SizeOptions): Promise<Finding[]> {
   const findings: Finding[] = [];
   for (const [name, part] of Object.entries(SIZE_PARTS)) {
     if (!options.parts.includes(name)) continue;
-    options.say(`measuring  ${name} ...`);
+    options.log(`measuring  ${name} ...`);
     for (const finding of await part(options)) {
-      options.say(`found      ${finding.what}: ${finding.figure}`);
+      options.log(`found      ${finding.what}: ${finding.result}`);
       findings.push(finding);
     }
   }
   return findings;
 }
 
-async function values({ root, etcd: program, set, rounds }: SizeOptions): Promise<Finding[]> {
+/** Measures memory and restart time with 512 MB of values, beside etcd. */
+async function measureValues({
+  root,
+  etcd: program,
+  set,
+  rounds,
+}: SizeOptions): Promise<Finding[]> {
   const load = { kind: 'get', keys: 250_000, valueBytes: 2_048, callers: 1 };
   const [mib, own] = await withLoad(startRelevo(root, set), load, async (relevo) => {
     await pause(SETTLE_MS);
@@ -65,11 +77,17 @@ async function values({ root, etcd: program, set, rounds }: SizeOptions): Promis
       1.3 * dataMib + 100,
       'MiB',
     ),
-    atMost(`restart of all nodes with them; etcd takes ${figure(etcd)} s`, own, etcd / 2, 's'),
+    atMost(
+      `restart of all nodes with them; etcd takes ${formatNumber(etcd)} s`,
+      own,
+      etcd / 2,
+      's',
+    ),
   ];
 }
 
-function keys({ root, set, rounds }: SizeOptions): Promise<Finding[]> {
+/** Measures memory, pauses and restart time with a million small keys. */
+function measureKeys({ root, set, rounds }: SizeOptions): Promise<Finding[]> {
   const load = { kind: 'put', keys: 1_000_000, valueBytes: 100, callers: 1 };
   return withLoad(startRelevo(root, set), load, async (relevo, callers) => {
     await pause(SETTLE_MS);
@@ -85,7 +103,8 @@ function keys({ root, set, rounds }: SizeOptions): Promise<Finding[]> {
   });
 }
 
-function watches({ root, set }: SizeOptions): Promise<Finding[]> {
+/** Measures the memory of one watch. */
+function measureWatches({ root, set }: SizeOptions): Promise<Finding[]> {
   const load = { kind: 'events', keys: WATCHES, valueBytes: 100, callers: 1 };
   // The first watches also make the young generation of each heap grow, so only further ones are measured.
   return withLoad(startRelevo(root, set), { ...load, keys: WATCHES / 5 }, async (relevo) => {
@@ -99,12 +118,13 @@ function watches({ root, set }: SizeOptions): Promise<Finding[]> {
     const kib = (1024 * (total() - before)) / WATCHES;
     await more.close();
     return [
-      atMost(`memory of all processes for each of ${figure(WATCHES)} watches`, kib, 4, 'KiB'),
+      atMost(`memory of all processes for each of ${formatNumber(WATCHES)} watches`, kib, 4, 'KiB'),
     ];
   });
 }
 
-function large({ root, set }: SizeOptions): Promise<Finding[]> {
+/** Loads, lists, overwrites and restarts a single node with 4 GiB. */
+function measureLargeStore({ root, set }: SizeOptions): Promise<Finding[]> {
   const load = { kind: 'pages', keys: 65_536, valueBytes: 65_536, callers: 1 };
   const settings = { MAX_DATA_BYTES: '6GiB', ...set };
   let began = performance.now();
@@ -112,12 +132,12 @@ function large({ root, set }: SizeOptions): Promise<Finding[]> {
     const findings: Finding[] = [];
     const note = async (step: string): Promise<void> => {
       const { maxMs } = await loopDelay(relevo.cluster.nodes);
-      const shown = `${figure((performance.now() - began) / 1_000)} s, ${figure(nodeMib(relevo))} MiB, ${figure(maxMs)} ms`;
+      const summary = `${formatNumber((performance.now() - began) / 1_000)} s, ${formatNumber(nodeMib(relevo))} MiB, ${formatNumber(maxMs)} ms`;
       findings.push({
         what: `4 GiB on one node, ${step}: time, memory, longest pause`,
-        figure: shown,
+        result: summary,
         target: '',
-        held: null,
+        isMet: null,
       });
       began = performance.now();
     };
@@ -143,30 +163,32 @@ function large({ root, set }: SizeOptions): Promise<Finding[]> {
   });
 }
 
-function churn({ root, set, minutes, say }: SizeOptions): Promise<Finding[]> {
+/** Checks that memory stays flat under overwrites and deletes of mixed sizes. */
+function measureChurn({ root, set, minutes, log }: SizeOptions): Promise<Finding[]> {
   const load = { kind: 'churn', keys: 20_000, valueBytes: 131_072, callers: 1 };
   // With this quota, the history has its full size after some minutes.
   return withLoad(
     startRelevo(root, { MAX_DATA_BYTES: '320MiB', ...set }, 1),
     load,
     async (relevo, callers) => {
-      const looks: number[] = [];
+      const samples: number[] = [];
       let [operations, failed] = [0, 0];
-      while (looks.length < PERIODS) {
+      while (samples.length < PERIODS) {
         const result = await callers.loop(0, (60_000 * minutes) / PERIODS);
         [operations, failed] = [operations + result.operations, failed + result.failed];
-        say(
-          `period     ${looks.push(nodeMib(relevo))} of ${PERIODS}: ${figure(nodeMib(relevo))} MiB, ${operations} writes, ${failed} failed`,
+        samples.push(nodeMib(relevo));
+        log(
+          `period     ${samples.length} of ${PERIODS}: ${formatNumber(nodeMib(relevo))} MiB, ${operations} writes, ${failed} failed`,
         );
       }
       return [
         atMost(
-          `failed of ${figure(operations)} overwrites and deletes of mixed sizes, in ${minutes} minutes`,
+          `failed of ${formatNumber(operations)} overwrites and deletes of mixed sizes, in ${minutes} minutes`,
           failed,
           0,
           '',
         ),
-        trend('memory of the node, MiB', looks, 1.1),
+        trend('memory of the node, MiB', samples, 1.1),
       ];
     },
   );
@@ -196,7 +218,7 @@ const processesOf = ({ cluster }: Relevo): ClusterProcess[] =>
 const nodeMib = (relevo: Relevo): number =>
   Math.max(...processesOf(relevo).map(({ pid }) => usageOf(pid ?? 0)?.memoryMiB ?? NaN));
 
-/** From kill -9 of the processes until a linearizable read is answered; the median of the rounds. */
+/** Returns the median time from kill -9 of the processes until a linearizable read is answered. */
 function restartSeconds(
   { endpoints }: Subject,
   processes: readonly ClusterProcess[],
@@ -205,7 +227,7 @@ function restartSeconds(
   return timeRestarts(processes, rounds, () => answers(endpoints[0] ?? ''));
 }
 
-/** The same for the last node, which is asked directly. */
+/** Like `restartSeconds`, but restarts only the last node, and reads from it directly. */
 function followerRestartSeconds({ cluster }: Relevo, rounds: number): Promise<number> {
   const { name, process } = cluster.nodes.at(-1) ?? cluster.node('');
   return timeRestarts([process], rounds, async () => {
@@ -241,8 +263,8 @@ async function timeRestarts(
 function atMost(what: string, value: number, limit: number, unit: string): Finding {
   return {
     what,
-    figure: `${figure(value)} ${unit}`,
-    target: `<= ${figure(limit)} ${unit}`,
-    held: value <= limit,
+    result: `${formatNumber(value)} ${unit}`,
+    target: `<= ${formatNumber(limit)} ${unit}`,
+    isMet: value <= limit,
   };
 }

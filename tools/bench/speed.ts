@@ -75,27 +75,28 @@ export interface SpeedOptions {
   /** Names from `CASES`. */
   readonly cases: readonly string[];
   readonly root: string;
-  /** The program. */
+  /** The path of etcd's executable. */
   readonly etcd: string;
   readonly set?: Readonly<Record<string, string>>;
   readonly rounds: number;
   readonly seconds: number;
   readonly warmUp: number;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 const RAMP_MS = 300;
-const LOOK_MS = 200;
+const SAMPLE_INTERVAL_MS = 200;
 /** Servers are idle if they use less than this share of a core together. */
 const IDLE_SHARE = 0.3;
-const LOOKS_MAX = 300;
+const SAMPLES_MAX = 300;
 
+/** Returns one row for each case and system. The systems take turns in each round. */
 export async function measureSpeed(options: SpeedOptions): Promise<Row[]> {
-  const { root, set = {}, say } = options;
+  const { root, set = {}, log } = options;
   const rows: Row[] = [];
   for (const [name, load] of Object.entries(CASES)) {
     if (!options.cases.includes(name)) continue;
-    say(`measuring  ${load.title} ...`);
+    log(`measuring  ${load.title} ...`);
     const etcd = await startEtcd(root, options.etcd);
     const subjects: Subject[] = [etcd];
     try {
@@ -169,9 +170,9 @@ const cpuMsOf = (processes: readonly { readonly pid: number }[]): number[] =>
 /** Work that is left over, such as a snapshot, must not slow the other system. It counts in the processor time. */
 export async function untilIdle({ processes }: Pick<Subject, 'processes'>): Promise<void> {
   const total = (): number => cpuMsOf(processes).reduce((sum, ms) => sum + ms, 0);
-  for (let look = 0; look < LOOKS_MAX; look++) {
+  for (let sample = 0; sample < SAMPLES_MAX; sample++) {
     const before = total();
-    await pause(LOOK_MS);
-    if (!(total() - before > IDLE_SHARE * LOOK_MS)) return;
+    await pause(SAMPLE_INTERVAL_MS);
+    if (!(total() - before > IDLE_SHARE * SAMPLE_INTERVAL_MS)) return;
   }
 }

@@ -3,7 +3,7 @@ import { CallerProcess } from './caller-process.js';
 import type { Finding } from './finding.js';
 import { sumOfMetric } from './metrics.js';
 import { startRelevo } from './subject.js';
-import { figure, median } from './table.js';
+import { formatNumber, median } from './table.js';
 
 const SHARE = 0.7;
 const PERIODS = 20;
@@ -28,13 +28,13 @@ const LATENCY = { what: 'p99.9, ms', growthMax: 1.5 } as const;
 export async function measureSteadiness(
   root: string,
   minutes: number,
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): Promise<Finding[]> {
   // By default the history grows for a long time.
   const subject = await startRelevo(root, { HISTORY_REVISIONS: '10000' });
   const callers = new CallerProcess('relevo', subject.endpoints);
   const processes = [...subject.cluster.nodes, ...subject.cluster.proxies];
-  const look = (): Promise<number[]> =>
+  const sample = (): Promise<number[]> =>
     Promise.all(
       WATCHED.map(async ({ metric, unit }) => (await sumOfMetric(processes, metric)) / unit),
     );
@@ -53,22 +53,22 @@ export async function measureSteadiness(
     const periods: number[][] = [];
     let [operations, failed] = [0, 0];
     while (periods.length < PERIODS) {
-      const [, , collectedBefore = 0] = await look();
+      const [, , collectedBefore = 0] = await sample();
       const result = await callers.loop('mix50', load);
-      const [memory = 0, files = 0, collected = 0] = await look();
+      const [memory = 0, files = 0, collected = 0] = await sample();
       periods.push([memory, files, collected - collectedBefore, result.p999]);
       operations += result.operations;
       failed += result.failed;
-      say(
-        `period     ${periods.length} of ${PERIODS}: p99.9 ${figure(result.p999)} ms, ${figure(memory)} MB`,
+      log(
+        `period     ${periods.length} of ${PERIODS}: p99.9 ${formatNumber(result.p999)} ms, ${formatNumber(memory)} MB`,
       );
     }
     return [
       {
-        what: `${minutes} minutes at ${figure(load.perSecond)} requests a second`,
-        figure: `${figure(operations)} answered, ${failed} failed`,
+        what: `${minutes} minutes at ${formatNumber(load.perSecond)} requests a second`,
+        result: `${formatNumber(operations)} answered, ${failed} failed`,
         target: '0 failed',
-        held: failed === 0,
+        isMet: failed === 0,
       },
       ...[...WATCHED, LATENCY].map(({ what, growthMax }, at) =>
         trend(
@@ -91,8 +91,8 @@ export function trend(what: string, values: readonly number[], growthMax: number
   const growth = (quarters[3] ?? NaN) / (quarters[1] ?? NaN);
   return {
     what: `${what}: median of each quarter, and the last compared with the second`,
-    figure: `${quarters.map(figure).join('; ')}: ${growth.toFixed(2)} x`,
+    result: `${quarters.map(formatNumber).join('; ')}: ${growth.toFixed(2)} x`,
     target: `<= ${growthMax} x`,
-    held: growth <= growthMax,
+    isMet: growth <= growthMax,
   };
 }

@@ -14,7 +14,7 @@ export interface Subject {
   stop(): Promise<unknown>;
 }
 
-/** Starts `count` nodes and a proxy. `root` is a folder on a real disk. */
+/** Starts `count` nodes and a proxy. `root` is a directory on a real disk. */
 export async function startRelevo(
   root: string,
   settings: Readonly<Record<string, string>> = {},

@@ -11,8 +11,8 @@ export function median(values: readonly number[]): number {
   return ((sorted[(sorted.length - 1) >> 1] ?? NaN) + (sorted[sorted.length >> 1] ?? NaN)) / 2;
 }
 
-/** At least three digits, and no more than two after the point. */
-export function figure(value: number): string {
+/** Formats a number with at least three digits, and no more than two after the point. */
+export function formatNumber(value: number): string {
   const digits = value >= 100 ? 0 : value >= 10 ? 1 : 2;
   return Number.isFinite(value)
     ? value.toLocaleString('en', { minimumFractionDigits: digits, maximumFractionDigits: digits })
@@ -42,7 +42,7 @@ export function markdown([head = [], ...body]: readonly (readonly string[])[]): 
     .join('\n');
 }
 
-export function tableOf(rows: readonly Row[]): string {
+export function formatTable(rows: readonly Row[]): string {
   const head = [
     'case',
     'system',
@@ -68,23 +68,23 @@ function cellsOf(row: Row, rows: readonly Row[]): string[] {
   const cpuOf = (name: string): string =>
     `${name} ${cpuUs
       .filter((_, at) => processes[at] === name)
-      .map(figure)
+      .map(formatNumber)
       .join(' ')}`;
   return [
     systemOf(row),
     spread(rounds.map(({ rate }) => rate)),
     spread(ratiosOf(row, rows)),
     (['p50', 'p99', 'p999'] as const)
-      .map((name) => figure(median(rounds.map((round) => round[name]))))
+      .map((name) => formatNumber(median(rounds.map((round) => round[name]))))
       .join(', '),
     String(rounds.reduce((sum, { failed }) => sum + failed, 0)),
     [...new Set(processes)].map(cpuOf).join(', '),
     // The busiest server limits the rate.
-    figure(1e6 / Math.max(...cpuUs.slice(1))),
+    formatNumber(1e6 / Math.max(...cpuUs.slice(1))),
   ];
 }
 
 function spread(values: readonly number[]): string {
-  if (values.length <= 1) return values.map(figure).join();
-  return `${figure(median(values))} (${figure(Math.min(...values))} to ${figure(Math.max(...values))})`;
+  if (values.length <= 1) return values.map(formatNumber).join();
+  return `${formatNumber(median(values))} (${formatNumber(Math.min(...values))} to ${formatNumber(Math.max(...values))})`;
 }

@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { CallerProcess } from './caller-process.js';
 import { TITLES, type Kind } from './operations.js';
 import { startRelevo } from './subject.js';
-import { figure } from './table.js';
+import { formatNumber } from './table.js';
 
 interface WorkOptions {
   readonly root: string;
@@ -28,7 +28,7 @@ export async function measureWork(options: WorkOptions): Promise<string> {
   const subject = await startRelevo(options.root, environment);
   const client = new CallerProcess('relevo', subject.endpoints);
   const processes = [{ name: 'client', pid: client.pid }, ...subject.processes];
-  const look = (): Promise<Counts[]> =>
+  const sample = (): Promise<Counts[]> =>
     Promise.all(processes.map(({ pid }) => countsOf(pid, reports)));
   try {
     await client.fill();
@@ -40,13 +40,13 @@ export async function measureWork(options: WorkOptions): Promise<string> {
         const run = (seconds: number) =>
           client.loop(kind, { callers, warmUpMs: 0, measureMs: 1_000 * seconds });
         await run(options.warmUp);
-        const before = await look();
+        const before = await sample();
         const { operations, p50 } = await run(options.seconds);
-        const after = await look();
-        const title = `${TITLES[kind]}, ${callers} at a time, ${figure(p50)} ms`;
+        const after = await sample();
+        const title = `${TITLES[kind]}, ${callers} at a time, ${formatNumber(p50)} ms`;
         processes.forEach(({ name }, at) => {
           const each = (what: string): string =>
-            figure(((after[at]?.[what] ?? NaN) - (before[at]?.[what] ?? NaN)) / operations);
+            formatNumber(((after[at]?.[what] ?? NaN) - (before[at]?.[what] ?? NaN)) / operations);
           rows.push([at === 0 ? title : '', name, ...columns.map(each)]);
         });
       }

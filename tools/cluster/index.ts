@@ -19,4 +19,4 @@ export {
 } from './process.js';
 export { smoke, type SmokeOptions, type SmokeReport } from './smoke/smoke.js';
 export { poll, until } from './until.js';
-export { judge, readReplica, type Replica, type Verdict } from './smoke/verdict.js';
+export { verifyData, readReplica, type Replica, type Verdict } from './smoke/verdict.js';

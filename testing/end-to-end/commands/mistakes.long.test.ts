@@ -74,7 +74,7 @@ function start(name: string, launcher: string[], settings: Environment): void {
 
 const logOf = (name: string): string => running.get(name)?.output() ?? '';
 
-async function logged(name: string, text: RegExp): Promise<void> {
+async function expectLogged(name: string, text: RegExp): Promise<void> {
   await until(`${name} logs ${text.source}`, () => text.test(logOf(name))).catch(() => undefined);
   expect(logOf(name)).toMatch(text);
 }
@@ -111,7 +111,7 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
   test(
     'nodes that have not started yet cause no warning',
     async () => {
-      await logged('proxy', /waits for a node.*nothing listens at 172.31.0.13:6787/);
+      await expectLogged('proxy', /waits for a node.*nothing listens at 172.31.0.13:6787/);
       expect(logOf('proxy')).not.toContain('"warn"');
     },
     TEST_MS,
@@ -122,7 +122,7 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
     async () => {
       for (const host of NODE_HOSTS) start(host, on(host), NODE);
       const dropped = /172.31.0.12:16787 does not answer, but port 6787 .* drops TCP port 16787/;
-      await logged('ada', dropped);
+      await expectLogged('ada', dropped);
       await expectSetToFail('client', [], dropped);
     },
     TEST_MS,
@@ -132,14 +132,14 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
     'it is dropped on one node: set works, and the logs and doctor name the port until it is open',
     async () => {
       for (const host of ['ada', 'cy'] as const) allowPeers(host);
-      await logged('proxy', /"leader"/);
+      await expectLogged('proxy', /"leader"/);
       expect(await relevo('client', 'set', 'k', 'v')).toMatchObject({ status: 0 });
       expect(await causesInStatus()).toContain(
         'ada and cy cannot connect to bob: 172.31.0.12:16787',
       );
-      await logged('bob', /ada does not reach 172.31.0.12:16787/);
+      await expectLogged('bob', /ada does not reach 172.31.0.12:16787/);
       allowPeers('bob');
-      await logged('ada', /(?:connection problem is over[^]*){2}/);
+      await expectLogged('ada', /(?:connection problem is over[^]*){2}/);
       expect(logOf('ada').match(/"no connection".*172.31.0.12:16787 does not/g)).toHaveLength(1);
     },
     TEST_MS,
@@ -158,7 +158,7 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
       ) => {
         const ports = { PROXY_PORT: `${port}`, PROXY_HTTP_PORT: `${port + 100}` };
         start(`proxy-${port}`, on(host), { ...NODE, ...ports, ...settings });
-        await logged(`proxy-${port}`, cause);
+        await expectLogged(`proxy-${port}`, cause);
         await expectSetToFail(host, [`--endpoints=127.0.0.1:${port}`, ...flags], cause);
       };
       const rotated = '172.31.0.12,172.31.0.13,172.31.0.11';
@@ -214,11 +214,11 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
       start('cy', [...on('cy'), ...ORDINARY_USER], NODE);
       const owner =
         /vote.json belongs to nobody, but this process runs as root.* sudo chown -R root /;
-      await logged('cy', owner);
+      await expectLogged('cy', owner);
       await expectSetToFail('client', [], owner);
       start('bob', on('bob'), { ...NODE, PORT: '3000' });
-      await logged('bob', /PORT is 3000, but proxies look for this node at port 6787/);
-      await logged(
+      await expectLogged('bob', /PORT is 3000, but proxies look for this node at port 6787/);
+      await expectLogged(
         'proxy',
         /nothing listens at 172.31.0.12:6787 .* but the node runs.* Remove PORT/,
       );
@@ -236,8 +236,8 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
         chownSync(join(folder, file), 65_534, 65_534);
       start('foreign', launcher, {});
       start('foreign-tls', launcher, { TLS_DIR: join(folder, 'tls/nodes/ada') });
-      await logged('foreign', /\.env belongs to nobody, .* sudo chown -R root \S+\.env/);
-      await logged(
+      await expectLogged('foreign', /\.env belongs to nobody, .* sudo chown -R root \S+\.env/);
+      await expectLogged(
         'foreign-tls',
         /nodes\/ada belongs to nobody, .* sudo chown -R root \S+nodes\/ada/,
       );

@@ -3,11 +3,11 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Load } from '../../../tools/cluster/smoke/load.js';
-import { judge, readReplica } from '../../../tools/cluster/smoke/verdict.js';
+import { verifyData, readReplica } from '../../../tools/cluster/smoke/verdict.js';
 import type { Cluster } from '../../../tools/cluster/index.js';
 import { leaderOf, until, withCluster, type Temporary } from '../temporary.js';
 
-const NOTHING_WRONG = { lost: [], doubled: [], unasked: [] };
+const NOTHING_WRONG = { lost: [], doubled: [], unexpected: [] };
 const PREFIX = 'load/';
 
 describe('restart', () => {
@@ -46,7 +46,7 @@ describe('restart', () => {
       expect(record.failures).toEqual([]);
       await cluster.start(victim);
       await cluster.waitUntilReady();
-      expect(judge(record, await replicasOf(cluster, connect))).toEqual(NOTHING_WRONG);
+      expect(verifyData(record, await replicasOf(cluster, connect))).toEqual(NOTHING_WRONG);
     });
   });
 
@@ -62,7 +62,7 @@ describe('restart', () => {
       const half = load.record.puts.size;
       await until('writes go on', () => load.record.puts.size > half + 100);
       const record = await load.stop();
-      expect(judge(record, await replicasOf(cluster, connect))).toEqual(NOTHING_WRONG);
+      expect(verifyData(record, await replicasOf(cluster, connect))).toEqual(NOTHING_WRONG);
     });
   });
 

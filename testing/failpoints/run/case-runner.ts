@@ -69,7 +69,7 @@ export class CaseRunner {
       const order = orderOf(one, id);
       await REACH[stageOf(one)](failpointCluster, victim, order);
       await recover(failpointCluster, one, victim, order.ms);
-      return await traffic.judge(clients[0]);
+      return await traffic.verifyData(clients[0]);
     } finally {
       traffic.abandon();
       await direct?.close(CLOSE_MS_MAX);
@@ -101,7 +101,7 @@ export class CaseRunner {
       );
       traffic.start();
       await pause(AFTER_MS);
-      const result = await traffic.judge(first);
+      const result = await traffic.verifyData(first);
       isPassed = objectionTo(result) === null;
       return result;
     } finally {

@@ -6,7 +6,7 @@ import {
   type Cluster,
   type LoadRecord,
 } from '../../../tools/cluster/index.js';
-import { judge, readReplica, type Verdict } from '../../../tools/cluster/smoke/verdict.js';
+import { verifyData, readReplica, type Verdict } from '../../../tools/cluster/smoke/verdict.js';
 import { TransientClients } from './transient-clients.js';
 
 const CALLERS = 12;
@@ -77,7 +77,7 @@ export class Traffic {
   }
 
   /** Every node is up again: ends the traffic, and holds each node against what clients were told. */
-  async judge(cleaner: Relevo): Promise<TrafficResult> {
+  async verifyData(cleaner: Relevo): Promise<TrafficResult> {
     const [load, direct, visits] = await Promise.all([
       this.#load.stop(),
       this.#direct?.stop(),
@@ -94,7 +94,7 @@ export class Traffic {
       lost: verdicts.flatMap(({ lost }) => lost),
       doubled: verdicts.flatMap(({ doubled }) => doubled),
       wrong: [
-        ...verdicts.flatMap(({ unasked }) => unasked),
+        ...verdicts.flatMap(({ unexpected }) => unexpected),
         ...records.flatMap(({ staleReads }) => staleReads.map((key) => `stale read of ${key}`)),
       ],
     };
@@ -111,7 +111,7 @@ export class Traffic {
     });
     const replicas = await Promise.all(ofNodes);
     return records.map((record, at) =>
-      judge(
+      verifyData(
         record,
         replicas.flatMap((ofNode) => ofNode[at] ?? []),
       ),

@@ -7,18 +7,18 @@ import { ClusterProcess, until, type Placement } from '../../cluster/index.js';
 import { choosePort } from '../../cluster/ports.js';
 import { EtcdConnection } from './etcd-connection.js';
 
-/** Becomes etcd. A background shell kills etcd when the pipe from the parent closes, and removes the folder `$0`, if any. */
+/** A shell script that runs etcd. A background shell kills etcd when the pipe from the parent closes, and removes the directory `$0`, if any. */
 const GUARD = 'exec 3<&0; { read _ <&3; kill -9 $$; test -z "$0" || rm -rf "$0"; } & exec "$@"';
 
 export interface EtcdClusterOptions {
   readonly program?: string;
-  /** One for each member; null: on this host. Default: three members on this host. */
+  /** Where each member runs; null means this host. By default, three members run on this host. */
   readonly placements?: readonly (Placement | null)[];
   /** More arguments for each member, by its position from 0. */
   readonly flags?: (at: number) => readonly string[];
   /** Clients use TLS, for which `flags` must name the files. `start` then does not wait for the members. */
   readonly tls?: boolean;
-  /** False: `start` does not wait until the members answer a read without a login. */
+  /** With false, `start` does not wait until the members answer a read without a login. */
   readonly waits?: false;
   /** Remove all data as soon as one member ends. */
   readonly isTemporary?: boolean;
@@ -40,7 +40,7 @@ export class EtcdCluster {
     return /etcd Version: (\S+)/.exec(result.stdout)?.[1] ?? null;
   }
 
-  /** `root`: the data of the members goes into a new folder there, which `stop` removes. */
+  /** Starts the members with their data in a new directory below `root`. Rejects if one does not answer. */
   static async start(
     root: string,
     version: string,
@@ -67,18 +67,18 @@ export class EtcdCluster {
     return this.members.map(({ pid }) => pid ?? NaN);
   }
 
-  /** `at`: from 0. */
+  /** Returns the member at this position, counted from 0. */
   member(at: number): ClusterProcess {
     const member = this.members[at];
     if (member === undefined) throw new RangeError(`there is no member ${at}`);
     return member;
   }
 
-  /** `keeps`: the data and the logs stay. */
-  async stop(keeps = false): Promise<void> {
+  /** Kills all members. Removes their data and logs, unless `keepFiles` is set. */
+  async stop(keepFiles = false): Promise<void> {
     const running = this.members.filter(({ state }) => state !== 'stopped');
     await Promise.all(running.map((member) => member.kill()));
-    if (!keeps) rmSync(this.directory, { recursive: true, force: true });
+    if (!keepFiles) rmSync(this.directory, { recursive: true, force: true });
   }
 }
 

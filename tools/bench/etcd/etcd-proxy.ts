@@ -9,14 +9,14 @@ import type { EtcdCluster } from './etcd-cluster.js';
 const PROGRAM = fileURLToPath(new URL('../../../services/proxy/main.js', import.meta.url));
 
 export interface ProxyPlace {
-  /** For clients: `host:port`. */
+  /** The address for clients, as `host:port`. */
   readonly address: string;
   readonly httpPort: number;
-  /** Not started yet. */
+  /** The caller must start it. */
   readonly process: ClusterProcess;
 }
 
-/** `settings`: more variables of its environment. Its log goes to the folder of the cluster. */
+/** Prepares a proxy on free ports, with `settings` added to its environment. Its log goes to the directory of the cluster. */
 export async function proxyFor(
   etcd: EtcdCluster,
   name: string,

@@ -6,16 +6,16 @@ import { GO_CALLERS } from './go-programs.js';
 import type { LoopResult } from '../loops.js';
 
 export interface GoLoad {
-  /** One of those in kinds.go. */
+  /** The kind of operation, by its name in kinds.go. */
   readonly kind: string;
-  /** Also the number of watches or leases. */
+  /** The number of keys, watches or leases, depending on the kind. */
   readonly keys: number;
   readonly valueBytes: number;
   readonly callers: number;
 }
 
 export interface GoResult extends LoopResult {
-  /** Of the large requests that ran beside the measured ones. */
+  /** The result of the large requests that ran beside the measured ones. */
   readonly beside?: LoopResult;
 }
 
@@ -38,7 +38,7 @@ export class GoCallers {
     await this.loop(0, 0);
   }
 
-  /** Rejects if the process ends. */
+  /** Runs the callers in a closed loop. Rejects if the process ends. */
   async loop(warmUpMs: number, measureMs: number): Promise<GoResult> {
     this.#child.stdin.write(`${JSON.stringify({ ...this.#task, warmUpMs, measureMs })}\n`);
     const line = await this.#lines.next();

@@ -10,15 +10,15 @@ export class Counter {
   /** Increments with an unknown outcome. */
   unknown = 0;
   /** The last known value. If it has changed since, the compare fails. */
-  #seen = { modRevision: 0, value: 0 };
+  #lastKnown = { modRevision: 0, value: 0 };
 
   constructor(key: string) {
     this.key = key;
   }
 
   /** Returns true if the counter was incremented. Returns false if another caller was faster; then try again. */
-  async raise(client: RelevoClient, options: CallOptions): Promise<boolean> {
-    const { modRevision, value } = this.#seen;
+  async increment(client: RelevoClient, options: CallOptions): Promise<boolean> {
+    const { modRevision, value } = this.#lastKnown;
     const unchanged: Compare = {
       key: this.key,
       target: 'mod',
@@ -35,17 +35,17 @@ export class Counter {
     );
     if (result.succeeded) {
       this.acknowledged += 1;
-      this.#saw(result.revision, value + 1);
+      this.#remember(result.revision, value + 1);
       return true;
     }
     const [read] = result.results;
     const pair: Pair | undefined = read?.kind === 'range' ? read.pairs[0] : undefined;
-    if (pair !== undefined) this.#saw(pair.modRevision, Number(pair.text));
+    if (pair !== undefined) this.#remember(pair.modRevision, Number(pair.text));
     return false;
   }
 
   /** Answers arrive in any order. Older ones are ignored. */
-  #saw(modRevision: number, value: number): void {
-    if (modRevision > this.#seen.modRevision) this.#seen = { modRevision, value };
+  #remember(modRevision: number, value: number): void {
+    if (modRevision > this.#lastKnown.modRevision) this.#lastKnown = { modRevision, value };
   }
 }

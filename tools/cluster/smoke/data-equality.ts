@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { newestStateFile } from '../../../services/client/cli/index.js';
 
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
-interface Folder {
+interface NodeDirectory {
   readonly name: string;
   readonly dataDirectory: string;
 }
@@ -26,7 +26,7 @@ export type Comparison =
  * `timeoutMs` it returns the current state.
  */
 export async function waitForEqualFiles(
-  nodes: readonly Folder[],
+  nodes: readonly NodeDirectory[],
   keys: readonly string[],
   timeoutMs: number,
 ): Promise<Comparison> {
@@ -42,13 +42,16 @@ export async function waitForEqualFiles(
     if (equal !== null && missing === null) return comparison;
     if (performance.now() > end) {
       if (equal === null) return comparison;
-      return { equal: null, found: `${equal.path}, equal on all, is without ${String(missing)}` };
+      return {
+        equal: null,
+        found: `${equal.path}, which is equal on all nodes, lacks the key ${String(missing)}`,
+      };
     }
-    await pause(LOOK_MS);
+    await pause(POLL_MS);
   }
 }
 
-export async function compareFiles(nodes: readonly Folder[]): Promise<Comparison> {
+export async function compareFiles(nodes: readonly NodeDirectory[]): Promise<Comparison> {
   const files = await Promise.all(nodes.map((node) => newestStateFile(node.dataDirectory)));
   const [first] = files;
   const same = files.every((file) => file?.path === first?.path && file?.sha256 === first?.sha256);

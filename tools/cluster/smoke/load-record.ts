@@ -1,6 +1,6 @@
 /** The results of a load test as its clients saw them. The data of the cluster must match them. */
 
-export type PutEnd = 'acknowledged' | 'not-done' | 'refused' | 'unknown';
+export type PutOutcome = 'acknowledged' | 'not-done' | 'refused' | 'unknown';
 
 export interface Failure {
   readonly code: string;
@@ -11,7 +11,7 @@ export interface Failure {
 }
 
 export interface Gap {
-  /** On the clock of `performance.now()`. */
+  /** When the gap began, on the clock of `performance.now()`. */
   readonly fromMs: number;
   readonly lengthMs: number;
 }
@@ -20,8 +20,8 @@ export class LoadRecord {
   readonly prefix: string;
   readonly startedMs: number;
   /** The results by key. Each key is written at most once. */
-  readonly puts = new Map<string, PutEnd>();
-  /** By key. Filled when the load has stopped. */
+  readonly puts = new Map<string, PutOutcome>();
+  /** The increments of each counter, by its key. The load fills this in when it stops. */
   readonly counters = new Map<
     string,
     { readonly acknowledged: number; readonly unknown: number }
@@ -51,7 +51,7 @@ export class LoadRecord {
     this.#acknowledgedMs.push(this.#now());
   }
 
-  putEnded(key: string, end: PutEnd): void {
+  putEnded(key: string, end: PutOutcome): void {
     if (this.puts.has(key)) throw new Error(`the load wrote ${key} twice`);
     this.puts.set(key, end);
     if (end === 'acknowledged') this.acknowledged();

@@ -12,7 +12,7 @@ export interface LoadOptions {
   /** The callers are distributed over these clients. */
   readonly clients: readonly RelevoClient[];
   readonly callers: number;
-  /** The limit for all callers together; 0: no limit. */
+  /** The limit for all callers together, or 0 for no limit. */
   readonly writesPerSecond: number;
   /** The prefix of all keys. No other keys may have it. */
   readonly prefix: string;
@@ -20,14 +20,14 @@ export interface LoadOptions {
   readonly timeoutMs?: number;
 }
 
-const CALLERS_A_COUNTER = 4;
+const CALLERS_PER_COUNTER = 4;
 /** Of eight turns, five write a new key, two increment a counter, and one reads a key back. */
-const TURNS = ['put', 'put', 'raise', 'put', 'read', 'put', 'raise', 'put'] as const;
-const WRITES_OF_TURNS = 7 / 8;
+const TURNS = ['put', 'put', 'increment', 'put', 'read', 'put', 'increment', 'put'] as const;
+const WRITES_PER_TURN = 7 / 8;
 /** Retries of an increment, because callers that share a counter conflict. */
-const RAISE_TRIES = 8;
+const INCREMENT_ATTEMPTS = 8;
 /** A pause after a failure, so that an unavailable cluster is not flooded. */
-const REST_AFTER_FAILURE_MS = 50;
+const BACKOFF_MS = 50;
 
 export class Load {
   readonly record: LoadRecord;
@@ -40,12 +40,12 @@ export class Load {
   constructor(options: LoadOptions) {
     this.#options = options;
     this.record = new LoadRecord(options.prefix);
-    const counters = Math.ceil(options.callers / CALLERS_A_COUNTER);
+    const counters = Math.ceil(options.callers / CALLERS_PER_COUNTER);
     this.#counters = Array.from(
       { length: counters },
       (_, number) => new Counter(`${options.prefix}counter/${String(number)}`),
     );
-    const turns = options.writesPerSecond / WRITES_OF_TURNS;
+    const turns = options.writesPerSecond / WRITES_PER_TURN;
     this.#turnMs = turns === 0 ? 0 : (options.callers / turns) * 1_000;
   }
 
@@ -74,7 +74,7 @@ export class Load {
     for (let turn = 0; await this.#isDue(due); turn += 1) {
       due = Math.max(due + this.#turnMs, performance.now());
       const what = TURNS[(turn + caller) % TURNS.length];
-      if (what === 'raise') await this.#raise(client, caller);
+      if (what === 'increment') await this.#increment(client, caller);
       else if (what === 'read' && lastKey !== null) await this.#readBack(client, lastKey);
       else lastKey = (await this.#put(client, caller, turn)) ?? lastKey;
     }
@@ -88,23 +88,23 @@ export class Load {
       return key;
     } catch (error) {
       this.record.putEnded(key, this.#failed(error).outcome);
-      await pause(REST_AFTER_FAILURE_MS);
+      await pause(BACKOFF_MS);
       return null;
     }
   }
 
-  async #raise(client: RelevoClient, caller: number): Promise<void> {
+  async #increment(client: RelevoClient, caller: number): Promise<void> {
     const counter = this.#counters[caller % this.#counters.length];
     if (counter === undefined) return;
     try {
-      for (let tries = 0; tries < RAISE_TRIES && !this.#stopped; tries += 1) {
-        if (!(await counter.raise(client, this.#callOptions()))) continue;
+      for (let tries = 0; tries < INCREMENT_ATTEMPTS && !this.#stopped; tries += 1) {
+        if (!(await counter.increment(client, this.#callOptions()))) continue;
         this.record.acknowledged();
         return;
       }
     } catch (error) {
       if (this.#failed(error).outcome === 'unknown') counter.unknown += 1;
-      await pause(REST_AFTER_FAILURE_MS);
+      await pause(BACKOFF_MS);
     }
   }
 
@@ -117,7 +117,7 @@ export class Load {
       this.record.readEnded(key, showedTheWrite, performance.now() - startedMs);
     } catch (error) {
       this.#failed(error, true);
-      await pause(REST_AFTER_FAILURE_MS);
+      await pause(BACKOFF_MS);
     }
   }
 

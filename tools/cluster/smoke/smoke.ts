@@ -5,7 +5,7 @@ import { waitForEqualFiles, type EqualFiles } from './data-equality.js';
 import { describeEnd, endNode, type EndReport } from '../failover.js';
 import { Load } from './load.js';
 import type { LoadRecord } from './load-record.js';
-import { judgeReplicas, type Verdict } from './verdict.js';
+import { verifyReplicas, type Verdict } from './verdict.js';
 
 export interface SmokeOptions extends ClusterOptions {
   readonly callers?: number;
@@ -26,7 +26,7 @@ export interface SmokeReport {
   readonly reasons: readonly string[];
 }
 
-export type Say = (text: string) => void;
+export type Log = (text: string) => void;
 
 const CALLERS = 100;
 const CONNECTIONS = 4;
@@ -34,40 +34,44 @@ const WRITES_PER_SECOND = 2_000;
 const PHASE_MS = 2_500;
 const EQUAL_FILES_MS_MAX = 15_000;
 
-export async function smoke(options: SmokeOptions, say: Say): Promise<SmokeReport> {
-  say('starting the cluster');
+export async function smoke(options: SmokeOptions, log: Log): Promise<SmokeReport> {
+  log('starting the cluster');
   const cluster = await Cluster.start(options);
   try {
-    return await exercise(cluster, options, say);
+    return await exercise(cluster, options, log);
   } finally {
-    say('stopping the cluster');
+    log('stopping the cluster');
     await cluster.stopAll();
   }
 }
 
-async function exercise(cluster: Cluster, options: SmokeOptions, say: Say): Promise<SmokeReport> {
+async function exercise(cluster: Cluster, options: SmokeOptions, log: Log): Promise<SmokeReport> {
   const leader = await cluster.leader();
   if (leader === null) throw new Error('there is no leader, although all nodes are ready');
-  say(`ready: ${cluster.nodes.map(({ name }) => name).join(', ')}; ${leader} leads`);
-  const { record, end, writesPerSecond } = await killUnderLoad(cluster, leader, options, say);
-  say(
+  log(`ready: ${cluster.nodes.map(({ name }) => name).join(', ')}; ${leader} leads`);
+  const { record, end, writesPerSecond } = await killUnderLoad(cluster, leader, options, log);
+  log(
     `load finished: ${record.writesAcknowledged} writes acknowledged, ${record.reads} reads, ` +
       `${record.failures.length} failed`,
   );
   if (cluster.node(leader).process.state === 'stopped') await cluster.start(leader);
   await cluster.waitUntilReady();
-  say(`${leader} is back; checking the data of all nodes`);
-  const verdict = await judgeReplicas(cluster, record);
-  say('waiting for equal snapshots');
+  log(`${leader} is back; checking the data of all nodes`);
+  const verdict = await verifyReplicas(cluster, record);
+  log('waiting for equal snapshots');
   const keys = [...record.puts].filter(([, put]) => put === 'acknowledged').map(([key]) => key);
   const comparison = await waitForEqualFiles(cluster.nodes, keys, EQUAL_FILES_MS_MAX);
   const outageMs = record.longestGap().lengthMs;
   const files = comparison.equal;
-  const reasons = reasonsOf(record, verdict, comparison.equal === null ? comparison.found : null);
+  const reasons = listFailures(
+    record,
+    verdict,
+    comparison.equal === null ? comparison.found : null,
+  );
   return { record, end, writesPerSecond, outageMs, verdict, files, reasons };
 }
 
-interface Loaded {
+interface KillResult {
   readonly record: LoadRecord;
   readonly end: EndReport;
   /** The rate before the kill. */
@@ -78,8 +82,8 @@ async function killUnderLoad(
   cluster: Cluster,
   leader: string,
   options: SmokeOptions,
-  say: Say,
-): Promise<Loaded> {
+  log: Log,
+): Promise<KillResult> {
   const callers = options.callers ?? CALLERS;
   const clients = await Promise.all(
     Array.from({ length: Math.min(CONNECTIONS, callers) }, () => cluster.connect({ name: 'load' })),
@@ -96,9 +100,9 @@ async function killUnderLoad(
     const startedMs = performance.now();
     await pause(options.phaseMs ?? PHASE_MS);
     const writesPerSecond = load.record.rate(startedMs, performance.now());
-    say(`${Math.round(writesPerSecond)} writes/s from ${callers} callers; killing ${leader}`);
+    log(`${Math.round(writesPerSecond)} writes/s from ${callers} callers; killing ${leader}`);
     const end = await endNode(cluster, leader, 'SIGKILL', () => Promise.resolve(prober));
-    say(describeEnd(end));
+    log(describeEnd(end));
     // Without a majority, the killed node must start again. Otherwise the load continues without it.
     if (!end.majorityLeft) await cluster.start(leader);
     await pause(options.phaseMs ?? PHASE_MS);
@@ -109,9 +113,9 @@ async function killUnderLoad(
   }
 }
 
-function reasonsOf(
+function listFailures(
   record: LoadRecord,
-  { lost, doubled, unasked }: Verdict,
+  { lost, doubled, unexpected }: Verdict,
   unequal: string | null,
 ): readonly string[] {
   const [failure] = record.failures;
@@ -122,7 +126,7 @@ function reasonsOf(
       : `${record.failures.length} requests failed; the first: ${failure.code}: ${failure.message}`,
     some('acknowledged writes were lost', lost),
     some('writes were applied twice', doubled),
-    some('unexpected writes (never sent, or reported as not done)', unasked),
+    some('unexpected writes (never sent, or reported as not done)', unexpected),
     some('reads that did not see an acknowledged write', record.staleReads),
     unequal === null ? null : `the snapshots are not equal: ${unequal}`,
   ];

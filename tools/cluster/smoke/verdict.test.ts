@@ -1,5 +1,5 @@
 import { LoadRecord } from './load-record.js';
-import { judge, type Replica } from './verdict.js';
+import { verifyData, type Replica } from './verdict.js';
 
 /** Three acknowledged puts, one put with each other outcome, and a counter that was incremented twice. */
 function record(): LoadRecord {
@@ -22,20 +22,20 @@ function replica(changes: Record<string, { text: string; version: number } | nul
   return { name: 'bob', pairs };
 }
 
-const clean = { lost: [], doubled: [], unasked: [] };
+const clean = { lost: [], doubled: [], unexpected: [] };
 
 describe('the verdict', () => {
   test('is clean when every replica has what was acknowledged, once', () => {
-    expect(judge(record(), [replica(), replica()])).toEqual(clean);
+    expect(verifyData(record(), [replica(), replica()])).toEqual(clean);
   });
 
   test('R50 allows a write of unknown outcome to be there or not', () => {
     const there = replica({ 'p/unknown': { text: 'p/unknown', version: 1 } });
-    expect(judge(record(), [there])).toEqual(clean);
+    expect(verifyData(record(), [there])).toEqual(clean);
   });
 
   test('R50 finds a write that is lost on one replica, and one with another value', () => {
-    const found = judge(record(), [
+    const found = verifyData(record(), [
       replica(),
       replica({ 'p/a': null, 'p/b': { text: 'else', version: 1 } }),
     ]);
@@ -43,7 +43,7 @@ describe('the verdict', () => {
   });
 
   test('R50 finds a write that happened twice, also one of unknown outcome', () => {
-    const found = judge(record(), [
+    const found = verifyData(record(), [
       replica({
         'p/c': { text: 'p/c', version: 2 },
         'p/unknown': { text: 'p/unknown', version: 2 },
@@ -53,20 +53,20 @@ describe('the verdict', () => {
   });
 
   test('R50 finds a counter below and above its acknowledgements', () => {
-    const below = judge(record(), [replica({ 'p/counter': { text: '1', version: 1 } })]);
-    const above = judge(record(), [replica({ 'p/counter': { text: '3', version: 3 } })]);
+    const below = verifyData(record(), [replica({ 'p/counter': { text: '1', version: 1 } })]);
+    const above = verifyData(record(), [replica({ 'p/counter': { text: '3', version: 3 } })]);
     expect(below.lost).toEqual(['p/counter on bob (1, acknowledged 2)']);
     expect(above.doubled).toEqual(['p/counter on bob (3, acknowledged 2)']);
   });
 
   test('finds a write that exists, although it was reported as not done or never sent', () => {
-    const found = judge(record(), [
+    const found = verifyData(record(), [
       replica({
         'p/not-done': { text: 'p/not-done', version: 1 },
         'p/ghost': { text: 'p/ghost', version: 1 },
       }),
     ]);
-    expect(found).toEqual({ ...clean, unasked: ['p/not-done on bob', 'p/ghost on bob'] });
+    expect(found).toEqual({ ...clean, unexpected: ['p/not-done on bob', 'p/ghost on bob'] });
   });
 });
 

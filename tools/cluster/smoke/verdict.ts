@@ -18,7 +18,7 @@ export interface Verdict {
   /** Writes that were applied more than once. */
   readonly doubled: readonly string[];
   /** Writes that exist, although they were reported as not done or never sent. */
-  readonly unasked: readonly string[];
+  readonly unexpected: readonly string[];
 }
 
 /** Reads all keys of the prefix at one revision, linearizably and directly from one node. */
@@ -44,7 +44,7 @@ export async function readReplica(
 }
 
 /** Reads the data of every node directly. */
-export async function judgeReplicas(cluster: Cluster, record: LoadRecord): Promise<Verdict> {
+export async function verifyReplicas(cluster: Cluster, record: LoadRecord): Promise<Verdict> {
   const replicas = [];
   for (const { name } of cluster.nodes) {
     const client = await cluster.connectTo(name, { name: 'verdict' });
@@ -54,15 +54,15 @@ export async function judgeReplicas(cluster: Cluster, record: LoadRecord): Promi
       await client.close();
     }
   }
-  return judge(record, replicas);
+  return verifyData(record, replicas);
 }
 
-export function judge(record: LoadRecord, replicas: readonly Replica[]): Verdict {
-  const verdict = { lost: [], doubled: [], unasked: [] };
+export function verifyData(record: LoadRecord, replicas: readonly Replica[]): Verdict {
+  const verdict = { lost: [], doubled: [], unexpected: [] };
   for (const replica of replicas) {
-    judgePuts(record, replica, verdict);
-    judgeCounters(record, replica, verdict);
-    judgeRest(record, replica, verdict);
+    verifyPuts(record, replica, verdict);
+    verifyCounters(record, replica, verdict);
+    verifyNoOtherKeys(record, replica, verdict);
   }
   return verdict;
 }
@@ -70,10 +70,10 @@ export function judge(record: LoadRecord, replicas: readonly Replica[]): Verdict
 interface Findings {
   readonly lost: string[];
   readonly doubled: string[];
-  readonly unasked: string[];
+  readonly unexpected: string[];
 }
 
-function judgePuts(record: LoadRecord, { name, pairs }: Replica, findings: Findings): void {
+function verifyPuts(record: LoadRecord, { name, pairs }: Replica, findings: Findings): void {
   for (const [key, end] of record.puts) {
     const pair = pairs.get(key);
     const where = `${key} on ${name}`;
@@ -82,12 +82,12 @@ function judgePuts(record: LoadRecord, { name, pairs }: Replica, findings: Findi
       continue;
     }
     if (pair.version > 1) findings.doubled.push(`${where} (version ${String(pair.version)})`);
-    if (end === 'not-done' || end === 'refused') findings.unasked.push(where);
+    if (end === 'not-done' || end === 'refused') findings.unexpected.push(where);
     else if (pair.text !== key) findings.lost.push(`${where} (another value)`);
   }
 }
 
-function judgeCounters(record: LoadRecord, { name, pairs }: Replica, findings: Findings): void {
+function verifyCounters(record: LoadRecord, { name, pairs }: Replica, findings: Findings): void {
   for (const [key, { acknowledged, unknown }] of record.counters) {
     const value = Number(pairs.get(key)?.text ?? 0);
     const where = `${key} on ${name} (${String(value)}, acknowledged ${String(acknowledged)})`;
@@ -96,9 +96,9 @@ function judgeCounters(record: LoadRecord, { name, pairs }: Replica, findings: F
   }
 }
 
-function judgeRest(record: LoadRecord, { name, pairs }: Replica, findings: Findings): void {
+function verifyNoOtherKeys(record: LoadRecord, { name, pairs }: Replica, findings: Findings): void {
   for (const key of pairs.keys()) {
     if (!record.puts.has(key) && !record.counters.has(key))
-      findings.unasked.push(`${key} on ${name}`);
+      findings.unexpected.push(`${key} on ${name}`);
   }
 }

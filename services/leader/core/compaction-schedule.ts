@@ -1,5 +1,5 @@
 /** Decides when the leader compacts the history by itself. docs/decisions/history.md has the reasons. */
-import { RecentRevisions } from './recent-revisions.js';
+import { RecentRevisions } from '../../node/core/recent-revisions.js';
 
 export interface HistoryLimits {
   /** The number of past revisions that stay readable; Infinity: there is no such limit. */

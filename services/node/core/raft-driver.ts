@@ -5,9 +5,9 @@
 import type { Effect, EffectOf, Message, Raft, RaftEvent } from '../../../core/raft/index.js';
 import type { Storage, StorageEvent } from '../../../core/storage/index.js';
 import type { Applier } from './apply/applier.js';
-import { OWN_READ } from './health/contact.js';
+import { OWN_READ } from '../../follower/core/leader-contact.js';
 import type { EventWork } from './apply/event-work.js';
-import type { Leadership } from './leadership.js';
+import type { Leadership } from '../../leader/core/leadership.js';
 import type { Members } from './members.js';
 import type { NodeHealth } from './health/node-health.js';
 import type { Ports } from './ports.js';

@@ -23,10 +23,10 @@ import { Applier } from './apply/applier.js';
 import { ApplyLoop } from './apply/apply-loop.js';
 import { Backlog, unitsToRead } from './requests/backlog.js';
 import { Completeness } from './health/completeness.js';
-import { OWN_READ } from './health/contact.js';
+import { OWN_READ } from '../../follower/core/leader-contact.js';
 import { DivergenceGuard } from './health/divergence-guard.js';
 import { EventWork, totalOf, type WorkDone } from './apply/event-work.js';
-import { Leadership } from './leadership.js';
+import { Leadership } from '../../leader/core/leadership.js';
 import { describeMembers } from './status/member-descriptions.js';
 import { checkOrigin, learnerToPromote, Members, type Directory } from './members.js';
 import { NodeHealth, type Failure } from './health/node-health.js';
@@ -38,7 +38,7 @@ import {
   recoveredStorage,
   recoveredStore,
   type RecoveredReplica,
-} from './recovered-replica.js';
+} from './recovery.js';
 import {
   clientUnitsOf,
   ReplicaCounters,
@@ -55,7 +55,7 @@ import { stateOf, statusOf, type StatusView } from './status/status.js';
 export { named, describeReport, type ReportDescription } from './status/report-text.js';
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
 export { NODE_RULES, type NodeRules } from './rules.js';
-export { formatOfDirectory, type RecoveredReplica } from './recovered-replica.js';
+export { formatOfDirectory, type RecoveredReplica } from './recovery.js';
 export type { PeerMessage, Ports, ReplicaEvent, Report } from './ports.js';
 
 /** After a storage failure a node handles only these events: it answers stale reads, rejects other requests, and stops. */

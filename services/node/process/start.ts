@@ -49,7 +49,7 @@ import type { AuditRecord, Network, Ports, ReplicaEvent, Report } from '../core/
 import { formatOfDirectory, Replica, type RecoveredReplica } from '../core/replica.js';
 import type { Names } from '../core/status/report-text.js';
 import { prepareDirectory, startRefused } from './refused-start.js';
-import { rememberedNames } from './peers/remembered-names.js';
+import { rememberedNames } from './peers/address-cache.js';
 import { LogDeduplicator } from './telemetry/log-deduplicator.js';
 import { replicaConfigOf } from './replica-settings.js';
 import { logReport } from './telemetry/report-log.js';

@@ -3,7 +3,7 @@ import { STATE_EVERY_MS } from '../../../../core/session/frames.js';
 import { formatProblem, PROGRAM } from '../../../../core/session/versions.js';
 import type { NodeId, Raft } from '../../../../core/raft/index.js';
 import type { Completeness } from './completeness.js';
-import { LeaderContact } from './contact.js';
+import { LeaderContact } from '../../../follower/core/leader-contact.js';
 import { DiskStall } from './disk-stall.js';
 import type { ReplicaConfig } from '../replica-config.js';
 

@@ -49,8 +49,8 @@ import { Replies } from './replies.js';
 import { RequestLog } from '../../../../core/diagnostics/request-log.js';
 import type { RequestContext } from './request-context.js';
 import { userOf } from '../auth/users.js';
-import { accessProblem, sumOf } from '../auth/session-access.js';
-import { SessionRequests } from './session-requests.js';
+import { accessProblem, sumOf } from '../../../leader/core/session-access.js';
+import { SessionRequests } from '../../../leader/core/sessions.js';
 
 /** Ids that one process may use for forwarded requests. The first is a random 32-bit seed times this, below 2^53. */
 const IDS_PER_INCARNATION = 2 ** 20;

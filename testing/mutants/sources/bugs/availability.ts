@@ -90,7 +90,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
   {
     name: 'unlimited-sessions',
     what: 'The cluster opens any number of sessions.',
-    file: 'services/node/core/requests/session-requests.ts',
+    file: 'services/leader/core/sessions.ts',
     edits: [
       {
         text: 'hasRoom(open, sessionsMax)',

@@ -1,15 +1,15 @@
 /** Limits the sessions of the clients that are connected to this node. On the leader, also opens, renews and closes sessions. */
-import { sessionEnded, type Command } from '../../../../core/kv/index.js';
-import { RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
-import { OpenSessions, SessionOwner } from '../../../../core/session/open-sessions.js';
-import type { Burst } from './backlog.js';
-import type { ConnectionId, Ports } from '../ports.js';
-import type { Origin, Proposals } from '../../../leader/core/proposals.js';
-import { CLIENT_BOUNDS, type ReplicaConfig } from '../replica-config.js';
-import type { Replies } from './replies.js';
-import type { RequestContext } from './request-context.js';
-import type { NodeRules } from '../rules.js';
-import { accessProblem, loginProblem, openingFor, ownerOf } from '../auth/session-access.js';
+import { sessionEnded, type Command } from '../../../core/kv/index.js';
+import { RequestKind, type Reply, type Request } from '../../../core/session/frames.js';
+import { OpenSessions, SessionOwner } from '../../../core/session/open-sessions.js';
+import type { Burst } from '../../node/core/requests/backlog.js';
+import type { ConnectionId, Ports } from '../../node/core/ports.js';
+import type { Origin, Proposals } from './proposals.js';
+import { CLIENT_BOUNDS, type ReplicaConfig } from '../../node/core/replica-config.js';
+import type { Replies } from '../../node/core/requests/replies.js';
+import type { RequestContext } from '../../node/core/requests/request-context.js';
+import type { NodeRules } from '../../node/core/rules.js';
+import { accessProblem, loginProblem, openingFor, ownerOf } from './session-access.js';
 
 export interface SessionDependencies {
   readonly config: ReplicaConfig;

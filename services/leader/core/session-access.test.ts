@@ -1,7 +1,7 @@
-import { Outcome, RequestKind, type Request } from '../../../../core/session/frames.js';
-import { loggedRequestId } from '../../../../core/diagnostics/request-log.js';
-import { encodeRequest } from '../../../client/core/encoded-request.js';
-import { LoneLeader } from '../testing/leader.js';
+import { Outcome, RequestKind, type Request } from '../../../core/session/frames.js';
+import { loggedRequestId } from '../../../core/diagnostics/request-log.js';
+import { encodeRequest } from '../../client/core/encoded-request.js';
+import { LoneLeader } from '../../node/core/testing/leader.js';
 
 const { write, keepAlive, closeSession, openSession } = RequestKind;
 const ADA = { caller: { certificate: 'ada' } };

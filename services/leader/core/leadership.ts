@@ -2,13 +2,13 @@
 import { encodeCommand, epochIdFrom, ROOT } from '../../../core/kv/index.js';
 import type { Raft } from '../../../core/raft/index.js';
 import type { Storage } from '../../../core/storage/index.js';
-import { LeaderDuties, type LeaderView } from '../../leader/core/index.js';
-import type { Applier } from './apply/applier.js';
-import type { Members } from './members.js';
-import type { Ports } from './ports.js';
-import type { ReplicaConfig, ReplicaCounters } from './replica-config.js';
-import type { RequestHandler } from './requests/request-handler.js';
-import { NODE_RULES } from './rules.js';
+import { LeaderDuties, type LeaderView } from './index.js';
+import type { Applier } from '../../node/core/apply/applier.js';
+import type { Members } from '../../node/core/members.js';
+import type { Ports } from '../../node/core/ports.js';
+import type { ReplicaConfig, ReplicaCounters } from '../../node/core/replica-config.js';
+import type { RequestHandler } from '../../node/core/requests/request-handler.js';
+import { NODE_RULES } from '../../node/core/rules.js';
 
 export interface LeadershipDependencies {
   readonly config: ReplicaConfig;

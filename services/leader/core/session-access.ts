@@ -15,11 +15,11 @@ import {
   type Refused,
   type Store,
   type WriteOperation,
-} from '../../../../core/kv/index.js';
-import type { Request } from '../../../../core/session/frames.js';
-import { SECRET_SESSIONS_FROM } from '../../../../core/diagnostics/request-log.js';
-import { crc32 } from '../../../../core/storage/index.js';
-import type { Ports } from '../ports.js';
+} from '../../../core/kv/index.js';
+import type { Request } from '../../../core/session/frames.js';
+import { SECRET_SESSIONS_FROM } from '../../../core/diagnostics/request-log.js';
+import { crc32 } from '../../../core/storage/index.js';
+import type { Ports } from '../../node/core/ports.js';
 
 type Secrets = Pick<Ports, 'secret'>;
 /** Undefined: nobody. `LOGIN_ENDED`: somebody whose login has ended. */

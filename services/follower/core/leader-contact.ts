@@ -4,8 +4,8 @@
  * clients read or its log grows. So the proxy knows that a follower works before it sends reads to it, and an idle cluster has
  * no extra traffic. The time until the follower has applied the index in the answer is its lag.
  */
-import type { NodeId, Raft } from '../../../../core/raft/index.js';
-import type { ReplicaConfig } from '../replica-config.js';
+import type { NodeId, Raft } from '../../../core/raft/index.js';
+import type { ReplicaConfig } from '../../node/core/replica-config.js';
 
 type Loss = 'no-leader' | 'leader-silent' | 'behind' | 'no-quorum';
 

@@ -23,7 +23,12 @@ const REPLICA = ['services/node/core', 'services/leader/core', 'services/followe
 /** What the files below each folder may import, besides the folder itself. The most specific folder counts. */
 const ALLOWED = [
   ['core/failure-detector', [], 'The detector knows only times, and not whom it watches.'],
-  ['core/raft', ['core/failure-detector'], 'Consensus can be read and tested without the rest.'],
+  ['core/events', [], 'The codes of events do not depend on who reports them.'],
+  [
+    'core/raft',
+    ['core/failure-detector', 'core/events'],
+    'Consensus can be read and tested without the rest.',
+  ],
   ['core/protobuf', [], 'The codec does not depend on any message.'],
   ['core/api', ['core/protobuf', MESSAGES], 'The tables of the API are shared by every program.'],
   ['core/bbolt', [], 'The file format of bbolt does not depend on what etcd keeps in it.'],
@@ -108,7 +113,7 @@ const ALLOWED = [
   ],
   [
     'dashboard',
-    ['simulator', 'runtime/rpc', MESSAGES],
+    ['simulator', 'core/events', MESSAGES],
     'The dashboard gets live data over HTTP, and runs the simulator for everything else.',
   ],
   [

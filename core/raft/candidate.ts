@@ -8,7 +8,8 @@ import { isInstalling } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
 import { stopWatching, suspicionText } from './suspicion.js';
 import { term, type Message, type MessageOf, type NodeId } from './types.js';
-import { mark, marks } from './descriptions.js';
+import { marks } from './descriptions.js';
+import { phrase, type Phrase } from '../events/phrase.js';
 
 /** How often a failed election that a hint started is repeated. After that, the normal election timer applies. */
 const HINT_RETRIES_MAX = 5;
@@ -25,12 +26,10 @@ export function startPreVote(core: Core, hinted: boolean): void {
   }
   const granted = isVoter(core.log.membership, core.id) ? [core.id] : [];
   enterElection(core, 'pre-candidate', { hinted, transfer: false, granted });
-  decide(
-    core,
-    hinted
-      ? `asks for pre-votes: ${suspicionText(core) ?? 'the connection to the leader is lost'}`
-      : 'asks for pre-votes: its election timer has expired',
-  );
+  const reason = hinted
+    ? (suspicionText(core) ?? phrase('leader-disconnected'))
+    : phrase('election-timeout');
+  decide(core, phrase('pre-vote-started', { Reason: reason }));
   askVoters(core, {
     type: 'pre-vote-request',
     term: core.term,
@@ -51,14 +50,16 @@ export function startElection(core: Core, hinted: boolean, transfer: boolean): v
     throw new RangeError('the term has reached 2^53: start a new cluster from its data');
   }
   const { election, leader } = core;
+  const byTransfer =
+    leader === null ? phrase('transfer-from-leader') : phrase('transfer-from', { node: leader });
   const why = transfer
-    ? `${leader === null ? 'its leader' : mark(leader)} transfers the leadership to it`
-    : `${marks(election?.granted ?? [])} would vote for it`;
+    ? byTransfer
+    : phrase('pre-vote-won', { voters: marks(election?.granted ?? []) });
   setVote(core, { term: term(next), votedFor: core.id });
   armElection(core);
   core.timers.hintDue = null;
   enterElection(core, 'candidate', { hinted, transfer, granted: [] });
-  decide(core, `asks for votes in term ${next}: ${why}`);
+  decide(core, phrase('election-started', { term: next, Reason: why }));
   askVoters(core, { type: 'vote-request', term: core.term, last: core.log.last, transfer });
 }
 
@@ -80,19 +81,19 @@ function mayBeNeeded({ id, log, commitIndex }: Core): boolean {
 
 /** A campaign would be useless or harmful, so the node only gives up its silent leader. */
 function standBack(core: Core): void {
-  decide(core, `does not campaign: ${whyNot(core)}`);
+  decide(core, phrase('no-campaign', { Reason: whyNot(core) }));
   core.timers.hintDue = null;
   armElection(core);
   if (core.role !== 'leader') becomeFollower(core, core.term, null);
 }
 
-function whyNot(core: Core): string {
-  if (isInstalling(core)) return 'a snapshot is about to take the place of its log';
+function whyNot(core: Core): Phrase {
+  if (isInstalling(core)) return phrase('installing-snapshot');
   const { lost } = core.vote;
   if (lost !== undefined) {
-    return `its disk lost entries up to ${lost.index}, which it had confirmed`;
+    return phrase('log-incomplete', { index: lost.index });
   }
-  return core.muted ? 'it has no data yet, but others do' : 'it has no vote';
+  return core.muted ? phrase('no-data') : phrase('not-a-voter');
 }
 
 function enterElection(
@@ -146,7 +147,7 @@ function winIfQuorum(core: Core): void {
   if (core.role === 'pre-candidate') {
     startElection(core, election.hinted, false);
   } else {
-    decide(core, `leads in term ${core.term} by the votes of ${marks(election.granted)}`);
+    decide(core, phrase('election-won', { term: core.term, voters: marks(election.granted) }));
     becomeLeader(core);
   }
 }

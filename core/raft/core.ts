@@ -8,6 +8,7 @@ import { draw } from './random.js';
 import type { Rules } from './rules.js';
 import { copyOfScalars, type Outbox, type Scalars, type RaftState } from './state.js';
 import type { Effect, Entry, LogIndex, NodeId, Term, Vote, VoteAnswer } from './types.js';
+import type { Phrase } from '../events/phrase.js';
 
 const DOUBLINGS_MAX = 4;
 const FIRST_PAUSE_MS_MAX = 30;
@@ -66,9 +67,9 @@ export function stateOf(core: Core): RaftState {
   };
 }
 
-export function decide(core: Core, text: string, vote?: VoteAnswer): void {
+export function decide(core: Core, phrase: Phrase, vote?: VoteAnswer): void {
   core.effects.push(
-    vote === undefined ? { type: 'decision', text } : { type: 'decision', text, vote },
+    vote === undefined ? { type: 'decision', phrase } : { type: 'decision', phrase, vote },
   );
 }
 

@@ -1,5 +1,6 @@
 import { InvariantBroken, logIndex, nodeId, RULES, term } from './index.js';
 import { at, entriesOf, members, Solo } from './testing/solo.js';
+import { toEnglish } from '../events/phrase.js';
 
 const voteRequest = (of: number, last = at(0, 0), transfer = false) =>
   ({ type: 'vote-request', term: term(of), last, transfer }) as const;
@@ -21,7 +22,7 @@ describe('rule 1: at most one leader a term', () => {
     node.heartbeat(2, 1);
     node.from(3, voteRequest(1, at(0, 0), true));
     expect(node.sentOne('vote-reply', 3).granted).toBe(false);
-    expect(node.one('decision').text).toContain('leads in term 1');
+    expect(toEnglish(node.one('decision').phrase)).toContain('leads in term 1');
   });
 
   test('rule 1: R24 two leaders of one term are a broken invariant, which stops the node', () => {
@@ -170,7 +171,7 @@ describe('rule 6: votes go to logs that are up to date', () => {
   test('rule 6: the refusal says why', () => {
     const node = new Solo({}, mine);
     node.from(2, voteRequest(9, at(5, 2)));
-    expect(node.one('decision').text).toBe(
+    expect(toEnglish(node.one('decision').phrase)).toBe(
       'refuses its vote to #2: its last entry (term 2, index 5) is older than mine (term 3, index 3)',
     );
   });
@@ -283,7 +284,7 @@ describe('rule 9: pre-vote and check-quorum together, with stickiness', () => {
     const node = new Solo().elect(2);
     node.from(3, voteRequest(6, at(9, 5)));
     expect([node.raft.role, node.raft.term]).toEqual(['leader', 1]);
-    expect(node.one('decision').text).toContain('I lead');
+    expect(toEnglish(node.one('decision').phrase)).toContain('I lead');
   });
 
   test('rule 9: a longer timeout of its own does not make a node stick longer to a silent leader', () => {

@@ -7,7 +7,8 @@ import { becomeFollower } from './step-down.js';
 import { watchLeader } from './suspicion.js';
 import type { LogIndex, LogPosition, Message, MessageOf, NodeId, Term } from './types.js';
 import { logIndex } from './types.js';
-import { mark, place } from './descriptions.js';
+import { place } from './descriptions.js';
+import { phrase } from '../events/phrase.js';
 
 type AppendRequest = MessageOf<'append-request'>;
 
@@ -45,7 +46,7 @@ export function onLeaderRequest(core: Core, from: NodeId, request: LeaderRequest
 /** The reply carries the newer term, so the old leader steps down (R21). */
 function refuseOldLeader(core: Core, to: NodeId, request: LeaderRequest): void {
   const { term } = core;
-  decide(core, `refuses ${mark(to)}, which led in term ${request.term}: this is term ${term}`);
+  decide(core, phrase('old-leader-refused', { node: to, term: request.term, ownTerm: term }));
   switch (request.type) {
     case 'append-request':
       refuse(core, to, request.previous.index);
@@ -65,7 +66,13 @@ function refuseOldLeader(core: Core, to: NodeId, request: LeaderRequest): void {
 function hearLeader(core: Core, leader: NodeId, term: Term): void {
   const { timers } = core;
   if (core.role !== 'follower') {
-    decide(core, `stops being ${core.role}: ${mark(leader)} leads in term ${term}`);
+    decide(
+      core,
+      phrase('role-ended', {
+        Role: phrase(core.role),
+        Reason: phrase('term-has-leader', { node: leader, term }),
+      }),
+    );
   }
   if (term > core.term || core.role !== 'follower' || core.leader !== leader) {
     becomeFollower(core, term, leader);
@@ -84,8 +91,10 @@ function onAppendRequest(core: Core, from: NodeId, request: AppendRequest): void
   if (!matches(core, previous.index, previous.term)) {
     const mine = core.log.termAt(previous.index);
     const why =
-      mine === null ? `my log ends at ${core.log.lastIndex}` : `my entry there is of term ${mine}`;
-    decide(core, `refuses the entries of ${mark(from)} after (${place(previous)}): ${why}`);
+      mine === null
+        ? phrase('log-ends', { index: core.log.lastIndex })
+        : phrase('term-differs', { term: mine });
+    decide(core, phrase('entries-refused', { node: from, Previous: place(previous), Reason: why }));
     if (request.confirmed === true) loseEntries(core, previous, from);
     refuse(core, from, previous.index, previous.term, request.confirmed);
     return;
@@ -121,8 +130,7 @@ function takeEntries(core: Core, { previous, entries }: AppendRequest): void {
       if (!rules.conflicts(mine, entry.term)) continue;
       decide(
         core,
-        `cuts its log from entry ${entry.index} of term ${mine} on: ` +
-          `the leader has one of term ${entry.term} there`,
+        phrase('log-truncated', { index: entry.index, term: mine, leaderTerm: entry.term }),
       );
       truncateFrom(core, entry.index);
       break;

@@ -26,6 +26,7 @@ import {
 } from './transfer.js';
 import type { LogIndex, Message, MessageOf, NodeId } from './types.js';
 import { mark } from './descriptions.js';
+import { phrase, type Phrase } from '../events/phrase.js';
 
 /**
  * Becomes leader of the current term. It appends an empty entry, because older entries can only be committed together
@@ -60,11 +61,11 @@ export function tickLeader(core: Core, leadership: Leadership): void {
   if (transfer !== null && core.now >= transfer.due) {
     decide(
       core,
-      `does not transfer the leadership: ${mark(transfer.to)} did not take over in time`,
+      phrase('transfer-failed', { detail: `${mark(transfer.to)} did not take over in time` }),
     );
     endTransfer(core, leadership, false);
     if (transfer.stepDown) {
-      stepDown(core, 'its disk does not keep up');
+      stepDown(core, phrase('disk-slow'));
       return;
     }
   }
@@ -73,7 +74,7 @@ export function tickLeader(core: Core, leadership: Leadership): void {
   observeOwnPause(core, leadership);
   if (!hearsQuorum(core, leadership)) {
     if (core.config.hints) askToTakeOver(core, leadership);
-    stepDown(core, 'it has not heard from a quorum for an election timeout');
+    stepDown(core, phrase('quorum-lost'));
     return;
   }
   const timing = planHeartbeat(core, leadership);
@@ -107,15 +108,15 @@ function askToTakeOver(core: Core, { peers }: Leadership): void {
     send(core, transferee.node, { type: 'timeout-now', term: core.term });
 }
 
-function stepDown(core: Core, reason: string): void {
-  decide(core, `steps down: ${reason}`);
+function stepDown(core: Core, reason: Phrase): void {
+  decide(core, phrase('steps-down', { Reason: reason }));
   becomeFollower(core, core.term, null);
 }
 
 export function onDiskStalled(core: Core): void {
   if (core.leadership === null) return;
   if (core.leadership.transfer === null && bestTransferee(core) === null) {
-    stepDown(core, 'its disk does not keep up, and no other voter answers');
+    stepDown(core, phrase('disk-slow-no-transferee'));
     return;
   }
   beginTransfer(core, null, true);
@@ -137,7 +138,7 @@ export function onFollowerLost(core: Core, leadership: Leadership, node: NodeId)
   if (peer === null) return;
   peer.gone = true;
   if (leadership.transfer?.to === node) {
-    decide(core, `does not transfer the leadership: ${mark(node)} is gone`);
+    decide(core, phrase('transfer-failed', { detail: `${mark(node)} is gone` }));
     endTransfer(core, leadership, false);
   }
   if (peer.state !== 'replicate') return;
@@ -183,8 +184,11 @@ function isPossible(core: Core, peer: Progress, matchIndex: LogIndex): boolean {
   if (matchIndex <= core.log.lastIndex) return true;
   decide(
     core,
-    `ignores ${mark(peer.node)}, which acknowledges entry ${matchIndex}: ` +
-      `its own log ends at ${core.log.lastIndex}`,
+    phrase('invalid-acknowledgement', {
+      node: peer.node,
+      index: matchIndex,
+      lastIndex: core.log.lastIndex,
+    }),
   );
   return false;
 }
@@ -209,5 +213,5 @@ export function leaveIfRemoved(core: Core): void {
   for (const peer of leadership.peers) sendCommit(core, peer);
   const transferee = bestTransferee(core);
   if (transferee !== null) send(core, transferee.node, { type: 'timeout-now', term: core.term });
-  stepDown(core, 'it is not a member any more');
+  stepDown(core, phrase('not-a-member'));
 }

@@ -1,6 +1,7 @@
 import { logIndex, term, type SnapshotMeta, type Entry, type Message } from './index.js';
 import { messageFlaw } from './message-flaw.js';
 import { at, command, entriesOf, leaderOfThree, members } from './testing/solo.js';
+import { toEnglish } from '../events/phrase.js';
 
 const snapshot: SnapshotMeta = {
   ...at(9, 4),
@@ -137,12 +138,14 @@ describe('messages that no peer can have meant', () => {
     const node = leaderOfThree();
     const before = node.raft.dump();
     const flawed = withNumber<Message>(chunk, ['offset'], -1);
-    expect(node.from(2, flawed)).toEqual([
-      { type: 'decision', text: expect.stringContaining('out of range') as string },
-    ]);
-    expect(node.from(1, { type: 'timeout-now', term: term(4) })).toEqual([
-      { type: 'decision', text: expect.stringContaining('my own') as string },
-    ]);
+    expect(
+      node.from(2, flawed).map((effect) => effect.type === 'decision' && toEnglish(effect.phrase)),
+    ).toEqual([expect.stringContaining('out of range')]);
+    expect(
+      node
+        .from(1, { type: 'timeout-now', term: term(4) })
+        .map((effect) => effect.type === 'decision' && toEnglish(effect.phrase)),
+    ).toEqual([expect.stringContaining('my own')]);
     expect(node.raft.dump()).toEqual(before);
   });
 });

@@ -10,6 +10,7 @@ import { send } from './outbox.js';
 import { noteRequest } from './suspicion.js';
 import type { LogIndex, NodeId, MessageOf } from './types.js';
 import { mark } from './descriptions.js';
+import { phrase } from '../events/phrase.js';
 
 /** Handles a read on the leader itself (`from` is null), or the ReadIndex request of a follower. */
 export function takeRead(core: Core, ask: PendingRead): void {
@@ -24,7 +25,7 @@ export function takeRead(core: Core, ask: PendingRead): void {
   // A newer request of the same follower also covers its older one.
   if (ask.from !== null) reads.waiting = reads.waiting.filter((other) => other.from !== ask.from);
   if (reads.waiting.length === 0 && !mayAnswer(core)) {
-    decide(core, 'delays reads until it has committed an entry of its term');
+    decide(core, phrase('reads-delayed'));
   }
   reads.waiting.push(ask);
   startRound(core, reads);
@@ -166,7 +167,7 @@ export function retryReadIndex(core: Core): void {
   const timeoutMs = core.config.electionTimeoutMsMax * stretch(core);
   if (core.now - core.readIndexRequests.silentSince >= timeoutMs) {
     const leader = core.leader === null ? 'the leader' : mark(core.leader);
-    decide(core, `cancels its reads: ${leader} has not answered for an election timeout`);
+    decide(core, phrase('reads-cancelled', { leader }));
     failReads(core, 'leader-changed');
   } else {
     sendQuestion(core);

@@ -1,5 +1,6 @@
 import { logIndex, nodeId, term, type Message } from './index.js';
 import { members, Solo } from './testing/solo.js';
+import { phrase } from '../events/phrase.js';
 
 const five = { membership: members([1, 2, 3, 4, 5], [6]) };
 const read = (node: Solo, id: number) => node.step({ type: 'read', id });
@@ -22,8 +23,7 @@ describe('rule 28: reads wait for the first commit of the term', () => {
   test('rule 28: a read on a new leader is held, and answered with that commit', () => {
     const node = new Solo().elect(2);
     read(node, 1);
-    const text = 'delays reads until it has committed an entry of its term';
-    expect(node.effects).toEqual([{ type: 'decision', text }]);
+    expect(node.effects).toEqual([{ type: 'decision', phrase: phrase('reads-delayed') }]);
     node.replyHeartbeat(2, 9);
     expect(node.all('read-ready')).toEqual([]);
     node.acknowledge(2, 1);

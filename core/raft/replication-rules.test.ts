@@ -1,5 +1,6 @@
 import { logIndex, nodeId, term } from './index.js';
 import { at, command, entriesOf, leaderOfThree, members, Solo, startWith } from './testing/solo.js';
+import { toEnglish } from '../events/phrase.js';
 
 describe('rule 21: stale and duplicated replies', () => {
   test('rule 21: R29 match indexes never fall, and count once', () => {
@@ -32,7 +33,7 @@ describe('rule 21: stale and duplicated replies', () => {
     node.acknowledge(2, 99);
     node.replyHeartbeat(3, 0, 99);
     expect(node.raft.commitIndex).toBe(0);
-    expect(node.one('decision').text).toContain('acknowledges entry 99');
+    expect(toEnglish(node.one('decision').phrase)).toContain('acknowledges entry 99');
   });
 });
 

@@ -10,7 +10,8 @@ import { resendChunk, sendSnapshot } from './snapshot-transfer.js';
 import { marginMs } from './suspicion.js';
 import { askTransferee } from './transfer.js';
 import { logIndex, type LogIndex, type MessageOf } from './types.js';
-import { mark, place } from './descriptions.js';
+import { place } from './descriptions.js';
+import { phrase } from '../events/phrase.js';
 
 export function replicateToAll(core: Core, leadership: Leadership): void {
   for (const peer of leadership.peers) replicate(core, peer);
@@ -83,8 +84,13 @@ export function onAppendReply(core: Core, peer: Progress, reply: AppendReply): v
   becomeProbe(peer, nextProbe(core, refusedIndex, hint.index, hint.term) + 1);
   decide(
     core,
-    `searches for the last entry that ${mark(peer.node)} shares: it refused the entries after ` +
-      `${refusedIndex}, and ${hint.index === 0 ? 'has none' : `has (${place(hint)})`}; now from entry ${peer.nextIndex} on`,
+    phrase('probing', {
+      node: peer.node,
+      refusedIndex,
+      Hint:
+        hint.index === 0 ? phrase('has-no-entry') : phrase('has-entry', { Position: place(hint) }),
+      nextIndex: peer.nextIndex,
+    }),
   );
   replicate(core, peer);
 }
@@ -159,16 +165,12 @@ export function advanceCommit(core: Core): void {
   if (index <= before) return;
   const entryTerm = log.termAt(index);
   if (!rules.mayCommitByCount(entryTerm, core.term)) {
-    decide(
-      core,
-      `does not commit entry ${index}, which a quorum has: it is of term ` +
-        `${entryTerm}, and only entries of term ${core.term} count`,
-    );
+    decide(core, phrase('commit-delayed', { index, term: String(entryTerm), ownTerm: core.term }));
     return;
   }
   const first = log.termAt(before) !== core.term;
   core.commitIndex = index;
-  if (first) decide(core, `commits entry ${index}, of its own term, and all before it`);
+  if (first) decide(core, phrase('first-commit', { index }));
   leadership.uncommittedBytes -= log.bytesBetween(before, index);
   if (first) releaseReads(core);
   for (const peer of leadership.peers) announce(core, peer);

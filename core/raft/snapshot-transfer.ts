@@ -9,7 +9,7 @@ import { regainEntries, send } from './outbox.js';
 import { marginMs } from './suspicion.js';
 import type { LogIndex, MessageOf, NodeId, SnapshotMeta } from './types.js';
 import { logIndex } from './types.js';
-import { mark } from './descriptions.js';
+import { phrase } from '../events/phrase.js';
 
 type Chunk = MessageOf<'snapshot-chunk'>;
 
@@ -63,8 +63,11 @@ function incomingSnapshotOf(
   if (same) return incomingSnapshot;
   decide(
     core,
-    `receives the snapshot ${snapshot.index} (${snapshot.size} bytes): ` +
-      `its log ends at ${core.log.lastIndex}`,
+    phrase('receiving-snapshot', {
+      index: snapshot.index,
+      bytes: snapshot.size,
+      lastIndex: core.log.lastIndex,
+    }),
   );
   return (core.incomingSnapshot = { snapshot, stored: 0, storing: null });
 }
@@ -96,7 +99,7 @@ export function onSnapshotInstalled(core: Core, snapshot: SnapshotMeta): void {
   core.commitIndex = core.reported.commitIndex = index;
   core.muted = false;
   regainEntries(core);
-  decide(core, `has installed the snapshot ${index}`);
+  decide(core, phrase('snapshot-received', { index }));
   reply(core, snapshot, snapshot.size, true);
 }
 
@@ -134,8 +137,11 @@ export function sendSnapshot(core: Core, peer: Progress): void {
   }
   decide(
     core,
-    `sends its snapshot ${snapshot.index} to ${mark(peer.node)}, ` +
-      `which needs entry ${peer.nextIndex}, before its first entry in memory`,
+    phrase('sending-snapshot', {
+      index: snapshot.index,
+      node: peer.node,
+      nextIndex: peer.nextIndex,
+    }),
   );
   becomeSnapshot(peer, snapshot, core.now);
   sendChunk(core, peer);

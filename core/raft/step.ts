@@ -36,7 +36,7 @@ import {
 import { beginTransfer } from './transfer.js';
 import type { Effect, LogPosition, Message, NodeId, RaftEvent, Term, Vote } from './types.js';
 import { onPreVoteRequest, onVoteRequest } from './voter.js';
-import { mark } from './descriptions.js';
+import { phrase } from '../events/phrase.js';
 
 /** Handles one event and returns the effects. Throws InvariantBroken. */
 export function step(core: Core, event: RaftEvent, now: number): Effect[] {
@@ -202,7 +202,7 @@ function mute(core: Core): void {
 function onMessage(core: Core, from: NodeId, message: Message): void {
   const flaw = from === core.id ? 'it is my own' : messageFlaw(message);
   if (flaw !== null) {
-    decide(core, `ignores a ${message.type} of ${mark(from)}: ${flaw}`);
+    decide(core, phrase('invalid-message', { type: message.type, node: from, flaw }));
     return;
   }
   acquit(core, from);
@@ -238,7 +238,7 @@ function onTimeoutNow(core: Core, from: NodeId, term: Term): void {
 function onReply(core: Core, from: NodeId, message: Message): void {
   const { leadership, term, rules } = core;
   if (message.term > term) {
-    decide(core, `sees term ${message.term} of ${mark(from)}: mine is ${term}`);
+    decide(core, phrase('newer-term', { term: message.term, node: from, ownTerm: term }));
     becomeFollower(core, message.term, null);
   } else if (message.type === 'pre-vote-reply') {
     // The reply may come from an older term. What counts is the term that was proposed.

@@ -7,6 +7,7 @@ import * as detection from '../failure-detector/index.js';
 import type { Core } from './core.js';
 import type { Leadership, Progress } from './leadership.js';
 import type { Detection, HeartbeatTiming, NodeId } from './types.js';
+import { phrase, type Phrase } from '../events/phrase.js';
 
 /** While clients wait, heartbeats are this many times as frequent. An idle cluster has no reason to pay for that. */
 const BUSY_FACTOR = 4;
@@ -132,10 +133,10 @@ export function detectionOf(core: Core): Detection | null {
 }
 
 /** Why this node campaigns; null: it suspects nobody. */
-export function suspicionText({ detector, leader }: Core): string | null {
+export function suspicionText({ detector, leader }: Core): Phrase | null {
   if (detector === null || detector.suspectedSince === null) return null;
   if (leader !== null && leader !== detector.suspect) return null;
-  return `the leader's heartbeat is late by more than ${Math.floor(detector.marginMs)} ms`;
+  return phrase('heartbeat-late', { ms: Math.floor(detector.marginMs) });
 }
 
 /** When this node gives up its leader, unless it hears from it; for display. */

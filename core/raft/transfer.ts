@@ -5,12 +5,13 @@ import { isVoter } from './membership.js';
 import { send } from './outbox.js';
 import type { NodeId } from './types.js';
 import { mark } from './descriptions.js';
+import { phrase } from '../events/phrase.js';
 
 /** Starts a transfer. If `to` is null, the most advanced voter is the transferee. */
 export function beginTransfer(core: Core, to: NodeId | null, stepDown: boolean): void {
   const { leadership } = core;
   if (leadership === null) {
-    decide(core, 'does not transfer the leadership: this node does not lead');
+    decide(core, phrase('transfer-failed', { detail: 'this node does not lead' }));
     core.effects.push({ type: 'transfer-ended', done: false });
     return;
   }
@@ -23,13 +24,13 @@ export function beginTransfer(core: Core, to: NodeId | null, stepDown: boolean):
   const target = to === null ? bestTransferee(core) : progressOf(leadership, to);
   if (target === null || !isVoter(core.log.membership, target.node)) {
     const whom = to === null ? 'no other voter answers' : `${mark(to)} is not another voter`;
-    decide(core, `does not transfer the leadership: ${whom}`);
+    decide(core, phrase('transfer-failed', { detail: whom }));
     core.effects.push({ type: 'transfer-ended', done: false });
     return;
   }
   const due = core.now + core.config.electionTimeoutMsMin * stretch(core);
   leadership.transfer = { to: target.node, due, stepDown, asked: false };
-  decide(core, `transfers the leadership to ${mark(target.node)}`);
+  decide(core, phrase('transfer-started', { node: target.node }));
   askTransferee(core, target);
 }
 

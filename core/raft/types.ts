@@ -1,4 +1,5 @@
 /** The types of the consensus core. Names follow the Raft paper (figure 2) and the dissertation. */
+import type { Phrase } from '../events/phrase.js';
 
 declare const brand: unique symbol;
 type Brand<T, Name extends string> = T & { readonly [brand]: Name };
@@ -316,8 +317,8 @@ export type Effect =
       readonly confirmed: LogIndex;
     }
   | { readonly type: 'transfer-ended'; readonly done: boolean }
-  /** Why the core made a decision, as text for the log. */
-  | { readonly type: 'decision'; readonly text: string; readonly vote?: VoteAnswer };
+  /** What the core has decided and why, for the log and the dashboard. */
+  | { readonly type: 'decision'; readonly phrase: Phrase; readonly vote?: VoteAnswer };
 
 export type EffectOf<Type extends Effect['type']> = Effect & { readonly type: Type };
 

@@ -6,6 +6,7 @@ import { becomeFollower } from './step-down.js';
 import { confirm, isWatching } from './suspicion.js';
 import { term, type LogPosition, type MessageOf, type NodeId } from './types.js';
 import { comparison, mark } from './descriptions.js';
+import { phrase, type Phrase } from '../events/phrase.js';
 
 export function onPreVoteRequest(
   core: Core,
@@ -15,10 +16,10 @@ export function onPreVoteRequest(
   const refusal = preVoteRefusal(core, from, request);
   const granted = refusal === null;
   const proposedTerm = term(request.term + 1);
-  const text = granted
-    ? `would vote for ${mark(from)}: I hear no leader, and ${whyGood(core, request)}`
-    : `refuses its pre-vote to ${mark(from)}: ${refusal}`;
-  decide(core, text, { candidate: from, term: proposedTerm, preVote: true, granted });
+  const decision = granted
+    ? phrase('pre-vote-granted', { node: from, Reason: whyGood(core, request) })
+    : phrase('pre-vote-refused', { node: from, Reason: refusal });
+  decide(core, decision, { candidate: from, term: proposedTerm, preVote: true, granted });
   if (granted) yieldHint(core, from);
   else if (request.hinted) campaignInstead(core, request.last);
   if (request.hinted && request.term === core.term) confirm(core);
@@ -30,7 +31,7 @@ function preVoteRefusal(
   core: Core,
   from: NodeId,
   request: MessageOf<'pre-vote-request'>,
-): string | null {
+): Phrase | null {
   if (request.term < core.term) return olderTerm(core, request.term);
   if (core.muted) return MUTED;
   return stickiness(core, from) ?? shorterLog(core, request.last);
@@ -45,7 +46,7 @@ function yieldHint(core: Core, to: NodeId): void {
   if (timers.hintDue === null) return;
   timers.hintDue = Math.max(timers.hintDue, nextHintDue(core));
   if (core.role !== 'pre-candidate' || core.id < to) return;
-  decide(core, `lets ${mark(to)} campaign first, because both ask for pre-votes at the same time`);
+  decide(core, phrase('pre-vote-withdrawn', { node: to }));
   becomeFollower(core, core.term, null);
 }
 
@@ -68,7 +69,7 @@ export function onVoteRequest(core: Core, from: NodeId, request: MessageOf<'vote
   const no = { candidate: from, term: request.term, preVote: false, granted: false };
   if (request.term > core.term) {
     if (deaf !== null) {
-      decide(core, `ignores the vote request of ${mark(from)}: ${deaf}`, no);
+      decide(core, phrase('vote-ignored', { node: from, Reason: deaf }), no);
       return;
     }
     becomeFollower(core, request.term, null);
@@ -78,7 +79,7 @@ export function onVoteRequest(core: Core, from: NodeId, request: MessageOf<'vote
     grant(core, from, whyGood(core, request));
     return;
   }
-  decide(core, `refuses its vote to ${mark(from)}: ${refusal}`, no);
+  decide(core, phrase('vote-refused', { node: from, Reason: refusal }), no);
   send(core, from, { type: 'vote-reply', term: core.term, granted: false });
   if (request.term === core.term) campaignInstead(core, request.last);
 }
@@ -91,28 +92,28 @@ function endsTermAnyway({ detector, log }: Core, candidate: NodeId): boolean {
   return detector !== null && isVoter(log.membership, candidate);
 }
 
-function voteRefusal(core: Core, from: NodeId, request: MessageOf<'vote-request'>): string | null {
+function voteRefusal(core: Core, from: NodeId, request: MessageOf<'vote-request'>): Phrase | null {
   const { vote, leader, rules } = core;
   if (request.term < core.term) return olderTerm(core, request.term);
   if (core.muted) return MUTED;
   if (!rules.mayVote(vote, from)) {
     const other = vote.votedFor === null ? 'nobody' : mark(vote.votedFor);
-    return `it has voted for ${other} in term ${vote.term}`;
+    return phrase('already-voted', { candidate: other, term: vote.term });
   }
   if (leader !== null && leader !== from) {
-    return `${mark(leader)} leads in term ${vote.term}`;
+    return phrase('term-has-leader', { node: leader, term: vote.term });
   }
   return shorterLog(core, request.last);
 }
 
 /** The reply waits until the vote record is on disk (rule 2). A repeated request gets the same answer (rule 4). */
-function grant(core: Core, candidate: NodeId, why: string): void {
+function grant(core: Core, candidate: NodeId, why: Phrase): void {
   const { term: now, vote } = core;
   if (core.role !== 'follower') becomeFollower(core, now, null);
   if (vote.votedFor !== candidate) {
     setVote(core, { term: now, votedFor: candidate });
     const yes = { candidate, term: now, preVote: false, granted: true };
-    decide(core, `votes for ${mark(candidate)} in term ${now}: ${why}`, yes);
+    decide(core, phrase('vote-granted', { node: candidate, term: now, Reason: why }), yes);
   }
   core.timers.hintDue = null;
   armElection(core);
@@ -124,13 +125,13 @@ function grant(core: Core, candidate: NodeId, why: string): void {
  */
 const STICKY_HEARTBEATS = 10;
 
-const MUTED = 'it has no data yet, but others do: it waits for a leader';
+const MUTED = phrase('waits-for-data');
 
-function olderTerm(core: Core, asked: number): string {
-  return `its term ${asked} is older than mine, ${core.term}`;
+function olderTerm(core: Core, asked: number): Phrase {
+  return phrase('older-term', { term: asked, ownTerm: core.term });
 }
 
-function stickiness(core: Core, candidate: NodeId): string | null {
+function stickiness(core: Core, candidate: NodeId): Phrase | null {
   const { leader, now, timers, rules, config, role } = core;
   const { leaderHeardAt, leaderLost: lost } = timers;
   const silenceMs = leaderHeardAt === null ? null : now - leaderHeardAt;
@@ -138,17 +139,17 @@ function stickiness(core: Core, candidate: NodeId): string | null {
   // The limit is a few heartbeats, because with fixed timeouts another node may have a shorter timeout than this one.
   const stickyMs = Math.min(config.electionTimeoutMsMin, STICKY_HEARTBEATS * config.heartbeatMs);
   if (!rules.isSticky(contact, candidate, isWatching(core) ? Infinity : stickyMs)) return null;
-  if (role === 'leader') return 'I lead';
-  return leader === null ? 'I hear from a leader' : `I hear from the leader, ${mark(leader)}`;
+  if (role === 'leader') return phrase('voter-leads');
+  return leader === null ? phrase('some-leader-alive') : phrase('leader-alive', { node: leader });
 }
 
-function shorterLog(core: Core, last: LogPosition): string | null {
+function shorterLog(core: Core, last: LogPosition): Phrase | null {
   const mine = votingPosition(core);
   if (core.rules.isUpToDate(last, mine)) return null;
   return comparison(last, mine, true);
 }
 
-function whyGood(core: Core, { last }: { readonly last: LogPosition }): string {
+function whyGood(core: Core, { last }: { readonly last: LogPosition }): Phrase {
   return comparison(last, votingPosition(core), false);
 }
 

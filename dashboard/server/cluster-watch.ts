@@ -16,6 +16,7 @@ import { SafetyChecker } from './safety-checker.js';
 import { NodeWatch, type NodeReports, type WatchedNode } from './node-watch.js';
 import { RouterReports } from './router-reports.js';
 import type { Supervisor } from './supervisor.js';
+import { feedEvent, phrase, type Phrase } from '../../core/events/phrase.js';
 
 const LINES_KEPT = 1_000;
 
@@ -89,8 +90,8 @@ export class ClusterWatch {
   }
 
   /** `node` 0: the line belongs to no node. */
-  say(node: number, kind: string, text: string): void {
-    this.#add({ atMs: this.#now(), node, kind, text });
+  say(node: number, kind: string, event: Phrase): void {
+    this.#add({ atMs: this.#now(), node, ...feedEvent(kind, event) });
   }
 
   /** The lines after the first `before`, as far as they are still kept. */
@@ -214,14 +215,18 @@ export class ClusterWatch {
     return this.#options.supervisor?.stateOf(id) !== 'down';
   }
 
-  #faults(): string[] {
+  #faults(): Phrase[] {
     const inflicted = this.#watches.flatMap(({ id, report, isSilent }) =>
-      isSilent ? [] : (report?.faults ?? []).map((fault) => `#${id} ${fault}`),
+      isSilent
+        ? []
+        : (report?.faults ?? []).map((fault) => phrase('of-node', { node: id, Fact: fault })),
     );
     const paused = this.#watches
       .filter(({ id }) => this.#options.supervisor?.stateOf(id) === 'paused')
-      .map(({ id }) => `#${id} is paused`);
-    const failed = this.failed().map(([id, why]) => `#${id} must be restarted: ${why}`);
+      .map(({ id }) => phrase('of-node', { node: id, Fact: phrase('process-paused') }));
+    const failed = this.failed().map(([id, why]) =>
+      phrase('needs-restart', { node: id, detail: why }),
+    );
     return [...inflicted, ...paused, ...failed];
   }
 

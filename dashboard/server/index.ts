@@ -20,13 +20,12 @@ import { authEnabledAfter, DashboardLogin } from './login.js';
 import { DashboardServer } from './server.js';
 import { Supervisor } from './supervisor.js';
 import type { Log } from '../../runtime/telemetry/index.js';
+import { phrase } from '../../core/events/phrase.js';
 
 export type { DashboardServer };
 
 /** How long a call of the page may take. People do not wait as long as programs. */
 const CALL_MS_MAX = 20_000;
-
-const STATE_TEXTS = { up: 'runs', down: 'is down', paused: 'is frozen' } as const;
 
 export interface DashboardOptions {
   readonly config: ProxyConfig;
@@ -54,7 +53,7 @@ export function dashboardServer(options: DashboardOptions): DashboardServer {
     supervisorSocket === null
       ? null
       : new Supervisor(supervisorSocket, (node, state) =>
-          watch.say(node, 'process', STATE_TEXTS[state]),
+          watch.say(node, 'process', phrase(`process-${state}`)),
         );
   const addressOf = (node: number): string | undefined =>
     nodes().find(({ id }) => id === node)?.address;

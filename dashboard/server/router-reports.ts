@@ -4,13 +4,14 @@ import { NodeReport } from '../../proto/generated/relevo/v1/observe.js';
 import { NodeRole, type NodeState } from '../../proto/generated/relevo/v1/session.js';
 import { NodeStatus, type FeedLine } from '../../proto/generated/relevo/v1/status.js';
 import type { NodeReports } from './node-watch.js';
+import { describeRole, feedEvent, phrase } from '../../core/events/phrase.js';
 
 const LOOK_MS = 50;
 const EMPTY_REPORT = NodeReport.decode(new Uint8Array(0));
 const EMPTY_STATUS = NodeStatus.decode(new Uint8Array(0));
 
 type Description = Omit<FeedLine, 'atMs' | 'node'>;
-const NO_ANSWER: Description = { kind: 'process', text: 'does not answer the proxy' };
+const NO_ANSWER: Description = feedEvent('process', phrase('unreachable'));
 
 export class RouterReports implements NodeReports {
   readonly id: number;
@@ -41,7 +42,7 @@ export class RouterReports implements NodeReports {
     this.silentMs = node.silentMs;
     this.isSilent = !node.connected || node.problem === 'silent';
     const current = this.isSilent ? null : statusOf(node.state);
-    const description = current === null ? NO_ANSWER : describeRole(current, nodes);
+    const description = current === null ? NO_ANSWER : describeStatus(current, nodes);
     const atMs = performance.now();
     const feed = description.text === this.#said ? [] : [{ ...description, atMs, node: this.id }];
     this.#said = description.text;
@@ -71,9 +72,15 @@ function roleOf({ role }: NodeState): string {
   return role === NodeRole.NODE_ROLE_LEARNER ? 'learner' : 'follower';
 }
 
-function describeRole({ role, term, leader }: NodeStatus, nodes: readonly NodeView[]): Description {
+function describeStatus(
+  { role, term, leader }: NodeStatus,
+  nodes: readonly NodeView[],
+): Description {
   const isKnown = nodes.some(({ state }) => state?.nodeId === leader);
-  const follows = `follows ${isKnown ? `#${leader}` : 'a member that the proxy has not reached'}`;
-  const what = role === 'leader' ? 'is leader' : leader === 0 ? 'knows no leader' : follows;
-  return { kind: 'role', text: `${what} in term ${term}`, role: { role, term, leader } };
+  // A leader that the proxy has not reached has no name, so the event leaves it out.
+  const event =
+    leader === 0 || isKnown
+      ? describeRole(role, term, leader || null)
+      : phrase('role', { Role: { code: role, parameters: [] }, term });
+  return { ...feedEvent('role', event), role: { role, term, leader } };
 }

@@ -1,5 +1,6 @@
 import type { NodeStatus } from '../../proto/generated/relevo/v1/status.js';
 import { SafetyChecker } from './safety-checker.js';
+import { toEnglish } from '../../core/events/phrase.js';
 
 const cell = (index: number, term: number, text = `put x = ${index}`) => ({
   index,
@@ -51,7 +52,7 @@ test('what Raft allows holds: other leaders in other terms, other entries that n
     statusOf(1, { role: 'follower', term: 3, commitIndex: 3, appliedIndex: 3 }),
     statusOf(1, { incarnation: 'another life' }),
   );
-  expect(checker.broken).toBe('');
+  expect(checker.broken).toBeUndefined();
   expect(checker.examined).toBe(5);
 });
 
@@ -69,10 +70,10 @@ test.each<[string, readonly NodeStatus[]]>([
     [statusOf(1), statusOf(2, { log: [cell(2, 1)] })],
   ],
   [
-    'equal states: as of entry 2 #1 has revision 3, 1 keys, and #2 has revision 4, 1 keys',
+    'equal state: as of entry 2 #1 has revision 3, 1 keys, and #2 has revision 4, 1 keys',
     [statusOf(1), statusOf(2, { store: { revision: 4, compactedRevision: 0, keys: 1 } })],
   ],
 ])('%s', (words, statuses) => {
   const checker = examined(...statuses, statusOf(3));
-  expect(checker.broken).toBe(words);
+  expect(checker.broken && toEnglish(checker.broken)).toBe(words);
 });

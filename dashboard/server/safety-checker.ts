@@ -4,6 +4,7 @@
  * each node also has its own checks.
  */
 import type { LogCell, NodeStatus } from '../../proto/generated/relevo/v1/status.js';
+import { describeViolation, type Phrase } from '../../core/events/phrase.js';
 
 /** How many indexes and terms are remembered. The oldest are dropped first. */
 const KEPT_MAX = 2_000;
@@ -31,7 +32,7 @@ class Agreement {
 
 export class SafetyChecker {
   /** The first property that was violated, with the reason. Nodes are written as `#id`. Empty: all properties hold. */
-  broken = '';
+  broken: Phrase | undefined;
   /** How many reports were checked. */
   examined = 0;
   readonly #leaders = new Agreement();
@@ -41,11 +42,10 @@ export class SafetyChecker {
 
   heard(status: NodeStatus): void {
     this.examined += 1;
-    if (this.broken !== '') return;
-    this.broken = this.#problem(status) ?? '';
+    this.broken ??= this.#problem(status) ?? undefined;
   }
 
-  #problem(status: NodeStatus): string | null {
+  #problem(status: NodeStatus): Phrase | null {
     return (
       this.#termProblem(status) ??
       this.#leaderProblem(status) ??
@@ -58,40 +58,47 @@ export class SafetyChecker {
    * Compares terms of one incarnation only. A node may lose a term in a crash if the term was not on disk yet; this is
    * safe, because the node had not sent it to any other node.
    */
-  #termProblem({ node, incarnation, term }: NodeStatus): string | null {
+  #termProblem({ node, incarnation, term }: NodeStatus): Phrase | null {
     const known = this.#terms.get(incarnation) ?? 0;
     this.#terms.set(incarnation, term);
     return term >= known
       ? null
-      : `terms must never decrease: #${node} was in term ${known}, and is now in term ${term}`;
+      : describeViolation(
+          'terms must never decrease',
+          `#${node} was in term ${known}, and is now in term ${term}`,
+        );
   }
 
-  #leaderProblem({ node, term, role }: NodeStatus): string | null {
+  #leaderProblem({ node, term, role }: NodeStatus): Phrase | null {
     if (role !== 'leader') return null;
     const other = this.#leaders.contradicted(term, { node, what: `#${node}` });
-    return other && `election safety: both #${other.node} and #${node} lead in term ${term}`;
+    return (
+      other &&
+      describeViolation('election safety', `both #${other.node} and #${node} lead in term ${term}`)
+    );
   }
 
-  #logProblem({ node, log, commitIndex }: NodeStatus): string | null {
+  #logProblem({ node, log, commitIndex }: NodeStatus): Phrase | null {
     for (const cell of log) {
       if (cell.index > commitIndex) continue;
       const other = this.#committed.contradicted(cell.index, { node, what: entryText(cell) });
       if (other === null) continue;
-      return (
-        `state machine safety: #${other.node} committed entry ${cell.index} as ${other.what}, ` +
-        `but #${node} committed it as ${entryText(cell)}`
+      return describeViolation(
+        'state machine safety',
+        `#${other.node} committed entry ${cell.index} as ${other.what}, ` +
+          `but #${node} committed it as ${entryText(cell)}`,
       );
     }
     return null;
   }
 
-  #stateProblem({ node, appliedIndex, store }: NodeStatus): string | null {
+  #stateProblem({ node, appliedIndex, store }: NodeStatus): Phrase | null {
     const what = `revision ${store?.revision ?? 0}, ${store?.keys ?? 0} keys`;
     const other = this.#states.contradicted(appliedIndex, { node, what });
     if (other === null) return null;
-    return (
-      `equal states: as of entry ${appliedIndex} #${other.node} has ${other.what}, ` +
-      `and #${node} has ${what}`
+    return describeViolation(
+      'equal state',
+      `as of entry ${appliedIndex} #${other.node} has ${other.what}, ` + `and #${node} has ${what}`,
     );
   }
 }

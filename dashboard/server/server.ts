@@ -33,6 +33,7 @@ import type { DashboardLogin } from './login.js';
 import { IdempotencyCache } from './idempotency-cache.js';
 import { replicaKeys } from './replica-keys.js';
 import { builtDashboard } from './static-files.js';
+import { phrase, type Phrase } from '../../core/events/phrase.js';
 
 const BASE_URL = 'http://dashboard.invalid';
 /** For the log. */
@@ -341,9 +342,11 @@ export class DashboardServer {
 }
 
 /** What was done, without values. Nodes are written as `#id`. */
-function actText(act: LiveAct, ok: boolean, reason: string): string {
-  const what = describeAct(act);
-  return ok ? `dashboard: ${what}` : `dashboard: ${what} failed: ${reason}`;
+function actText(act: LiveAct, ok: boolean, detail: string): Phrase {
+  return phrase(ok ? 'dashboard-action' : 'dashboard-action-failed', {
+    command: describeAct(act),
+    detail,
+  });
 }
 
 function describeAct(act: LiveAct): string {

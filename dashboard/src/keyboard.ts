@@ -20,6 +20,7 @@ import {
 } from './state/store.js';
 import { confirmed } from './views/actions.js';
 import { mayBeLost } from './views/labels.js';
+import { t } from './views/translations.js';
 
 export function listenToKeys(): void {
   addEventListener('keydown', (event) => {
@@ -61,7 +62,7 @@ function dropNext(): void {
   const [next] = flights
     .filter((flight) => mayBeLost(flight) && (node === 0 || flight.to === node))
     .sort((one, other) => one.dueMs - other.dueMs);
-  if (next === undefined) say('no Raft message is in flight to this node');
+  if (next === undefined) say(t('no Raft message is in flight to this node'));
   else void act({ type: 'drop', flight: next.flight });
 }
 

@@ -8,7 +8,9 @@ import { watchPresentation } from './views/presentation.js';
 import { acceptFiles } from './views/files.js';
 import { guardDraft } from './views/data/editor.js';
 import { App } from './views/app.js';
+import { detectLanguage } from './views/translations.js';
 
+detectLanguage();
 const root = document.getElementById('page');
 if (root !== null) render(<App />, root);
 startClock();

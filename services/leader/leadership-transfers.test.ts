@@ -2,6 +2,7 @@ import { jest } from '@jest/globals';
 import { nodeId, term, type NodeId } from '../../core/raft/index.js';
 import type { ReplicaEvent } from '../node/core/ports.js';
 import { LeadershipTransfers, type TransferOutcome } from './leadership-transfers.js';
+import { phrase } from '../../core/events/phrase.js';
 
 const TIMEOUT_MS = 5_000;
 
@@ -26,7 +27,10 @@ function leaderWith(takenAt: number): {
       if (asked.length >= takenAt) {
         Object.assign(raft, { role: 'follower', term: term(4), leader: nodeId(2) });
       }
-      transfers.report({ type: 'decision', text: 'node 2 was too slow' });
+      transfers.report({
+        type: 'decision',
+        phrase: phrase('verbatim', { text: 'node 2 was too slow' }),
+      });
     }, 250);
   };
   const transfers = new LeadershipTransfers({ raft }, handle);

@@ -2,6 +2,7 @@
 import { nodeId } from '../../core/raft/index.js';
 import type { Raft } from '../../core/raft/index.js';
 import type { ReplicaEvent, Report } from '../node/core/ports.js';
+import { toEnglish } from '../../core/events/phrase.js';
 
 /** A leader gives up a transfer after an election timeout. One slow sync of the transferee can take longer. */
 const ATTEMPTS_MAX = 3;
@@ -79,7 +80,7 @@ export class LeadershipTransfers {
   report(report: Report): void {
     if (this.#running.size === 0) return;
     if (report.type !== 'role' && report.type !== 'decision') return;
-    const reason = report.type === 'decision' ? report.text : '';
+    const reason = report.type === 'decision' ? toEnglish(report.phrase) : '';
     for (const handOver of [...this.#running]) {
       const end = this.#endOf(handOver, reason);
       if (end === null || (end.type === 'kept' && this.#triesAgain(handOver))) continue;

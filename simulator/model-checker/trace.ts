@@ -4,6 +4,7 @@ import type { Found, Stage } from './search.js';
 import type { ModelEvent, Steps } from './steps.js';
 import type { World } from './world.js';
 import type { Worlds } from './worlds.js';
+import { toEnglish } from '../../core/events/phrase.js';
 
 export function traceOf(worlds: Worlds, { way, violation }: Found): string[] {
   const lines = ['three nodes have just started'];
@@ -84,7 +85,7 @@ const entryText = ({ index, term, body }: Entry): string =>
 function effectText(effect: Effect): string | null {
   switch (effect.type) {
     case 'decision':
-      return effect.text;
+      return toEnglish(effect.phrase);
     case 'send':
       return `sends ${messageText(effect.message)} to ${effect.to}`;
     case 'persist-vote': {

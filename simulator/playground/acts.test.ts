@@ -10,6 +10,7 @@ import {
   texts,
   until,
 } from './testing/played.js';
+import { toEnglish } from '../../core/events/phrase.js';
 
 /** The last call, once it is over. */
 function outcomeOf(playground: Playground) {
@@ -127,7 +128,7 @@ describe('nodes', () => {
     const node = leaderOf(playground);
     done(playground, { type: 'pause', node });
     expect(memberOf(playground, node).state).toBe('paused');
-    expect(playground.status().faults).toEqual([`#${String(node)} is paused`]);
+    expect(playground.status().faults.map(toEnglish)).toEqual([`#${String(node)} is paused`]);
     expect(refusalOf(playground, { type: 'pause', node })).toBe('the node is already paused');
     expect(refusalOf(playground, { type: 'stop', node })).toMatch(/resume or kill it first/);
     playground.advance(6_000);

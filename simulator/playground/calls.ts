@@ -3,6 +3,7 @@ import type { Settlement } from '../../services/client/core/session.js';
 import { fromText, toText } from '../../core/kv/index.js';
 import type { Action, Answer } from '../cluster/oracle/history.js';
 import type { Act, CallStatus, Via } from './types.js';
+import { phrase, type Phrase } from '../../core/events/phrase.js';
 
 export type CallAct = Extract<Act, { readonly via: Via }>;
 type Mutable = { -readonly [K in keyof CallStatus]: CallStatus[K] };
@@ -34,9 +35,9 @@ export class Calls {
   }
 
   /** Records the result, and returns a description of it. */
-  done(number: number, settlement: Settlement, answer: Answer | null, now: number): string {
+  done(number: number, settlement: Settlement, answer: Answer | null, now: number): Phrase {
     const call = this.calls[number - 1];
-    if (call === undefined) return '';
+    if (call === undefined) throw new RangeError(`there is no call ${number}`);
     call.doneMs = now;
     call.outcome = settlement.outcome;
     if (settlement.outcome !== 'ok' || answer === null) {
@@ -71,16 +72,21 @@ export function actionOf(act: CallAct): Action {
   }
 }
 
-export function whatOf(act: CallAct): string {
+export function describeRequest(act: CallAct): Phrase {
+  const { key } = act;
   switch (act.type) {
     case 'set':
-      return `set ${act.key} = ${act.value}`;
+      return phrase('set', { key, value: act.value });
     case 'get':
-      return `${act.stale === true ? 'stale get' : 'get'} ${act.key}`;
+      return phrase(act.stale === true ? 'stale-get' : 'get', { key });
     case 'delete':
-      return `delete ${act.key}`;
-    case 'cas':
-      return `set ${act.key} = ${act.value} if ${act.expected === null ? 'the key does not exist' : `the value is ${act.expected}`}`;
+      return phrase('delete', { key });
+    case 'cas': {
+      const { value, expected } = act;
+      return expected === null
+        ? phrase('set-if-absent', { key, value })
+        : phrase('set-if-equal', { key, value, expected });
+    }
   }
 }
 
@@ -89,12 +95,22 @@ export function shown(bytes: string): string {
   return toText(bytes) ?? bytes;
 }
 
-function describeCall(call: CallStatus): string {
-  const what = `call ${String(call.call)}, ${whatOf(call.act)}`;
-  if (call.outcome === 'unknown') return `${what}: unknown outcome (${call.code}): ${call.message}`;
-  if (call.outcome !== 'ok') return `${what}: ${call.outcome} (${call.code}): ${call.message}`;
-  const by = `by #${String(call.servedBy)} at revision ${String(call.revision)}`;
-  if (call.act.type === 'get') return `${what}: ${call.value ?? 'no such key'}, answered ${by}`;
-  if (call.succeeded === false) return `${what}: the condition was false, answered ${by}`;
-  return `${what}: done, answered ${by}`;
+/** Says why a call has failed. Returns null if it is pending or has succeeded. */
+export function describeFailure({ outcome, code }: CallStatus): Phrase | null {
+  if (outcome === 'pending' || outcome === 'ok') return null;
+  const hasOwnPhrase = outcome === 'not-done' && (code === 'no-leader' || code === 'timeout');
+  return hasOwnPhrase ? phrase(`not-done-${code}`) : phrase(outcome, { code });
+}
+
+function describeResult({ act, value, succeeded }: CallStatus): Phrase {
+  if (act.type !== 'get') return phrase(succeeded === false ? 'condition-false' : 'done');
+  return value === null ? phrase('no-such-key') : phrase('verbatim', { text: value });
+}
+
+function describeCall(status: CallStatus): Phrase {
+  const { call, act, message: detail, servedBy: node, revision } = status;
+  const values = { call, Request: describeRequest(act) };
+  const failure = describeFailure(status);
+  if (failure !== null) return phrase('call-failed', { ...values, Failure: failure, detail });
+  return phrase('call-answered', { ...values, Result: describeResult(status), node, revision });
 }

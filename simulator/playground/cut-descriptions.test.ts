@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describeCuts, type CutLink } from './cut-descriptions.js';
+import { toEnglish } from '../../core/events/phrase.js';
 
 const NODES = [1, 2, 3, 4, 5];
 
@@ -31,14 +32,14 @@ test.each<[string, CutLink[], string[]]>([
     ['#1 is isolated from #2', '#1 cannot send to #3'],
   ],
 ])('%s', (_what, cuts, texts) => {
-  expect(describeCuts(NODES, cuts)).toEqual(texts);
+  expect(describeCuts(NODES, cuts).map(toEnglish)).toEqual(texts);
 });
 
 test('for any cut, the descriptions name exactly the cut links', () => {
   const all = NODES.flatMap((from) => NODES.flatMap((to) => (from === to ? [] : [{ from, to }])));
   fc.assert(
     fc.property(fc.subarray(all), (cuts) => {
-      const said = describeCuts(NODES, cuts).flatMap(linksOf);
+      const said = describeCuts(NODES, cuts).map(toEnglish).flatMap(linksOf);
       expect(said.map(keyOf).sort()).toEqual(cuts.map(keyOf).sort());
     }),
   );

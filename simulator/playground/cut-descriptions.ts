@@ -1,71 +1,50 @@
-/** Describes the cut links in as few texts as possible. Nodes appear as # and their id. */
+/** Summarises the cut links of a cluster in a few phrases, for the dashboard's banner of active faults. */
+import { phrase, type Phrase } from '../../core/events/phrase.js';
 
 export interface CutLink {
   readonly from: number;
   readonly to: number;
 }
 
-/** A text that describes several links, and those links. */
-interface Saying {
-  readonly text: string;
-  readonly covers: readonly CutLink[];
+/** One phrase, and the links that it describes. */
+interface Description {
+  readonly phrase: Phrase;
+  readonly links: readonly CutLink[];
 }
 
-/** `nodes`: all nodes. Each text describes at least one link, and each link is in exactly one text. */
+/** Describes each link in exactly one phrase. It always takes the phrase that covers most of the remaining links. */
 export function describeCuts(
   nodes: readonly number[],
   cuts: readonly CutLink[],
-): readonly string[] {
-  const texts: string[] = [];
-  let left = cuts;
-  while (left.length > 0) {
-    const best = nodes
-      .flatMap((node) => sayings(node, nodes, left))
-      .reduce((one, other) => (other.covers.length > one.covers.length ? other : one), NOTHING);
-    // Skip links to nodes that no longer exist.
-    if (best === NOTHING) break;
-    texts.push(best.text);
-    left = left.filter((link) => !best.covers.includes(link));
-  }
-  return texts;
+): readonly Phrase[] {
+  const [best] = nodes
+    .flatMap((node) => describeNode(node, nodes, cuts))
+    .sort((a, b) => b.links.length - a.links.length);
+  if (best === undefined || best.links.length === 0) return [];
+  const remaining = cuts.filter((link) => !best.links.includes(link));
+  return [best.phrase, ...describeCuts(nodes, remaining)];
 }
 
-const NOTHING: Saying = { text: '', covers: [] };
-
-function sayings(node: number, nodes: readonly number[], cuts: readonly CutLink[]): Saying[] {
-  const outward = cuts.filter(({ from }) => from === node);
-  const inward = cuts.filter(({ to }) => to === node);
-  const peers = nodes.filter((peer) => peer !== node);
-  const apart = peers.filter(
-    (peer) => outward.some(({ to }) => to === peer) && inward.some(({ from }) => from === peer),
-  );
-  const both = [
-    ...outward.filter(({ to }) => apart.includes(to)),
-    ...inward.filter(({ from }) => apart.includes(from)),
-  ];
-  const who = `#${String(node)}`;
-  const listed = (some: readonly number[]): string =>
-    some.map((peer) => `#${String(peer)}`).join(', ');
-  const isAll = (some: readonly unknown[]): boolean =>
-    some.length === peers.length && some.length > 1;
-  return [
-    {
-      text: isAll(apart)
-        ? `${who} is isolated from all others`
-        : `${who} is isolated from ${listed(apart)}`,
-      covers: both,
-    },
-    {
-      text: isAll(outward)
-        ? `${who} cannot send to any node`
-        : `${who} cannot send to ${listed(outward.map(({ to }) => to))}`,
-      covers: outward,
-    },
-    {
-      text: isAll(inward)
-        ? `${who} cannot receive from any node`
-        : `${who} cannot receive from ${listed(inward.map(({ from }) => from))}`,
-      covers: inward,
-    },
-  ];
+/** Returns three ways to describe the cut links of a node: both directions, outgoing, and incoming. */
+function describeNode(
+  node: number,
+  nodes: readonly number[],
+  cuts: readonly CutLink[],
+): Description[] {
+  const otherEnd = ({ from, to }: CutLink): number => (from === node ? to : from);
+  const isCutBack = (link: CutLink): boolean =>
+    cuts.some(({ from, to }) => from === link.to && to === link.from);
+  const outgoing = cuts.filter(({ from }) => from === node);
+  const incoming = cuts.filter(({ to }) => to === node);
+  const choices = [
+    ['isolated-from', [...outgoing, ...incoming].filter(isCutBack)],
+    ['cannot-send-to', outgoing],
+    ['cannot-receive-from', incoming],
+  ] as const;
+  return choices.map(([code, links]) => {
+    const peers = [...new Set(links.map(otherEnd))];
+    const isAll = peers.length === nodes.length - 1 && peers.length > 1;
+    const values = { node, peers: peers.map((peer) => `#${peer}`).join(', ') };
+    return { phrase: isAll ? phrase(`${code}-all`, { node }) : phrase(code, values), links };
+  });
 }

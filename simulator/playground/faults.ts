@@ -3,6 +3,7 @@ import type { SimulatedNode } from '../cluster/node/node.js';
 import { delaysOf } from './calm-plan.js';
 import type { PlayWorld } from './play-world.js';
 import type { DiskState } from './types.js';
+import { phrase, type Phrase } from '../../core/events/phrase.js';
 
 export class Faults {
   private readonly cuts = new Map<string, readonly [SimulatedNode, SimulatedNode]>();
@@ -65,17 +66,20 @@ export class Faults {
   }
 
   /** Describes all faults except cut links, which are shown separately. */
-  *descriptions(): Iterable<string> {
+  *descriptions(): Iterable<Phrase> {
     const { loss } = this.world.conditions;
-    if (loss > 0) yield `${(loss * 100).toFixed(0)} % of Raft's messages are lost`;
-    for (const [node, how] of this.disks) yield `the disk of #${node.id} ${DISK_FAULT_TEXTS[how]}`;
+    if (loss > 0) yield describeLoss(loss);
+    for (const [node, how] of this.disks)
+      yield phrase('of-node', { node: node.id, Fact: phrase(`disk-${how}`) });
     for (const { id, state } of this.world.members) {
-      if (state === 'frozen') yield `#${id} is paused`;
+      if (state === 'frozen') yield phrase('of-node', { node: id, Fact: phrase('process-paused') });
     }
   }
 }
 
-const DISK_FAULT_TEXTS = { stalls: 'stalls', full: 'is full', fails: 'fails' } as const;
+/** `loss` is the share of lost messages, from 0 to 1. */
+export const describeLoss = (loss: number): Phrase =>
+  phrase('message-loss', { percent: (loss * 100).toFixed(0) });
 
 function linkOf(from: SimulatedNode, to: SimulatedNode): string {
   return `${from.number}>${to.number}`;

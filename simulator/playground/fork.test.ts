@@ -63,7 +63,7 @@ describe('a fork of a cluster', () => {
     }
     expect(memberOf(fork, leader).status?.term).toBeGreaterThan(1);
     expect(fork.broken()).toEqual([]);
-    expect(fork.status().broken).toBe('');
+    expect(fork.status().broken).toBeUndefined();
   });
 
   test('can be controlled and extended like any playground, and replays identically', () => {

@@ -1,6 +1,7 @@
 /** A simulated cluster for the dashboard, for scenarios and for lessons. It also runs in browsers. */
 export { named } from '../cluster/state-machines.js';
 export { Playground, type DataFile, type Resolve } from './playground.js';
+export { describeFailure } from './calls.js';
 export { describeCuts } from './cut-descriptions.js';
 export { ELECTION_HEARTBEATS, SCRIPT_LIMITS } from './checks.js';
 export { decodeScript, encodeScript, scriptUntil } from './script.js';

@@ -1,5 +1,5 @@
 /** The playground's world: production state machines, without random faults. */
-import type { SimulatedConditions } from '../../proto/generated/relevo/v1/status.js';
+import type { FeedLine, SimulatedConditions } from '../../proto/generated/relevo/v1/status.js';
 import { nodeId, type Membership, type NodeId } from '../../core/raft/index.js';
 import { Invariants, PropertyBroken } from '../cluster/invariants/index.js';
 import type { WorldRules } from '../cluster/state-machines.js';
@@ -13,10 +13,16 @@ import { Simulation } from '../cluster/simulation.js';
 import { Trace } from '../cluster/trace.js';
 import { ManualClient } from './manual-client.js';
 import { CALM, calmPlan, JITTER } from './calm-plan.js';
-import { Feed } from './feed.js';
 import { fork, type Forked } from './fork.js';
 import type { Start } from './types.js';
 import { PlayWatch, type LastStatus } from './watch.js';
+import {
+  describeViolation,
+  feedEvent,
+  phrase,
+  toEnglish,
+  type Phrase,
+} from '../../core/events/phrase.js';
 
 /** The maximum number of nodes, including those that may be added later. */
 export const CAST_MAX = 14;
@@ -35,13 +41,13 @@ export class PlayWorld extends Simulation<PlayEvent> {
   /** All nodes that ever existed. Removed ones are not in service. */
   readonly nodes: SimulatedNode[] = [];
   readonly proxy: SimulatedProxy;
-  readonly feed = new Feed();
+  readonly feed: FeedLine[] = [];
   readonly invariants: Invariants;
   readonly operator: Operator;
   /** The last statuses of nodes that are down. */
   readonly lastStatuses = new Map<number, LastStatus>();
   /** The violated properties, in the order of their detection. */
-  readonly broken: string[] = [];
+  readonly broken: Phrase[] = [];
   /** Nodes that were removed permanently. */
   readonly dismissed = new Set<SimulatedNode>();
   /** As the user has set them. */
@@ -155,18 +161,23 @@ export class PlayWorld extends Simulation<PlayEvent> {
       what();
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      const property = error instanceof PropertyBroken ? error.property : error.name;
-      const text =
-        error instanceof PropertyBroken ? error.message : `${property}: ${error.message}`;
-      const { node } = this.name(process.number);
-      this.breaks(text, node);
-      process.crash(`stopped because of an error: ${text}`);
+      const violation =
+        error instanceof PropertyBroken
+          ? describeViolation(error.property, error.what)
+          : describeViolation(error.name, error.message);
+      this.breaks(violation, this.name(process.number).node);
+      process.crash(`stopped because of an error: ${toEnglish(violation)}`);
     }
   }
 
-  breaks(text: string, node = 0): void {
-    this.broken.push(text);
-    this.feed.say(this.now, node, 'broken', `violated property: ${text}`);
+  /** Adds an event to the feed. `node` is 0 if the event belongs to no node. */
+  report(node: number, kind: string, event: Phrase): void {
+    this.feed.push({ atMs: this.now, node, ...feedEvent(kind, event) });
+  }
+
+  private breaks(violation: Phrase, node = 0): void {
+    this.broken.push(violation);
+    this.report(node, 'broken', phrase('violated', { Violation: violation }));
   }
 
   /** Makes the node campaign as soon as it is connected to a majority. */
@@ -212,9 +223,7 @@ export class PlayWorld extends Simulation<PlayEvent> {
       () => undefined,
       {
         base: forked?.commitIndex ?? 0,
-        broken: ({ message }) => {
-          this.breaks(message);
-        },
+        broken: ({ property, what }) => this.breaks(describeViolation(property, what)),
       },
     );
   }
@@ -235,12 +244,7 @@ export class PlayWorld extends Simulation<PlayEvent> {
         dismiss: (node) => {
           node.inService = false;
           this.guard(node, () => node.crash('is switched off, because it is no longer a member'));
-          this.feed.say(
-            this.now,
-            node.id,
-            'act',
-            'is switched off, because it is no longer a member',
-          );
+          this.report(node.id, 'act', phrase('switched-off'));
           this.views.forget(node);
           this.proxy.part(node);
           for (const other of this.nodes) other.peers.part(node.number);

@@ -69,7 +69,7 @@ describe('the same script', () => {
       ['ok', '2'],
     ]);
     expect(playground.broken()).toEqual([]);
-    expect(playground.status().broken).toBe('');
+    expect(playground.status().broken).toBeUndefined();
     expect(playground.status().examined).toBeGreaterThan(100);
   });
 

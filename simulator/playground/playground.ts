@@ -23,6 +23,7 @@ import type {
   ScriptedAct,
   Start,
 } from './types.js';
+import { phrase, toEnglish } from '../../core/events/phrase.js';
 
 /** Finds wrong rules by name. Throws a RangeError for an unknown name. */
 export type Resolve = (rulesOff: readonly string[]) => WorldRules;
@@ -124,7 +125,8 @@ export class Playground {
 
   act(act: Act): ActResult {
     const checked = tried(act);
-    if (typeof checked === 'string') return { ok: false, reason: checked };
+    if (typeof checked === 'string')
+      return { ok: false, reason: phrase('verbatim', { text: checked }) };
     const { events: at, now: atMs } = this.world;
     const result = this.executor.act(checked);
     if (result.ok) this.acts.push({ at, atMs, act: checked });
@@ -138,7 +140,7 @@ export class Playground {
 
   /** The lines from position `from` on. */
   feed(from = 0): readonly FeedLine[] {
-    return this.world.feed.lines.slice(from);
+    return this.world.feed.slice(from);
   }
 
   calls(): readonly CallStatus[] {
@@ -147,7 +149,7 @@ export class Playground {
 
   /** All violated properties with their reasons, in the order of their detection. */
   broken(): readonly string[] {
-    return [...this.world.broken];
+    return this.world.broken.map(toEnglish);
   }
 
   /** The ids and names of all nodes that ever existed. */

@@ -1,6 +1,7 @@
 import { rulesOf, RULES_OFF } from '../mutants/rules.js';
 import { Playground } from './index.js';
 import { done, elected, leaderOf } from './testing/played.js';
+import { toEnglish } from '../../core/events/phrase.js';
 
 /** Isolates the leader and sends it a write. The other nodes continue without it. */
 function cutOff(rulesOff: readonly string[]): Playground {
@@ -18,7 +19,7 @@ test('R64 with the rule, a write that no majority has is not answered', () => {
   const sound = cutOff([]);
   expect(sound.calls().map(({ outcome }) => outcome)).toEqual(['ok', 'pending']);
   expect(leaderOf(sound)).not.toBe(sound.calls()[1]?.act.via);
-  expect(sound.status().broken).toBe('');
+  expect(sound.status().broken).toBeUndefined();
 });
 
 test('R64 without it, the write is answered and lost; the violation is shown, and the playground continues', () => {
@@ -27,10 +28,12 @@ test('R64 without it, the write is answered and lost; the violation is shown, an
   done(wrong, { type: 'heal' });
   wrong.advance(4_000);
   expect(wrong.keys(leaderOf(wrong)).map(({ key }) => key)).toEqual(['before']);
-  expect(wrong.status().broken).toMatch(/^(monotonic|acknowledged means committed): /);
+  const { broken } = wrong.status();
+  const violation = broken ? toEnglish(broken) : '';
+  expect(violation).toMatch(/^(monotonic|acknowledged means committed): /);
   expect(wrong.broken().length).toBeGreaterThanOrEqual(1);
   const [line] = wrong.feed().filter(({ kind }) => kind === 'broken');
-  expect(line?.text).toBe(`violated property: ${wrong.status().broken}`);
+  expect(line?.text).toBe(`violated property: ${violation}`);
   const { events } = wrong;
   wrong.advance(1_000);
   expect(wrong.events).toBeGreaterThan(events);

@@ -22,7 +22,7 @@ export function clusterStatus(world: PlayWorld, faults: Faults, cells: number): 
     links: linkStatuses(world),
     flights: world.network.flights().map((flight) => flightStatus(world, flight)),
     proxies: [proxyStatus(world)],
-    broken: world.broken[0] ?? '',
+    broken: world.broken[0],
     examined: world.invariants.looks,
     faults: [...faults.descriptions()],
     conditions: { ...world.conditions },

@@ -1,4 +1,5 @@
 /** The types of the playground: its start, the possible actions, and its status. */
+import type { Phrase } from '../../core/events/phrase.js';
 
 /** The data directory of a node: relative paths, and the text of each file. */
 export interface ForkedNode {
@@ -101,7 +102,7 @@ export type DiskState = 'stalls' | 'full' | 'fails' | 'works';
 
 export type ActResult =
   /** `call`: the number of the new request. */
-  { readonly ok: true; readonly call?: number } | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly call?: number } | { readonly ok: false; readonly reason: Phrase };
 
 export interface ScriptedAct {
   /** The number of events that were handled before the action. */

@@ -1,11 +1,11 @@
 /** Observes the nodes: writes their events to the feed, and checks all properties. */
 import type { NodeId } from '../../core/raft/index.js';
-import type { NodeStatus } from '../../proto/generated/relevo/v1/status.js';
+import type { FeedLine, NodeStatus } from '../../proto/generated/relevo/v1/status.js';
 import type { Invariants } from '../cluster/invariants/index.js';
 import { describeReport, type PeerMessage, type Report } from '../cluster/state-machines.js';
 import type { NodeViews } from '../cluster/node/views.js';
 import type { NodeWatch, SimulatedNode } from '../cluster/node/node.js';
-import type { Feed } from './feed.js';
+import { phrase, type Phrase } from '../../core/events/phrase.js';
 
 export interface LastStatus {
   readonly status: NodeStatus;
@@ -14,10 +14,11 @@ export interface LastStatus {
 
 export interface WatchedWorld {
   readonly now: number;
-  readonly feed: Feed;
+  readonly feed: FeedLine[];
   readonly invariants: Invariants;
   readonly views: NodeViews;
   readonly lastStatuses: Map<number, LastStatus>;
+  report(node: number, kind: string, event: Phrase): void;
   campaignSoon(node: SimulatedNode): void;
 }
 
@@ -52,16 +53,20 @@ export class PlayWatch implements NodeWatch {
     views.down(node);
     const status = node.replica?.status(node.clock, CELLS_KEPT);
     if (status !== undefined) lastStatuses.set(node.id, { status, at: now });
-    if (node.leaving) this.say(node, 'stopped', 'has exited');
+    if (node.leaving) this.world.report(node.id, 'stopped', phrase('exited'));
   }
 
   refused(node: SimulatedNode, why: string): void {
     node.inService = true;
-    this.say(node, 'failed', `refuses to start: ${why}`);
+    this.world.report(node.id, 'failed', phrase('start-refused', { detail: why }));
   }
 
   strangerRefused(node: SimulatedNode, peer: number, why: string): void {
-    this.say(node, 'decision', `refuses the connection of #${String(peer)}: ${why}`);
+    this.world.report(
+      node.id,
+      'decision',
+      phrase('connection-refused', { node: peer, detail: why }),
+    );
   }
 
   sent(node: SimulatedNode, to: NodeId, message: PeerMessage): void {
@@ -72,10 +77,6 @@ export class PlayWatch implements NodeWatch {
   }
 
   reported(node: SimulatedNode, report: Report): void {
-    this.world.feed.add({ atMs: this.world.now, node: node.id, ...describeReport(report) });
-  }
-
-  private say(node: SimulatedNode, kind: string, text: string): void {
-    this.world.feed.say(this.world.now, node.id, kind, text);
+    this.world.feed.push({ atMs: this.world.now, node: node.id, ...describeReport(report) });
   }
 }

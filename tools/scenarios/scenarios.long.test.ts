@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { RULES_OFF, rulesOf } from '../../simulator/mutants/rules.js';
 import { lessonOf, scenarioNames, scenarioSource } from './files.js';
-import { translatedEvent } from '../../simulator/playground/translation.js';
 import {
   COURSE,
   LANGUAGES,
@@ -105,8 +104,9 @@ describe('texts', () => {
         const steps = perform(scenario, { ruleOff, fast: true });
         for (let turn = steps.next(); turn.done !== true;)
           turn = steps.next(playing.answer(turn.value));
-        const texts = new Set(playing.playground.feed().map(({ text }) => text));
-        expect([...texts].filter((text) => translatedEvent(text, 'es') === null)).toEqual([]);
+        // The compiler checks all other events. A property has a translation only if it has a code.
+        const violations = playing.playground.feed().filter(({ kind }) => kind === 'broken');
+        expect(JSON.stringify(violations)).not.toContain('verbatim');
       }
     },
   );

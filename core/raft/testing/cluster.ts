@@ -21,6 +21,7 @@ import { TestDisk } from './disk.js';
 import { Oracle } from './oracle.js';
 import { Schedule } from './schedule.js';
 import { command, configOf, entriesOf, members } from './solo.js';
+import { toEnglish } from '../../events/phrase.js';
 
 export interface ClusterOptions {
   readonly nodes?: number[];
@@ -215,7 +216,7 @@ export class Cluster {
         );
         break;
       case 'decision':
-        this.options.trace?.(`${this.time} ${String(id)} ${effect.text}`);
+        this.options.trace?.(`${this.time} ${String(id)} ${toEnglish(effect.phrase)}`);
         break;
       default:
     }

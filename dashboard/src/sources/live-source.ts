@@ -13,6 +13,7 @@ import {
   type Source,
   type SourceEvents,
 } from './source.js';
+import { t } from '../views/translations.js';
 
 interface About {
   readonly control: boolean;
@@ -65,9 +66,11 @@ export class LiveSource implements Source {
 
   /** Why the data browser can't change keys; null: it can. */
   get cannotChange(): string | null {
-    if (!this.about.control) return 'read-only: the setting CONTROL of the proxy is off';
+    if (!this.about.control) return t('read-only: the setting CONTROL of the proxy is off');
     return this.api.dashboardToken === null
-      ? 'read-only: the token is missing. Open the complete address that npm start printed, including the part after #'
+      ? t(
+          'read-only: the token is missing. Open the complete address that npm start printed, including the part after #',
+        )
       : null;
   }
 

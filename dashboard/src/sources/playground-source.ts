@@ -1,6 +1,6 @@
 /** The playground: a simulated cluster in a worker. */
 import { batch } from '@preact/signals';
-import type { Act, Moment, Start } from '../../../simulator/playground/index.js';
+import type { Act, ActResult, Moment, Start } from '../../../simulator/playground/index.js';
 import { endOfPrefix, fromText } from '../data/bytes.js';
 import type { KeyStore } from '../data/key-store.js';
 import { isAlone, urlOf } from '../state/files.js';
@@ -13,6 +13,7 @@ import type {
   ReplicaKeys,
   SourceEvents,
 } from './source.js';
+import { translate } from '../views/translations.js';
 
 /** The path of the worker's file; the build sets it. */
 declare const WORKER_FILE: string;
@@ -73,8 +74,9 @@ export class PlaygroundSource implements Playable {
     this.#tell({ type: 'play-to', from, to });
   }
 
-  act(act: Act): Promise<ActAnswer> {
-    return this.#ask({ type: 'act', act });
+  async act(act: Act): Promise<ActAnswer> {
+    const result = await this.#ask<ActResult>({ type: 'act', act });
+    return result.ok ? result : { ok: false, reason: translate(result.reason) };
   }
 
   forkAt(moment: Moment): Promise<void> {

@@ -1,5 +1,6 @@
 /** Requests to the proxy that serves the page, with the dashboard's token and the login of the user. */
 import { signal } from '@preact/signals';
+import { t } from '../views/translations.js';
 
 const LOGIN_KEY = 'relevo-login';
 const UNANSWERED = 'the proxy does not answer; try again when it is back';
@@ -118,7 +119,7 @@ export class ProxyApi {
 const lost =
   ({ changes }: Request) =>
   (cause: unknown): never => {
-    throw new Error(changes ? UNKNOWN : UNANSWERED, { cause });
+    throw new Error(t(changes ? UNKNOWN : UNANSWERED), { cause });
   };
 
 /** The parts of a streamed response, without the separator. */

@@ -1,6 +1,7 @@
 /** Saved frames and events of the dashboard, one JSON value in each line. A recording can only be viewed. */
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import type { Frame, Source, SourceEvents } from './source.js';
+import { t } from '../views/translations.js';
 
 const BYTES_MAX = 64 * 1024 * 1024;
 const FIRST_LINE = { relevo: 'recording', format: 1 } as const;
@@ -36,8 +37,10 @@ export function openRecording(text: string, events: SourceEvents): Source {
     Promise.reject(new Error('the recording contains no more data'));
   return {
     kind: 'recording',
-    readOnly: 'a recording is read-only',
-    act: () => Promise.resolve({ ok: false, reason: 'a recording is read-only' }),
+    get readOnly() {
+      return t('a recording is read-only');
+    },
+    act: () => Promise.resolve({ ok: false, reason: t('a recording is read-only') }),
     store: null,
     keys: nothing,
     files: nothing,

@@ -14,7 +14,7 @@ test('settings with a warning have the predicted problem, and settings without o
   const slow = { ...FINE, linkMs: 1_200 };
   const fails = new Playground({ seed: 1, nodes: 3, linkMs: slow.linkMs });
   fails.advance(120_000);
-  expect(warningOf(slow)?.text).toContain('no node can win an election');
+  expect(warningOf(slow)?.reason.code).toBe('elections-impossible');
   expect(leads(fails)).toBe(false);
 });
 

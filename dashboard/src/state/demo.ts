@@ -4,6 +4,7 @@ import { COURSE } from '../../../simulator/scenarios/index.js';
 import { addLesson, lessons, loadLessons, type LessonSource } from './lessons.js';
 import { packedText, unpackedText } from './link.js';
 import { hasStepEnded, isDemo, lesson, openLesson, pageUrl, say, showStep } from './store.js';
+import { t } from '../views/translations.js';
 
 /** Long enough to read what the step has shown. */
 const PAUSE_MS = 4_000;
@@ -63,7 +64,7 @@ export async function openLessonLink(link: string): Promise<void> {
     return;
   }
   const file = await unpackedText(link).catch(() => null);
-  if (file === null) say('this link contains no lesson');
+  if (file === null) say(t('this link contains no lesson'));
   else openLessonFile('lesson', file);
 }
 

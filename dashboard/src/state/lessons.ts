@@ -2,12 +2,10 @@
 import { signal } from '@preact/signals';
 import { lessonParts, parseScenario, parseTexts } from '../../../simulator/scenarios/index.js';
 import { textOf } from './files.js';
+import type { Language } from '../views/translations.js';
 
 /** The path of the lessons' file; the build sets it. */
 declare const LESSONS_FILE: string;
-
-export const LANGUAGES = ['en', 'es', 'fr'] as const;
-export type Language = (typeof LANGUAGES)[number];
 
 export interface StepTexts {
   readonly title: string;
@@ -32,7 +30,6 @@ export interface LessonSource {
 }
 
 export const lessons = signal<readonly LessonSource[]>([]);
-export const language = signal<Language>(preferred());
 
 let loading: Promise<void> | null = null;
 
@@ -57,9 +54,4 @@ export function addLesson(name: string, file: string): LessonSource {
   const added = { name, text: scenario, file, rule, texts: { en: own, es: own, fr: own } };
   lessons.value = [...lessons.value.filter((each) => each.name !== name), added];
   return added;
-}
-
-function preferred(): Language {
-  const [wanted = 'en'] = navigator.language.split('-');
-  return LANGUAGES.find((each) => each === wanted) ?? 'en';
 }

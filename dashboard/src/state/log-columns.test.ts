@@ -3,7 +3,13 @@ import { columnsOf, placeOf } from './log-columns.js';
 
 const memberWith = (commitIndex: number, ...texts: readonly string[]) => {
   const log = texts.map((text, at) => {
-    return { index: at + 1, term: 1, kind: text === '' ? 'empty' : 'command', text };
+    return {
+      index: at + 1,
+      term: 1,
+      kind: text === '' ? 'empty' : 'command',
+      operation: text.split(' ')[0],
+      text,
+    };
   });
   return { status: { lastIndex: log.length, commitIndex, log } } as unknown as MemberStatus;
 };

@@ -8,11 +8,19 @@ export interface Column {
 }
 
 /** Commands by which the cluster keeps its own records. */
-const HOUSEKEEPING =
-  /^(?:open-session|close-session|expire-session|expire-lease|compact|member|format|begin-epoch) /;
+const HOUSEKEEPING = new Set([
+  'open-session',
+  'close-session',
+  'expire-session',
+  'expire-lease',
+  'compact',
+  'member',
+  'format',
+  'begin-epoch',
+]);
 
-export const isHousekeeping = ({ kind, text }: LogCell): boolean =>
-  kind === 'empty' || kind === 'snapshot' || (kind === 'command' && HOUSEKEEPING.test(text));
+const isHousekeeping = ({ kind, operation = '' }: LogCell): boolean =>
+  kind === 'empty' || kind === 'snapshot' || HOUSEKEEPING.has(operation);
 
 /** Ascending: the newest entries, with at most `shown` that are not folded, and `folded` that are. */
 export function columnsOf(

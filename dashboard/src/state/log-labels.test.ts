@@ -1,12 +1,15 @@
 import { labeller } from './log-labels.js';
 
 function labels(most: number, ...texts: string[]): string[] {
-  const cells = texts.map((text, index) => ({ index, term: 1, kind: 'command', text }));
+  const cells = texts.map((text, index) => {
+    const [operation, key, , value] = text.split(' ');
+    return { index, term: 1, kind: 'command', text, operation, key, value };
+  });
   return cells.map(labeller(cells, most));
 }
 
 test('short keys keep their values', () => {
-  expect(labels(6, 'put x = 1', 'put y = twelve', 'delete x', 'lease-grant {}')).toEqual([
+  expect(labels(6, 'put x = 1', 'put y = twelve', 'delete x', 'lease-grant')).toEqual([
     'x=1',
     'y=twe…',
     '−x',
@@ -27,7 +30,7 @@ test('long keys show the part in which they differ, wherever it is', () => {
     'web-0',
     'web-1',
   ]);
-  expect(labels(6, ...keys.map((key) => `txn on ${key}`))).toEqual([
+  expect(labels(6, ...keys.map((key) => `txn ${key}`))).toEqual([
     '…pi-17',
     '…pi-18',
     '…web-0',

@@ -4,28 +4,12 @@ import type { LogCell } from '../../../proto/generated/relevo/v1/status.js';
 const SYMBOLS: Readonly<Record<string, string>> = { empty: '∗', snapshot: '▣', membership: '⚇' };
 const SEPARATOR = /[/_.:-]/;
 
-interface Write {
-  readonly sign: string;
-  readonly key: string;
-  readonly value?: string;
-}
-
-/** Null: the entry names no key. */
-function writeOf({ kind, text }: LogCell): Write | null {
-  if (kind !== 'command') return null;
-  const [, key, value = ''] = /^put (.*?) = (.*)$/s.exec(text) ?? [];
-  if (key !== undefined) return { sign: '', key, value };
-  const [, verb, other] = /^(delete|txn on) (.*)$/s.exec(text) ?? [];
-  return other === undefined ? null : { sign: verb === 'delete' ? '−' : '', key: other };
-}
-
 /** `cells`: all that are shown together. Returns a function that labels one of them with at most `most` characters. */
 export function labeller(cells: readonly LogCell[], most: number): (cell: LogCell) => string {
-  const keys = [...new Set(cells.flatMap((cell) => writeOf(cell)?.key ?? []))];
-  return (cell) => {
-    const write = writeOf(cell);
-    if (write === null) return SYMBOLS[cell.kind] ?? cut(cell.text.split(' ', 1)[0] ?? '', most);
-    const { sign, key, value } = write;
+  const keys = [...new Set(cells.flatMap((cell) => cell.key ?? []))];
+  return ({ kind, operation = '', key, value }) => {
+    if (key === undefined) return SYMBOLS[kind] ?? cut(operation, most);
+    const sign = operation === 'delete' ? '−' : '';
     if (value !== undefined && key.length <= most / 2) return cut(`${key}=${value}`, most);
     return sign + tellingPart(key, keys, most - sign.length);
   };

@@ -13,7 +13,6 @@ test('no node is shown as alive while the proxy is silent', () => {
     atMs: 5,
     members: [member],
     flights: [],
-    broken: '',
     examined: 9,
     faults: ['#1 is slow'],
     links: [{ from: 1, to: 2, cut: false, open: true, sent: [{ to: 2, kind: 'x', count: 1 }] }],

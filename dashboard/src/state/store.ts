@@ -14,6 +14,7 @@ import { packed } from './link.js';
 import { paceAt } from './pace.js';
 import { unheard } from './silence.js';
 import { Timeline } from './timeline.js';
+import { t } from '../views/translations.js';
 
 export type View = 'cluster' | 'data' | 'metrics' | 'lessons';
 
@@ -244,14 +245,14 @@ export async function forkLive(): Promise<void> {
   const live = source.value;
   const now = frame.value;
   if (!(live instanceof LiveSource) || now === null || isOverEtcd.value) return;
-  say('reading the data files of every node …');
+  say(t('reading the data files of every node …'));
   const files = await live.forkedNodes(now.status).catch((error: unknown) => {
     say(`cannot read the files: ${messageOf(error)}`);
     return null;
   });
   if (files === null) return;
   openPlayground({ start: { ...STANDARD_START, nodes: files.length, files } });
-  say('this is now the playground; your actions do not affect the real cluster');
+  say(t('this is now the playground; your actions do not affect the real cluster'));
 }
 
 export function playable(): Playable | null {
@@ -265,11 +266,13 @@ export async function act(what: Act): Promise<ActAnswer> {
   if (now === null) return { ok: false, reason: 'there is no cluster' };
   isDemo.value = false;
   if (now.readOnly !== null) return refusedHere(now.readOnly);
-  if (isLost.value) return refusedHere('not done, because the proxy does not answer');
+  if (isLost.value) return refusedHere(t('not done, because the proxy does not answer'));
   const at = cursor.value;
   if (at !== null && now.kind === 'live') {
     return refusedHere(
-      'you cannot change the past: press l to go to the newest moment, or f to continue in the playground',
+      t(
+        'you cannot change the past: press l to go to the newest moment, or f to continue in the playground',
+      ),
     );
   }
   if (at !== null) await forkHere();
@@ -285,7 +288,7 @@ export async function forkHere(): Promise<void> {
   const here = frame.value;
   if (world === null || here?.moment === undefined || cursor.value === null) return;
   await world.forkAt(here.moment);
-  say('continuing from this moment');
+  say(t('continuing from this moment'));
 }
 
 const messageOf = (error: unknown): string =>

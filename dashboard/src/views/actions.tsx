@@ -1,6 +1,6 @@
 /** Actions on the keys and on the selected node. */
 import type { MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
-import type { Act, CallStatus } from '../../../simulator/playground/index.js';
+import { describeFailure, type Act, type CallStatus } from '../../../simulator/playground/index.js';
 import { useRef, useState } from 'preact/hooks';
 import type { ActAnswer } from '../sources/source.js';
 import {
@@ -16,7 +16,7 @@ import {
 } from '../state/store.js';
 import { Conditions } from './conditions.js';
 import { standingOf } from './labels.js';
-import { sentence, t, type Text } from './translations.js';
+import { t, translate, type Text } from './translations.js';
 
 export function Actions() {
   const readOnly = source.value?.readOnly ?? null;
@@ -28,7 +28,7 @@ export function Actions() {
           ? t('Requests through the proxy')
           : t('Requests to {name}', { name: member.name })}
       </h2>
-      {readOnly !== null && <p class="note">{sentence(readOnly)}</p>}
+      {readOnly !== null && <p class="note">{readOnly}</p>}
       <fieldset disabled={readOnly !== null}>
         <KeyForm via={member?.node ?? 'proxy'} />
         {member === undefined ? readOnly === null && <Hint /> : <NodeActions member={member} />}
@@ -113,7 +113,7 @@ function answerText(
   { type }: Act,
   { ok, reason = 'not done', revision, servedBy = '', ...rest }: ActAnswer,
 ): string {
-  if (!ok) return sentence(reason);
+  if (!ok) return reason;
   if (revision === undefined) return '';
   return t('{result} by {node}', {
     result: resultText(type, { value: null, succeeded: null, ...rest, revision }),
@@ -234,7 +234,7 @@ export async function confirmed(what: Act): Promise<void> {
       name: nameOf(what.node),
     });
     if (!window.confirm(question)) {
-      say('cancelled');
+      say(t('cancelled'));
       return;
     }
   }
@@ -268,7 +268,8 @@ function Calls() {
 
 function outcomeText(call: CallStatus): string {
   if (call.outcome === 'pending') return t('waiting …');
-  if (call.outcome !== 'ok') return sentence(`${call.outcome} (${call.code})`);
+  const failure = describeFailure(call);
+  if (failure !== null) return translate(failure);
   return t('{result} by {node}', {
     result: resultText(call.act.type, call),
     node: nameOf(call.servedBy),

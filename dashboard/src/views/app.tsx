@@ -22,7 +22,6 @@ import {
   type View,
 } from '../state/store.js';
 import { startDemo } from '../state/demo.js';
-import { language } from '../state/lessons.js';
 import { LiveSource } from '../sources/live-source.js';
 import { Actions } from './actions.js';
 import { Banner, Lamp, Lost } from './banner.js';
@@ -39,7 +38,7 @@ import { Legend } from './legend.js';
 import { Ring } from './ring.js';
 import { Scrubber } from './scrubber.js';
 import { StateTable } from './table.js';
-import { t } from './translations.js';
+import { language, t } from './translations.js';
 
 const TITLES = {
   cluster: 'Cluster',
@@ -192,7 +191,7 @@ function Sources() {
       {hasLive.value && now !== 'live' && (
         <button
           type="button"
-          onClick={() => void openLive().then((is) => is || say('the proxy does not answer'))}
+          onClick={() => void openLive().then((is) => is || say(t('the proxy does not answer')))}
         >
           {t('live cluster')}
         </button>

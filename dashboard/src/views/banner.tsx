@@ -17,21 +17,22 @@ import {
 } from '../state/store.js';
 import { msText } from './labels.js';
 import { healthOf } from './overview.js';
-import { sentence, t } from './translations.js';
+import { t, translate } from './translations.js';
+import { phrase, type Phrase } from '../../../core/events/phrase.js';
 
 export function Banner() {
   const faults = faultsOf(frame.value?.status);
-  const broken = frame.value?.status.broken ?? '';
+  const broken = frame.value?.status.broken;
   return (
     <div class="banners">
       {trouble.value !== null && (
         <p class="banner bad" role="alert">
-          {sentence(trouble.value)}
+          {trouble.value}
         </p>
       )}
-      {broken !== '' && (
+      {broken && (
         <p class="banner bad" role="alert">
-          {sentence(`violated property: ${broken}`)}
+          {translate(phrase('violated', { Violation: broken }))}
         </p>
       )}
       <Sickness />
@@ -39,7 +40,7 @@ export function Banner() {
       {faults.length > 0 && (
         <p class="banner warning" role="status">
           <b>{t('faults are active')}</b>
-          <span>{faults.map((fault) => named(sentence(fault), names.value)).join(' · ')}</span>
+          <span>{faults.map((fault) => named(translate(fault), names.value)).join(' · ')}</span>
           {source.value?.readOnly === null && (
             <button type="button" onClick={() => void act({ type: 'heal' })}>
               {t('remove all faults')}
@@ -48,7 +49,7 @@ export function Banner() {
         </p>
       )}
       <p class="said" aria-live="polite">
-        {said.value === null ? '' : named(sentence(said.value), names.value)}
+        {said.value === null ? '' : named(said.value, names.value)}
       </p>
     </div>
   );
@@ -67,7 +68,7 @@ function Differences() {
   );
 }
 
-function faultsOf(status: ClusterStatus | undefined): readonly string[] {
+function faultsOf(status: ClusterStatus | undefined): readonly Phrase[] {
   if (status === undefined) return [];
   const nodes = status.members.map(({ node }) => node);
   const cuts = status.links.filter(({ cut }) => cut);
@@ -108,7 +109,7 @@ export function Lamp() {
   const status = frame.value?.status;
   if ((isLost.value && cursor.value === null) || status === undefined || status.examined === 0)
     return null;
-  const isBroken = status.broken !== '' || status.health?.statesDiffer === true;
+  const isBroken = status.broken !== undefined || status.health?.statesDiffer === true;
   return (
     <span
       class={`lamp ${isBroken ? 'bad' : 'good'}`}

@@ -4,7 +4,7 @@ import type { SimulatedConditions } from '../../../proto/generated/relevo/v1/sta
 import { warningOf } from '../state/conditions.js';
 import { act, frame, restartWith } from '../state/store.js';
 import { msText } from './labels.js';
-import { sentence, t, type Text } from './translations.js';
+import { t, translate, type Text } from './translations.js';
 
 type Name = keyof SimulatedConditions;
 
@@ -64,7 +64,7 @@ export function Conditions() {
     <details class="conditions">
       <summary>{t('network and timers')}</summary>
       <p class="warning" role="status">
-        {warning && sentence(warning.text)}
+        {warning && translate(warning.reason)}
       </p>
       <div>{NETWORK.map(dialOf(false))}</div>
       <div>

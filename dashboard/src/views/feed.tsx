@@ -5,8 +5,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import { isElectionLine } from '../state/elections.js';
 import { look, names, nameOf, shownLines } from '../state/store.js';
-import { clockText } from './labels.js';
-import { sentence, t } from './translations.js';
+import { clockText, eventText } from './labels.js';
+import { t } from './translations.js';
 
 const LINES_SHOWN = 80;
 /** The minimum time between two announcements to screen readers, ms. */
@@ -68,11 +68,12 @@ export function Feed() {
   );
 }
 
-function Event({ line: { node, text } }: { line: FeedLine }) {
+function Event({ line }: { line: FeedLine }) {
+  const { node } = line;
   return (
     <>
       {node !== 0 && <b>{everyName.value.get(node) ?? nameOf(node)} </b>}
-      {named(sentence(text), everyName.value)}
+      {named(eventText(line), everyName.value)}
     </>
   );
 }
@@ -106,7 +107,7 @@ function Spoken() {
     const timer = setTimeout(() => {
       spokenAt.current = performance.now();
       setText(
-        `${newest.node === 0 ? '' : nameOf(newest.node)} ${named(sentence(newest.text), names.value)}`,
+        `${newest.node === 0 ? '' : nameOf(newest.node)} ${named(eventText(newest), names.value)}`,
       );
     }, wait);
     return () => clearTimeout(timer);

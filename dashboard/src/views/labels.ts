@@ -1,7 +1,11 @@
 /** Texts, symbols and formats that several views use. */
-import type { FlightStatus, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
+import type {
+  FeedLine,
+  FlightStatus,
+  MemberStatus,
+} from '../../../proto/generated/relevo/v1/status.js';
 import { frames } from '../state/store.js';
-import { numberText, t, type Text } from './translations.js';
+import { numberText, t, translate, type Text } from './translations.js';
 
 /** The role of a node, or why it has none. */
 export type Standing =
@@ -77,6 +81,10 @@ export function clockText(ms: number, digits: 0 | 2 = 2): string {
   const seconds = String(Math.floor(time / 1_000) % 60).padStart(2, '0');
   return `${String(Math.floor(time / 60_000))}:${seconds}${fraction}`;
 }
+
+/** Writes a line of the feed in the user's language. */
+export const eventText = (line: FeedLine): string =>
+  line.phrase ? translate(line.phrase) : line.text;
 
 export const troubleText = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);

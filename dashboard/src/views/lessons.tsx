@@ -1,11 +1,11 @@
 /** The lessons, step by step. They are the scenarios that also run as tests. */
 import { useEffect } from 'preact/hooks';
 import { COURSE } from '../../../simulator/scenarios/index.js';
-import { LANGUAGES, language, lessons, loadLessons, type LessonSource } from '../state/lessons.js';
+import { lessons, loadLessons, type LessonSource } from '../state/lessons.js';
 import { opened } from '../state/catalogue.js';
 import { loadError } from '../state/files.js';
 import { Catalogue, OpenTrace } from './catalogue.js';
-import { sentence, t } from './translations.js';
+import { LANGUAGES, language, t } from './translations.js';
 import type { LessonStep, Place } from '../sources/messages.js';
 import { lessonUrl } from '../state/demo.js';
 import {
@@ -34,7 +34,7 @@ export function Lessons() {
     <div class="lessons" lang={language.value}>
       {loadError.value !== null && (
         <p class="notice bad" role="alert">
-          {sentence(loadError.value)}
+          {loadError.value}
         </p>
       )}
       <p class="row">

@@ -7,7 +7,6 @@ import type {
 } from '../../../proto/generated/relevo/v1/status.js';
 import { drawnMs } from '../state/clock.js';
 import { answersAt } from '../state/elections.js';
-import { language } from '../state/lessons.js';
 import { cellsIn, columnsOf, placeOf } from '../state/log-columns.js';
 import { labeller } from '../state/log-labels.js';
 import { act, cursor, frame, kind, nameOf, names, selected, shownLines } from '../state/store.js';
@@ -15,6 +14,7 @@ import { named } from '../../../simulator/playground/index.js';
 import { isOpen } from './links.js';
 import { isSteady, leftMs } from './timers.js';
 import {
+  eventText,
   flightClass,
   iconOf,
   KIND_TEXTS,
@@ -23,7 +23,7 @@ import {
   TERM_COLOURS,
   termClass,
 } from './labels.js';
-import { sentence, t } from './translations.js';
+import { language, t } from './translations.js';
 
 const WIDTH = 500;
 const HEIGHT = 440;
@@ -334,7 +334,8 @@ function Answers({ places }: { places: Places }) {
   );
 }
 
-function Answer({ line: { node, vote, text }, places }: { line: FeedLine; places: Places }) {
+function Answer({ line, places }: { line: FeedLine; places: Places }) {
+  const { node, vote } = line;
   const [from, to] = [places.get(node), places.get(vote?.candidate ?? 0)];
   if (from === undefined || to === undefined || vote === undefined) return null;
   const share = (TIMER_RADIUS + 16) / (Math.hypot(to.x - from.x, to.y - from.y) || 1);
@@ -345,7 +346,7 @@ function Answer({ line: { node, vote, text }, places }: { line: FeedLine; places
       class={`answer ${vote.granted ? 'yes' : 'no'} ${vote.preVote ? 'pre' : ''}`}
       transform={`translate(${String(x)} ${String(y)})`}
     >
-      <title>{`${nameOf(node)} ${named(sentence(text), names.value)}`}</title>
+      <title>{`${nameOf(node)} ${named(eventText(line), names.value)}`}</title>
       <circle r={11} />
       <text dy="0.36em">{vote.granted ? '✓' : '✗'}</text>
     </g>

@@ -8,7 +8,7 @@ import type {
 import { frame, isLost, isOverEtcd, kind, nameOf, selected } from '../state/store.js';
 import { isSteady, leftMs } from './timers.js';
 import { iconOf, msText, standingOf, termClass } from './labels.js';
-import { sentence, t, type Text } from './translations.js';
+import { t, type Text } from './translations.js';
 
 interface Column {
   readonly name: Text;
@@ -78,7 +78,7 @@ export function StateTable() {
           problem !== '' &&
           !isLost.value && (
             <p key={node} class="problem">
-              <b>{name}:</b> {sentence(problem)}
+              <b>{name}:</b> {problem}
             </p>
           ),
       )}
@@ -129,10 +129,19 @@ function votesText({ status }: MemberStatus): string {
   return `${what} ${String(status.election.granted.length)}/${String(needed)}`.trim();
 }
 
+const TIMER_NAMES: readonly Text[] = [
+  'election',
+  'suspicion',
+  'lost-leader',
+  'heartbeat',
+  'transfer',
+  'read-question',
+];
+
 /** Rounds the remaining time, so that people can read it. */
 function Timers({ member, atMs }: { member: MemberStatus; atMs: number }) {
   const textOf = (timer: TimerStatus): string => {
-    const name = sentence(timer.name);
+    const name = t(TIMER_NAMES.find((each) => each === timer.name) ?? 'timer');
     const values = { name, time: msText(timer.spanMs) };
     if (isSteady(timer))
       return t(timer.name === 'heartbeat' ? '{name} every {time}' : '{name} after {time}', values);

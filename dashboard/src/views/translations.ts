@@ -1,9 +1,24 @@
-/** The texts of the page in the language that the user has chosen. A component that calls these follows that choice. */
-import { translatedEvent } from '../../../simulator/playground/translation.js';
-import { language } from '../state/lessons.js';
+/**
+ * Translates the dashboard's own texts (`t`) and the events of a cluster (`translate`). Both read the signal `language`, so
+ * a component that calls them is drawn again when the user chooses another language.
+ */
+import { signal } from '@preact/signals';
+import { EVENT_TEXTS } from '../texts/events.js';
 import { CLUSTER_TEXTS } from '../texts/cluster.js';
 import { DATA_TEXTS } from '../texts/data.js';
 import { LESSON_TEXTS } from '../texts/lessons.js';
+import { formatPhrase, toEnglish, type Phrase } from '../../../core/events/phrase.js';
+
+export const LANGUAGES = ['en', 'es', 'fr'] as const;
+export type Language = (typeof LANGUAGES)[number];
+
+export const language = signal<Language>('en');
+
+/** Chooses the language of the browser, if the dashboard has it. */
+export function detectLanguage(): void {
+  const [preferred] = navigator.language.split('-');
+  language.value = LANGUAGES.find((each) => each === preferred) ?? 'en';
+}
 
 const TEXTS = { ...CLUSTER_TEXTS, ...DATA_TEXTS, ...LESSON_TEXTS };
 
@@ -19,10 +34,10 @@ export function t(text: Text, values: Readonly<Record<string, string | number>> 
   });
 }
 
-/** A sentence that the cluster, the playground or the page has made in English. An unknown one stays as it is. */
-export function sentence(text: string): string {
-  if (Object.hasOwn(TEXTS, text)) return t(text as Text);
-  return language.value === 'en' ? text : (translatedEvent(text, language.value) ?? text);
+/** Writes an event in the user's language. Nodes stay `#` and their id. */
+export function translate(event: Phrase): string {
+  if (language.value === 'en') return toEnglish(event);
+  return formatPhrase(event, (code) => EVENT_TEXTS[code][language.value === 'es' ? 0 : 1]);
 }
 
 export const numberText = (value: number): string => value.toLocaleString(language.value);

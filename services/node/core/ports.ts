@@ -4,6 +4,7 @@ import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../cor
 import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
 import type { NodeState, Reply, Request } from '../../../core/session/frames.js';
 import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
+import type { Phrase } from '../../../core/events/phrase.js';
 
 /** Identifies the stream of a client or a proxy. The process chooses the ids, and never uses one twice. */
 export type ConnectionId = number;
@@ -87,7 +88,7 @@ export type Report =
       readonly term: number;
       readonly leader: number | null;
     }
-  | { readonly type: 'decision'; readonly text: string; readonly vote?: VoteAnswer }
+  | { readonly type: 'decision'; readonly phrase: Phrase; readonly vote?: VoteAnswer }
   | {
       readonly type: 'membership';
       readonly voters: readonly number[];

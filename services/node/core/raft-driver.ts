@@ -15,6 +15,7 @@ import { acceptProposals } from '../../leader/core/proposals.js';
 import type { ReplicaConfig, ReplicaCounters } from './replica-config.js';
 import type { RequestHandler } from './requests/request-handler.js';
 import { SnapshotSender } from '../../leader/core/snapshot-sender.js';
+import { phrase } from '../../../core/events/phrase.js';
 
 /** Raft, and the receivers of its effects. */
 export interface DriverDependencies {
@@ -160,7 +161,10 @@ export class RaftDriver {
         ports.report({ type: 'membership', ...effect.membership });
         return;
       case 'change-refused':
-        ports.report({ type: 'decision', text: `membership: ${effect.reason}` });
+        ports.report({
+          type: 'decision',
+          phrase: phrase('membership-refused', { detail: effect.reason }),
+        });
     }
   }
 

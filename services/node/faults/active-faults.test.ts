@@ -1,6 +1,7 @@
 import { jest } from '@jest/globals';
 import type { ReplicaEvent } from '../core/ports.js';
 import { ActiveFaults } from './active-faults.js';
+import { toEnglish } from '../../../core/events/phrase.js';
 
 function attached() {
   const faults = new ActiveFaults();
@@ -28,7 +29,10 @@ describe('what is inflicted', () => {
     const { faults, changed, mended } = attached();
     expect(faults.inflict(cut(2), 0)).toBeNull();
     expect(faults.inflict(broken('stalls'), 5_000)).toBeNull();
-    expect(faults.active()).toEqual(['sends nothing to #2', 'its disk stalls']);
+    expect(faults.active().map(toEnglish)).toEqual([
+      'sends nothing to #2',
+      'has a disk that does not respond',
+    ]);
 
     jest.advanceTimersByTime(5_000);
     expect(faults.disk).toBeNull();
@@ -62,7 +66,7 @@ describe('what is inflicted', () => {
     faults.inflict(cut(3, false), 0);
     expect(faults.cuts()).toEqual([2]);
     faults.inflict(broken('works'), 0);
-    expect(faults.active()).toEqual(['sends nothing to #2']);
+    expect(faults.active().map(toEnglish)).toEqual(['sends nothing to #2']);
     expect(mended).toHaveBeenCalledTimes(1);
 
     faults.inflict(broken('stalls'), 0);

@@ -2,6 +2,7 @@
 import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
 import type { ReplicaEvent } from '../core/ports.js';
 import type { FaultInjector } from '../process/environment.js';
+import { phrase, type Phrase } from '../../../core/events/phrase.js';
 
 const LASTS_MS = 60_000;
 const LASTS_MS_MAX = 3_600_000;
@@ -42,17 +43,17 @@ export class ActiveFaults implements FaultInjector {
     return this.#disk?.how ?? null;
   }
 
-  active(): readonly string[] {
+  active(): readonly Phrase[] {
     return [
       ...this.cuts().map((to) =>
-        to === CALLERS ? 'sends nothing to proxies and clients' : `sends nothing to #${to}`,
+        to === CALLERS ? phrase('cut-from-clients') : phrase('cut-from-node', { node: to }),
       ),
       ...this.ailments(),
     ];
   }
 
-  ailments(): readonly string[] {
-    return this.#disk === null ? [] : [diskText(this.#disk.how)];
+  ailments(): readonly Phrase[] {
+    return this.#disk === null ? [] : [phrase(`disk-${this.#disk.how}`)];
   }
 
   cuts(): readonly number[] {
@@ -118,9 +119,4 @@ export class ActiveFaults implements FaultInjector {
     this.#disk = null;
     this.#diskMended();
   }
-}
-
-function diskText(how: DiskFault): string {
-  if (how === 'stalls') return 'its disk stalls';
-  return how === 'full' ? 'its disk is full' : 'its disk fails';
 }

@@ -10,6 +10,7 @@ import type { Disk, DiskCompletion, Steps } from '../../../core/storage/index.js
 import type { Program } from '../../../core/session/versions.js';
 import type { Ports, ReplicaEvent } from '../core/ports.js';
 import { FileDisk, type DiskWarning } from './files/disk.js';
+import type { Phrase } from '../../../core/events/phrase.js';
 
 /** A disk with the operations that only the process needs: recovery before the replica exists, and closing after it. */
 export interface NodeDisk extends Required<Disk> {
@@ -33,10 +34,10 @@ export type Unsent = (peer: NodeId) => number;
 export interface FaultInjector {
   /** Injects a fault. `lastsMs`: its duration; 0: the default. Returns null, or why the fault was rejected. */
   inflict(fault: InflictRequest['fault'], lastsMs: number): string | null;
-  /** The current faults as text. Other nodes appear as `#` and their id. */
-  active(): readonly string[];
+  /** Describes the current faults. */
+  active(): readonly Phrase[];
   /** The same without cut links (`cuts`). */
-  ailments(): readonly string[];
+  ailments(): readonly Phrase[];
   /** The peers to which the links are cut. */
   cuts(): readonly number[];
   /** Connects the injector to the replica when that exists. `changed` is called when the current faults change. */

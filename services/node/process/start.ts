@@ -56,6 +56,7 @@ import { logReport } from './telemetry/report-log.js';
 import { PRODUCTION, type FaultInjector, type NodeDisk, type Environment } from './environment.js';
 import { digest } from './digest.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
+import { feedEvent, phrase, toEnglish } from '../../../core/events/phrase.js';
 
 export interface StartOptions {
   readonly asksToLead: boolean;
@@ -293,9 +294,10 @@ function showFaults(
 ): void {
   faultInjector.attach(handle, () => {
     const faults = faultInjector.active();
-    log('warn', 'faults', { faults });
-    const text = faults.length === 0 ? 'all injected faults are removed' : faults.join('; ');
-    observation.say({ kind: 'fault', text });
+    log('warn', 'faults', { faults: faults.map(toEnglish) });
+    const [first = phrase('healed'), ...others] = faults;
+    const all = others.reduce((First, Second) => phrase('list', { First, Second }), first);
+    observation.say(feedEvent('fault', all));
     observation.hurry();
   });
 }

@@ -4,7 +4,7 @@ export class PropertyBroken extends Error {
 
   constructor(
     readonly property: string,
-    what: string,
+    readonly what: string,
   ) {
     super(`${property}: ${what}`);
   }

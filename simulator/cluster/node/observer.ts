@@ -112,7 +112,7 @@ export class NodeObserver implements NodeWatch {
           this.world.count('log let go for its bytes');
         return;
       case 'decision':
-        if (report.text.startsWith('cuts its log')) this.cut();
+        if (report.phrase.code === 'log-truncated') this.cut();
         return;
       case 'disk-full':
       case 'failed':

@@ -1,5 +1,6 @@
 /** Helpers for the playground's tests. */
 import { Playground, type Act, type Resolve, type Start } from '../index.js';
+import { toEnglish } from '../../../core/events/phrase.js';
 
 /** Creates a playground with three nodes and a leader. */
 export function elected(start: Partial<Start> = {}, resolve?: Resolve): Playground {
@@ -12,14 +13,14 @@ export function elected(start: Partial<Start> = {}, resolve?: Resolve): Playgrou
 /** Throws if the action is refused. */
 export function done(playground: Playground, act: Act): void {
   const result = playground.act(act);
-  if (!result.ok) throw new Error(`${JSON.stringify(act)}: ${result.reason}`);
+  if (!result.ok) throw new Error(`${JSON.stringify(act)}: ${toEnglish(result.reason)}`);
 }
 
 /** Returns the reason for the refusal. Throws if the action is accepted. */
 export function refusalOf(playground: Playground, act: Act): string {
   const result = playground.act(act);
   if (result.ok) throw new Error(`${JSON.stringify(act)} was not refused`);
-  return result.reason;
+  return toEnglish(result.reason);
 }
 
 /** Runs until the condition is true. Throws after one minute of simulated time. */

@@ -21,6 +21,7 @@ import type {
   WorldSpec,
 } from '../language/index.js';
 import { leaderIn } from '../language/name-resolver.js';
+import { toEnglish } from '../../../core/events/phrase.js';
 
 /** More entries than the log of any scenario has. */
 const CELLS = 1_000;
@@ -90,7 +91,8 @@ export class PlaygroundStage {
   /** As on real processes, a transfer to the leader succeeds. */
   #act(act: StageAct, timeoutMs: number): StageResult {
     if (act.type === 'transfer' && leaderIn(this.#look())?.id === act.to) return { ok: true };
-    return this.playground.act(actOf(act, timeoutMs));
+    const result = this.playground.act(actOf(act, timeoutMs));
+    return result.ok ? result : { ok: false, reason: toEnglish(result.reason) };
   }
 
   /** Reuses the last view if there was no event, because then only the time has changed. */

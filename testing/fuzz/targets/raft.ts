@@ -7,6 +7,7 @@ import { dataOfPiece, mutateData, pieceOfData } from '../mutations/data.js';
 import { someMessage } from '../sources/messages.js';
 import { PIECES, pooled } from '../sources/pool.js';
 import { checkCounts, checkSame, checkMessage, holds, plain, type Target } from '../target.js';
+import { toEnglish } from '../../../core/events/phrase.js';
 
 interface Told {
   readonly from: number;
@@ -101,7 +102,7 @@ function checkEffects(effects: readonly Effect[]): void {
         break;
       }
       case 'decision':
-        checkMessage(effect.text);
+        checkMessage(toEnglish(effect.phrase));
         break;
       case 'append-log':
         for (const { index, term: of } of effect.entries) checkCounts([index, of], 'its log');

@@ -18,7 +18,7 @@ import { usePolled } from '../hooks.js';
 import { Icon } from '../icon.js';
 import { keysText } from '../labels.js';
 import { LongList } from '../long-list.js';
-import { numberText, sentence, t } from '../translations.js';
+import { numberText, t } from '../translations.js';
 import { DeleteFolder } from './deletion.js';
 import { Editor } from './editor.js';
 import { KeyDetails } from './key-details.js';
@@ -118,7 +118,7 @@ function Details({ store }: { store: KeyStore }) {
   return (
     <div class="empty">
       <p>{t('Choose a key to see its value and its history.')}</p>
-      {whyNot !== null && <p class="note">{sentence(whyNot)}</p>}
+      {whyNot !== null && <p class="note">{whyNot}</p>}
     </div>
   );
 }

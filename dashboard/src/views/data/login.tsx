@@ -5,7 +5,7 @@ import { Refusal } from '../../sources/proxy-api.js';
 import { live } from '../../state/data.js';
 import { openLive } from '../../state/store.js';
 import { troubleText } from '../labels.js';
-import { sentence, t } from '../translations.js';
+import { t } from '../translations.js';
 
 /** Shows the login form instead of its children if the error asks for one. Other errors appear above them. */
 export function Guarded({ error, children }: { error: Error | null; children: ComponentChildren }) {
@@ -23,15 +23,19 @@ export function Guarded({ error, children }: { error: Error | null; children: Co
 
 export function Trouble({ error }: { error: unknown }) {
   if (error === null) return null;
-  const text = troubleText(error);
-  const user = live.value?.api.login.value?.name ?? '';
   return (
     <p class="notice bad" role="alert">
-      {text.includes('permission denied')
-        ? t('The roles of the user {user} do not allow this.', { user })
-        : sentence(text)}
+      {explainError(troubleText(error))}
     </p>
   );
+}
+
+/** etcd's API identifies these two errors by their fixed texts. */
+function explainError(text: string): string {
+  if (text === 'authentication failed, invalid user ID or password') return t(text);
+  if (!text.includes('permission denied')) return text;
+  const user = live.value?.api.login.value?.name ?? '';
+  return t('The roles of the user {user} do not allow this.', { user });
 }
 
 function LoginForm() {

@@ -20,7 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { CountersStatus, FeedLine, NodeStatus, Sendings } from './status.js';
+import { CountersStatus, FeedLine, NodeStatus, Phrase, Sendings } from './status.js';
 
 export const protobufPackage = 'relevo.v1';
 
@@ -44,7 +44,7 @@ export interface NodeReport {
   /** Counts of the messages sent since the last report. */
   sent: Sendings[];
   /** Descriptions of the active faults, except those in `cut_to`. */
-  faults: string[];
+  faults: Phrase[];
   /** Peers to which a fault blocks all messages. */
   cutTo: number[];
   /** Peers to which there is a connection. */
@@ -197,7 +197,7 @@ export const NodeReport: MessageFns<NodeReport> = {
       Sendings.encode(v!, writer.uint32(42).fork()).join();
     }
     for (const v of message.faults) {
-      writer.uint32(50).string(v!);
+      Phrase.encode(v!, writer.uint32(50).fork()).join();
     }
     if (message.cutTo.length !== 0) {
       writer.uint32(58).fork();
@@ -277,7 +277,7 @@ export const NodeReport: MessageFns<NodeReport> = {
               break;
             }
 
-            message.faults.push(reader.string());
+            message.faults.push(Phrase.decode(reader, reader.uint32()));
             continue;
           }
           case 7: {

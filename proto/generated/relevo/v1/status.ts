@@ -95,6 +95,11 @@ export interface LogCell {
   kind: string;
   /** A short description, such as `put x = 1`. */
   text: string;
+  /** Only for a command: its name in the log, such as `put`. */
+  operation?: string | undefined;
+  /** The first key of a put, delete or txn, and the value of a put. Long ones are shortened. */
+  key?: string | undefined;
+  value?: string | undefined;
 }
 
 export interface PeerStatus {
@@ -138,7 +143,7 @@ export interface FeedLine {
    */
   kind: string;
   /**
-   * What the node does, such as `refuses its vote to #6789: its log ends ...`. Other nodes appear as # and
+   * The phrase in English, such as `refuses its vote to #6789: its log ends ...`. Other nodes appear as # and
    * their id.
    */
   text: string;
@@ -146,6 +151,21 @@ export interface FeedLine {
   vote?: VoteAnswer | undefined;
   /** Only for the kind `role`: what the node is now. */
   role?: RoleChange | undefined;
+  /** What has happened, in a form that the dashboard can translate. */
+  phrase?: Phrase | undefined;
+}
+
+/** An event, or a part of one, as a code with parameters. core/events/english.ts lists the codes. */
+export interface Phrase {
+  code: string;
+  parameters: PhraseParameter[];
+}
+
+/** A parameter is either a nested phrase or a plain value. */
+export interface PhraseParameter {
+  name: string;
+  value: string;
+  phrase?: Phrase | undefined;
 }
 
 export interface VoteAnswer {
@@ -182,12 +202,12 @@ export interface ClusterStatus {
   /** Messages in flight. Only simulated clusters know them. */
   flights: FlightStatus[];
   proxies: ProxyStatus[];
-  /** The first violated property, with the reason; empty: all properties hold. */
-  broken: string;
+  /** The first violated property, with the reason; absent: all properties hold. */
+  broken?: Phrase | undefined;
   /** How often the properties were checked; 0: never. */
   examined: number;
   /** Descriptions of the active faults, except cut links. */
-  faults: string[];
+  faults: Phrase[];
   /** As the proxy sees it; absent in simulated clusters. */
   health?: ClusterHealth | undefined;
   /** Only in simulated clusters. */
@@ -980,7 +1000,15 @@ export const TimerStatus: MessageFns<TimerStatus> = {
 };
 
 function createBaseLogCell(): LogCell {
-  return { index: 0, term: 0, kind: '', text: '' };
+  return {
+    index: 0,
+    term: 0,
+    kind: '',
+    text: '',
+    operation: undefined,
+    key: undefined,
+    value: undefined,
+  };
 }
 
 export const LogCell: MessageFns<LogCell> = {
@@ -996,6 +1024,15 @@ export const LogCell: MessageFns<LogCell> = {
     }
     if (message.text !== '') {
       writer.uint32(34).string(message.text);
+    }
+    if (message.operation !== undefined) {
+      writer.uint32(42).string(message.operation);
+    }
+    if (message.key !== undefined) {
+      writer.uint32(50).string(message.key);
+    }
+    if (message.value !== undefined) {
+      writer.uint32(58).string(message.value);
     }
     return writer;
   },
@@ -1043,6 +1080,30 @@ export const LogCell: MessageFns<LogCell> = {
             }
 
             message.text = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.operation = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.value = reader.string();
             continue;
           }
         }
@@ -1318,7 +1379,15 @@ export const StoreStatus: MessageFns<StoreStatus> = {
 };
 
 function createBaseFeedLine(): FeedLine {
-  return { atMs: 0, node: 0, kind: '', text: '', vote: undefined, role: undefined };
+  return {
+    atMs: 0,
+    node: 0,
+    kind: '',
+    text: '',
+    vote: undefined,
+    role: undefined,
+    phrase: undefined,
+  };
 }
 
 export const FeedLine: MessageFns<FeedLine> = {
@@ -1340,6 +1409,9 @@ export const FeedLine: MessageFns<FeedLine> = {
     }
     if (message.role !== undefined) {
       RoleChange.encode(message.role, writer.uint32(50).fork()).join();
+    }
+    if (message.phrase !== undefined) {
+      Phrase.encode(message.phrase, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -1403,6 +1475,139 @@ export const FeedLine: MessageFns<FeedLine> = {
             }
 
             message.role = RoleChange.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.phrase = Phrase.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBasePhrase(): Phrase {
+  return { code: '', parameters: [] };
+}
+
+export const Phrase: MessageFns<Phrase> = {
+  encode(message: Phrase, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.code !== '') {
+      writer.uint32(10).string(message.code);
+    }
+    for (const v of message.parameters) {
+      PhraseParameter.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Phrase {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePhrase();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.code = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.parameters.push(PhraseParameter.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBasePhraseParameter(): PhraseParameter {
+  return { name: '', value: '', phrase: undefined };
+}
+
+export const PhraseParameter: MessageFns<PhraseParameter> = {
+  encode(message: PhraseParameter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== '') {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.value !== '') {
+      writer.uint32(18).string(message.value);
+    }
+    if (message.phrase !== undefined) {
+      Phrase.encode(message.phrase, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PhraseParameter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePhraseParameter();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.phrase = Phrase.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -1640,7 +1845,7 @@ function createBaseClusterStatus(): ClusterStatus {
     links: [],
     flights: [],
     proxies: [],
-    broken: '',
+    broken: undefined,
     examined: 0,
     faults: [],
     health: undefined,
@@ -1667,14 +1872,14 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     for (const v of message.proxies) {
       ProxyStatus.encode(v!, writer.uint32(42).fork()).join();
     }
-    if (message.broken !== '') {
-      writer.uint32(50).string(message.broken);
+    if (message.broken !== undefined) {
+      Phrase.encode(message.broken, writer.uint32(50).fork()).join();
     }
     if (message.examined !== 0) {
       writer.uint32(56).uint64(message.examined);
     }
     for (const v of message.faults) {
-      writer.uint32(66).string(v!);
+      Phrase.encode(v!, writer.uint32(66).fork()).join();
     }
     if (message.health !== undefined) {
       ClusterHealth.encode(message.health, writer.uint32(74).fork()).join();
@@ -1749,7 +1954,7 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
               break;
             }
 
-            message.broken = reader.string();
+            message.broken = Phrase.decode(reader, reader.uint32());
             continue;
           }
           case 7: {
@@ -1765,7 +1970,7 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
               break;
             }
 
-            message.faults.push(reader.string());
+            message.faults.push(Phrase.decode(reader, reader.uint32()));
             continue;
           }
           case 9: {

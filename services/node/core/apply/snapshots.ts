@@ -16,6 +16,7 @@ import type { Ports } from '../ports.js';
 import type { RaftDriver } from '../raft-driver.js';
 import type { ReplicaConfig, ReplicaCounters } from '../replica-config.js';
 import type { StateCheck } from '../health/state-check.js';
+import { phrase } from '../../../../core/events/phrase.js';
 
 /** The maximum number of entries that the log keeps for a follower that is still receiving a snapshot. */
 const TRANSFER_ENTRIES_MAX = 200_000;
@@ -97,7 +98,7 @@ export class Snapshots {
     driver.step({ type: 'snapshot-rejected', index }, now);
     ports.report({
       type: 'decision',
-      text: `the snapshot of index ${index} did not verify: ${reason}`,
+      phrase: phrase('snapshot-damaged', { index, detail: reason }),
     });
   }
 

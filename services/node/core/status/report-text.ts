@@ -1,81 +1,63 @@
-/** Turns reports into text for the dashboard, logs and traces. Other nodes appear as `#` and their id. */
+/** Describes the reports of a replica for the dashboard, logs and traces. Other nodes appear as `#` and their id. */
 import { loggedRequestId } from '../../../../core/diagnostics/request-log.js';
 import type { FeedLine } from '../../../../proto/generated/relevo/v1/status.js';
 import type { Report } from '../ports.js';
+import { describeRole, feedEvent, phrase } from '../../../../core/events/phrase.js';
 
 export type ReportDescription = Omit<FeedLine, 'atMs' | 'node'>;
 
 export function describeReport(report: Report): ReportDescription {
   switch (report.type) {
-    case 'role':
+    case 'role': {
+      const { role, term, leader } = report;
       return {
-        kind: 'role',
-        text: describeRole(report),
-        role: { role: report.role, term: report.term, leader: report.leader ?? 0 },
+        ...feedEvent('role', describeRole(role, term, leader)),
+        role: { role, term, leader: leader ?? 0 },
       };
-    case 'decision':
-      return {
-        kind: 'decision',
-        text: report.text,
-        ...(report.vote !== undefined && { vote: report.vote }),
-      };
-    case 'membership': {
-      const { voters, learners } = report;
-      const others = learners.length === 0 ? '' : `, learners ${marked(learners)}`;
-      return { kind: 'membership', text: `knows the voters ${marked(voters)}${others}` };
     }
-    case 'snapshot':
-      return {
-        kind: 'snapshot',
-        text: `snapshot of index ${report.index} ${report.how}, ${report.bytes} bytes`,
-      };
+    case 'decision':
+      return { ...feedEvent('decision', report.phrase), ...(report.vote && { vote: report.vote }) };
+    case 'membership': {
+      const values = { voters: marked(report.voters), learners: marked(report.learners) };
+      const code = report.learners.length === 0 ? 'voters' : 'voters-and-learners';
+      return feedEvent('membership', phrase(code, values));
+    }
+    case 'snapshot': {
+      const { how, index, bytes } = report;
+      return feedEvent('snapshot', phrase(`snapshot-${how}`, { index, bytes }));
+    }
     case 'recovered': {
       const { last, applied, remarks } = report;
-      const found = `recovered its log up to ${last}, applied ${applied}`;
-      return { kind: 'recovered', text: [found, ...remarks].join('; ') };
+      const code = remarks.length === 0 ? 'recovered' : 'recovered-with-repairs';
+      return feedEvent('recovered', phrase(code, { last, applied, detail: remarks.join('; ') }));
     }
     case 'request': {
-      const { session, sequence, outcome, code } = report;
-      return {
-        kind: 'request',
-        text: `write ${loggedRequestId(session, sequence) ?? 'without an id'} is ${outcome}: ${code}`,
-      };
+      const id = loggedRequestId(report.session, report.sequence) ?? 'without an id';
+      return feedEvent('request', phrase(`write-${report.outcome}`, { id, code: report.code }));
     }
     case 'request-error':
-      return { kind: 'request', text: 'a request has ended with an unexpected error' };
+      return feedEvent('request', phrase('request-error'));
     case 'more-requests':
-      return { kind: 'request', text: `and ${report.requests} more writes` };
+      return feedEvent('request', phrase('more-writes', { count: report.requests }));
     case 'disk-full':
     case 'failed':
     case 'unreadable-entry':
-      return { kind: 'failed', text: `stops writing: ${report.message}` };
+      return feedEvent('failed', phrase('stops-writing', { detail: report.message }));
     case 'command-refused':
-      return { kind: 'request', text: `refuses a command: ${report.message}` };
-    case 'snapshot-failed':
-      return {
-        kind: 'failed',
-        text: `gives up the snapshot of index ${report.index}: ${report.message}`,
-      };
+      return feedEvent('request', phrase('command-refused', { detail: report.message }));
+    case 'snapshot-failed': {
+      const { index, message: detail } = report;
+      return feedEvent('failed', phrase('snapshot-failed', { index, detail }));
+    }
     case 'state-differs':
-      return { kind: 'failed', text: report.message };
+      return feedEvent('failed', phrase('verbatim', { text: report.message }));
     case 'state-agrees':
-      return { kind: 'snapshot', text: 'its data no longer differs from that of other nodes' };
-    case 'entries-lost':
-      return { kind: 'failed', text: describeLoss(report) };
+      return feedEvent('snapshot', phrase('state-agrees'));
+    case 'entries-lost': {
+      const lost = { first: report.last + 1, last: report.confirmed };
+      return feedEvent('failed', phrase('entries-lost', lost));
+    }
   }
-}
-
-export function describeLoss({ last, confirmed }: Report & { type: 'entries-lost' }): string {
-  return (
-    `its disk lost the entries ${last + 1} to ${confirmed}, which were safely on it: an older ` +
-    'copy of the directory was restored, or the drive confirmed what it never wrote'
-  );
-}
-
-function describeRole({ role, term, leader }: Report & { type: 'role' }): string {
-  const what = `is ${role} in term ${term}`;
-  if (role === 'leader') return what;
-  return leader === null ? `${what}, and knows no leader` : `${what}, led by #${leader}`;
 }
 
 function marked(nodes: readonly number[]): string {

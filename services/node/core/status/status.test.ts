@@ -64,6 +64,7 @@ describe('how a node is shown', () => {
     expect(log).toHaveLength(20);
     expect(log.at(-1)?.index).toBe(lastIndex);
     expect(log.some(({ text }) => text.startsWith('put '))).toBe(true);
+    expect(log.some(({ operation, key }) => operation === 'put' && key !== undefined)).toBe(true);
     expect(log.every(({ text }) => text.length <= 60)).toBe(true);
   });
 

@@ -203,12 +203,7 @@ function cellOf({ index, term, body }: Entry): LogCell {
       return { index, term, kind: body.kind, text: `voters ${voters.join(' ')}${others}` };
     }
     case 'command':
-      return {
-        index,
-        term,
-        kind: body.kind,
-        text: commandText(body.opening ?? body.text),
-      };
+      return { index, term, kind: body.kind, ...describeCommand(body.opening ?? body.text) };
   }
 }
 
@@ -216,17 +211,19 @@ function cellOf({ index, term, body }: Entry): LogCell {
  * A short description of a command. It is taken from the text without decoding it: the dashboard often asks for many
  * entries, and decoding large values each time would be slow.
  */
-function commandText(text: string): string {
+function describeCommand(text: string): Omit<LogCell, 'index' | 'term' | 'kind'> {
   const start = withoutVerifiers(text.slice(0, TEXT_READ));
-  const [, name = '', rest = start] = /^"([^"]+)":(.*)$/s.exec(start) ?? [];
-  const [, key] = /"key(?:64)?":"((?:[^"\\]|\\.)*)/.exec(rest) ?? [];
-  if (key !== undefined) {
-    const [, value = '…'] = /"value":"((?:[^"\\]|\\.)*)/.exec(rest) ?? [];
-    if (name === 'put') return `put ${shortKey(key)} = ${shortened(value, VALUE_MAX)}`;
-    if (name === 'delete') return `delete ${shortKey(key)}${rest.includes('"end') ? '…' : ''}`;
-    if (name === 'txn') return `txn on ${shortKey(key)}`;
+  const [, operation = '', rest = start] = /^"([^"]+)":(.*)$/s.exec(start) ?? [];
+  const [, fullKey] = /"key(?:64)?":"((?:[^"\\]|\\.)*)/.exec(rest) ?? [];
+  if (fullKey !== undefined) {
+    const isRange = operation === 'delete' && rest.includes('"end');
+    const key = shortKey(fullKey) + (isRange ? '…' : '');
+    const value = shortened(/"value":"((?:[^"\\]|\\.)*)/.exec(rest)?.[1] ?? '…', VALUE_MAX);
+    if (operation === 'put') return { operation, key, value, text: `put ${key} = ${value}` };
+    if (operation === 'delete') return { operation, key, text: `delete ${key}` };
+    if (operation === 'txn') return { operation, key, text: `txn on ${key}` };
   }
-  return shortened(`${name} ${rest}`.trimStart(), TEXT_MAX);
+  return { operation, text: shortened(`${operation} ${rest}`.trimStart(), TEXT_MAX) };
 }
 
 /** Long keys differ at their ends. */

@@ -13,6 +13,7 @@ import {
 import type { Operators } from './operators.js';
 import { WATCHERS_MAX, type Observation } from './observation.js';
 import type { FaultInjector } from '../environment.js';
+import { toEnglish } from '../../../../core/events/phrase.js';
 
 export interface ObserverDependencies {
   readonly operators: Operators;
@@ -62,7 +63,7 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
         return;
       }
       operators.done(call, 'inflict fault', request.fault?.$case ?? '');
-      callback(null, { faults: [...faultInjector.active()] });
+      callback(null, { faults: faultInjector.active().map(toEnglish) });
     },
   };
 }

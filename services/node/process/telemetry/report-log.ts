@@ -1,9 +1,10 @@
 /** Writes the reports of a replica to the log. */
 import { loggedRequestId } from '../../../../core/diagnostics/request-log.js';
 import type { Report } from '../../core/ports.js';
-import { describeLoss, named, type Names } from '../../core/status/report-text.js';
+import { describeReport, named, type Names } from '../../core/status/report-text.js';
 import { requestErrors } from '../../../../runtime/rpc/request-errors.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
+import { toEnglish } from '../../../../core/events/phrase.js';
 
 const BUG = 'This is a bug, but no data is lost. See docs/runbooks/unreadable-entry.md.';
 
@@ -17,7 +18,7 @@ export function logReport(
 ): void {
   switch (report.type) {
     case 'decision': {
-      const text = tell(named(report.text, names));
+      const text = tell(named(toEnglish(report.phrase), names));
       if (text !== null) log('info', 'decision', { text });
       return;
     }
@@ -97,7 +98,7 @@ function logFailure(report: FailureReport, log: Log, tell: (text: string) => str
       return;
     case 'entries-lost':
       log('warn', 'entries lost', {
-        message: describeLoss(report),
+        message: describeReport(report).text,
         remedy:
           'The leader sends them again, and until then this node votes only for nodes that have them. Check the drive, ' +
           'and never start a node from a copy of its directory.',

@@ -1,0 +1,230 @@
+/**
+ * The code and the English template of every phrase (see phrase.ts). Logs and traces use these texts. The dashboard has
+ * the same codes in Spanish and French (dashboard/src/texts/events.ts).
+ *
+ * In a template, `{name}` is a number or a text that is never translated, and `{Name}` is another phrase. A node appears as
+ * `#` and its id. A sentence without a subject is about the node that reports it.
+ */
+export const ENGLISH = {
+  // Building blocks.
+  verbatim: '{text}',
+  list: '{First}; {Second}',
+  'of-node': '#{node} {Fact}',
+  position: 'term {term}, index {index}',
+  leader: 'leader',
+  follower: 'follower',
+  candidate: 'candidate',
+  'pre-candidate': 'pre-candidate',
+  learner: 'learner',
+
+  // Raft: how a voter answers, and why.
+  'pre-vote-granted': 'would vote for #{node}: I hear no leader, and {Reason}',
+  'pre-vote-refused': 'refuses its pre-vote to #{node}: {Reason}',
+  'pre-vote-withdrawn':
+    'lets #{node} campaign first, because both ask for pre-votes at the same time',
+  'vote-ignored': 'ignores the vote request of #{node}: {Reason}',
+  'vote-refused': 'refuses its vote to #{node}: {Reason}',
+  'vote-granted': 'votes for #{node} in term {term}: {Reason}',
+  'both-logs-empty': 'both logs are empty',
+  'candidate-log-empty': 'its log is empty',
+  'voter-log-empty': 'my log is empty',
+  'log-older': 'its last entry ({Candidate}) is older than mine ({Voter})',
+  'log-up-to-date': 'its last entry ({Candidate}) is not older than mine ({Voter})',
+  'already-voted': 'it has voted for {candidate} in term {term}',
+  'term-has-leader': '#{node} leads in term {term}',
+  'waits-for-data': 'it has no data yet, but others do: it waits for a leader',
+  'older-term': 'its term {term} is older than mine, {ownTerm}',
+  'voter-leads': 'I lead',
+  'some-leader-alive': 'I hear from a leader',
+  'leader-alive': 'I hear from the leader, #{node}',
+
+  // Raft: campaigns.
+  'pre-vote-started': 'asks for pre-votes: {Reason}',
+  'leader-disconnected': 'the connection to the leader is lost',
+  'election-timeout': 'its election timer has expired',
+  'heartbeat-late': "the leader's heartbeat is late by more than {ms} ms",
+  'election-started': 'asks for votes in term {term}: {Reason}',
+  'transfer-from-leader': 'its leader transfers the leadership to it',
+  'transfer-from': '#{node} transfers the leadership to it',
+  'pre-vote-won': '{voters} would vote for it',
+  'no-campaign': 'does not campaign: {Reason}',
+  'installing-snapshot': 'a snapshot is about to take the place of its log',
+  'log-incomplete': 'its disk lost entries up to {index}, which it had confirmed',
+  'no-data': 'it has no data yet, but others do',
+  'not-a-voter': 'it has no vote',
+  'election-won': 'leads in term {term} by the votes of {voters}',
+  'role-ended': 'stops being {Role}: {Reason}',
+  'newer-term': 'sees term {term} of #{node}: mine is {ownTerm}',
+
+  // Raft: replication, reads and snapshots.
+  'old-leader-refused': 'refuses #{node}, which led in term {term}: this is term {ownTerm}',
+  'entries-refused': 'refuses the entries of #{node} after ({Previous}): {Reason}',
+  'log-ends': 'my log ends at {index}',
+  'term-differs': 'my entry there is of term {term}',
+  'log-truncated':
+    'cuts its log from entry {index} of term {term} on: the leader has one of term {leaderTerm} there',
+  probing:
+    'searches for the last entry that #{node} shares: it refused the entries after {refusedIndex}, and {Hint}; now from entry {nextIndex} on',
+  'has-no-entry': 'has none',
+  'has-entry': 'has ({Position})',
+  'commit-delayed':
+    'does not commit entry {index}, which a quorum has: it is of term {term}, and only entries of term {ownTerm} count',
+  'first-commit': 'commits entry {index}, of its own term, and all before it',
+  'reads-delayed': 'delays reads until it has committed an entry of its term',
+  'reads-cancelled': 'cancels its reads: {leader} has not answered for an election timeout',
+  'invalid-message': 'ignores a {type} of #{node}: {flaw}',
+  'invalid-acknowledgement':
+    'ignores #{node}, which acknowledges entry {index}: its own log ends at {lastIndex}',
+  'sending-snapshot':
+    'sends its snapshot {index} to #{node}, which needs entry {nextIndex}, before its first entry in memory',
+  'receiving-snapshot':
+    'receives the snapshot {index} ({bytes} bytes): its log ends at {lastIndex}',
+  'snapshot-received': 'has installed the snapshot {index}',
+
+  // Raft: the end of a leadership.
+  'transfer-started': 'transfers the leadership to #{node}',
+  'transfer-failed': 'does not transfer the leadership: {detail}',
+  'steps-down': 'steps down: {Reason}',
+  'disk-slow': 'its disk does not keep up',
+  'disk-slow-no-transferee': 'its disk does not keep up, and no other voter answers',
+  'quorum-lost': 'it has not heard from a quorum for an election timeout',
+  'not-a-member': 'it is not a member any more',
+
+  // Reports of a node.
+  role: 'is {Role} in term {term}',
+  'role-without-leader': 'is {Role} in term {term}, and knows no leader',
+  'role-with-leader': 'is {Role} in term {term}, led by #{leader}',
+  voters: 'knows the voters {voters}',
+  'voters-and-learners': 'knows the voters {voters}, learners {learners}',
+  'membership-refused': 'membership: {detail}',
+  'snapshot-saved': 'snapshot of index {index} saved, {bytes} bytes',
+  'snapshot-installed': 'snapshot of index {index} installed, {bytes} bytes',
+  'snapshot-damaged': 'the snapshot of index {index} did not verify: {detail}',
+  'snapshot-failed': 'gives up the snapshot of index {index}: {detail}',
+  recovered: 'recovered its log up to {last}, applied {applied}',
+  'recovered-with-repairs': 'recovered its log up to {last}, applied {applied}; {detail}',
+  'write-unknown': 'write {id} is unknown: {code}',
+  'write-refused': 'write {id} is refused: {code}',
+  'more-writes': 'and {count} more writes',
+  'request-error': 'a request has ended with an unexpected error',
+  'command-refused': 'refuses a command: {detail}',
+  'stops-writing': 'stops writing: {detail}',
+  'state-agrees': 'its data no longer differs from that of other nodes',
+  'entries-lost':
+    'its disk lost the entries {first} to {last}, which were safely on it: an older copy of the directory was restored, or the drive confirmed what it never wrote',
+
+  // Processes.
+  'process-up': 'runs',
+  'process-down': 'is down',
+  'process-paused': 'is paused',
+  exited: 'has exited',
+  'start-refused': 'refuses to start: {detail}',
+  'connection-refused': 'refuses the connection of #{node}: {detail}',
+  unreachable: 'does not answer the proxy',
+  'needs-restart': '#{node} must be restarted: {detail}',
+
+  // Injected faults.
+  'disk-stalls': 'has a disk that does not respond',
+  'disk-full': 'has a full disk',
+  'disk-fails': 'has a disk that fails',
+  'disk-works': 'has a working disk again',
+  'cut-from-clients': 'sends nothing to proxies and clients',
+  'cut-from-node': 'sends nothing to #{node}',
+  'isolated-from-all': '#{node} is isolated from all others',
+  'isolated-from': '#{node} is isolated from {peers}',
+  'cannot-send-to-all': '#{node} cannot send to any node',
+  'cannot-send-to': '#{node} cannot send to {peers}',
+  'cannot-receive-from-all': '#{node} cannot receive from any node',
+  'cannot-receive-from': '#{node} cannot receive from {peers}',
+  'message-loss': "{percent} % of Raft's messages are lost",
+
+  // What an action of the user has done.
+  killed: 'is killed',
+  'power-lost': 'loses power',
+  started: 'is started',
+  resumed: 'is resumed',
+  'stop-requested': 'is asked to stop',
+  wiped: 'has a new, empty disk',
+  healed: 'all faults are removed',
+  'timeout-requested': 'gets the request to let its election timer expire',
+  'transfer-requested': 'gets the request to transfer the leadership to #{node}',
+  'link-cut': 'the link from #{from} to #{to} is cut',
+  'link-restored': 'the link from #{from} to #{to} is restored',
+  isolated: 'is isolated from all other nodes',
+  'message-dropped': 'a message from #{from} to #{to} is lost',
+  'network-changed': 'messages take {ms} ms ± {jitter} %, and {Loss}',
+  joins: 'joins the cluster, first as a learner',
+  leaves: 'leaves the cluster',
+  'switched-off': 'is switched off, because it is no longer a member',
+  'timers-aligned': 'all election timers expire in {ms} ms',
+  'timers-aligned-with-leader':
+    'all election timers expire in {ms} ms, unless the leader restarts them',
+  'dashboard-action': 'dashboard: {command}',
+  'dashboard-action-failed': 'dashboard: {command} failed: {detail}',
+
+  // Why the playground refuses an action.
+  'no-such-node': 'there is no node {node}',
+  'not-running': 'the node is not running',
+  'already-in-state': 'the node is already {state}',
+  'disk-unchanged': 'its disk already has the state "{state}"',
+  'not-paused': 'the node is not paused',
+  'still-paused': 'the node is paused; resume or kill it first',
+  'still-starting': 'the node is still starting; wait, or kill it',
+  'still-running': 'the node is running; stop or kill it first',
+  'no-faults': 'there are no faults',
+  'no-election-timer': 'the leader has no election timer',
+  'too-few-timers': 'fewer than two election timers are running',
+  'no-leader': 'there is no leader',
+  'link-to-itself': 'a link needs two different nodes',
+  'link-already-cut': 'the link is already cut',
+  'link-not-cut': 'the link is not cut',
+  'message-arrived': 'the message has already arrived',
+  'message-reliable': 'only Raft messages can be dropped; other messages use reliable streams',
+  'network-unchanged': 'the network is like this already',
+  'too-many-nodes': 'the maximum is {count} nodes',
+  'no-spare-node': 'this playground cannot have more new nodes; start a new one',
+  'last-voter': 'it is the only voting node',
+  'membership-changing': 'a membership change is in progress; wait until it is complete',
+
+  // Warnings about the settings of the playground.
+  'timeout-too-short':
+    'the election timeout must be at least {ms} ms, which is {count} heartbeats: otherwise followers replace a healthy leader',
+  'elections-impossible':
+    'an answer takes {ms} ms, longer than any election timeout: no node can win an election',
+  'elections-unreliable': 'answers may take longer than the election timeout: elections often fail',
+  'elections-slow': 'most messages need several attempts: elections take long',
+
+  // Calls in the playground, and their results.
+  set: 'set {key} = {value}',
+  'set-if-absent': 'set {key} = {value} if the key does not exist',
+  'set-if-equal': 'set {key} = {value} if the value is {expected}',
+  get: 'get {key}',
+  'stale-get': 'stale get {key}',
+  delete: 'delete {key}',
+  'call-to-proxy': 'call {call}: {Request}, sent to the proxy',
+  'call-to-node': 'call {call}: {Request}, sent to #{node}',
+  'call-answered': 'call {call}, {Request}: {Result}, answered by #{node} at revision {revision}',
+  'call-failed': 'call {call}, {Request}: {Failure}: {detail}',
+  done: 'done',
+  'no-such-key': 'no such key',
+  'condition-false': 'the condition was false',
+  'not-done-no-leader': 'not-done (no-leader)',
+  'not-done-timeout': 'not-done (timeout)',
+  'not-done': 'not-done ({code})',
+  refused: 'refused ({code})',
+  unknown: 'unknown outcome ({code})',
+
+  // Violated safety properties. The part of a code after `property:` is the name that the checkers use.
+  violated: 'violated property: {Violation}',
+  violation: '{Property}: {detail}',
+  'property:InvariantBroken': 'InvariantBroken',
+  'property:durable is on disk': 'durable is on disk',
+  'property:durable stays durable': 'durable stays durable',
+  'property:elected by a majority': 'elected by a majority',
+  'property:election safety': 'election safety',
+  'property:equal state': 'equal state',
+  'property:leader completeness': 'leader completeness',
+  'property:log matching': 'log matching',
+  'property:monotonic': 'monotonic',
+  'property:state machine safety': 'state machine safety',
+} as const;

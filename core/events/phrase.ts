@@ -1,0 +1,92 @@
+/**
+ * A phrase describes an event, or a part of one such as its reason, as a code with parameters. Raft, the nodes and the
+ * playground report phrases instead of sentences, so that logs can print them in English and the dashboard in the
+ * user's language. english.ts lists the codes.
+ */
+import { ENGLISH } from './english.js';
+
+export type Code = keyof typeof ENGLISH;
+
+/** It has the shape of the message `Phrase` in status.proto, so it is sent without conversion. */
+export interface Phrase {
+  /** A `Code`, unless the phrase comes from a process of a newer release. */
+  readonly code: string;
+  readonly parameters: Parameter[];
+}
+
+/** A parameter is either a nested `phrase` or a plain `value`. */
+interface Parameter {
+  readonly name: string;
+  readonly value: string;
+  readonly phrase?: Phrase | undefined;
+}
+
+/** The names between braces in a template. */
+export type Placeholder<Template> = Template extends `${string}{${infer Name}}${infer Rest}`
+  ? Name | Placeholder<Rest>
+  : never;
+
+export type ParameterName<C extends Code> = Placeholder<(typeof ENGLISH)[C]>;
+
+type Values<Names extends string> = {
+  readonly [Name in Names]: Name extends Capitalize<Name> ? Phrase : string | number;
+};
+
+/** What follows a code in a call: the values for its template, or nothing if the template needs none. */
+export type Arguments<C extends Code> = [ParameterName<C>] extends [never]
+  ? []
+  : [values: Values<ParameterName<C>>];
+
+/** Creates a phrase. The compiler checks the values against the English template of the code. */
+export function phrase<C extends Code>(code: C, ...values: Arguments<C>): Phrase;
+export function phrase(
+  code: Code,
+  values: Readonly<Record<string, Phrase | string | number>> = {},
+): Phrase {
+  const parameters = Object.entries(values).map(([name, value]) =>
+    typeof value === 'object' ? { name, value: '', phrase: value } : { name, value: String(value) },
+  );
+  return { code, parameters };
+}
+
+const isCode = (code: string): code is Code => Object.hasOwn(ENGLISH, code);
+
+/** Writes a phrase with the templates of one language. An unknown code is written as it is. */
+export function formatPhrase(
+  { code, parameters }: Phrase,
+  templateFor: (code: Code) => string,
+): string {
+  if (!isCode(code)) return code;
+  return templateFor(code).replace(/\{(\w+)\}/g, (placeholder, name: string) => {
+    const parameter = parameters.find((each) => each.name === name);
+    if (parameter === undefined) return placeholder;
+    return parameter.phrase ? formatPhrase(parameter.phrase, templateFor) : parameter.value;
+  });
+}
+
+export const toEnglish = (event: Phrase): string => formatPhrase(event, (code) => ENGLISH[code]);
+
+/** Describes a node's role, such as `follower`. `leader` is null if the node knows no leader. */
+export function describeRole(role: string, term: number, leader: number | null): Phrase {
+  // The name of each role is also its code.
+  const values = { Role: { code: role, parameters: [] }, term };
+  if (role === 'leader') return phrase('role', values);
+  return leader === null
+    ? phrase('role-without-leader', values)
+    : phrase('role-with-leader', { ...values, leader });
+}
+
+/** Describes a violated safety property. A property without a code is described only in English. */
+export function describeViolation(property: string, detail: string): Phrase {
+  const code = `property:${property}`;
+  if (!isCode(code)) return phrase('verbatim', { text: `${property}: ${detail}` });
+  return phrase('violation', { Property: { code, parameters: [] }, detail });
+}
+
+/** Returns the fields of a `FeedLine` (status.proto) that say what has happened. */
+export function feedEvent(
+  kind: string,
+  event: Phrase,
+): { kind: string; phrase: Phrase; text: string } {
+  return { kind, phrase: event, text: toEnglish(event) };
+}

@@ -34,7 +34,7 @@ export interface Flight<WireMessage> {
 }
 
 export interface Lane<WireMessage> {
-  /** In order; `at` never decreases. */
+  /** The messages in flight, in order. Their `at` never decreases. */
   readonly queue: Sent<WireMessage>[];
   lastAt: number;
   /** The eventQueue contains a `lane` event for it. */
@@ -54,9 +54,9 @@ export interface Stream<WireMessage> {
   /** Why the other side rejected the dialler; null: it did not, or was not reached. */
   refusal: string | null;
   phase: 'dialling' | 'accepted' | 'open' | 'broken';
-  /** For each side: whether it knows that the stream has ended. */
+  /** Whether each side knows that the stream has ended. */
   readonly over: [boolean, boolean];
-  /** For each receiving side. */
+  /** Each side receives from a lane of its own. */
   readonly lanes: readonly [Lane<WireMessage>, Lane<WireMessage>];
   dialsLeft: number;
 }

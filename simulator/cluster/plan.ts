@@ -23,7 +23,7 @@ export interface Plan {
   readonly callersPerClient: number;
   /** How long faults are injected, ms. */
   readonly faultsMs: number;
-  /** In order of time. */
+  /** The faults, ordered by time. */
   readonly strikes: readonly PlannedFault[];
   /** The numbers of the calls that are made; null: all of them. */
   readonly calls: readonly number[] | null;

@@ -28,7 +28,7 @@ export type PeerPayload = PeerMessage | Uint8Array;
 
 export type ReplicaMaker = (config: ReplicaConfig, from: RecoveredReplica, ports: Ports) => Replica;
 
-/** `life`: 1 for the first start. */
+/** `life` counts the starts of the node, from 1. */
 export type ProgramMaker = (node: NodeId, life: number) => Program;
 
 /** A message on a stream. */
@@ -60,7 +60,7 @@ export type Timer =
   | { readonly kind: 'call'; readonly caller: number }
   /** A client has finished with a message of this watch. */
   | { readonly kind: 'read'; readonly callId: number }
-  /** From `Process.after`. */
+  /** A timer of `Process.after` has fired. */
   | { readonly kind: 'callback'; readonly run: () => void };
 
 /** An event for a process. */
@@ -106,7 +106,7 @@ export interface Environment {
   /** Loses a message on the way to the node that accepted this stream. */
   lose(stream: number, message: PeerPayload): void;
   readonly network: Network<WireMessage>;
-  /** Null: messages travel as objects. */
+  /** This is null if messages travel as objects. */
   readonly wire: Wire | null;
   /** Milliseconds since the start of the world. */
   readonly now: number;

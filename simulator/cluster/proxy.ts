@@ -25,7 +25,7 @@ export class SimulatedProxy extends Process {
   router: Router | null = null;
   /** The time of the world at which it was last cut off; Infinity: it still is. */
   cutOffUntil = -Infinity;
-  /** Null: the process is down, or no client speaks etcd's API. */
+  /** This is null if the process is down, or no client speaks etcd's API. */
   private api: ApiServer | null = null;
   private readonly sessions: NodeSession[] = [];
   /** The connection of a client has the number of its stream. */
@@ -44,7 +44,7 @@ export class SimulatedProxy extends Process {
     for (const node of nodes) this.meet(node);
   }
 
-  /** As the router has reported last. */
+  /** Whether the last report of the router said that the proxy is cut off. */
   get isCutOff(): boolean {
     return this.cutOffUntil === Infinity;
   }

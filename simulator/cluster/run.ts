@@ -4,7 +4,7 @@
  */
 import type { RangeResult } from '../../core/kv/index.js';
 import { rangeOf, statusOf } from './clients/actions.js';
-import { judge } from './oracle/index.js';
+import { verify } from './oracle/index.js';
 import type { Wire } from './codecs.js';
 import type { Status } from './oracle/index.js';
 import { PropertyBroken } from './invariants/index.js';
@@ -32,7 +32,7 @@ export interface RunResult {
   /** A hash of all steps. The same seed gives the same hash. */
   readonly hash: string;
   readonly counters: RunCounters;
-  /** Null: all properties held. */
+  /** This is null if all properties held. */
   readonly failure: RunFailure | null;
 }
 
@@ -83,10 +83,10 @@ export function runPlan(plan: Plan, options: RunOptions = {}): RunResult {
   let failure: Pick<RunFailure, 'property' | 'reason'> | null = null;
   try {
     live(world);
-    const judgement = judge(world.history, world.reference, finalStatuses(world));
-    ({ checked, undecided } = judgement);
-    if (judgement.objection !== null)
-      failure = { property: 'history', reason: judgement.objection };
+    const verification = verify(world.history, world.reference, finalStatuses(world));
+    ({ checked, undecided } = verification);
+    if (verification.objection !== null)
+      failure = { property: 'history', reason: verification.objection };
   } catch (error) {
     failure = failureOf(error);
   }

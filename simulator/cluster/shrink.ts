@@ -20,7 +20,7 @@ export interface ShrinkOptions extends Omit<RunOptions, 'sink'> {
 
 const RUNS_MAX = 600;
 
-/** Null: the plan does not fail. */
+/** Returns null if the plan does not fail. */
 export function shrink(plan: Plan, options: ShrinkOptions = {}): Shrunk | null {
   const { failure } = runPlan(plan, options);
   return failure === null ? null : new Shrinking(plan, failure, options).run();

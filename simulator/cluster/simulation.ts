@@ -45,7 +45,7 @@ export interface SimulationOptions {
   readonly programOf?: ProgramMaker;
 }
 
-/** `Own`: the additional events of the subclass. */
+/** `Own` is the type of the additional events of the subclass. */
 export abstract class Simulation<Own extends { readonly type: string }> implements Environment {
   readonly rules: WorldRules;
   readonly makeReplica: ReplicaMaker;
@@ -173,7 +173,7 @@ export abstract class Simulation<Own extends { readonly type: string }> implemen
     }
   }
 
-  /** Undefined: the process exists, but is paused and does not answer. */
+  /** Returns undefined if the process exists, but is paused and does not answer. */
   private accept(number: number, stream: Stream<WireMessage>): WireMessage | null | undefined {
     const process = this.process(number);
     if (process.state === 'frozen') return undefined;

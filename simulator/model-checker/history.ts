@@ -17,7 +17,7 @@ export interface Committed {
 }
 
 export interface History {
-  /** By term; 0: no leader yet. */
+  /** The leader of each term, or 0 if the term has none yet. */
   readonly leaders: readonly number[];
   /** The committed entries from index 1 on. */
   readonly committed: readonly Committed[];

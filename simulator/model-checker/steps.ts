@@ -43,7 +43,7 @@ export interface MessageInFlight {
 export type ModelEvent =
   | { readonly kind: 'message'; readonly letter: MessageInFlight; readonly moment: Moment }
   | { readonly kind: 'timeout' | 'heartbeat' | 'proposal' | 'vote written' }
-  /** `committed`: the index that is committed in the world. */
+  /** `committed` is the index that is committed in the world. */
   | { readonly kind: 'read'; readonly committed: number }
   /** The leader is still heard, but has not answered the ReadIndex requests. */
   | { readonly kind: 'unanswered' }
@@ -156,7 +156,7 @@ export class Steps {
     return steps;
   }
 
-  /** Null: the step exceeds the bound, or the node stops. */
+  /** Returns null if the step exceeds the bound, or the node stops. */
   private step(number: number, event: ModelEvent): Step | null {
     const before = this.nodes.get(number);
     this.taken += 1;

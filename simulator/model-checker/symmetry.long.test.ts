@@ -26,7 +26,7 @@ function outcome({ node, effects }: StepResult, order: Permutation): string[] {
   return [nameOf(node, order), ...sent.sort()];
 }
 
-/** Null: the core stops. */
+/** Returns null if the core stops. */
 function tried(run: () => StepResult): StepResult | null {
   try {
     return run();

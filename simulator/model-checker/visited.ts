@@ -13,7 +13,7 @@ export class Visited {
   private readonly from: Uint32Array;
   private readonly mask: number;
 
-  /** `worlds`: the minimum capacity. */
+  /** The table has room for at least this many `worlds`. */
   constructor(worlds: number) {
     this.capacity = 2 ** Math.ceil(Math.log2(Math.max(16, worlds) / FULL));
     this.mask = this.capacity - 1;

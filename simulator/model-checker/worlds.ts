@@ -16,7 +16,7 @@ import { World } from './world.js';
 
 /** A move from one world to the next: a step of a node, or the loss of a message. */
 export interface Move {
-  /** Null: the message is dropped. */
+  /** This is null if the message is dropped. */
   readonly step: Step | null;
   /** 0 to 2; -1: none. */
   readonly node: number;

@@ -35,7 +35,7 @@ export type NetworkEvent =
   'call' | 'lost call' | 'lost answer' | 'late arrival' | 'busy refusal' | 'applied refusal';
 
 export class Network {
-  /** For each call. */
+  /** The probability that a call is lost. */
   lossChance = 0;
   refusalChance = 0;
   readonly #dependencies: NetworkDependencies;

@@ -14,7 +14,7 @@ interface Account {
 
 export class Oracle {
   readonly #wire: EtcdWire;
-  /** By the name of the write. */
+  /** What happened to each write, by its name. */
   readonly #accounts = new Map<string, Account>();
 
   constructor(wire: EtcdWire) {
@@ -52,7 +52,7 @@ export class Oracle {
   }
 
   /** `isCalm`: only connections broke. Returns the first violation, or null. */
-  judge(isCalm: boolean): string | null {
+  verify(isCalm: boolean): string | null {
     for (const account of this.#accounts.values()) {
       const violation = this.#violationIn(account, isCalm && !account.wanted.mayFail);
       if (violation !== null) return `${account.wanted.name} ${violation}`;

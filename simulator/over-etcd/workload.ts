@@ -21,7 +21,7 @@ export interface Wanted {
   readonly mayFail: boolean;
 }
 
-/** `compacts`: whether the clients may compact the history. */
+/** `compacts` says whether the clients may compact the history. */
 export function drawWrite(
   name: string,
   random: Random,

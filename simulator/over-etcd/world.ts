@@ -58,7 +58,7 @@ interface Pending {
   readonly sequence: number;
   /** As it was when the client sent the write. The router does not change it. */
   readonly lowestAwaited: number;
-  /** Only the reply to the last one counts. */
+  /** How often the request was sent. Only the reply to the last attempt counts. */
   sendings: number;
   isAnswered: boolean;
 }
@@ -136,7 +136,7 @@ class World {
     for (let steps = 0; this.#step() || network.deliverLate(); steps++) {
       if (steps > CALM_STEPS_MAX) return 'the writes do not end, although the faults have';
     }
-    const violation = this.#oracle.judge(!(forges || compacts || losesLease || refuses));
+    const violation = this.#oracle.verify(!(forges || compacts || losesLease || refuses));
     if (violation !== null || this.#owedReplies === 0) return violation;
     return `the session owes ${this.#owedReplies} replies`;
   }

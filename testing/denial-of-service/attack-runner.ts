@@ -16,7 +16,7 @@ import {
 } from './processes.js';
 import { violationsOf, type Trial } from './verdict.js';
 
-export interface Judged {
+export interface Verified {
   readonly name: string;
   readonly trial: Trial;
   readonly violations: readonly string[];
@@ -65,7 +65,7 @@ export class AttackRunner {
     return new AttackRunner(cluster, attacker, healthy, await leaderOf(cluster));
   }
 
-  async play({ name, p99MsFloor }: Attack): Promise<Judged> {
+  async play({ name, p99MsFloor }: Attack): Promise<Verified> {
     const leaderBefore = await leaderOf(this.#cluster);
     const calmMs = performance.now();
     await pause(BEFORE_MS);

@@ -1,10 +1,10 @@
 /** Formats a trial as one line. On request, adds the messages that the attacker got. */
-import type { Judged } from './attack-runner.js';
+import type { Verified } from './attack-runner.js';
 import { growths } from './verdict.js';
 
 const NAME_WIDTH = 20;
 
-export function lineOf({ name, trial, violations }: Judged): string {
+export function lineOf({ name, trial, violations }: Verified): string {
   const { before, during, peaks } = trial;
   const [most] = growths(trial);
   const files = Math.max(...[...peaks.values()].map((peak) => peak.files));
@@ -18,6 +18,6 @@ export function lineOf({ name, trial, violations }: Judged): string {
   );
 }
 
-export function detailsOf({ trial }: Judged): readonly string[] {
+export function detailsOf({ trial }: Verified): readonly string[] {
   return trial.findings.map(({ what, told }) => `    ${what}${told === '' ? '' : `: ${told}`}`);
 }

@@ -12,7 +12,7 @@ import { Cluster } from '../../tools/cluster/index.js';
 import { AttackerProcess } from './attacker-process.js';
 import { ATTACKS } from './attacks/index.js';
 import type { Attack } from './attacks/attack.js';
-import { AttackRunner, type Judged } from './attack-runner.js';
+import { AttackRunner, type Verified } from './attack-runner.js';
 import { detailsOf, lineOf } from './line.js';
 import type { Holding } from './processes.js';
 
@@ -104,12 +104,12 @@ async function attackAll(
 ): Promise<number> {
   const runner = await AttackRunner.begin(cluster, attacker);
   const before = runner.holdings();
-  const all: Judged[] = [];
+  const all: Verified[] = [];
   for (const attack of attacks) {
-    const judged = await runner.play(attack);
-    all.push(judged);
-    console.log(lineOf(judged));
-    if (details) for (const line of detailsOf(judged)) console.log(line);
+    const verified = await runner.play(attack);
+    all.push(verified);
+    console.log(lineOf(verified));
+    if (details) for (const line of detailsOf(verified)) console.log(line);
   }
   await pause(REST_MS);
   const left = leftOf(before, runner.holdings());
@@ -135,9 +135,9 @@ function leftOf(
   }));
 }
 
-function summaryOf(all: readonly Judged[], violated: number, left: readonly Left[]): string {
-  const sum = (pick: (judged: Judged) => number): number =>
-    all.reduce((total, judged) => total + pick(judged), 0);
+function summaryOf(all: readonly Verified[], violated: number, left: readonly Left[]): string {
+  const sum = (pick: (verified: Verified) => number): number =>
+    all.reduce((total, verified) => total + pick(verified), 0);
   const worst = Math.max(...all.map(({ trial }) => trial.during.p99Ms));
   const held = left.map(({ name, mib }) => `${name} ${mib.toFixed(0)}`).join(', ');
   return (

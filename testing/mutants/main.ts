@@ -9,7 +9,7 @@ import { keepAnew } from './cli/keeping.js';
 import { machineText } from './cli/machine.js';
 import { readOptions, USAGE, type Options } from './cli/options.js';
 import { faultOf, isCaught, medianOf, tableText, type Row } from './cli/table.js';
-import { judge, judgementText } from './cli/verdict.js';
+import { verify, verificationText } from './cli/verdict.js';
 import { readKept, traceText } from './kept.js';
 import { attemptsOwed, noteMedians, readMedians } from './medians.js';
 
@@ -64,14 +64,14 @@ function conclude(rows: readonly Row[], took: string, { note, workers }: Options
 }
 
 function concludeInCi(rows: readonly Row[], took: string): number {
-  const judgement = judge(rows, readMedians());
+  const verification = verify(rows, readMedians());
   const kept = rows.filter((row) => faultOf(row) === null).length;
   const fresh = rows.filter(({ runs }) => runs.every(({ finding }) => finding !== null)).length;
   console.log(
     `mutants: ${rows.length} bugs, ${kept} found by their kept counter-examples, ${fresh} by fresh attempts, ` +
-      `${judgementText(judgement)}; ${took}`,
+      `${verificationText(verification)}; ${took}`,
   );
-  return judgement.missed.length === 0 ? 0 : 1;
+  return verification.missed.length === 0 ? 0 : 1;
 }
 
 function tell({ bug, finding, attempts, ms }: HuntRun): void {

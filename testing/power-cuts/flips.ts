@@ -52,14 +52,14 @@ export function tryAlterations(
       for (const one of alterations(bytes, contents, thoroughness)) {
         // Without its announcement, a truncation has not begun. That is another valid directory.
         if (path === CUT && one.bytes === null) continue;
-        judge(tally, found, files, path, one, name);
+        verify(tally, found, files, path, one, name);
       }
     }
   }
   return tally;
 }
 
-function judge(
+function verify(
   tally: FlipTally,
   whole: RecoveredWithLines,
   files: Files,

@@ -87,7 +87,7 @@ export class LeaseHolder extends ClientProcess {
     }
   }
 
-  /** Null: the holder forgets its lease, or has nothing to do. */
+  /** Returns null if the holder forgets its lease, or has nothing to do. */
   private next(): AboutLease | null {
     const { held, random } = this;
     if (held === null) {

@@ -29,7 +29,7 @@ export class Workload {
   private values = 0;
   private onces = 0;
   private asked = 0;
-  /** `last`: only one more action is drawn, a write of a crowd. */
+  /** In the phase `last`, only one more action is drawn, a write of a crowd. */
   private phase: 'random' | 'last' | 'over' = 'random';
   /** The numbers of all drawn calls. Calls that could not be made at that time also count. */
   readonly drawn: number[] = [];
@@ -77,7 +77,7 @@ export class Workload {
     return this.write(crowd);
   }
 
-  /** Null: the key already has the maximum number of callers that the check can handle. */
+  /** Returns null if the key already has the maximum number of callers that the check can handle. */
   private draw(revision: number, onlyReads: boolean): Action | null {
     const { random } = this;
     if (!onlyReads && random.chance(0.08)) {

@@ -200,7 +200,7 @@ export class ReplacementWorld extends Simulation<never> {
     }
   }
 
-  /** Null: they are compacted. */
+  /** Returns null if they are compacted. */
   private valuesAfter(revision: number): string | null {
     const read = this.newestStore().changesFrom(startOf(revision + 1), Infinity);
     if ('kind' in read) return null;
@@ -208,7 +208,7 @@ export class ReplacementWorld extends Simulation<never> {
   }
 }
 
-/** As `relevo restore` makes them. */
+/** Returns the lines that `relevo restore` makes from a backup. */
 function restoredLines(backup: readonly string[]): string[] {
   const check = new BackupCheck();
   for (const line of backup) check.add(line);

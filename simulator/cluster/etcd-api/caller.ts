@@ -10,7 +10,7 @@ const PAUSE_MS = 40;
 const SERIALIZABLE = encoded('Range', { serializable: true });
 
 export class ApiCaller extends ApiClient {
-  /** `newestRevision`: the highest one that any node has applied. */
+  /** `newestRevision` is the highest revision that any node has applied. */
   constructor(
     setup: ClientSetup,
     private readonly workload: Workload,

@@ -9,7 +9,7 @@ import type { ReferenceStore } from '../oracle/index.js';
 export const keyOf = (name: string, lease: Int64): string => `${name}/${lease.toString(16)}`;
 
 export class Candidates {
-  /** By key: how many calls of Lock or Campaign were made for it. */
+  /** How many calls of Lock or Campaign were made for each key. */
   private readonly calls = new Map<string, number>();
 
   constructor(

@@ -61,10 +61,10 @@ export abstract class ApiClient extends Process {
   calling = true;
   /** The run goes on until this is false. */
   busy = true;
-  /** Of its last request; empty: none. */
+  /** The login token of its last request, or an empty string. */
   protected token = '';
   protected readonly proxies: ClientSetup['proxies'];
-  /** By the id of their stream. */
+  /** The open calls, by the id of their stream. */
   private readonly calls = new Map<number, CallState>();
   /** The production code with which a proxy logs in at etcd. */
   private readonly user: OwnUser;

@@ -25,7 +25,7 @@ const SMALL: PlanOverrides['fixed'] = {
 };
 
 export const COURSES = {
-  /** With revisions that the nodes send in several messages. */
+  /** These watches get revisions that the nodes send in several messages. */
   watches: {
     nodes: 3,
     kinds: ['crash-node'],

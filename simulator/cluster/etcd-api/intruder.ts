@@ -20,7 +20,7 @@ const FORBIDDEN: readonly Attempt[] = [
   ['Observe', encoded('Observe', { name: 'election' })],
   ['UserGrantRole', encoded('UserGrantRole', { user: 'eve', role: 'root' })],
 ];
-/** Only for eve, and only as long as her login lasts. */
+/** This request is allowed only for eve, and only as long as her login lasts. */
 const ALLOWED: Attempt = ['Range', encoded('Range', RIGHTS.eve)];
 const GUESSES = ['guess', 'secret', '12345'].map((password) =>
   encoded('Authenticate', { name: 'root', password }),

@@ -156,7 +156,7 @@ export class OwnSession {
   }
 }
 
-/** As a client of etcd gets it. */
+/** Converts the end of a call to the result that a client of etcd gets. */
 function resultOf(settlement: Settlement): Result {
   if (settlement.outcome !== 'ok') {
     const { outcome, code, message } = settlement;

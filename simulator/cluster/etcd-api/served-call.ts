@@ -29,7 +29,7 @@ const UNREAD_MAX = 3;
 
 export class ServedCall implements CallPorts {
   private readonly machine: CallMachine;
-  /** From the client, while the machine takes no requests. */
+  /** Events from the client wait here while the machine takes no requests. */
   private readonly waiting: CallEvent[] = [];
   /** By the machine's id: the id in the session. Steady requests are not here. */
   private readonly requests = new Map<number, number>();

@@ -34,7 +34,7 @@ export class ApiServer {
   readonly requests: OwnSession;
   readonly watches: OwnSession;
   readonly loginPauses = new LoginPauses();
-  /** By the id of their stream. */
+  /** The open calls, by the id of their stream. */
   private readonly calls = new Map<number, ServedCall>();
   private readonly tasks: (() => void)[] = [];
   private readonly logins: LoginTurns;

@@ -17,7 +17,7 @@ export type Wanted = Omit<WatchCreateRequest, 'watchId' | 'startRevision'>;
 export class WatchedEvents {
   /** The watch has all events before this revision; 0: it begins with the next change, and was not created yet. */
   next: number;
-  /** In its last create request. */
+  /** The start revision in its last create request. */
   startRevision = 0;
   /** The time of that request, ms. */
   askedAt = 0;

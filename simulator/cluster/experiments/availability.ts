@@ -5,7 +5,7 @@
 import type { Store } from '../../../core/kv/index.js';
 import type { SimulatedNode } from '../node/node.js';
 import type { HistoryCall } from '../oracle/history.js';
-import { judge } from '../oracle/index.js';
+import { verify } from '../oracle/index.js';
 import { drawPlan, type Parameters, type Plan } from '../plan.js';
 import { finalStatuses } from '../run.js';
 import type { SimulationOptions } from '../simulation.js';
@@ -74,7 +74,7 @@ export interface FaultImpact {
   readonly slowReads: number;
   /** The longest period without an acknowledged write, ms. */
   readonly gapMs: number;
-  /** Null: the history is linearizable, and every write was applied at most once. Otherwise the violation. */
+  /** This is null if the history is linearizable, and every write was applied at most once. Otherwise the violation. */
   readonly objection: string | null;
 }
 
@@ -113,7 +113,7 @@ export function measureFaultImpact(
     slowestWriteMs: slowest(writes),
     slowReads: reads.filter((call) => tookMs(call) > 300).length,
     gapMs: longestGap(writes, struckAt, struckAt + FAULT_MS),
-    objection: judge(world.history, world.reference, finalStatuses(world, newestStore(world)))
+    objection: verify(world.history, world.reference, finalStatuses(world, newestStore(world)))
       .objection,
   };
 }

@@ -5,7 +5,7 @@ import type { FaultContext } from './fault-context.js';
 
 type Ailment = 'slow-disk' | 'stall-disk' | 'full-disk' | 'failing-disk';
 
-/** Null: any operation. */
+/** The disk operations that a fault may fail. Null stands for any operation. */
 const FAILING_OPERATIONS = [
   null,
   'append-sync',

@@ -31,13 +31,13 @@ export type FaultEvent =
 
 /** The processes that faults can affect, and what is known about them. */
 export interface Targets {
-  /** Only the nodes in service. */
+  /** The nodes that are in service. */
   readonly nodes: readonly SimulatedNode[];
   readonly proxies: readonly SimulatedProxy[];
   readonly clients: readonly SimulatedClient[];
   /** Their links fail like all others, but they do not crash. */
   readonly etcdClients: readonly Process[];
-  /** Null: this world has no flooder. */
+  /** This is null if this world has no flooder. */
   readonly flooder: Flooder | null;
   readonly losses: Losses;
   /** Ignores everything that the node had on its disk. */
@@ -59,7 +59,7 @@ export class FaultContext {
     return [...nodes, ...proxies, ...clients, ...etcdClients];
   }
 
-  /** Null: the process is no longer in service. */
+  /** Returns null if the process is no longer in service. */
   process(number: number): Process | null {
     return this.everybody().find((process) => process.number === number) ?? null;
   }

@@ -17,7 +17,7 @@ type Job =
       readonly lost: SimulatedNode;
       readonly node: SimulatedNode | null;
     }
-  /** `isRemoved`: the node has left the membership, and must join again. */
+  /** If `isRemoved` is set, the node has left the membership, and must join again. */
   | { readonly kind: 'renew'; readonly node: SimulatedNode; isRemoved: boolean };
 
 export interface OperatorView {

@@ -10,7 +10,7 @@ export function processStrikes(context: FaultContext) {
     process.freeze();
     context.add(random.exponential(1_500), { type: 'resume', process: process.number });
   };
-  /** In some worlds, longer than the session timeout. */
+  /** Pauses a client. In some worlds, the pause is longer than the session timeout. */
   const sleep = (client: Process, random: Random): void => {
     client.sleep();
     context.add(random.exponential(3_000), { type: 'resume', process: client.number });

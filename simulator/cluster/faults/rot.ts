@@ -15,7 +15,7 @@ const SECTOR_BYTES = 512;
 const LINE_FEED = 10;
 const NOTE = new TextEncoder().encode('{"note":');
 
-/** Null: there is nothing to damage. */
+/** Returns null if there is nothing to damage. */
 export function drawDamage(
   random: Random,
   files: readonly (readonly [string, Uint8Array])[],

@@ -13,7 +13,7 @@ const EXPIRIES_MAX = 200;
 const OPEN_RANGES_MAX = 128;
 
 export class BoundedLoad implements Property {
-  /** By node: how many session expiries it had proposed. */
+  /** How many session expiries each node had proposed. */
   private readonly expired = new Map<number, number>();
 
   started({ id }: NodeView): void {

@@ -11,7 +11,7 @@ import type { NodeView, Property } from './view.js';
 export class CommittedLog implements Property {
   /** The entry with index i is at position i - 1 - base. */
   readonly entries: Entry[] = [];
-  /** For each entry: the term of the leader that committed it. */
+  /** The term of the leader that committed each entry. */
   readonly terms: number[] = [];
   private readonly checked = new Map<number, LogIndex>();
 

@@ -48,7 +48,7 @@ export class Invariants {
   private properties: readonly Property[];
   private readonly broken: ((error: PropertyBroken) => void) | null;
 
-  /** `first`: the initial membership of the cluster. */
+  /** `first` is the initial membership of the cluster. */
   constructor(
     nodes: () => readonly NodeView[],
     first: Membership,

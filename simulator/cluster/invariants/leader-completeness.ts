@@ -9,7 +9,7 @@ import { show } from './committed-log.js';
 import type { NodeView, Property } from './view.js';
 
 export class LeaderCompleteness implements Property {
-  /** By node: the term in which it was last checked. */
+  /** The term in which each node was last checked. */
   private readonly checked = new Map<number, number>();
 
   constructor(private readonly committed: CommittedLog) {}

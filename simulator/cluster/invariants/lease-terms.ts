@@ -7,7 +7,7 @@ import type { Entry } from '../../../core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 
 export class LeaseTerms {
-  /** By lease: until when it must exist, ms. */
+  /** The time until which each lease must exist, in ms. */
   private readonly aliveUntil = new Map<LeaseId, number>();
   /** The leases that have ended, and when. */
   private readonly ended = new Map<LeaseId, number>();

@@ -20,7 +20,7 @@ interface Start {
 export class ServedState {
   private readonly starts = new Map<number, Start>();
 
-  /** `clock`: that of the node, ms. */
+  /** `clock` is the time on the node's own clock, in ms. */
   started({ id, replica }: NodeView, all: readonly NodeView[], clock: number): void {
     const commits = all.filter(({ up }) => up).map((node) => node.replica.raft.commitIndex);
     const recovered = replica.raft.commitIndex;

@@ -7,7 +7,7 @@ import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
 
 export class Votes implements Property {
-  /** By term: the candidate that each voter voted for. */
+  /** The candidate that each voter voted for, by term. */
   private readonly votes = new Map<number, Map<number, number>>();
   /** Votes of nodes that have got another disk since. They still count for the candidate. */
   private readonly former: { voter: number; term: number; candidate: number }[] = [];

@@ -39,7 +39,7 @@ const REDIAL_MS_MIN = 20;
 const REDIAL_MS_MAX = 500;
 
 export class PeerLinks {
-  /** By the process number of the peer. */
+  /** The links, by the process number of the peer. */
   private readonly links = new Map<number, PeerLink>();
 
   constructor(
@@ -49,13 +49,13 @@ export class PeerLinks {
     private readonly random: Random,
   ) {}
 
-  /** Null: the node is not a peer. */
+  /** Returns null if the node is not a peer. */
   numberOf(id: NodeId): number | null {
     for (const { peer } of this.links.values()) if (peer.id === id) return peer.number;
     return null;
   }
 
-  /** Null: no peer has this number. */
+  /** Returns null if no peer has this number. */
   idOf(number: number): NodeId | null {
     return this.links.get(number)?.peer.id ?? null;
   }
@@ -71,7 +71,7 @@ export class PeerLinks {
     });
   }
 
-  /** `to`: the process number of the peer. */
+  /** `to` is the process number of the peer. */
   part(to: number): void {
     this.links.delete(to);
   }
@@ -126,7 +126,7 @@ export class PeerLinks {
     return this.links.get(to)?.open === true;
   }
 
-  /** `to`: the process number of the peer. Messages are dropped if there is no connection. */
+  /** `to` is the process number of the peer. Messages are dropped if there is no connection. */
   send(to: number, message: PeerMessage, travelling: PeerPayload): void {
     const link = this.links.get(to);
     if (link === undefined || link.stream === null || !link.open) return;

@@ -12,7 +12,7 @@ import { show } from './descriptions.js';
 /** The node that owns the peers. */
 export interface PeersOwner extends LinkOwner {
   readonly name: string;
-  /** Null: the process is down or still starting. */
+  /** This is null if the process is down or still starting. */
   readonly replica: Replica | null;
   step(event: Parameters<Replica['handle']>[0]): void;
 }

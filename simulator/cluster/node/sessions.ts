@@ -24,7 +24,7 @@ export class NodeSessions {
     this.byStream.clear();
   }
 
-  /** `state`: the state that a proxy gets at once. */
+  /** A proxy gets `state` at once. */
   opened(stream: Stream<WireMessage>, state: NodeState | null): void {
     const connection = this.next++;
     const proxy = stream.greeting.type === 'greeting' && stream.greeting.from === 'proxy';

@@ -35,7 +35,7 @@ export interface Answer {
   /** The revision of the store at the time of the operation. */
   readonly revision: number;
   readonly servedBy: number;
-  /** For `get`, and for a `cas` that did not succeed. */
+  /** The status is recorded for `get`, and for a `cas` that did not succeed. */
   readonly status: Status | null;
   readonly succeeded: boolean | null;
   readonly deleted: number | null;
@@ -50,7 +50,7 @@ export interface HistoryCall {
   readonly invokedAt: number;
   returned: number;
   returnedAt: number;
-  /** `none`: the operation was not applied, and never will be. */
+  /** `none` means that the operation was not applied, and never will be. */
   outcome: 'pending' | 'ok' | 'none' | 'unknown';
   code: string;
   answer: Answer | null;

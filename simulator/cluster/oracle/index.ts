@@ -13,7 +13,7 @@ export { History } from './history.js';
 export type { Action, Answer, HistoryCall, Status } from './history.js';
 export { ReferenceStore } from './reference-store.js';
 
-export interface Judgement {
+export interface Verification {
   /** The violation, for people; null if there is none. */
   readonly objection: string | null;
   /** The number of calls to keys whose history could be decided. */
@@ -22,22 +22,22 @@ export interface Judgement {
   readonly undecided: number;
 }
 
-export function judge(
+export function verify(
   history: History,
   reference: ReferenceStore,
   final: ReadonlyMap<string, Status>,
-): Judgement {
+): Verification {
   const objection =
     referenceObjection(history, reference) ??
     sessionOrderViolation(history.calls) ??
     exactlyOnceViolation(history.bySubject(), final);
   return objection === null
-    ? judgeLinearizability(history)
+    ? verifyLinearizability(history)
     : { objection, checked: 0, undecided: 0 };
 }
 
 /** Searches for an order of the calls to each key. It uses only values and versions, and trusts no revision. */
-export function judgeLinearizability(history: History): Judgement {
+export function verifyLinearizability(history: History): Verification {
   let checked = 0;
   let undecided = 0;
   for (const [subject, calls] of history.bySubject()) {

@@ -4,7 +4,7 @@ import { logIndex, term } from '../../../core/raft/index.js';
 import { operationOf } from '../testing/operations.js';
 import { exactlyOnceViolation } from './exactly-once.js';
 import type { Action, Answer, HistoryCall, Status } from './history.js';
-import { History, judge, ReferenceStore } from './index.js';
+import { History, verify, ReferenceStore } from './index.js';
 import { sessionOrderViolation } from './session-order.js';
 
 const NO_ANSWER: Answer = {
@@ -65,7 +65,7 @@ class Told {
   }
 
   objection(final: [string, Status][] = []): string | null {
-    return judge(this.history, this.reference, new Map(final)).objection;
+    return verify(this.history, this.reference, new Map(final)).objection;
   }
 
   private end(call: HistoryCall, answer: Partial<Answer>): void {
@@ -257,7 +257,7 @@ describe('the verdict on a whole history', () => {
       ['once-1', status('a', 1, 2)],
       ['counter-1', status('1', 1, 3)],
     ];
-    expect(judge(right.history, right.reference, new Map(final))).toEqual({
+    expect(verify(right.history, right.reference, new Map(final))).toEqual({
       objection: null,
       checked: 3,
       undecided: 0,

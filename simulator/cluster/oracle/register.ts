@@ -2,7 +2,7 @@
 import type { Model } from './linearizability.js';
 
 export interface Register {
-  /** Null: the key does not exist. */
+  /** This is null if the key does not exist. */
   readonly value: string | null;
   /** The number of changes since the key was created; 0 if it does not exist. */
   readonly version: number;

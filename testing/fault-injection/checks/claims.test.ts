@@ -1,11 +1,11 @@
-import { judgeClaims, type Claim, type KeyChange } from './claims.js';
+import { verifyClaims, type Claim, type KeyChange } from './claims.js';
 
 const put: Claim = { key: 'k', revision: 2, value: 'a', before: null };
 const deletion: Claim = { key: 'k', revision: 3, value: null, before: 'a' };
 const history: KeyChange[] = [put, deletion];
 
-function counts(...given: Parameters<typeof judgeClaims>): number[] {
-  const { twice, lost, wrong } = judgeClaims(...given);
+function counts(...given: Parameters<typeof verifyClaims>): number[] {
+  const { twice, lost, wrong } = verifyClaims(...given);
   return [twice.length, lost.length, wrong.length];
 }
 

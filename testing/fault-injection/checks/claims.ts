@@ -27,7 +27,7 @@ export interface HistoryVerdict {
  * `history`: ordered by revision. `failed`: the writes without an answer; each explains one change with its key and value.
  * No two puts may have the same value.
  */
-export function judgeClaims(
+export function verifyClaims(
   history: readonly KeyChange[],
   claims: readonly Claim[],
   failed: readonly Omit<KeyChange, 'revision'>[],

@@ -4,7 +4,7 @@ import { definitionOf } from '../../etcd/connection.js';
 import { EtcdRpc } from '../clients/etcd-rpc.js';
 import { isAcknowledgedWrite, type RecordedCall } from '../load/record.js';
 import { READ_MS_MAX } from '../systems/system.js';
-import { judgeClaims, type KeyChange } from './claims.js';
+import { verifyClaims, type KeyChange } from './claims.js';
 import type { Evidence } from './evidence.js';
 
 /** The last key of the history. */
@@ -27,7 +27,7 @@ export async function compareWithEtcdHistory({ system, calls }: Evidence): Promi
     before: call.action.kind === 'cas' ? call.action.expected : call.answer?.before,
   }));
   const failed = calls.filter(({ outcome }) => outcome === 'unknown').map(changeOf);
-  const { twice, lost, wrong } = judgeClaims(history, claims, failed);
+  const { twice, lost, wrong } = verifyClaims(history, claims, failed);
   console.error(
     `${claims.length} responses compared with ${history.length} changes in etcd's history`,
   );

@@ -1,6 +1,6 @@
 /** The checks, by the names that cases use. Each returns what is wrong, for people. */
 import { exactlyOnceViolation } from '../../../simulator/cluster/oracle/exactly-once.js';
-import { judgeLinearizability } from '../../../simulator/cluster/oracle/index.js';
+import { verifyLinearizability } from '../../../simulator/cluster/oracle/index.js';
 import { sessionOrderViolation } from '../../../simulator/cluster/oracle/session-order.js';
 import {
   everyClientWrote,
@@ -18,12 +18,12 @@ export type { Evidence };
 export const CHECKS = {
   /** For each key, a search finds an order of the calls. It uses only values and versions. */
   linearizable: ({ calls }) => {
-    const { objection, undecided } = judgeLinearizability(historyOf(calls));
+    const { objection, undecided } = verifyLinearizability(historyOf(calls));
     return listOf(objection ?? (undecided > 0 ? `the search gave up for ${undecided} keys` : null));
   },
   /** For a system that is known to be wrong. */
   'not-linearizable': ({ calls }) => {
-    const { objection } = judgeLinearizability(historyOf(calls));
+    const { objection } = verifyLinearizability(historyOf(calls));
     console.error(objection ?? '');
     return objection === null ? ['no stale read was found; try more seconds'] : [];
   },

@@ -7,7 +7,7 @@ import { LAST_KEY } from '../systems/relevo.js';
 import { CommittedLog } from './committed-log.js';
 import { finalKeys, type Evidence } from './evidence.js';
 import { mergeCalls } from './merged-history.js';
-import { judgeRun } from './verdict.js';
+import { verifyRun } from './verdict.js';
 
 const EQUAL_MS_MAX = 90_000;
 
@@ -53,7 +53,7 @@ export async function compareWithCommittedLog(evidence: Evidence): Promise<reado
   const log = new CommittedLog();
   for (const { archive } of hardware.disks.values()) log.addFolder(archive.directory);
   const entries = log.entries(snapshot.index, snapshot.chain);
-  const verdict = judgeRun(mergeCalls(evidence.calls), entries, finalKeys(evidence));
+  const verdict = verifyRun(mergeCalls(evidence.calls), entries, finalKeys(evidence));
   const { violations, checked, undecidedKeys, unknown } = verdict;
   console.error(
     `${checked} calls checked against ${entries.length} entries; of the writes with unknown outcome, ` +

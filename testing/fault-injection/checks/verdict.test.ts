@@ -3,7 +3,7 @@ import type { Action, Answer } from '../../../simulator/cluster/oracle/history.j
 import type { RecordedCall } from '../load/record.js';
 import { NO_ANSWER } from '../clients/store.js';
 import { mergeCalls } from './merged-history.js';
-import { judgeRun, type RunVerdict } from './verdict.js';
+import { verifyRun, type RunVerdict } from './verdict.js';
 
 const put = (subject: string, value: string): Action => ({
   kind: 'put',
@@ -40,12 +40,12 @@ function logOf(...puts: readonly (readonly [key: string, value: string])[]): Ent
   });
 }
 
-function judged(
+function verified(
   calls: readonly RecordedCall[],
   log: readonly Entry[],
   final: [string, NonNullable<Answer['status']>][],
 ): RunVerdict {
-  return judgeRun(mergeCalls(calls), log, new Map(final));
+  return verifyRun(mergeCalls(calls), log, new Map(final));
 }
 
 const LOG = logOf(['register-1', 'a'], ['register-1', 'b']);
@@ -59,37 +59,39 @@ describe('the verdict on a run', () => {
 
   test('on one that is as promised', () => {
     const read = call(get('register-1'), [5, 6], 'ok', { revision: 3, status: at('b', 2, 3) });
-    const verdict = judged([read, writeB, writeA], LOG, FINAL);
+    const verdict = verified([read, writeB, writeA], LOG, FINAL);
     expect(verdict).toMatchObject({ violations: [], checked: 3, undecidedKeys: 0 });
   });
 
   test('on a stale read', () => {
     const read = call(get('register-1'), [5, 6], 'ok', { revision: 2, status: at('a', 1, 2) });
-    expect(judged([writeA, writeB, read], LOG, FINAL).violations).toHaveLength(1);
+    expect(verified([writeA, writeB, read], LOG, FINAL).violations).toHaveLength(1);
   });
 
   test('on a stale read that hides behind a new revision', () => {
     const read = call(get('register-1'), [5, 6], 'ok', { revision: 3, status: at('a', 1, 2) });
-    expect(judged([writeA, writeB, read], LOG, FINAL).violations.join()).toContain(
+    expect(verified([writeA, writeB, read], LOG, FINAL).violations.join()).toContain(
       'at revision 3 stands b',
     );
   });
 
   test('on a read that overlaps the write: either is right', () => {
     const read = call(get('register-1'), [3.5, 6], 'ok', { revision: 2, status: at('a', 1, 2) });
-    expect(judged([writeA, writeB, read], LOG, FINAL).violations).toEqual([]);
+    expect(verified([writeA, writeB, read], LOG, FINAL).violations).toEqual([]);
   });
 
   test('on an acknowledged write that is in no log', () => {
     const lost = call(put('register-1', 'lost'), [5, 6], 'ok', { revision: 4 });
-    expect(judged([writeA, writeB, lost], LOG, FINAL).violations.join()).toContain(
+    expect(verified([writeA, writeB, lost], LOG, FINAL).violations.join()).toContain(
       'was acknowledged, and 0',
     );
   });
 
   test('on a write that was said not to be done, and is there', () => {
     const undone = call(put('register-1', 'b'), [3, 4], 'none');
-    expect(judged([writeA, undone], LOG, FINAL).violations.join()).toContain('said not to be done');
+    expect(verified([writeA, undone], LOG, FINAL).violations.join()).toContain(
+      'said not to be done',
+    );
   });
 
   test('on one request that stands in the log twice: it was sent again, and happened once', () => {
@@ -97,13 +99,13 @@ describe('the verdict on a run', () => {
     if (open === undefined || a === undefined) throw new Error('the log is too short');
     const log = [open, a, { ...a, index: logIndex(3) }];
     const final: typeof FINAL = [['register-1', { value: 'a', version: 1, modRevision: 2 }]];
-    expect(judged([writeA], log, final).violations).toEqual([]);
+    expect(verified([writeA], log, final).violations).toEqual([]);
   });
 
   test('the log settles what callers could not know', () => {
     const there = call(put('register-1', 'b'), [3, 4], 'unknown', { requestId: '1:2' });
     const gone = call(put('register-1', 'c'), [3, 4], 'unknown', { requestId: '1:3' });
-    const verdict = judged([writeA, there, gone], LOG, FINAL);
+    const verdict = verified([writeA, there, gone], LOG, FINAL);
     expect(verdict).toMatchObject({ violations: [], unknown: { committed: 1, gone: 1 } });
   });
 });

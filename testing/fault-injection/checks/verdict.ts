@@ -1,6 +1,6 @@
 /** Compares a history with the committed log. */
 import type { Entry } from '../../../core/raft/index.js';
-import { judge, ReferenceStore, type Status } from '../../../simulator/cluster/oracle/index.js';
+import { verify, ReferenceStore, type Status } from '../../../simulator/cluster/oracle/index.js';
 import type { Merged } from './merged-history.js';
 import { settle } from './settlement.js';
 
@@ -17,7 +17,7 @@ export interface RunVerdict {
  * Per key: linearizable (a search that trusts nothing), and exactly once. Over all keys: every read shows
  * what the committed log says of its revision, and revisions follow real time.
  */
-export function judgeRun(
+export function verifyRun(
   merged: Merged,
   entries: readonly Entry[],
   final: ReadonlyMap<string, Status>,
@@ -25,7 +25,7 @@ export function judgeRun(
   const settlement = settle(merged, entries);
   const reference = new ReferenceStore();
   for (const entry of entries) reference.committed(entry);
-  const { objection, checked, undecided } = judge(merged.history, reference, final);
+  const { objection, checked, undecided } = verify(merged.history, reference, final);
   return {
     violations: [settlement.objection, objection].filter((one) => one !== null),
     checked,

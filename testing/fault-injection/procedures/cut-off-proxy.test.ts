@@ -1,4 +1,4 @@
-import { judgeHolders, type Holder } from './cut-off-proxy.js';
+import { verifyHolders, type Holder } from './cut-off-proxy.js';
 
 const GOOD: Holder = {
   lostLease: false,
@@ -13,6 +13,6 @@ test.each<[string, Partial<Holder>]>([
   ['a missed event', { wrongEvents: 1 }],
   ['that no watch used the proxy', { streams: { ...GOOD.streams, Watch: ['other:1'] } }],
 ])('the verdict finds %s', (_mistake, changes) => {
-  expect(judgeHolders([GOOD], 'cut:1').violations).toEqual([]);
-  expect(judgeHolders([{ ...GOOD, ...changes }], 'cut:1').violations).toHaveLength(1);
+  expect(verifyHolders([GOOD], 'cut:1').violations).toEqual([]);
+  expect(verifyHolders([{ ...GOOD, ...changes }], 'cut:1').violations).toHaveLength(1);
 });

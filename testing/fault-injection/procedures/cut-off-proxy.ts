@@ -45,7 +45,7 @@ export const cutOffProxy: Fault = {
     await cutOff(world);
     child.stdin.end();
     const holders = JSON.parse(await nextLine()) as Holder[];
-    const { text, violations } = judgeHolders(holders, system.endpoints.at(-1) ?? '');
+    const { text, violations } = verifyHolders(holders, system.endpoints.at(-1) ?? '');
     problems.push(...violations);
     return text;
   }),
@@ -53,7 +53,7 @@ export const cutOffProxy: Fault = {
 };
 
 /** `endpoint`: of the proxy that was cut off. */
-export function judgeHolders(
+export function verifyHolders(
   holders: readonly Holder[],
   endpoint: string,
 ): { text: string; violations: string[] } {

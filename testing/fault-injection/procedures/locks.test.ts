@@ -1,10 +1,10 @@
-import { judgeFencing } from './locks.js';
+import { verifyFencing } from './locks.js';
 
 const turn = (owner: string, last = 'refused'): string[] =>
   ['owner', 'owner', 'owner', last].map((kind) => `${owner} ${kind}`);
 
 test('owners in the order of their revisions pass', () => {
-  expect(judgeFencing([...turn('go 2'), ...turn('relevo 3')]).violations).toEqual([]);
+  expect(verifyFencing([...turn('go 2'), ...turn('relevo 3')]).violations).toEqual([]);
 });
 
 test.each([
@@ -13,5 +13,5 @@ test.each([
   ['lost or repeated', [...turn('go 2'), 'go 2 owner', ...turn('relevo 3')]],
   ['never went from one library', [...turn('go 2'), ...turn('go 3')]],
 ])('it finds: %s', (text, values) => {
-  expect(judgeFencing(values).violations.join()).toContain(text);
+  expect(verifyFencing(values).violations.join()).toContain(text);
 });

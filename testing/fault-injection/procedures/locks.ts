@@ -45,7 +45,7 @@ export const competeForLock: Fault = {
     const { changes } = await reader.history(FENCED, { from: from + 1, limit: 1_000_000 });
     await reader.close();
     const values = changes.map((change) => (change.kind === 'put' && change.pair.text) || '');
-    const { text, violations } = judgeFencing(values);
+    const { text, violations } = verifyFencing(values);
     problems.push(...violations);
     return `${kills} leaders killed; ${text}`;
   }),
@@ -76,7 +76,7 @@ async function killLeaders({ row, system }: World): Promise<number> {
 }
 
 /** `values`: each value that the key has had, in order: `LIBRARY REVISION owner`, `late` or `refused`. */
-export function judgeFencing(values: readonly string[]): { text: string; violations: string[] } {
+export function verifyFencing(values: readonly string[]): { text: string; violations: string[] } {
   const writes = values.map((value) => {
     const [library = '', revision, kind] = value.split(' ');
     return { library, revision: Number(revision), kind };

@@ -20,14 +20,14 @@ export function examine(target: Target, input: Input): Outcome | Promise<Outcome
   const before = allocated();
   try {
     const verdict = target.take(input);
-    if (!(verdict instanceof Promise)) return judged(verdict, input, before);
-    return verdict.then((late) => judged(late, input, before), failed);
+    if (!(verdict instanceof Promise)) return verified(verdict, input, before);
+    return verdict.then((late) => verified(late, input, before), failed);
   } catch (error) {
     return failed(error);
   }
 }
 
-function judged(verdict: Verdict, input: Input, before: number): Outcome {
+function verified(verdict: Verdict, input: Input, before: number): Outcome {
   const size = input.reduce((sum, { length }) => sum + length, 0);
   const grown = allocated() - before;
   if (grown > ALLOCATED_MAX + ALLOCATED_PER_BYTE * size) {

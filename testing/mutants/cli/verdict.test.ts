@@ -3,7 +3,7 @@ import type { Mutant, Finding } from '../../../simulator/mutants/bug.js';
 import { mutantNamed } from '../../../simulator/mutants/bugs/index.js';
 import type { Median } from '../medians.js';
 import { HuntRun } from './hunt-run.js';
-import { judge, judgementText } from './verdict.js';
+import { verify, verificationText } from './verdict.js';
 
 const SWIFT = mutantNamed('duplicates-done-again');
 const SEARCH = mutantNamed('figure-8');
@@ -69,8 +69,8 @@ describe('in CI', () => {
   const rowOf = (run: HuntRun) => [{ bug: run.bug, runs: [run] }];
 
   test('a bug whose median is short may not be missed', () => {
-    const judgement = judge(rowOf(missedBy(hunted(SWIFT))), medians(median(0.5)));
-    expect(judgement).toEqual({ missed: [SWIFT.name], excused: [], late: [], undecided: [] });
+    const verification = verify(rowOf(missedBy(hunted(SWIFT))), medians(median(0.5)));
+    expect(verification).toEqual({ missed: [SWIFT.name], excused: [], late: [], undecided: [] });
   });
 
   test.each([
@@ -78,23 +78,25 @@ describe('in CI', () => {
     ['was missed when it was measured', medians(median(0.5, 1))],
     ['was not measured', { bugs: {} }],
   ])('one that %s may be missed, and is named', (_, measured) => {
-    const judgement = judge(rowOf(missedBy(hunted(SWIFT))), measured);
-    expect(judgement).toMatchObject({ missed: [], excused: [SWIFT.name] });
-    expect(judgementText(judgement)).toContain('slow ones not found by fresh seeds (duplicates-');
+    const verification = verify(rowOf(missedBy(hunted(SWIFT))), measured);
+    expect(verification).toMatchObject({ missed: [], excused: [SWIFT.name] });
+    expect(verificationText(verification)).toContain(
+      'slow ones not found by fresh seeds (duplicates-',
+    );
   });
 
   test('no bug may be missed by its kept counter-example', () => {
     const run = hunted(SWIFT, 'its kept counter-example no longer finds it');
     attempted(run, 0, FOUND);
-    expect(judge(rowOf(run), medians(median(9))).missed).toEqual([SWIFT.name]);
+    expect(verify(rowOf(run), medians(median(9))).missed).toEqual([SWIFT.name]);
   });
 
   test('a hunt that the end of the run interrupted is undecided', () => {
     const run = hunted(SWIFT);
     attempted(run, 0, null);
-    const judgement = judge(rowOf(run), medians(median(0.5)));
-    expect(judgement).toMatchObject({ missed: [], undecided: [SWIFT.name] });
-    expect(judgementText(judgement)).toMatch(
+    const verification = verify(rowOf(run), medians(median(0.5)));
+    expect(verification).toMatchObject({ missed: [], undecided: [SWIFT.name] });
+    expect(verificationText(verification)).toMatch(
       /^0 missed, .*, 1 undecided \(duplicates-done-again\)$/,
     );
   });

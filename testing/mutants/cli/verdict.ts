@@ -5,7 +5,7 @@
 import { attemptsOwed, type Medians } from '../medians.js';
 import { countOf, faultOf, type Row } from './table.js';
 
-export interface Judgement {
+export interface Verification {
   /** By name; each fails the run. */
   readonly missed: readonly string[];
   /** Missed by fresh seeds. That is allowed, because these bugs take long to find. */
@@ -16,7 +16,7 @@ export interface Judgement {
   readonly undecided: readonly string[];
 }
 
-export function judge(rows: readonly Row[], { bugs }: Pick<Medians, 'bugs'>): Judgement {
+export function verify(rows: readonly Row[], { bugs }: Pick<Medians, 'bugs'>): Verification {
   const named = (choose: (row: Row) => boolean): string[] =>
     rows.filter(choose).map(({ bug }) => bug.name);
   const isMissedFresh = (row: Row): boolean => countOf(row, 'missed') > 0;
@@ -33,7 +33,7 @@ export function judge(rows: readonly Row[], { bugs }: Pick<Medians, 'bugs'>): Ju
 const list = (what: string, names: readonly string[]): string =>
   names.length === 0 ? `0 ${what}` : `${names.length} ${what} (${names.join(', ')})`;
 
-export function judgementText({ missed, excused, late, undecided }: Judgement): string {
+export function verificationText({ missed, excused, late, undecided }: Verification): string {
   return [
     list('missed', missed),
     list('slow ones not found by fresh seeds', excused),

@@ -3,7 +3,7 @@ import type { DashboardConfig } from '../../runtime/config/index.js';
 import { Guard } from './guard.js';
 
 const CONFIG: DashboardConfig = {
-  isShown: true,
+  isEnabled: true,
   token: 'secret',
   hosts: ['relevo.example'],
   control: true,

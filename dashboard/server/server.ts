@@ -98,7 +98,7 @@ export class DashboardServer {
 
   /** Returns false if the page is turned off. */
   answer(request: IncomingMessage, response: ServerResponse, keepOpen: KeepOpen): boolean {
-    if (!this.#dependencies.config.dashboard.isShown) return false;
+    if (!this.#dependencies.config.dashboard.isEnabled) return false;
     for (const [name, value] of Object.entries(SECURITY)) response.setHeader(name, value);
     const { url: target = '/' } = request;
     if (!URL.canParse(target, BASE_URL)) {

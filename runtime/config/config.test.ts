@@ -12,7 +12,7 @@ import {
   nodeUsage,
   type Problem,
   proxyUsage,
-  quorumOf,
+  quorumSize,
 } from './index.js';
 import type { SettingTable } from './setting.js';
 import { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from './settings/index.js';
@@ -140,7 +140,7 @@ test.each([
   [4, 3],
   [5, 3],
 ])('R8 the quorum of %i nodes is %i; a value that contradicts it refuses', (count, quorum) => {
-  expect(quorumOf(count)).toBe(quorum);
+  expect(quorumSize(count)).toBe(quorum);
   const environment = { NODES: listOf(count), NODE_ID: '1' };
   expect(node([], { ...environment, QUORUM: String(quorum) }).nodes).toHaveLength(count);
   const [problem] = problemsOf(() => node([], { ...environment, QUORUM: String(quorum + 1) }));
@@ -286,7 +286,7 @@ test('a proxy and a client have settings of their own, and refuse unknown flags 
     tls: null,
     plaintext: 'loopback',
     clusterId: null,
-    silence: null,
+    unreachableReason: null,
     user: null,
     isTimeoutGiven: true,
   });
@@ -366,8 +366,8 @@ describe.each(Object.entries(TABLES))('R11 the table of the %s', (_kind, table) 
     '%s has unit, default and reason, and is in .env.example',
     (name, each) => {
       expect(each.unit).not.toBe('');
-      expect(each.reason.length).toBeGreaterThan(20);
-      expect(each.reason).toMatch(/[.]$/);
+      expect(each.description.length).toBeGreaterThan(20);
+      expect(each.description).toMatch(/[.]$/);
       if (each.default !== null) expect(each.parser.parse(each.default)).not.toBeNull();
       expect(envExample()).toContain(`\n#${name}=${each.default ?? ''}\n`);
     },
@@ -430,13 +430,13 @@ describe('variables that a container platform sets for a service with the name o
   test('are ignored, with a remark', () => {
     const proxy = loadProxyConfig([], links, directory);
     expect(proxy).toMatchObject({ name: 'proxy-2379', port: 2379, httpPort: 8080 });
-    expect(proxy.remarks).toHaveLength(4);
-    expect(proxy.remarks.join('\n')).toMatch(
+    expect(proxy.warnings).toHaveLength(4);
+    expect(proxy.warnings.join('\n')).toMatch(
       /^PROXY_PORT="tcp:.* is ignored.* set RELEVO_PROXY_PORT yourself/m,
     );
-    const { remarks, ...config } = node([], links);
+    const { warnings, ...config } = node([], links);
     expect(config).toMatchObject({ name: 'ada', peerPort: 16787, httpPort: 26787 });
-    expect(remarks).toHaveLength(3);
+    expect(warnings).toHaveLength(3);
   });
 
   test('do not override a prefixed variable or .env', () => {

@@ -15,7 +15,7 @@ type Settings = readonly Setting<unknown>[];
 const WIDTH = 98;
 const TERMINAL_WIDTH = 80;
 
-const HEAD = `# Settings of Relevo. On one machine you need none. On several hosts, each needs a short file .env:
+const INTRODUCTION = `# Settings of Relevo. On one machine you need none. On several hosts, each needs a short file .env:
 #
 #   each node     NODES=172.31.0.11,172.31.0.12,172.31.0.13
 #                 PLAINTEXT=all
@@ -34,7 +34,7 @@ const HEAD = `# Settings of Relevo. On one machine you need none. On several hos
 # value. Each line shows the default.
 `;
 
-const FIRST: SettingTable = {
+const MULTI_HOST_SETTINGS: SettingTable = {
   nodes: CLUSTER_SETTINGS.nodes,
   plaintext: SERVICE_SETTINGS.plaintext,
   tlsDirectory: SERVICE_SETTINGS.tlsDirectory,
@@ -61,19 +61,22 @@ const PRECEDENCE = `# --- All other settings have defaults that usually fit ---
 
 /** The exact content of .env.example. */
 export function envExample(): string {
-  const first = Object.values(FIRST);
+  const first = Object.values(MULTI_HOST_SETTINGS);
   const shared = Object.values({ ...CLUSTER_SETTINGS, ...SERVICE_SETTINGS });
   const tls = Object.values(TLS_SETTINGS);
   return [
-    HEAD,
-    section('For several hosts', first),
+    INTRODUCTION,
+    formatSection('For several hosts', first),
     PRECEDENCE,
-    section('Cluster: the same values on all nodes and proxies', without(CLUSTER_SETTINGS, first)),
-    section('Node', without(NODE_SETTINGS, shared)),
-    section('Proxy', without(PROXY_SETTINGS, [...first, ...shared])),
-    section('Nodes and proxies', without(SERVICE_SETTINGS, [...first, ...tls])),
-    section('Nodes and proxies: your own certificates', tls),
-    section('Client', without(CLIENT_SETTINGS, first)),
+    formatSection(
+      'Cluster: the same values on all nodes and proxies',
+      without(CLUSTER_SETTINGS, first),
+    ),
+    formatSection('Node', without(NODE_SETTINGS, shared)),
+    formatSection('Proxy', without(PROXY_SETTINGS, [...first, ...shared])),
+    formatSection('Nodes and proxies', without(SERVICE_SETTINGS, [...first, ...tls])),
+    formatSection('Nodes and proxies: your own certificates', tls),
+    formatSection('Client', without(CLIENT_SETTINGS, first)),
   ].join('\n');
 }
 
@@ -84,7 +87,7 @@ export function nodeUsage(program: string): string {
   const about =
     'Runs one node of a Relevo cluster. On one machine it needs no flag: the leader becomes ada, ' +
     'and two followers become bob and cy. A leader that returns to a running cluster is a follower.';
-  return usage(program, about, [
+  return formatUsage(program, about, [
     [nodes, 'LIST', 'the addresses of all nodes, in the same order everywhere'],
     [nodeId, 'ID', 'which of them this node is (default: found by its address)'],
     [name, 'NAME', 'its name in logs and tables'],
@@ -112,7 +115,7 @@ export function proxyUsage(program: string): string {
   const about =
     'Runs the proxy of a Relevo cluster. It sends writes to the leader, spreads reads over the healthy followers, and ' +
     'holds requests during an election. On one machine it needs no flag.';
-  return usage(program, about, [
+  return formatUsage(program, about, [
     [nodes, 'LIST', 'the addresses of all nodes, in the same order everywhere'],
     [host, 'ADDRESS', `where it listens (default: ${host.defaultText})`],
     [port, 'PORT', `for clients (default: ${port.defaultText})`],
@@ -131,7 +134,7 @@ export function proxyUsage(program: string): string {
 
 type UsageRow = readonly [setting: Setting<unknown>, value: string, text: string];
 
-function usage(program: string, about: string, rows: readonly UsageRow[]): string {
+function formatUsage(program: string, about: string, rows: readonly UsageRow[]): string {
   const indent = ' '.repeat(27);
   const lines = rows.map(
     ([{ flag }, value, text]) =>
@@ -149,18 +152,18 @@ function usage(program: string, about: string, rows: readonly UsageRow[]): strin
   ].join('\n\n');
 }
 
-function section(title: string, settings: Settings): string {
-  return [`# --- ${title} ---`, '', ...settings.map(entry)].join('\n');
+function formatSection(title: string, settings: Settings): string {
+  return [`# --- ${title} ---`, '', ...settings.map(formatSetting)].join('\n');
 }
 
-function entry(each: Setting<unknown>): string {
-  const fallback = each.default === null ? ` Default: ${each.defaultText}.` : '';
-  const reason = wrapped(`${each.reason}${fallback} Value: ${each.unit}.`, '# ');
-  return `${reason}\n#${each.name}=${each.default ?? ''}\n`;
+function formatSetting(setting: Setting<unknown>): string {
+  const fallback = setting.default === null ? ` Default: ${setting.defaultText}.` : '';
+  const reason = wrapped(`${setting.description}${fallback} Value: ${setting.unit}.`, '# ');
+  return `${reason}\n#${setting.name}=${setting.default ?? ''}\n`;
 }
 
 function without(table: SettingTable, others: Settings): Settings {
-  return Object.values(table).filter((each) => !others.includes(each));
+  return Object.values(table).filter((setting) => !others.includes(setting));
 }
 
 function wrapped(text: string, indent: string, width = WIDTH): string {

@@ -32,7 +32,7 @@ describe.each([
 
   test("warns of etcd's variables in the environment, without their values", () => {
     const environment = { ETCD_DISCOVERY_PASSWORD: 'secret', ETCD_DATA_DIR: '/var/lib/etcd' };
-    expect(load([], environment, directory).remarks).toEqual([
+    expect(load([], environment, directory).warnings).toEqual([
       expect.stringMatching(/^ETCD_DATA_DIR .* ignored: .* set DATA_DIR/),
       expect.stringMatching(/^ETCD_DISCOVERY_PASSWORD (?!.*secret).* NODES$/),
     ]);
@@ -40,7 +40,7 @@ describe.each([
 
   test('says nothing of variables that etcd does not read either', () => {
     const environment = { ETCD_VERSION: '3.7', ETCD_SERVICE_HOST: 'a', ETCD_PORT: 'tcp://a:1' };
-    expect(load([], environment, directory).remarks).toEqual([]);
+    expect(load([], environment, directory).warnings).toEqual([]);
   });
 });
 

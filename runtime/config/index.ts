@@ -9,20 +9,20 @@ export { capacityOfHost, memoryFor } from './host/capacity.js';
 export { hostRole, type HostRole } from './host/host-role.js';
 export { loadNodeChoices, loadNodeConfig, type NodeConfig } from './node.js';
 export {
-  clusterIdOf,
+  computeClusterId,
   HTTP_PORT_OFFSET,
   listsConflict,
   type NodeAddress,
-  nodeAddressOf,
-  nodeAddressText,
-  nodeListOf,
-  nodeListText,
+  parseNodeAddress,
+  formatNodeAddress,
+  parseNodeList,
+  formatNodeList,
   PEER_PORT_OFFSET,
-  quorumOf,
-  shortListText,
+  quorumSize,
+  shortenNodeList,
 } from './nodes.js';
 export { name as nodeName } from './parsers.js';
-export { endpointOf, endpointText } from './parsers.js';
+export { parseEndpoint, endpointText } from './parsers.js';
 export { ConfigError, type Problem } from './problem.js';
 export {
   loadProxyConfig,
@@ -31,9 +31,9 @@ export {
   type DashboardConfig,
   type ProxyConfig,
 } from './proxy.js';
-export { DATA_FOLDER, noteRunning } from './sources/folder-cluster.js';
+export { DATA_ROOT, registerProxies } from './sources/folder-cluster.js';
 export {
-  CHOSEN_FOR_EACH,
+  PER_PROCESS_SETTINGS,
   OWN_CERTIFICATES,
   readLocalCluster,
   type LocalCluster,

@@ -5,7 +5,7 @@
 import type { Environment } from './sources/environment.js';
 import type { NodeAddress } from './nodes.js';
 import type { Problem } from './problem.js';
-import { Reader } from './reader.js';
+import { SettingsReader } from './reader.js';
 import {
   BACKEND_SETTINGS,
   CLUSTER_SETTINGS,
@@ -15,7 +15,7 @@ import {
 import { CLIENT_PORT_FILES, PEER_FILES, PEER_NAMES } from './settings/tls.js';
 import { openSources } from './sources/sources.js';
 
-const READ = {
+const CLUSTER_WIDE_SETTINGS = {
   ...CLUSTER_SETTINGS,
   proxyHost: PROXY_SETTINGS.host,
   proxyPort: PROXY_SETTINGS.port,
@@ -30,7 +30,7 @@ export const OWN_CERTIFICATES = Object.values({
 });
 
 /** Settings that must differ between processes, or are not for a cluster of Relevo. `npm start` chooses them. */
-export const CHOSEN_FOR_EACH: readonly string[] = [
+export const PER_PROCESS_SETTINGS: readonly string[] = [
   NODE_SETTINGS.nodeId,
   NODE_SETTINGS.name,
   NODE_SETTINGS.clusterState,
@@ -58,24 +58,24 @@ export interface LocalCluster {
   readonly proxyPort: number | null;
   readonly proxyHttpPort: number | null;
   /** Given settings that are ignored, because `npm start` chooses them for each process: `PORT (environment)`. */
-  readonly unread: readonly string[];
+  readonly ignored: readonly string[];
   /** Problems with the settings above. The processes report those with other settings. */
   readonly problems: readonly Problem[];
 }
 
 export function readLocalCluster(environment: Environment, directory: string): LocalCluster {
   const sources = openSources({}, [], environment, directory);
-  const reader = new Reader({ ...sources, problems: [] });
-  const values = reader.read(READ);
+  const reader = new SettingsReader({ ...sources, problems: [] });
+  const values = reader.read(CLUSTER_WIDE_SETTINGS);
   const ifGiven = <Value>({ name }: { readonly name: string }, value: Value): Value | null =>
     sources.given(name) === undefined ? null : value;
   return {
-    nodes: ifGiven(READ.nodes, values.nodes),
-    clusterName: ifGiven(READ.clusterName, values.clusterName),
-    proxyHost: ifGiven(READ.proxyHost, values.proxyHost),
-    proxyPort: ifGiven(READ.proxyPort, values.proxyPort),
-    proxyHttpPort: ifGiven(READ.proxyHttpPort, values.proxyHttpPort),
-    unread: CHOSEN_FOR_EACH.flatMap((name) => {
+    nodes: ifGiven(CLUSTER_WIDE_SETTINGS.nodes, values.nodes),
+    clusterName: ifGiven(CLUSTER_WIDE_SETTINGS.clusterName, values.clusterName),
+    proxyHost: ifGiven(CLUSTER_WIDE_SETTINGS.proxyHost, values.proxyHost),
+    proxyPort: ifGiven(CLUSTER_WIDE_SETTINGS.proxyPort, values.proxyPort),
+    proxyHttpPort: ifGiven(CLUSTER_WIDE_SETTINGS.proxyHttpPort, values.proxyHttpPort),
+    ignored: PER_PROCESS_SETTINGS.flatMap((name) => {
       const given = sources.given(name);
       return given === undefined ? [] : [`${name} (${given.from})`];
     }),

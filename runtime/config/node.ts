@@ -2,37 +2,37 @@
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { isLoopback } from '../tls/index.js';
-import { freeze } from './freeze.js';
-import { isOn, thisMachine, type Machine } from './host/machine.js';
+import { deepFreeze } from './freeze.js';
+import { isOwnHost, thisMachine, type Machine } from './host/machine.js';
 import {
-  foreignEntryText,
-  listeningHost,
-  noEntryText,
-  ownEntry,
-  publicHostText,
+  checkEntryAddress,
+  defaultListenAddress,
+  explainMissingEntry,
+  findOwnEntry,
+  checkListenAddress,
 } from './host/own-entry.js';
 import { deriveNodeLimits, type NodeLimits } from './limits.js';
 import {
-  clusterIdOf,
+  computeClusterId,
   DEFAULT_PORT,
   HTTP_PORT_OFFSET,
-  nodeListText,
-  quorumOf,
+  formatNodeList,
+  quorumSize,
   type NodeAddress,
 } from './nodes.js';
-import { withFolderCluster } from './sources/folder-cluster.js';
+import { withDirectoryCluster } from './sources/folder-cluster.js';
 import type { MsRange } from './parsers.js';
-import { Reader } from './reader.js';
+import { SettingsReader } from './reader.js';
 import { CLUSTER_SETTINGS, NODE_SETTINGS } from './settings/index.js';
 import type { ValuesOf } from './setting.js';
 import type { Environment } from './sources/environment.js';
 import { openSources, type Sources } from './sources/sources.js';
-import { checkNodeTls, tlsPaths } from './tls-check.js';
+import { checkNodeTls, resolveTlsPaths } from './tls-check.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the folder. */
-const NAMING = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
+const CLUSTER_SELECTORS = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
 /** Each of these belongs to one node, so a process that has one does not choose its node. */
-const OF_ONE_NODE = ['NODE_ID', 'NODE_NAME', 'DATA_DIR', 'PEER_PORT', 'HTTP_PORT'];
+const NODE_SELECTORS = ['NODE_ID', 'NODE_NAME', 'DATA_DIR', 'PEER_PORT', 'HTTP_PORT'];
 /** With ELECTION_TIMEOUT=auto: for a node that knows no leader. */
 const TIMEOUT_WITHOUT_LEADER: MsRange = { min: 1_000, max: 2_000 };
 const HEARTBEAT_MS = 100;
@@ -50,7 +50,8 @@ const WELL_KNOWN_NAMES: ReadonlyMap<number, string> = new Map([
 type NodeValues = ValuesOf<typeof NODE_SETTINGS>;
 
 /** The settings (settings/node.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
-export interface NodeConfig extends Omit<NodeValues, keyof Derived>, Derived, NodeLimits {
+export interface NodeConfig
+  extends Omit<NodeValues, keyof DerivedDefaults>, DerivedDefaults, NodeLimits {
   readonly name: string;
   /** `id=host:port`, sorted by id. */
   readonly nodeList: string;
@@ -66,11 +67,11 @@ export interface NodeConfig extends Omit<NodeValues, keyof Derived>, Derived, No
   /** If equal to the minimum, the timeout is fixed, and a lost connection does not start an early election. */
   readonly electionTimeoutMsMax: number;
   /** Settings that are ignored or doubtful, as sentences for the log. */
-  readonly remarks: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** Settings whose default depends on others. */
-interface Derived {
+interface DerivedDefaults {
   readonly nodeId: number;
   readonly host: string;
   readonly port: number;
@@ -90,19 +91,19 @@ export function loadNodeConfig(
   machine: Machine = thisMachine(),
 ): NodeConfig {
   const sources = openSources(NODE_SETTINGS, argv, environment, directory);
-  const reader = new Reader(withFolderCluster(sources, directory, NAMING));
+  const reader = new SettingsReader(withDirectoryCluster(sources, directory, CLUSTER_SELECTORS));
   const values = reader.read(NODE_SETTINGS);
-  const own = ownEntry(values.nodes, values.nodeId, machine);
-  const { port, remarks } = portOf(sources, values, own);
-  const derived = derivedOf(values, own, port);
-  const aboutTls = checkNodeTls(reader, values, [NODE_SETTINGS.host, values.host], values.nodes);
+  const ownEntry = findOwnEntry(values.nodes, values.nodeId, machine);
+  const { port, warnings } = choosePort(sources, values, ownEntry);
+  const derived = deriveDefaults(values, ownEntry, port);
+  const tlsWarnings = checkNodeTls(reader, values, [NODE_SETTINGS.host, values.host], values.nodes);
   checkQuorum(reader, values);
-  checkEntry(reader, values, own, machine);
-  checkPorts(reader, derived, own);
+  checkEntry(reader, values, ownEntry, machine);
+  checkPorts(reader, derived, ownEntry);
   checkTimes(reader, values, derived.heartbeatMs);
   reader.finish();
-  const config = nodeConfig(values, derived, directory);
-  return freeze({ ...config, remarks: [...reader.remarks, ...remarks, ...aboutTls] });
+  const config = assembleConfig(values, derived, directory);
+  return deepFreeze({ ...config, warnings: [...reader.warnings, ...warnings, ...tlsWarnings] });
 }
 
 /**
@@ -118,26 +119,26 @@ export function loadNodeChoices(
   const load = (...flags: string[]): NodeConfig =>
     loadNodeConfig([...flags, ...argv], environment, directory, machine);
   const sources = openSources(NODE_SETTINGS, argv, environment, directory);
-  const { nodes } = new Reader(withFolderCluster(sources, directory, NAMING)).read(
-    CLUSTER_SETTINGS,
-  );
-  const here = nodes.filter(({ host }) => isOn(machine, host)).map(({ id }) => id);
-  // PORT in the environment is meant for another program: see `portOf`.
+  const { nodes } = new SettingsReader(
+    withDirectoryCluster(sources, directory, CLUSTER_SELECTORS),
+  ).read(CLUSTER_SETTINGS);
+  const localIds = nodes.filter(({ host }) => isOwnHost(machine, host)).map(({ id }) => id);
+  // PORT in the environment is meant for another program: see `choosePort`.
   const hasPort = (sources.given('PORT')?.from ?? 'environment') !== 'environment';
-  const isNamed = hasPort || OF_ONE_NODE.some((name) => sources.given(name) !== undefined);
-  if (isNamed || here.length < 2) return [load()];
-  return here.sort((one, other) => one - other).map((id) => load(`--node-id=${id}`));
+  const isSelected = hasPort || NODE_SELECTORS.some((name) => sources.given(name) !== undefined);
+  if (isSelected || localIds.length < 2) return [load()];
+  return localIds.sort((a, b) => a - b).map((id) => load(`--node-id=${id}`));
 }
 
-function nodeConfig(
+function assembleConfig(
   values: NodeValues,
-  derived: Derived,
+  derived: DerivedDefaults,
   directory: string,
-): Omit<NodeConfig, 'remarks'> {
+): Omit<NodeConfig, 'warnings'> {
   const { nodes, clusterName } = values;
-  const electionTimeout = timeoutOf(values);
+  const electionTimeout = electionTimeoutRange(values);
   const { nodeId } = derived;
-  const nodeList = nodeListText(nodes);
+  const nodeList = formatNodeList(nodes);
   const name = values.name ?? WELL_KNOWN_NAMES.get(nodeId) ?? `node-${nodeId}`;
   return {
     ...values,
@@ -145,19 +146,19 @@ function nodeConfig(
     ...deriveNodeLimits(values),
     name,
     nodeList,
-    clusterId: clusterIdOf(clusterName, nodes),
+    clusterId: computeClusterId(clusterName, nodes),
     clusterIsNew: values.clusterState === 'new',
     dataDirectory: resolve(directory, values.dataDirectory ?? `data/${name}`),
     adaptive: values.electionTimeout === 'auto',
     electionTimeoutMsMin: electionTimeout.min,
     electionTimeoutMsMax: electionTimeout.max,
-    ...tlsPaths(values, directory),
+    ...resolveTlsPaths(values, directory),
   };
 }
 
-function checkQuorum(reader: Reader, values: NodeValues): void {
+function checkQuorum(reader: SettingsReader, values: NodeValues): void {
   const { nodes, quorum } = NODE_SETTINGS;
-  const derivedQuorum = quorumOf(values.nodes.length);
+  const derivedQuorum = quorumSize(values.nodes.length);
   reader.check([quorum, nodes], () =>
     values.quorum === null || values.quorum === derivedQuorum
       ? null
@@ -167,41 +168,41 @@ function checkQuorum(reader: Reader, values: NodeValues): void {
 }
 
 function checkEntry(
-  reader: Reader,
+  reader: SettingsReader,
   values: NodeValues,
-  own: NodeAddress | undefined,
+  ownEntry: NodeAddress | undefined,
   machine: Machine,
 ): void {
   const { nodeId, nodes, host } = NODE_SETTINGS;
-  if (own === undefined) {
+  if (ownEntry === undefined) {
     const ids = values.nodes.map(({ id }) => id).join(', ');
     if (values.nodeId === null)
-      reader.check([nodes, nodeId], () => noEntryText(values.nodes, machine));
+      reader.check([nodes, nodeId], () => explainMissingEntry(values.nodes, machine));
     else reader.check([nodeId, nodes], () => `expected one of the ids in NODES: ${ids}`);
   } else if (values.host === null) {
-    reader.check([nodes, nodeId, host], () => foreignEntryText(own, machine));
-  } else if (isLoopback(values.host) && isIP(own.host) !== 0 && !isLoopback(own.host)) {
-    const remedy = `expected ${own.host}, which is this node's address in NODES, or 0.0.0.0`;
+    reader.check([nodes, nodeId, host], () => checkEntryAddress(ownEntry, machine));
+  } else if (isLoopback(values.host) && isIP(ownEntry.host) !== 0 && !isLoopback(ownEntry.host)) {
+    const remedy = `expected ${ownEntry.host}, which is this node's address in NODES, or 0.0.0.0`;
     reader.check(
       [host, nodes, nodeId],
       () => `${remedy}; other machines cannot reach a loopback address`,
     );
   } else {
-    reader.check([host], () => publicHostText(values.host ?? '', machine));
+    reader.check([host], () => checkListenAddress(values.host ?? '', machine));
   }
 }
 
 function checkPorts(
-  reader: Reader,
-  { port: client, peerPort: peers, httpPort: http }: Derived,
-  own: NodeAddress | undefined,
+  reader: SettingsReader,
+  { port: client, peerPort: peers, httpPort: http }: DerivedDefaults,
+  ownEntry: NodeAddress | undefined,
 ): void {
   const { nodeId, nodes, port, peerPort, httpPort } = NODE_SETTINGS;
   reader.check([peerPort, nodes, nodeId], () =>
-    own === undefined || peers === own.peerPort
+    ownEntry === undefined || peers === ownEntry.peerPort
       ? null
-      : `expected ${own.peerPort}, which is this node's peer port in NODES; or write ` +
-        `${own.id}=${own.host}:${own.port}/${peers} in NODES on every node and proxy`,
+      : `expected ${ownEntry.peerPort}, which is this node's peer port in NODES; or write ` +
+        `${ownEntry.id}=${ownEntry.host}:${ownEntry.port}/${peers} in NODES on every node and proxy`,
   );
   reader.check([httpPort, port, nodes, nodeId], () =>
     http > 65_535
@@ -215,46 +216,50 @@ function checkPorts(
   );
 }
 
-function timeoutOf({ electionTimeout }: NodeValues): MsRange {
+function electionTimeoutRange({ electionTimeout }: NodeValues): MsRange {
   return electionTimeout === 'auto' ? TIMEOUT_WITHOUT_LEADER : electionTimeout;
 }
 
-function checkTimes(reader: Reader, values: NodeValues, heartbeatMs: number): void {
+function checkTimes(reader: SettingsReader, values: NodeValues, heartbeatMs: number): void {
   const { heartbeatMs: heartbeat, electionTimeout } = NODE_SETTINGS;
-  const most = Math.floor(timeoutOf(values).min / HEARTBEATS_MIN);
+  const heartbeatMsMax = Math.floor(electionTimeoutRange(values).min / HEARTBEATS_MIN);
   reader.check([heartbeat, electionTimeout], () =>
-    heartbeatMs <= most
+    heartbeatMs <= heartbeatMsMax
       ? null
-      : `expected at most ${most}ms, a third of the shortest ELECTION_TIMEOUT ` +
-        `(${timeoutOf(values).min}ms); or raise ELECTION_TIMEOUT`,
+      : `expected at most ${heartbeatMsMax}ms, a third of the shortest ELECTION_TIMEOUT ` +
+        `(${electionTimeoutRange(values).min}ms); or raise ELECTION_TIMEOUT`,
   );
 }
 
 /** The others look for this node at its port in NODES, so another PORT is usually a mistake. */
-function portOf(
+function choosePort(
   sources: Sources,
   { port }: NodeValues,
-  own: NodeAddress | undefined,
-): { readonly port: number; readonly remarks: readonly string[] } {
-  const listed = own?.port ?? DEFAULT_PORT;
-  if (port === null || port === listed) return { port: listed, remarks: [] };
+  ownEntry: NodeAddress | undefined,
+): { readonly port: number; readonly warnings: readonly string[] } {
+  const listed = ownEntry?.port ?? DEFAULT_PORT;
+  if (port === null || port === listed) return { port: listed, warnings: [] };
   const from = sources.given(NODE_SETTINGS.port.name)?.from;
   const differs = `PORT is ${port}, but proxies look for this node at port ${listed}, as NODES says`;
   if (from === 'environment') {
     const remedy = `it is ignored, because it comes from the environment, where it is usually meant for another program. To use it, set RELEVO_PORT=${port}`;
-    return { port: listed, remarks: [`${differs}; ${remedy}`] };
+    return { port: listed, warnings: [`${differs}; ${remedy}`] };
   }
-  return { port, remarks: [`${differs}; remove PORT, unless port ${listed} is forwarded to it`] };
+  return { port, warnings: [`${differs}; remove PORT, unless port ${listed} is forwarded to it`] };
 }
 
-function derivedOf(values: NodeValues, own: NodeAddress | undefined, port: number): Derived {
-  const third = Math.floor(timeoutOf(values).min / HEARTBEATS_MIN);
+function deriveDefaults(
+  values: NodeValues,
+  ownEntry: NodeAddress | undefined,
+  port: number,
+): DerivedDefaults {
+  const heartbeatMsMax = Math.floor(electionTimeoutRange(values).min / HEARTBEATS_MIN);
   return {
-    nodeId: own?.id ?? 0,
-    host: values.host ?? (own === undefined ? '' : listeningHost(own)),
+    nodeId: ownEntry?.id ?? 0,
+    host: values.host ?? (ownEntry === undefined ? '' : defaultListenAddress(ownEntry)),
     port,
-    peerPort: values.peerPort ?? own?.peerPort ?? 0,
+    peerPort: values.peerPort ?? ownEntry?.peerPort ?? 0,
     httpPort: values.httpPort ?? port + HTTP_PORT_OFFSET,
-    heartbeatMs: values.heartbeatMs ?? Math.min(HEARTBEAT_MS, third),
+    heartbeatMs: values.heartbeatMs ?? Math.min(HEARTBEAT_MS, heartbeatMsMax),
   };
 }

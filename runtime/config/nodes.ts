@@ -1,7 +1,7 @@
 /** The list of nodes with which a cluster forms (R9), and the cluster id that is computed from it. */
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
-import { endpointOf, endpointText } from './parsers.js';
+import { parseEndpoint, endpointText } from './parsers.js';
 import type { Parser } from './setting.js';
 
 /** The port of a node whose entry has none. */
@@ -34,7 +34,7 @@ export const nodes: Parser<readonly NodeAddress[]> = {
   parse(text) {
     const entries = text.split(',').map((each) => each.trim());
     const hasIds = text.includes('=');
-    const all = entries.map((each, at) => nodeOf(hasIds ? each : `${at + 1}=${each}`));
+    const all = entries.map((each, at) => parseEntry(hasIds ? each : `${at + 1}=${each}`));
     const found = all.filter((each) => each !== null);
     if (found.length !== all.length || found.length > NODES_MAX) return null;
     const addresses = found.flatMap(({ host, port, peerPort }) => [
@@ -43,27 +43,27 @@ export const nodes: Parser<readonly NodeAddress[]> = {
     ]);
     if (new Set(addresses).size !== addresses.length) return null;
     if (new Set(found.map(({ id }) => id)).size !== found.length) return null;
-    return found.sort((one, other) => one.id - other.id);
+    return found.sort((first, second) => first.id - second.id);
   },
 };
 
 /** Formats the list, sorted by id, so that equal lists have equal texts. */
-export function nodeListText(list: readonly NodeAddress[]): string {
-  return list.map((node) => `${node.id}=${nodeAddressText(node)}`).join(',');
+export function formatNodeList(list: readonly NodeAddress[]): string {
+  return list.map((node) => `${node.id}=${formatNodeAddress(node)}`).join(',');
 }
 
 /**
  * The id of a cluster that forms with these nodes, such as `relevo-1f2e3d4c`: its name, and 8 digits from the ids of
  * the nodes. Data directories keep it, so later changes of the nodes or their addresses do not change it.
  */
-export function clusterIdOf(clusterName: string, list: readonly NodeAddress[]): string {
+export function computeClusterId(clusterName: string, list: readonly NodeAddress[]): string {
   const ids = list.map(({ id }) => id).join(',');
   const hash = createHash('sha256').update(`${clusterName}\n${ids}`, 'utf8').digest('hex');
   return `${clusterName}-${hash.slice(0, CLUSTER_ID_DIGITS)}`;
 }
 
-/** A text of `nodeListText` for people: as addresses alone, if that means the same. */
-export function shortListText(list: string): string {
+/** A text of `formatNodeList` for people: as addresses alone, if that means the same. */
+export function shortenNodeList(list: string): string {
   const hosts = list.split(',').map((entry, at) => {
     return new RegExp(`^${at + 1}=(.+):${DEFAULT_PORT}$`).exec(entry)?.[1];
   });
@@ -71,45 +71,48 @@ export function shortListText(list: string): string {
 }
 
 /** Whether two lists contradict each other. A list that only lacks members does not: it is from before they joined. */
-export function listsConflict(one: readonly NodeAddress[], other: readonly NodeAddress[]): boolean {
-  return one.some((node) =>
-    other.some(
-      (each) => (each.id === node.id) !== (nodeAddressText(each) === nodeAddressText(node)),
+export function listsConflict(
+  first: readonly NodeAddress[],
+  second: readonly NodeAddress[],
+): boolean {
+  return first.some((node) =>
+    second.some(
+      (each) => (each.id === node.id) !== (formatNodeAddress(each) === formatNodeAddress(node)),
     ),
   );
 }
 
 /** floor(N / 2) + 1 (R8). */
-export function quorumOf(nodeCount: number): number {
+export function quorumSize(nodeCount: number): number {
   return Math.floor(nodeCount / 2) + 1;
 }
 
-/** The opposite of `nodeListText`; null if the text is not valid. */
-export const nodeListOf = (text: string): readonly NodeAddress[] | null => nodes.parse(text);
+/** The opposite of `formatNodeList`; null if the text is not valid. */
+export const parseNodeList = (text: string): readonly NodeAddress[] | null => nodes.parse(text);
 
 /** The part of an item of the list after `id=`. */
-export function nodeAddressText({ host, port, peerPort }: Omit<NodeAddress, 'id'>): string {
+export function formatNodeAddress({ host, port, peerPort }: Omit<NodeAddress, 'id'>): string {
   const peers = peerPort === port + PEER_PORT_OFFSET ? '' : `/${peerPort}`;
   return endpointText(host, port) + peers;
 }
 
-/** The opposite of `nodeAddressText`; null if the text is not valid. */
-export function nodeAddressOf(text: string): Omit<NodeAddress, 'id'> | null {
+/** The opposite of `formatNodeAddress`; null if the text is not valid. */
+export function parseNodeAddress(text: string): Omit<NodeAddress, 'id'> | null {
   const match = /^([^/]+)(?:\/(\d{1,5}))?$/.exec(text);
-  const at = endpointOf(match?.[1] ?? '');
+  const at = parseEndpoint(match?.[1] ?? '');
   if (at === null) return null;
   const peerPort = match?.[2] === undefined ? at.port + PEER_PORT_OFFSET : Number(match[2]);
   return peerPort >= 1 && peerPort <= 65_535 ? { ...at, peerPort } : null;
 }
 
-function nodeOf(text: string): NodeAddress | null {
+function parseEntry(text: string): NodeAddress | null {
   const match = /^(\d{1,10})=(.+)$/.exec(text);
-  const address = nodeAddressOf(withPort(match?.[2] ?? ''));
+  const address = parseNodeAddress(addDefaultPort(match?.[2] ?? ''));
   const id = Number(match?.[1]);
   return address !== null && id >= 1 && id <= NODE_ID_MAX ? { id, ...address } : null;
 }
 
-function withPort(address: string): string {
+function addDefaultPort(address: string): string {
   if (isIP(address) === 6) return endpointText(address, DEFAULT_PORT);
   // A number alone is a port without its host, although it would be a valid host name.
   return /^\d+$|:\d+(?:\/\d+)?$/.test(address) ? address : `${address}:${DEFAULT_PORT}`;

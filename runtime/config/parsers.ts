@@ -39,7 +39,7 @@ export function duration(minMs = 1, maxMs = 600_000): Parser<number> {
     unit: 'time in ms, s or m',
     expected: `expected a time with a unit, such as 100ms or 10s, from ${minMs}ms to ${maxMs}ms`,
     parse(text) {
-      const ms = msOf(text, null);
+      const ms = parseMs(text, null);
       return ms === null ? null : within(ms, minMs, maxMs);
     },
   };
@@ -53,10 +53,10 @@ export const timeoutRange: Parser<MsRange> = {
   parse(text) {
     const [first = '', second, ...more] = text.split('-');
     if (more.length > 0) return null;
-    const max = msOf(second ?? first, null);
+    const max = parseMs(second ?? first, null);
     if (max === null) return null;
     const unit = /[a-z]+\s*$/.exec(second ?? first)?.[0].trim() ?? null;
-    const min = second === undefined ? max : msOf(first, unit);
+    const min = second === undefined ? max : parseMs(first, unit);
     if (min === null || min > max) return null;
     return min < 30 || max > 600_000 ? null : { min, max };
   },
@@ -75,7 +75,7 @@ export function autoOr<Value>(parser: Parser<Value>): Parser<Value | 'auto'> {
 export function byteCount(min: number, max: number): Parser<number> {
   return {
     unit: 'size in bytes, KiB, MiB or GiB',
-    expected: `expected a size from ${bytesText(min)} to ${bytesText(max)}, such as 4096, 64KiB or 1.5MiB`,
+    expected: `expected a size from ${formatBytes(min)} to ${formatBytes(max)}, such as 4096, 64KiB or 1.5MiB`,
     parse(text) {
       const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text);
       const unit = UNIT_BYTES[(match?.[2] ?? '').toLowerCase()];
@@ -99,7 +99,7 @@ const BOOLEANS: ReadonlyMap<string, boolean> = new Map([
   ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
 ]);
 
-export const truth: Parser<boolean> = {
+export const boolean: Parser<boolean> = {
   unit: 'true or false',
   expected: 'expected true or false',
   parse: (text) => BOOLEANS.get(text.toLowerCase()) ?? null,
@@ -122,13 +122,13 @@ export const host: Parser<string> = {
 /** Several hosts, separated by commas. */
 export const hosts: Parser<readonly string[]> = {
   expected: 'expected host names or addresses without ports, separated by commas',
-  parse: (text) => listOf(text, isHost),
+  parse: (text) => parseList(text, isHost),
 };
 
 export const origins: Parser<readonly string[]> = {
   expected:
     'expected *, or origins without a path such as https://ui.example:8443, separated by commas',
-  parse: (text) => listOf(text, (each) => /^(\*|[a-z][\w+.-]*:\/\/[\w.:[\]-]+)$/.test(each)),
+  parse: (text) => parseList(text, (each) => /^(\*|[a-z][\w+.-]*:\/\/[\w.:[\]-]+)$/.test(each)),
 };
 
 /** A secret that is sent in HTTP headers and URLs. */
@@ -147,18 +147,19 @@ export const path: Parser<string> = {
 /** One or more `host:port`, separated by commas. */
 export const endpoints: Parser<readonly string[]> = {
   expected: 'expected host:port, such as 127.0.0.1:2379, or several separated by commas',
-  parse: (text) => listOf(text, (each) => endpointOf(each) !== null),
+  parse: (text) => parseList(text, (each) => parseEndpoint(each) !== null),
 };
 
-export const URL_PARTS = /^https?:\/\/|\/$/g;
+export const SCHEME_AND_SLASH = /^https?:\/\/|\/$/g;
 
 /** The same, or URLs as etcdctl takes them. */
 export const endpointsOrUrls: Parser<readonly string[]> = {
   expected: endpoints.expected,
-  parse: (text) => listOf(text, (each) => endpointOf(each.replace(URL_PARTS, '')) !== null),
+  parse: (text) =>
+    parseList(text, (each) => parseEndpoint(each.replace(SCHEME_AND_SLASH, '')) !== null),
 };
 
-const ETCD = /^etcd(s?):\/\/(.+)$/;
+const ETCD_URL = /^etcd(s?):\/\/(.+)$/;
 
 /** The members of an etcd cluster; `relevo`: none. */
 export const etcdAddresses: Parser<{
@@ -169,41 +170,46 @@ export const etcdAddresses: Parser<{
     'expected etcd://host:port, or several as etcd://host:port,host:port; with TLS etcds://; a login belongs in BACKEND_USER',
   parse(text) {
     if (text === 'relevo') return { isSecure: false, addresses: [] };
-    const [, secure, list = ''] = ETCD.exec(text) ?? [];
+    const [, secure, list = ''] = ETCD_URL.exec(text) ?? [];
     const addresses = endpoints.parse(list);
     return addresses === null ? null : { isSecure: secure === 's', addresses };
   },
 };
 
 /** Parses `host:port`; an IPv6 address needs brackets. Null if the text is invalid. */
-export function endpointOf(text: string): { readonly host: string; readonly port: number } | null {
+export function parseEndpoint(
+  text: string,
+): { readonly host: string; readonly port: number } | null {
   const match = /^(\[[^\]]+\]|[^:]+):(\d{1,5})$/.exec(text);
-  const found = port.parse(match?.[2] ?? '');
-  const at = (match?.[1] ?? '').replace(/^\[|\]$/g, '');
-  return found === null || !isHost(at) ? null : { host: at, port: found };
+  const portNumber = port.parse(match?.[2] ?? '');
+  const hostName = (match?.[1] ?? '').replace(/^\[|\]$/g, '');
+  return portNumber === null || !isHost(hostName) ? null : { host: hostName, port: portNumber };
 }
 
 /** Formats `host:port`, with brackets around an IPv6 address. */
-export function endpointText(at: string, atPort: number): string {
-  return at.includes(':') ? `[${at}]:${atPort}` : `${at}:${atPort}`;
+export function endpointText(hostName: string, portNumber: number): string {
+  return hostName.includes(':') ? `[${hostName}]:${portNumber}` : `${hostName}:${portNumber}`;
 }
 
-export function bytesText(bytes: number): string {
+export function formatBytes(bytes: number): string {
   if (bytes >= 1024 ** 2 && bytes % (1024 ** 2 / 8) === 0) return `${bytes / 1024 ** 2}MiB`;
   if (bytes >= 1024 && bytes % 1024 === 0) return `${bytes / 1024}KiB`;
   return String(bytes);
 }
 
-function msOf(text: string, otherUnit: string | null): number | null {
+function parseMs(text: string, defaultUnit: string | null): number | null {
   const match = /^\s*(\d{1,9}(?:\.\d+)?)\s*(ms|s|m|h)?\s*$/.exec(text);
-  const unit = UNIT_MS[match?.[2] ?? otherUnit ?? ''];
+  const unit = UNIT_MS[match?.[2] ?? defaultUnit ?? ''];
   if (match?.[1] === undefined || unit === undefined) return null;
   const ms = Number(match[1]) * unit;
   return Number.isInteger(ms) ? ms : null;
 }
 
 /** Items that are separated by commas; null if one is not valid. */
-export function listOf(text: string, isValid: (item: string) => boolean): readonly string[] | null {
+export function parseList(
+  text: string,
+  isValid: (item: string) => boolean,
+): readonly string[] | null {
   const all = text.split(',').map((each) => each.trim());
   return all.every(isValid) ? all : null;
 }

@@ -22,7 +22,7 @@ export class ConfigError extends Error {
     super(
       [
         `${count}; the program did not start:`,
-        ...problems.map(lineOf),
+        ...problems.map(formatProblem),
         ...problems.filter(isFromEnvironment).slice(0, 1).map(prefixHint),
         '.env.example describes every setting and its default.',
       ].join('\n'),
@@ -37,21 +37,21 @@ function isFromEnvironment({ name, given }: Problem): boolean {
 }
 
 function prefixHint({ name }: Problem): string {
-  return `If another program needs ${shortened(name)} in the environment, set ${prefixedName(name)}, which has priority.`;
+  return `If another program needs ${shorten(name)} in the environment, set ${prefixedName(name)}, which has priority.`;
 }
 
-function lineOf(problem: Problem): string {
-  const [name, given] = [shortened(problem.name), shortened(problem.given)];
+function formatProblem(problem: Problem): string {
+  const [name, given] = [shorten(problem.name), shorten(problem.given)];
   const { expected } = problem;
   const line = given === '' ? `${name}: ${expected}` : `${name} is ${given}: ${expected}`;
   return `  ${escapeControl(line)}`;
 }
 
-const SHOWN_MAX = 200;
+const TEXT_LENGTH_MAX = 200;
 
 /** Cuts the middle of a long text, because the source of the value is at its end. */
-function shortened(text: string): string {
-  if (text.length <= SHOWN_MAX) return text;
-  const half = SHOWN_MAX / 2;
+function shorten(text: string): string {
+  if (text.length <= TEXT_LENGTH_MAX) return text;
+  const half = TEXT_LENGTH_MAX / 2;
   return `${text.slice(0, half)} … ${text.slice(-half)}`;
 }

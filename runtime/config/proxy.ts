@@ -2,20 +2,20 @@
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { REQUEST_BYTES_CEILING } from '../../core/api/sizes.js';
-import { clientProfile, plaintextProblem, type Profile } from '../tls/index.js';
-import { withFolderCluster } from './sources/folder-cluster.js';
-import { freeze } from './freeze.js';
+import { clientProfile, checkPlaintextHosts, type Profile } from '../tls/index.js';
+import { withDirectoryCluster } from './sources/folder-cluster.js';
+import { deepFreeze } from './freeze.js';
 import { thisMachine, type Machine } from './host/machine.js';
 import { deriveConnectionLimits, type ConnectionLimits } from './limits.js';
-import { nodeListText } from './nodes.js';
-import { publicHostText } from './host/own-entry.js';
+import { formatNodeList } from './nodes.js';
+import { checkListenAddress } from './host/own-entry.js';
 import { endpointText } from './parsers.js';
-import { Reader } from './reader.js';
+import { SettingsReader } from './reader.js';
 import { BACKEND_SETTINGS, PROXY_SETTINGS } from './settings/index.js';
 import type { Environment } from './sources/environment.js';
 import type { ValuesOf } from './setting.js';
 import { openSources } from './sources/sources.js';
-import { checkProxyTls, tlsPaths } from './tls-check.js';
+import { checkProxyTls, resolveTlsPaths } from './tls-check.js';
 
 /** etcd cuts the responses of watches at its largest request plus this. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -34,7 +34,7 @@ export interface ProxyConfig
   /** Null: the proxy stands in front of the nodes of Relevo. */
   readonly backend: EtcdBackend | null;
   /** Ignored variables of the environment, as sentences for the log. */
-  readonly remarks: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** An etcd cluster. Paths are absolute. */
@@ -53,7 +53,7 @@ export interface EtcdBackend {
 
 /** What the dashboard may show, and who may see it. */
 export interface DashboardConfig {
-  readonly isShown: boolean;
+  readonly isEnabled: boolean;
   /** The token that gives access to the page; null: there is none. */
   readonly token: string | null;
   /** Host names under which browsers may open the page, besides the addresses of this host. */
@@ -74,14 +74,16 @@ export function loadProxyConfig(
   machine: Machine = thisMachine(),
 ): ProxyConfig {
   const sources = openSources(PROXY_SETTINGS, argv, environment, directory);
-  const reader = new Reader(withFolderCluster(sources, directory, ['NODES', 'CLUSTER_NAME']));
+  const reader = new SettingsReader(
+    withDirectoryCluster(sources, directory, ['NODES', 'CLUSTER_NAME']),
+  );
   const values = reader.read(PROXY_SETTINGS);
   reader.check([PROXY_SETTINGS.httpPort, PROXY_SETTINGS.port], () =>
     values.port === values.httpPort ? 'expected a port other than PROXY_PORT' : null,
   );
   const nodes = values.backend.addresses.length === 0 ? values.nodes : [];
-  const aboutTls = checkProxyTls(reader, values, [PROXY_SETTINGS.host, values.host], nodes);
-  reader.check([PROXY_SETTINGS.host], () => publicHostText(values.host, machine));
+  const tlsWarnings = checkProxyTls(reader, values, [PROXY_SETTINGS.host, values.host], nodes);
+  reader.check([PROXY_SETTINGS.host], () => checkListenAddress(values.host, machine));
   checkBackend(reader, values);
   const { control, dashboardToken } = PROXY_SETTINGS;
   reader.check([control, dashboardToken], () =>
@@ -90,24 +92,24 @@ export function loadProxyConfig(
       : null,
   );
   reader.finish();
-  const nodeList = nodeListText(values.nodes);
-  const isOwn = ([key]: [string, unknown]): boolean => !(key in BACKEND_SETTINGS);
-  const own = Object.fromEntries(Object.entries(values).filter(isOwn));
+  const nodeList = formatNodeList(values.nodes);
+  const isGeneral = ([key]: [string, unknown]): boolean => !(key in BACKEND_SETTINGS);
+  const general = Object.fromEntries(Object.entries(values).filter(isGeneral));
   const leavesLimitToEtcd =
     values.backend.addresses.length > 0 &&
     sources.given(PROXY_SETTINGS.requestBytesMax.name) === undefined;
-  return freeze({
-    ...(own as Omit<ProxyValues, keyof BackendValues>),
+  return deepFreeze({
+    ...(general as Omit<ProxyValues, keyof BackendValues>),
     ...deriveConnectionLimits(values.sessionsMax),
     requestBytesMax: leavesLimitToEtcd ? REQUEST_BYTES_CEILING : values.requestBytesMax,
     fragmentBytesMax: values.requestBytesMax + GRPC_OVERHEAD_BYTES,
     name: values.name ?? `proxy-${values.port}`,
     nodeList,
-    ...tlsPaths(values, directory),
-    remarks: [...reader.remarks, ...aboutTls],
-    backend: backendOf(values, directory),
+    ...resolveTlsPaths(values, directory),
+    warnings: [...reader.warnings, ...tlsWarnings],
+    backend: buildBackend(values, directory),
     dashboard: {
-      isShown: values.dashboard,
+      isEnabled: values.dashboard,
       token: values.dashboardToken,
       hosts: [...values.dashboardHosts, values.host],
       control: values.control,
@@ -117,13 +119,13 @@ export function loadProxyConfig(
   });
 }
 
-function checkBackend(reader: Reader, values: ProxyValues): void {
+function checkBackend(reader: SettingsReader, values: ProxyValues): void {
   const { backend, plaintext, backendAuthority, backendCertificate, backendKey } = PROXY_SETTINGS;
   const { isSecure, addresses } = values.backend;
   if (addresses.length === 0) return;
   const hosts = addresses.map((address) => address.replace(/:\d+$/, ''));
   reader.check([backend, plaintext], () =>
-    isSecure || plaintextProblem(hosts, values.plaintext, backend.name) === null
+    isSecure || checkPlaintextHosts(hosts, values.plaintext, backend.name) === null
       ? null
       : 'connections to other machines must be encrypted; use etcds:// if your etcd has TLS. On a network that ' +
         'nobody else can reach, you can set PLAINTEXT=all instead',
@@ -144,7 +146,7 @@ function checkBackend(reader: Reader, values: ProxyValues): void {
   );
 }
 
-function backendOf(values: ProxyValues, directory: string): EtcdBackend | null {
+function buildBackend(values: ProxyValues, directory: string): EtcdBackend | null {
   if (values.backend.addresses.length === 0) return null;
   const pathOf = (path: string | null): string | null =>
     path === null ? null : resolve(directory, path);
@@ -166,6 +168,6 @@ function backendOf(values: ProxyValues, directory: string): EtcdBackend | null {
 
 /** Where clients reach a proxy. If it listens on all addresses, they use the name of this host. */
 export function proxyEndpoint(host: string, port: number): string {
-  const isEverywhere = host === '0.0.0.0' || host === '::';
-  return endpointText(isEverywhere ? hostname() : host, port);
+  const isWildcard = host === '0.0.0.0' || host === '::';
+  return endpointText(isWildcard ? hostname() : host, port);
 }

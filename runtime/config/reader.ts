@@ -2,12 +2,12 @@
 import { withoutSecrets } from '../../core/text/safe-text.js';
 import { ConfigError, type Problem } from './problem.js';
 import type { Setting, SettingTable, ValuesOf } from './setting.js';
-import type { Given, Sources } from './sources/sources.js';
+import type { GivenValue, Sources } from './sources/sources.js';
 
-export class Reader {
+export class SettingsReader {
   readonly #sources: Sources;
   readonly #problems: Problem[];
-  readonly #wrong = new Set<string>();
+  readonly #invalidNames = new Set<string>();
 
   constructor(sources: Sources) {
     this.#sources = sources;
@@ -16,18 +16,18 @@ export class Reader {
 
   /** Reads all settings of a table. A wrong one is reported by `finish`, and has its default value until then. */
   read<Table extends SettingTable>(table: Table): ValuesOf<Table> {
-    const entries = Object.entries(table).map(([key, each]) => [key, this.#value(each)]);
+    const entries = Object.entries(table).map(([key, setting]) => [key, this.#parse(setting)]);
     return Object.fromEntries(entries) as ValuesOf<Table>;
   }
 
   /** Checks a combination of settings. Skipped if one of them is wrong by itself. */
-  check(settings: readonly Setting<unknown>[], wrong: () => string | null): void {
-    if (settings.some(({ name }) => this.#wrong.has(name))) return;
-    const expected = wrong();
+  check(settings: readonly Setting<unknown>[], findProblem: () => string | null): void {
+    if (settings.some(({ name }) => this.#invalidNames.has(name))) return;
+    const expected = findProblem();
     const [first] = settings;
     if (expected === null || first === undefined) return;
     const given = this.#sources.given(first.name);
-    this.#note(first, given, expected);
+    this.#addProblem(first, given, expected);
   }
 
   get problems(): readonly Problem[] {
@@ -35,8 +35,8 @@ export class Reader {
   }
 
   /** Ignored variables of the environment, as sentences for the log. */
-  get remarks(): readonly string[] {
-    return [...this.#sources.remarks];
+  get warnings(): readonly string[] {
+    return [...this.#sources.warnings];
   }
 
   /** Throws a ConfigError if there was any problem. */
@@ -44,26 +44,26 @@ export class Reader {
     if (this.#problems.length > 0) throw new ConfigError(this.#problems);
   }
 
-  #value(each: Setting<unknown>): unknown {
-    const given = this.#sources.given(each.name);
+  #parse(setting: Setting<unknown>): unknown {
+    const given = this.#sources.given(setting.name);
     if (given !== undefined) {
-      const value = each.parser.parse(given.text);
+      const value = setting.parser.parse(given.text);
       if (value !== null) return value;
-      this.#note(each, given, each.parser.expected);
+      this.#addProblem(setting, given, setting.parser.expected);
     }
-    return each.default === null ? null : each.parser.parse(each.default);
+    return setting.default === null ? null : setting.parser.parse(setting.default);
   }
 
-  #note(each: Setting<unknown>, given: Given | undefined, expected: string): void {
-    this.#wrong.add(each.name);
-    this.#problems.push({ name: each.name, given: described(each, given), expected });
+  #addProblem(setting: Setting<unknown>, given: GivenValue | undefined, expected: string): void {
+    this.#invalidNames.add(setting.name);
+    this.#problems.push({ name: setting.name, given: describeValue(setting, given), expected });
   }
 }
 
-function described(each: Setting<unknown>, given: Given | undefined): string {
-  if (given === undefined) return `${each.defaultText} (default)`;
-  const shown = each.parser.isSecret
+function describeValue(setting: Setting<unknown>, given: GivenValue | undefined): string {
+  if (given === undefined) return `${setting.defaultText} (default)`;
+  const value = setting.parser.isSecret
     ? 'a secret that is not shown'
     : JSON.stringify(withoutSecrets(given.text));
-  return `${shown} (${given.from})`;
+  return `${value} (${given.from})`;
 }

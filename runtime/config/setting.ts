@@ -22,7 +22,7 @@ export interface Setting<Value> {
   readonly default: string | null;
   readonly defaultText: string;
   /** Why the setting exists, and why it has this default. */
-  readonly reason: string;
+  readonly description: string;
   readonly parser: Parser<Value>;
 }
 
@@ -33,31 +33,34 @@ export type ValuesOf<Table extends SettingTable> = {
   readonly [Name in keyof Table]: Table[Name] extends Setting<infer Value> ? Value : never;
 };
 
-interface Description<Value> {
+interface Definition<Value> {
   /** Default: that of the parser. */
   readonly unit?: string;
   readonly default: string;
-  readonly reason: string;
+  readonly description: string;
   readonly parser: Parser<Value>;
 }
 
 /** Defines a setting with a fixed default. */
-export function setting<Value>(name: string, described: Description<Value>): Setting<Value> {
+export function setting<Value>(name: string, definition: Definition<Value>): Setting<Value> {
   return {
     name,
-    flag: flagOf(name),
-    unit: described.parser.unit ?? 'text',
-    defaultText: described.default,
-    ...described,
+    flag: toFlag(name),
+    unit: definition.parser.unit ?? 'text',
+    defaultText: definition.default,
+    ...definition,
   };
 }
 
 /** Defines a setting whose default depends on other settings. `default` describes it in words. */
-export function derived<Value>(name: string, described: Description<Value>): Setting<Value | null> {
-  return { ...setting<Value | null>(name, described), default: null };
+export function optionalSetting<Value>(
+  name: string,
+  definition: Definition<Value>,
+): Setting<Value | null> {
+  return { ...setting<Value | null>(name, definition), default: null };
 }
 
 /** `--` and the name in kebab case, without its prefix. */
-function flagOf(name: string): string {
+function toFlag(name: string): string {
   return `--${name.replace(PREFIX, '').toLowerCase().replaceAll('_', '-')}`;
 }

@@ -90,15 +90,15 @@ test('the PORT of a hosting platform is ignored, with a remark', () => {
   expect(node({ ...SHORT, PORT: '3000' })).toMatchObject({
     port: 6787,
     httpPort: 26787,
-    remarks: [expect.stringMatching(/^PORT is 3000, .* port 6787.* ignored.* RELEVO_PORT=3000$/)],
+    warnings: [expect.stringMatching(/^PORT is 3000, .* port 6787.* ignored.* RELEVO_PORT=3000$/)],
   });
-  expect(node({ ...SHORT, PORT: '6787' }).remarks).toEqual([]);
+  expect(node({ ...SHORT, PORT: '6787' }).warnings).toEqual([]);
 });
 
 test('a port that is meant for the node is used, with a remark if NODES has another', () => {
   for (const config of [node({ ...SHORT, RELEVO_PORT: '3000' }), node(SHORT, ['--port=3000'])]) {
     expect(config.port).toBe(3000);
-    expect(config.remarks).toEqual([expect.stringContaining('at port 6787, as NODES says')]);
+    expect(config.warnings).toEqual([expect.stringContaining('at port 6787, as NODES says')]);
   }
 });
 

@@ -54,14 +54,14 @@ test('a proxy may have TLS on only one side', () => {
     peerCertFile: resolve('/nowhere/p.pem'),
   });
   const outside = { ...CLIENTS, NODES, PROXY_HOST: '0.0.0.0', PLAINTEXT: 'all' };
-  expect(proxy(outside)).toMatchObject({ certFile: resolve('/nowhere/c.pem'), remarks: [] });
-  const { remarks } = proxy({ ...outside, TRUSTED_CA_FILE: 'ca.pem', CLIENT_CERT_AUTH: 'true' });
-  expect(remarks).toEqual([expect.stringMatching(/are no users/)]);
+  expect(proxy(outside)).toMatchObject({ certFile: resolve('/nowhere/c.pem'), warnings: [] });
+  const { warnings } = proxy({ ...outside, TRUSTED_CA_FILE: 'ca.pem', CLIENT_CERT_AUTH: 'true' });
+  expect(warnings).toEqual([expect.stringMatching(/are no users/)]);
 });
 
 test('a node leaves CERT_FILE to the proxies only with PLAINTEXT=all', () => {
   expect(problemsOf(() => node(CLIENTS))).toEqual([expect.stringMatching(/needs PEER_CERT_FILE/)]);
-  expect(node({ ...CLIENTS, PLAINTEXT: 'all' }).remarks).toEqual([
+  expect(node({ ...CLIENTS, PLAINTEXT: 'all' }).warnings).toEqual([
     expect.stringMatching(/uses no TLS/),
   ]);
 });

@@ -3,9 +3,9 @@
  * setting that would have no effect is an error, because the operator relies on it.
  */
 import { resolve } from 'node:path';
-import { hasClusterTls, plaintextProblem } from '../tls/index.js';
+import { hasClusterTls, checkPlaintextHosts } from '../tls/index.js';
 import type { NodeAddress } from './nodes.js';
-import type { Reader } from './reader.js';
+import type { SettingsReader } from './reader.js';
 import type { Setting, ValuesOf } from './setting.js';
 import { SECURITY_SETTINGS } from './settings/shared.js';
 import { CLIENT_PORT_FILES, PEER_FILES, PEER_NAMES, TLS_SETTINGS } from './settings/tls.js';
@@ -14,13 +14,16 @@ const SETTINGS = { ...SECURITY_SETTINGS, ...TLS_SETTINGS };
 type Values = ValuesOf<typeof SETTINGS>;
 type Key = keyof Values;
 /** The setting for the address on which the process listens, and its value. */
-type Listening = readonly [Setting<unknown>, string | null];
+type ListenAddress = readonly [Setting<unknown>, string | null];
 
 const keysOf = <Table extends object>(table: Table) => Object.keys(table) as (keyof Table)[];
 const PATHS = ['tlsDirectory', ...keysOf(CLIENT_PORT_FILES), ...keysOf(PEER_FILES)] as const;
 
 /** The settings that are paths, made absolute. */
-export function tlsPaths(values: Values, directory: string): Pick<Values, (typeof PATHS)[number]> {
+export function resolveTlsPaths(
+  values: Values,
+  directory: string,
+): Pick<Values, (typeof PATHS)[number]> {
   const paths = PATHS.map((key) => [
     key,
     values[key] === null ? null : resolve(directory, values[key]),
@@ -28,17 +31,17 @@ export function tlsPaths(values: Values, directory: string): Pick<Values, (typeo
   return Object.fromEntries(paths) as Pick<Values, (typeof PATHS)[number]>;
 }
 
-/** Returns remarks for the log. */
+/** Returns warnings for the log. */
 export function checkNodeTls(
-  reader: Reader,
+  reader: SettingsReader,
   values: Values,
-  listening: Listening,
+  listening: ListenAddress,
   nodes: readonly NodeAddress[],
 ): string[] {
   const hasTls = hasClusterTls(values);
   checkPlaintext(reader, values, hasTls ? null : listening, nodes, 'PEER_CERT_FILE');
   // Alone, TRUSTED_CA_FILE shows that the authority of the peers is separate.
-  checkEffect(reader, values, hasTls ? [] : ['trustedCaFile']);
+  checkDependencies(reader, values, hasTls ? [] : ['trustedCaFile']);
   if (hasTls || values.certFile === null) return [];
   reader.check([SETTINGS.certFile, SETTINGS.plaintext], () =>
     values.plaintext === 'all'
@@ -49,24 +52,25 @@ export function checkNodeTls(
   return ['CERT_FILE is for the proxies; this node uses no TLS, because PEER_CERT_FILE is not set'];
 }
 
-/** `nodes`: empty in front of etcd. Returns remarks for the log. */
+/** `nodes`: empty in front of etcd. Returns warnings for the log. */
 export function checkProxyTls(
-  reader: Reader,
+  reader: SettingsReader,
   values: Values,
-  listening: Listening,
+  listening: ListenAddress,
   nodes: readonly NodeAddress[],
 ): string[] {
   const hasTls = values.tlsDirectory !== null || values.certFile !== null;
   checkPlaintext(reader, values, hasTls ? null : listening, nodes, 'CERT_FILE');
-  checkEffect(reader, values, ['trustedCaFile']);
-  const namesUsers = values.clientCertAuth === true || values.clientCertAuth === 'optional';
-  if (!namesUsers || (nodes.length > 0 && hasClusterTls(values))) return [];
-  const why =
+  checkDependencies(reader, values, ['trustedCaFile']);
+  const logsInByCertificate =
+    values.clientCertAuth === true || values.clientCertAuth === 'optional';
+  if (!logsInByCertificate || (nodes.length > 0 && hasClusterTls(values))) return [];
+  const reason =
     nodes.length === 0
       ? 'etcd sees only the certificate of the proxy'
       : 'nodes believe only a proxy with a certificate (PEER_CERT_FILE)';
   return [
-    `the names in the certificates of clients are no users, because ${why}; clients must log in`,
+    `the names in the certificates of clients are no users, because ${reason}; clients must log in`,
   ];
 }
 
@@ -75,28 +79,32 @@ export function checkProxyTls(
  * leaves the machine: that variable may belong to another program. `listening` null: that port has TLS.
  */
 function checkPlaintext(
-  reader: Reader,
+  reader: SettingsReader,
   values: Values,
-  listening: Listening | null,
+  listening: ListenAddress | null,
   nodes: readonly NodeAddress[],
-  files: string,
+  certificateSetting: string,
 ): void {
   const { plaintext, tlsDirectory } = SETTINGS;
   const hosts = hasClusterTls(values) ? [] : nodes.map((node) => node.host);
-  const dialled = plaintextProblem(hosts, values.plaintext, 'PEER_CERT_FILE');
-  if (dialled !== null) reader.check([plaintext, tlsDirectory], () => dialled);
+  const outgoingProblem = checkPlaintextHosts(hosts, values.plaintext, 'PEER_CERT_FILE');
+  if (outgoingProblem !== null) reader.check([plaintext, tlsDirectory], () => outgoingProblem);
   else if (listening !== null) {
     const [setting, host] = listening;
     reader.check([setting, plaintext, tlsDirectory], () =>
-      host === null ? null : plaintextProblem([host], values.plaintext, files),
+      host === null ? null : checkPlaintextHosts([host], values.plaintext, certificateSetting),
     );
   }
 }
 
-/** `withCertificate`: further settings that need CERT_FILE. */
-function checkEffect(reader: Reader, values: Values, withCertificate: readonly Key[]): void {
+/** `alsoNeedCertificate`: further settings that need CERT_FILE. */
+function checkDependencies(
+  reader: SettingsReader,
+  values: Values,
+  alsoNeedCertificate: readonly Key[],
+): void {
   const isSet = (key: Key): boolean => values[key] !== null && values[key] !== false;
-  const needs = (keys: readonly Key[], oneOf: readonly Key[]): void => {
+  const requireOneOf = (keys: readonly Key[], oneOf: readonly Key[]): void => {
     if (oneOf.some(isSet)) return;
     const others = oneOf.map((other) => SETTINGS[other]);
     const names = others.map(({ name }) => name).join(' or ');
@@ -107,14 +115,14 @@ function checkEffect(reader: Reader, values: Values, withCertificate: readonly K
       );
     }
   };
-  const ofClients: Key[] = ['clientCertAuth', 'clientHostnames', 'clientCrlFile'];
-  needs(['keyFile', ...ofClients, ...withCertificate], ['certFile', 'tlsDirectory']);
+  const clientChecks: Key[] = ['clientCertAuth', 'clientHostnames', 'clientCrlFile'];
+  requireOneOf(['keyFile', ...clientChecks, ...alsoNeedCertificate], ['certFile', 'tlsDirectory']);
   // Without an authority, etcd would trust all public ones.
-  needs(
-    ofClients,
+  requireOneOf(
+    clientChecks,
     values.clientCertAuth === false ? ['trustedCaFile'] : ['trustedCaFile', 'tlsDirectory'],
   );
-  needs([...keysOf(PEER_FILES), ...keysOf(PEER_NAMES)], ['peerCertFile', 'tlsDirectory']);
-  needs(['peerClientKeyFile'], ['peerClientCertFile']);
-  needs(['proxyCommonNames', 'proxyHostnames'], ['peerCommonNames', 'peerHostnames']);
+  requireOneOf([...keysOf(PEER_FILES), ...keysOf(PEER_NAMES)], ['peerCertFile', 'tlsDirectory']);
+  requireOneOf(['peerClientKeyFile'], ['peerClientCertFile']);
+  requireOneOf(['proxyCommonNames', 'proxyHostnames'], ['peerCommonNames', 'peerHostnames']);
 }

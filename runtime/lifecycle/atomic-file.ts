@@ -34,7 +34,7 @@ export interface AtomicFileOptions {
 }
 
 /** The name of the file, the id of the writing process, and a random part, because containers have equal process ids. */
-const DRAFT = /^(.*)\.(\d+)-[0-9a-f]{8}\.tmp$/s;
+const TEMPORARY_NAME = /^(.*)\.(\d+)-[0-9a-f]{8}\.tmp$/s;
 
 /**
  * Writes to a draft of its own beside `path`, so that two writers never mix their bytes. The constructor and the methods throw
@@ -42,31 +42,31 @@ const DRAFT = /^(.*)\.(\d+)-[0-9a-f]{8}\.tmp$/s;
  */
 export class AtomicFile {
   readonly #path: string;
-  readonly #draft: string;
+  readonly #temporaryPath: string;
   readonly #replaces: boolean;
   /** Null: closed. */
-  #file: number | null = null;
+  #descriptor: number | null = null;
   #size = 0;
 
   constructor(path: string, { mode = FILE_MODE, replaces = true }: AtomicFileOptions = {}) {
     this.#path = path;
-    this.#draft = `${path}.${process.pid}-${randomBytes(4).toString('hex')}.tmp`;
+    this.#temporaryPath = `${path}.${process.pid}-${randomBytes(4).toString('hex')}.tmp`;
     this.#replaces = replaces;
     try {
       // A rename would replace a device, a pipe or a link itself, and its reader would get nothing.
       if (lstatSync(path, { throwIfNoEntry: false })?.isFile() === false)
         throw new Error('it is not a regular file');
-      removeDeadDrafts(path);
-      this.#file = openSync(this.#draft, 'wx', mode);
+      removeStaleTemporaries(path);
+      this.#descriptor = openSync(this.#temporaryPath, 'wx', mode);
     } catch (error) {
       throw new WriteFailed(path, error);
     }
   }
 
   write(part: Uint8Array): void {
-    this.#attempt((file) => {
-      for (let at = 0; at < part.length;) {
-        at += writeSync(file, part, at, part.length - at, this.#size + at);
+    this.#runOrAbandon((file) => {
+      for (let offset = 0; offset < part.length;) {
+        offset += writeSync(file, part, offset, part.length - offset, this.#size + offset);
       }
     });
     this.#size += part.length;
@@ -74,17 +74,17 @@ export class AtomicFile {
 
   /** Discards everything that was written. */
   restart(): void {
-    this.#attempt((file) => ftruncateSync(file, 0));
+    this.#runOrAbandon((file) => ftruncateSync(file, 0));
     this.#size = 0;
   }
 
   /** Gives the file its name. */
   commit(): void {
-    this.#attempt((file) => {
+    this.#runOrAbandon((file) => {
       fsyncSync(file);
       this.#close();
-      if (this.#replaces) renameSync(this.#draft, this.#path);
-      else renameToNewName(this.#draft, this.#path);
+      if (this.#replaces) renameSync(this.#temporaryPath, this.#path);
+      else renameToNewName(this.#temporaryPath, this.#path);
       syncDirectory(dirname(this.#path));
     });
   }
@@ -94,20 +94,20 @@ export class AtomicFile {
     try {
       this.#close();
     } finally {
-      rmSync(this.#draft, { force: true });
+      rmSync(this.#temporaryPath, { force: true });
     }
   }
 
   #close(): void {
-    const file = this.#file;
-    this.#file = null;
+    const file = this.#descriptor;
+    this.#descriptor = null;
     if (file !== null) closeSync(file);
   }
 
-  #attempt(step: (file: number) => void): void {
+  #runOrAbandon(step: (file: number) => void): void {
     try {
-      if (this.#file === null) throw new Error('it is closed');
-      step(this.#file);
+      if (this.#descriptor === null) throw new Error('it is closed');
+      step(this.#descriptor);
     } catch (error) {
       this.abandon();
       throw new WriteFailed(this.#path, error);
@@ -122,16 +122,16 @@ export interface TextFile extends Pick<AtomicFileOptions, 'mode'> {
 
 /** Writes all files before it replaces the first, so a full disk does not separate files that belong together. Throws `WriteFailed`. */
 export function writeAtomically(...files: readonly TextFile[]): void {
-  const drafts: AtomicFile[] = [];
+  const pending: AtomicFile[] = [];
   try {
     for (const file of files) {
-      const draft = new AtomicFile(file.path, file);
-      drafts.push(draft);
-      draft.write(new TextEncoder().encode(file.text));
+      const atomicFile = new AtomicFile(file.path, file);
+      pending.push(atomicFile);
+      atomicFile.write(new TextEncoder().encode(file.text));
     }
-    for (const draft of drafts) draft.commit();
+    for (const atomicFile of pending) atomicFile.commit();
   } finally {
-    for (const draft of drafts) draft.abandon();
+    for (const atomicFile of pending) atomicFile.abandon();
   }
 }
 
@@ -159,9 +159,9 @@ function renameToNewName(from: string, to: string): void {
 }
 
 /** A killed process leaves its draft. One on another host looks dead too: its `commit` then fails. */
-function removeDeadDrafts(path: string): void {
+function removeStaleTemporaries(path: string): void {
   for (const name of readdirSync(dirname(path))) {
-    const [, target, processId] = DRAFT.exec(name) ?? [];
+    const [, target, processId] = TEMPORARY_NAME.exec(name) ?? [];
     if (target !== basename(path) || !isDead(Number(processId))) continue;
     try {
       rmSync(join(dirname(path), name));

@@ -7,15 +7,15 @@ class Disputed implements DirectoryLease {
   #decided: Promise<void> = Promise.resolve();
   decide: (isOurs: boolean) => void = () => undefined;
 
-  isSure(): boolean {
+  isValid(): boolean {
     return this.isOurs;
   }
 
   renew(): Promise<void> {
-    return this.sure();
+    return this.waitUntilValid();
   }
 
-  sure(): Promise<void> {
+  waitUntilValid(): Promise<void> {
     return this.#decided;
   }
 

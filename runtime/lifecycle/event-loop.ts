@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import { addDuration, noDurations } from '../../core/diagnostics/durations.js';
 import { EVENT_BOUNDS_MS, EventDurations } from './event-durations.js';
-import { UNDISPUTED, type DirectoryLease } from './lock/directory-lock.js';
+import { PERMANENT_LEASE, type DirectoryLease } from './lock/directory-lock.js';
 
 /** A deterministic state machine. Times are ms of one monotonic clock. */
 export interface StateMachine<Event> {
@@ -21,22 +21,22 @@ export class EventLoop<Event extends { readonly type: string }> {
   /** Null before `run` and after `close`. */
   #machine: StateMachine<Event> | null = null;
   /** Called for a broken invariant or another bug. The process must stop. */
-  readonly #broken: (error: unknown) => void;
+  readonly #onError: (error: unknown) => void;
   readonly #lease: DirectoryLease;
   /** Events that wait, in order, until the lease is sure again. */
   #waiting: EventOrTick<Event>[] = [];
-  #isAsking = false;
+  #isAwaitingLease = false;
   #timer: NodeJS.Timeout | null = null;
   #timerAt = Infinity;
-  #immediate = false;
+  #isTickScheduled = false;
 
   /**
    * `lease`: of the machine's data directory. After a pause, or while the disk hangs, another process may have taken
    * over the directory and act as this node. Until that is clear, the machine must not answer, vote or count replies,
    * so events wait. If the directory is lost, none is handled any more, and the process exits. Default: no directory.
    */
-  constructor(broken: (error: unknown) => void, lease: DirectoryLease = UNDISPUTED) {
-    this.#broken = broken;
+  constructor(onError: (error: unknown) => void, lease: DirectoryLease = PERMANENT_LEASE) {
+    this.#onError = onError;
     this.#lease = lease;
   }
 
@@ -48,23 +48,23 @@ export class EventLoop<Event extends { readonly type: string }> {
   handle(event: EventOrTick<Event>): void {
     const machine = this.#machine;
     if (machine === null) return;
-    if (!this.#lease.isSure()) {
-      this.#wait(event);
+    if (!this.#lease.isValid()) {
+      this.#deferUntilLeaseIsValid(event);
       return;
     }
-    const begun = performance.now();
+    const startedAt = performance.now();
     try {
       if (this.#waiting.length > 0) {
-        for (const earlier of this.#waiting.splice(0)) machine.handle(earlier, begun);
+        for (const earlier of this.#waiting.splice(0)) machine.handle(earlier, startedAt);
       }
-      machine.handle(event, begun);
+      machine.handle(event, startedAt);
     } catch (error) {
       this.close();
-      this.#broken(error);
+      this.#onError(error);
       return;
     }
     const now = performance.now();
-    this.#count(event.type, now - begun);
+    this.#recordDuration(event.type, now - startedAt);
     this.#schedule(machine, now);
   }
 
@@ -73,20 +73,20 @@ export class EventLoop<Event extends { readonly type: string }> {
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
-  #wait(event: EventOrTick<Event>): void {
+  #deferUntilLeaseIsValid(event: EventOrTick<Event>): void {
     this.#waiting.push(event);
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    this.#lease.sure().then(
+    if (this.#isAwaitingLease) return;
+    this.#isAwaitingLease = true;
+    this.#lease.waitUntilValid().then(
       () => {
-        this.#isAsking = false;
+        this.#isAwaitingLease = false;
         this.handle({ type: 'tick' });
       },
       () => undefined,
     );
   }
 
-  #count(type: string, ms: number): void {
+  #recordDuration(type: string, ms: number): void {
     const { byType } = this.durations;
     let durations = byType.get(type);
     if (durations === undefined) {
@@ -110,19 +110,19 @@ export class EventLoop<Event extends { readonly type: string }> {
       () => {
         this.#timer = null;
         this.#timerAt = Infinity;
-        const then = performance.now();
-        if (machine.deadline() <= then) this.handle({ type: 'tick' });
-        else this.#schedule(machine, then);
+        const firedAt = performance.now();
+        if (machine.deadline() <= firedAt) this.handle({ type: 'tick' });
+        else this.#schedule(machine, firedAt);
       },
       Math.min(Math.ceil(deadline - now), TIMER_MS_MAX),
     );
   }
 
   #tickSoon(): void {
-    if (this.#immediate) return;
-    this.#immediate = true;
+    if (this.#isTickScheduled) return;
+    this.#isTickScheduled = true;
     setImmediate(() => {
-      this.#immediate = false;
+      this.#isTickScheduled = false;
       this.handle({ type: 'tick' });
     });
   }

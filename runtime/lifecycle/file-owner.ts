@@ -18,33 +18,34 @@ export function userName(userId: number): string {
  * Null unless another user owns the path, and this process may not `use` it. If the path is missing or can't be seen, its
  * nearest visible parent counts. `tree`: what the user should own as a whole.
  */
-export function ownerProblem(path: string, use: 'read' | 'write', tree = path): string | null {
+export function ownerProblem(path: string, access: 'read' | 'write', tree = path): string | null {
   const user = process.geteuid?.();
-  const found = nearestVisible(path);
+  const found = statNearest(path);
   if (user === undefined || found === null || found.owner === user) return null;
   const { R_OK, W_OK, X_OK } = constants;
-  const needed = R_OK | (use === 'write' ? W_OK : 0) | (found.isDirectory ? X_OK : 0);
+  const needed = R_OK | (access === 'write' ? W_OK : 0) | (found.isDirectory ? X_OK : 0);
   if (isAllowed(found.path, needed)) return null;
   const [owner, self] = [userName(found.owner), userName(user)];
-  const seen = `${found.path} belongs to ${owner}, but this process runs as ${self}`;
+  const mismatch = `${found.path} belongs to ${owner}, but this process runs as ${self}`;
   // Never advise giving away a parent, which may be a directory of the system.
-  if (found.path.length < tree.length) return `${seen}. Choose a place that ${self} may ${use}`;
+  if (found.path.length < tree.length)
+    return `${mismatch}. Choose a place that ${self} may ${access}`;
   const other = found.owner === 0 ? '' : `Run it as ${owner}, or give the files to ${self}`;
-  return `${seen}. ${other || `Give the files to ${self}`}: sudo chown -R ${self} ${quoted(tree)}`;
+  return `${mismatch}. ${other || `Give the files to ${self}`}: sudo chown -R ${self} ${quoteForShell(tree)}`;
 }
 
-interface Visible {
+interface OwnedPath {
   readonly path: string;
   readonly owner: number;
   readonly isDirectory: boolean;
 }
 
-function nearestVisible(path: string): Visible | null {
+function statNearest(path: string): OwnedPath | null {
   try {
     const stats = statSync(path);
     return { path, owner: stats.uid, isDirectory: stats.isDirectory() };
   } catch {
-    return dirname(path) === path ? null : nearestVisible(dirname(path));
+    return dirname(path) === path ? null : statNearest(dirname(path));
   }
 }
 
@@ -57,5 +58,5 @@ function isAllowed(path: string, mode: number): boolean {
   }
 }
 
-const quoted = (path: string): string =>
+const quoteForShell = (path: string): string =>
   /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;

@@ -3,7 +3,7 @@ import { isLoopback, TlsIdentity, type Plaintext, type Profile } from '../tls/in
 import type { Log } from '../telemetry/index.js';
 
 /** Null: connections are plaintext. Throws TlsProblem if the files are missing or invalid. */
-export function identityOf(profile: Profile | null, log: Log): TlsIdentity | null {
+export function loadIdentity(profile: Profile | null, log: Log): TlsIdentity | null {
   if (profile === null) return null;
   const { certificate } = profile.files;
   return new TlsIdentity(profile, {
@@ -17,20 +17,20 @@ export function identityOf(profile: Profile | null, log: Log): TlsIdentity | nul
   });
 }
 
-/** `identityOf` for each role. Roles with the same profile share their identity. */
-export function identitiesOf<Role extends string>(
+/** `loadIdentity` for each role. Roles with the same profile share their identity. */
+export function loadIdentities<Role extends string>(
   profiles: Readonly<Record<Role, Profile | null>>,
   log: Log,
 ): Record<Role, TlsIdentity | null> {
   const roles = Object.entries<Profile | null>(profiles);
   const distinct = [...new Set(roles.map(([, profile]) => profile))];
-  const opened = new Map(distinct.map((profile) => [profile, identityOf(profile, log)]));
+  const opened = new Map(distinct.map((profile) => [profile, loadIdentity(profile, log)]));
   const identities = roles.map(([role, profile]) => [role, opened.get(profile)]);
   return Object.fromEntries(identities) as Record<Role, TlsIdentity | null>;
 }
 
 /** Returns the identity of the HTTP port for health and metrics; undefined: it uses plain HTTP. */
-export function secureHttp(
+export function chooseHttpIdentity(
   identity: TlsIdentity | null,
   host: string,
   plaintext: Plaintext,

@@ -15,7 +15,7 @@ export interface PortLimits {
   readonly http: ConnectionLimits;
 }
 
-export interface AskedLimits extends Omit<PortLimits, 'clients'> {
+export interface RequestedLimits extends Omit<PortLimits, 'clients'> {
   /** Null: as many as the files and the memory of the process allow. */
   readonly clients: { readonly connectionsMax: number | null };
 }
@@ -45,13 +45,13 @@ const RESERVED = 64;
 /** The minimum that leaves room for peers, monitoring and a few clients. */
 const OPEN_FILES_MIN = 128;
 /** Each of the other ports gets at least OTHERS_MIN, and at most this part of all. */
-const OTHERS_MIN = 16;
-const OTHERS_PART = 1 / 8;
+const SIDE_PORT_FILES_MIN = 16;
+const SIDE_PORT_SHARE = 1 / 8;
 /**
  * Rejected connections stay open for a moment to read their error: one for every 8 connections, 4 to 64. The limits
  * are those of `rpc/transport/connection-gate.ts`.
  */
-const PER_REJECTED = 8;
+const CONNECTIONS_PER_REJECTED = 8;
 const REJECTED_MIN = 4;
 const REJECTED_MAX = 64;
 /** By default there is one connection for this much of the memory that Node.js may use. One with TLS takes about half of it. */
@@ -67,20 +67,26 @@ const REMEDY =
  * Returns the limits of each port: as configured, or lower if there are too few descriptors. `openFilesMax` Infinity:
  * no limit. Throws StartRefused below OPEN_FILES_MIN.
  */
-export function shareOpenFiles(asked: AskedLimits, openFilesMax = openFilesLimit()): SharedFiles {
+export function shareOpenFiles(
+  requested: RequestedLimits,
+  openFilesMax = readOpenFilesLimit(),
+): SharedFiles {
   if (openFilesMax < OPEN_FILES_MIN) {
     throw new StartRefused(
       `this process can open only ${openFilesMax} files, but needs at least ${OPEN_FILES_MIN}; ${REMEDY}`,
     );
   }
-  const room = openFilesMax - RESERVED;
-  const othersMax = Math.max(OTHERS_MIN, Math.floor(room * OTHERS_PART));
-  const peers = within(asked.peers, othersMax);
-  const http = within(asked.http, othersMax);
-  const configured = asked.clients.connectionsMax;
+  const available = openFilesMax - RESERVED;
+  const sidePortFiles = Math.max(SIDE_PORT_FILES_MIN, Math.floor(available * SIDE_PORT_SHARE));
+  const peers = fitToDescriptors(requested.peers, sidePortFiles);
+  const http = fitToDescriptors(requested.http, sidePortFiles);
+  const configured = requested.clients.connectionsMax;
   const connectionsMax =
     configured ?? Math.floor(getHeapStatistics().heap_size_limit / CONNECTION_BYTES);
-  const clients = within({ connectionsMax }, room - filesOf(peers) - filesOf(http));
+  const clients = fitToDescriptors(
+    { connectionsMax },
+    available - countDescriptors(peers) - countDescriptors(http),
+  );
   const isShort = clients.isCapped && clients.connectionsMax < (configured ?? ENOUGH_CONNECTIONS);
   const warning =
     `${configured === null ? '' : `MAX_CONNECTIONS is ${configured}, but `}this process can open only ` +
@@ -92,7 +98,7 @@ export function shareOpenFiles(asked: AskedLimits, openFilesMax = openFilesLimit
  * The limit of this process. Node has already raised the soft limit to the hard limit. Infinity if the system has no
  * limit, or does not report it.
  */
-function openFilesLimit(): number {
+function readOpenFilesLimit(): number {
   if (process.platform === 'linux') {
     const limits = readFileSync('/proc/self/limits', 'utf8');
     return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? Infinity);
@@ -104,14 +110,14 @@ function openFilesLimit(): number {
   return typeof soft === 'number' ? soft : Infinity;
 }
 
-const filesOf = ({ connectionsMax }: ConnectionLimits): number =>
-  connectionsMax === 0 ? 0 : connectionsMax + rejectedOf(connectionsMax);
+const countDescriptors = ({ connectionsMax }: ConnectionLimits): number =>
+  connectionsMax === 0 ? 0 : connectionsMax + countRejected(connectionsMax);
 
-const rejectedOf = (connections: number): number =>
-  Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, Math.ceil(connections / PER_REJECTED)));
+const countRejected = (connections: number): number =>
+  Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, Math.ceil(connections / CONNECTIONS_PER_REJECTED)));
 
 /** Returns the configured limits if `files` suffice; else lower ones. */
-function within(asked: ConnectionLimits, files: number): ConnectionLimits {
-  if (filesOf(asked) <= files) return asked;
-  return { connectionsMax: files - rejectedOf(files), isCapped: true };
+function fitToDescriptors(requested: ConnectionLimits, files: number): ConnectionLimits {
+  if (countDescriptors(requested) <= files) return requested;
+  return { connectionsMax: files - countRejected(files), isCapped: true };
 }

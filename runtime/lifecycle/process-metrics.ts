@@ -14,7 +14,7 @@ export function addProcessMetrics(
 ): void {
   // A certificate that has several roles is reported once, for the first.
   const paths = Object.values(identities).map((identity) => identity?.profile.files.certificate);
-  const certified = Object.entries(identities).filter(
+  const distinct = Object.entries(identities).filter(
     (_each, at) => paths.indexOf(paths[at]) === at,
   );
   durations.addTo(metrics);
@@ -30,7 +30,7 @@ export function addProcessMetrics(
     'relevo_certificate_expires_timestamp_seconds',
     'The time when the certificate for this role expires, in seconds since 1970.',
     () =>
-      certified.flatMap(([role, identity]) => {
+      distinct.flatMap(([role, identity]) => {
         const expiresAt = identity?.material.expiresAt ?? null;
         return expiresAt === null ? [] : [{ labels: { role }, value: expiresAt / 1_000 }];
       }),

@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ServiceManager } from './service-manager.js';
+import { SystemdNotifier } from './service-manager.js';
 import { posixTest } from '../../testing/jest/needs.js';
 
 let directory = '';
@@ -34,7 +34,7 @@ async function until(wanted: () => boolean): Promise<void> {
 const PID = `--pid=${process.pid}`;
 
 posixTest('says that it serves, that it lives and that it stops', async () => {
-  const manager = new ServiceManager({ NOTIFY_SOCKET: '/run/x', WATCHDOG_USEC: '40000' });
+  const manager = new SystemdNotifier({ NOTIFY_SOCKET: '/run/x', WATCHDOG_USEC: '40000' });
   manager.ready('follower');
   await until(() => told().length >= 3);
   manager.stopping();
@@ -48,7 +48,7 @@ posixTest('says that it serves, that it lives and that it stops', async () => {
 test.each([[{}], [{ NOTIFY_SOCKET: '', WATCHDOG_USEC: '40000' }]])(
   'says nothing where nobody asked: %j',
   async (environment) => {
-    const manager = new ServiceManager(environment);
+    const manager = new SystemdNotifier(environment);
     manager.ready('follower');
     manager.stopping();
     await sleep(100);
@@ -61,7 +61,7 @@ posixTest.each([
   [{ WATCHDOG_USEC: 'x' }],
   [{ WATCHDOG_USEC: '40000', WATCHDOG_PID: '1' }],
 ])('has no watchdog where it is none of its own: %j', async (environment) => {
-  new ServiceManager({ NOTIFY_SOCKET: '/run/x', ...environment }).ready('follower');
+  new SystemdNotifier({ NOTIFY_SOCKET: '/run/x', ...environment }).ready('follower');
   await until(() => told().length > 0);
   await sleep(100);
   expect(told()).toEqual([`${PID} READY=1 STATUS=follower`]);

@@ -5,42 +5,44 @@
 import { execFile } from 'node:child_process';
 import type { Environment } from '../config/sources/environment.js';
 
-const MICROSECONDS = 1_000;
+const MICROSECONDS_PER_MS = 1_000;
 /** Time limit for one run of `systemd-notify`. */
 const NOTIFY_MS_MAX = 5_000;
 
-export class ServiceManager {
-  readonly #isAsked: boolean;
+export class SystemdNotifier {
+  readonly #isEnabled: boolean;
   /** The interval of the watchdog messages, ms; 0: no watchdog. */
   readonly #intervalMs: number;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(environment: Environment) {
-    this.#isAsked = (environment['NOTIFY_SOCKET'] ?? '') !== '';
-    const timeoutMs = Number(environment['WATCHDOG_USEC'] ?? 0) / MICROSECONDS;
-    const isOurs = ['', String(process.pid)].includes(environment['WATCHDOG_PID'] ?? '');
+    this.#isEnabled = (environment['NOTIFY_SOCKET'] ?? '') !== '';
+    const timeoutMs = Number(environment['WATCHDOG_USEC'] ?? 0) / MICROSECONDS_PER_MS;
+    const watchesThisProcess = ['', String(process.pid)].includes(
+      environment['WATCHDOG_PID'] ?? '',
+    );
     // Half of the watchdog's time limit, as sd_watchdog_enabled(3) recommends.
-    this.#intervalMs = isOurs && timeoutMs > 0 ? timeoutMs / 2 : 0;
+    this.#intervalMs = watchesThisProcess && timeoutMs > 0 ? timeoutMs / 2 : 0;
   }
 
   /** Reports that the process serves, and starts the watchdog messages. They stop if the event loop is blocked. */
   ready(status: string): void {
-    this.#tell('READY=1', `STATUS=${status}`);
-    if (!this.#isAsked || this.#intervalMs === 0) return;
+    this.#notify('READY=1', `STATUS=${status}`);
+    if (!this.#isEnabled || this.#intervalMs === 0) return;
     this.#timer = setInterval(() => {
-      this.#tell('WATCHDOG=1');
+      this.#notify('WATCHDOG=1');
     }, this.#intervalMs);
     this.#timer.unref();
   }
 
   /** Sets the text that `systemctl status` shows. */
   status(text: string): void {
-    this.#tell(`STATUS=${text}`);
+    this.#notify(`STATUS=${text}`);
   }
 
   /** Reports that the process is stopping. The watchdog stays active, so that it also detects a stop that hangs. */
   stopping(): void {
-    this.#tell('STOPPING=1', 'STATUS=stopping');
+    this.#notify('STOPPING=1', 'STATUS=stopping');
   }
 
   /** Stops the watchdog messages. */
@@ -48,11 +50,11 @@ export class ServiceManager {
     clearInterval(this.#timer);
   }
 
-  #tell(...words: readonly string[]): void {
-    if (!this.#isAsked) return;
+  #notify(...assignments: readonly string[]): void {
+    if (!this.#isEnabled) return;
     // Errors are ignored: systemd then only notices a start or stop late, and the service itself still works.
-    const told = [`--pid=${process.pid}`, ...words];
+    const args = [`--pid=${process.pid}`, ...assignments];
     const options = { timeout: NOTIFY_MS_MAX, env: process.env };
-    execFile('systemd-notify', told, options, () => undefined);
+    execFile('systemd-notify', args, options, () => undefined);
   }
 }

@@ -9,8 +9,8 @@ import { TlsProblem } from '../tls/index.js';
 import { optimiseEarlier } from './compiler.js';
 import { EXIT, StartRefused } from './exit.js';
 import { DirectoryHeld } from './lock/take.js';
-import { followReadiness } from './readiness.js';
-import { ServiceManager } from './service-manager.js';
+import { watchReadiness } from './readiness.js';
+import { SystemdNotifier } from './service-manager.js';
 import { onSignals } from './signals.js';
 
 interface ServiceConfig {
@@ -18,12 +18,12 @@ interface ServiceConfig {
   readonly logLevel: LoggerOptions['level'];
   readonly logFormat: LoggerOptions['format'];
   /** Settings that are ignored or doubtful, as sentences. */
-  readonly remarks: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 export interface RunningService {
   /** The name and the port, for `systemctl status`. */
-  readonly who: string;
+  readonly label: string;
   /** Why it does not accept requests; null: it does. */
   notReady(): string | null;
   stop(): Promise<void>;
@@ -75,15 +75,15 @@ export async function runService<Config extends ServiceConfig>(
 
 type Start<Config> = (config: Config, tools: ServiceTools) => Promise<RunningService>;
 
-/** Returns false if another process has the data directory, and `hasOthers` says that this is no error. */
+/** Returns false if another process has the data directory, and `hasAlternatives` says that this is no error. */
 async function tryStart<Config extends ServiceConfig>(
   config: Config,
   start: Start<Config>,
-  hasOthers: boolean,
+  hasAlternatives: boolean,
 ): Promise<boolean> {
   const { name, logLevel: level, logFormat: format } = config;
   const logger = new Logger({ name, level, format });
-  for (const why of config.remarks) logger.warn('check a setting', { why });
+  for (const why of config.warnings) logger.warn('check a setting', { why });
   const fatal = (error: unknown): void => {
     const isRefused = error instanceof StartRefused;
     if (isRefused) logger.error('stopped', { message: error.message });
@@ -96,20 +96,20 @@ async function tryStart<Config extends ServiceConfig>(
   try {
     const service = await start(config, { logger, fatal });
     optimiseEarlier();
-    const manager = new ServiceManager(process.env);
-    manager.ready(`${service.who}: started`);
-    const unfollow = followReadiness(
+    const systemd = new SystemdNotifier(process.env);
+    systemd.ready(`${service.label}: started`);
+    const stopWatching = watchReadiness(
       () => service.notReady(),
-      (reason) => manager.status(`${service.who}: ${reason ?? 'healthy'}`),
+      (reason) => systemd.status(`${service.label}: ${reason ?? 'healthy'}`),
     );
     stopOnSignal(logger, () => {
-      unfollow();
-      manager.stopping();
+      stopWatching();
+      systemd.stopping();
       return service.stop();
     });
     return true;
   } catch (error) {
-    if (hasOthers && error instanceof DirectoryHeld) {
+    if (hasAlternatives && error instanceof DirectoryHeld) {
       process.off('uncaughtException', fatal);
       return false;
     }
@@ -130,7 +130,7 @@ function programName(): string {
 /** The first signal, or the end of the parent's pipe, stops the process cleanly. A second one ends it at once. */
 function stopOnSignal(logger: Logger, stop: () => Promise<void>): void {
   let isStopping = false;
-  const ask = (why: string): void => {
+  const requestStop = (why: string): void => {
     if (isStopping) process.exit(EXIT.failed);
     isStopping = true;
     logger.info('stopping', { why });
@@ -142,10 +142,10 @@ function stopOnSignal(logger: Logger, stop: () => Promise<void>): void {
       },
     );
   };
-  onSignals(['SIGTERM', 'SIGINT'], ask);
+  onSignals(['SIGTERM', 'SIGINT'], requestStop);
   if (process.env['RELEVO_PARENT_PIPE'] === '1') {
     process.stdin.on('end', () => {
-      if (!isStopping) ask('the parent process has ended');
+      if (!isStopping) requestStop('the parent process has ended');
     });
     process.stdin.resume();
   }

@@ -1,7 +1,7 @@
 import process from 'node:process';
 
 /** A person needs longer to decide on a second Ctrl+C. */
-const ECHO_MS = 500;
+const DUPLICATE_WINDOW_MS = 500;
 
 /**
  * Calls `listener` for each of these signals, but only once for one Ctrl+C. Where `sh` is bash, as on macOS and Fedora, a program under
@@ -14,7 +14,7 @@ export function onSignals(
   let lastAt = -Infinity;
   for (const name of names) {
     process.on(name, () => {
-      if (performance.now() - lastAt < ECHO_MS) return;
+      if (performance.now() - lastAt < DUPLICATE_WINDOW_MS) return;
       lastAt = performance.now();
       listener(name);
     });

@@ -5,17 +5,18 @@
 
 /** New entries between two updates (100 ms) above which the cluster counts as busy: 1,000 a second. */
 const BUSY_ENTRIES = 100;
-const LEFT_OUT = 2;
+const SKIPS_IN_A_ROW = 2;
 
 export class UpdateThrottle {
-  #index = 0;
-  #left = 0;
+  #lastIndex = 0;
+  #skipsLeft = 0;
 
   /** Whether to skip the update that is due. `index`: the newest log index. */
   shouldSkip(index: number): boolean {
-    const isBusy = index - this.#index > BUSY_ENTRIES;
-    this.#index = index;
-    this.#left = isBusy && this.#left === 0 ? LEFT_OUT : Math.max(0, this.#left - 1);
-    return this.#left > 0;
+    const isBusy = index - this.#lastIndex > BUSY_ENTRIES;
+    this.#lastIndex = index;
+    this.#skipsLeft =
+      isBusy && this.#skipsLeft === 0 ? SKIPS_IN_A_ROW : Math.max(0, this.#skipsLeft - 1);
+    return this.#skipsLeft > 0;
   }
 }

@@ -39,7 +39,7 @@ describe('HTTP', () => {
       port: 0,
       notReady: () => reason,
       metrics,
-      others: (asked, response) => {
+      handleOtherPath: (asked, response) => {
         if (asked.url !== '/dashboard') return false;
         response.end('page');
         return true;

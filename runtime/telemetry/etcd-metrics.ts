@@ -32,7 +32,7 @@ export const memberLabel = (id: number | bigint): string => id.toString(16);
 export function addEtcdServerMetrics(
   metrics: Metrics,
   readings: ServerReadings,
-  sender: Readonly<Record<string, string>> = {},
+  senderLabels: Readonly<Record<string, string>> = {},
 ): void {
   const bytes = (field: keyof DataSize) => (): MetricValue => {
     const value = readings.size?.[field];
@@ -66,10 +66,10 @@ export function addEtcdServerMetrics(
     'Messages or connections that did not reach this member.',
     () =>
       Array.from(readings.sendFailures, ([id, value]) => ({
-        labels: { To: memberLabel(id), ...sender },
+        labels: { To: memberLabel(id), ...senderLabels },
         value,
       })),
-    ['To', ...Object.keys(sender)],
+    ['To', ...Object.keys(senderLabels)],
   );
   const help = "Always 1. The label has the version of etcd's API.";
   metrics.gauge(

@@ -30,14 +30,14 @@ export const HTTP_OPTIONS: ServerOptions = {
 
 /** `during` names the port in the log. `answer` may return a promise. `pipelinedMax`: see `PIPELINED_MAX`. */
 export function guardedHttp(
-  during: string,
-  answer: (request: IncomingMessage, response: ServerResponse) => unknown,
+  context: string,
+  handle: (request: IncomingMessage, response: ServerResponse) => unknown,
   pipelinedMax = PIPELINED_MAX,
 ): RequestListener {
   const waiting = new WeakMap<Socket, number>();
   const memory = new RequestMemory(PIPELINED_BYTES_MAX);
   return (request, response) => {
-    const fail = failResponse(response, during);
+    const fail = failResponse(response, context);
     const begin = (): void => {
       const place = placeOf(request.socket);
       place?.setIdle(false);
@@ -45,7 +45,7 @@ export function guardedHttp(
       guardListeners(request, fail);
       guardListeners(response, fail);
       try {
-        const result = answer(request, response);
+        const result = handle(request, response);
         if (result instanceof Promise) result.catch(fail);
       } catch (error) {
         fail(error);
@@ -60,7 +60,7 @@ export function guardedHttp(
     const count = (waiting.get(socket) ?? 0) + 1;
     waiting.set(socket, count);
     if (count > pipelinedMax) socket.destroy();
-    const release = countWaiting(request, memory);
+    const release = trackWaitingMemory(request, memory);
     response.once('socket', () => {
       release();
       waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
@@ -73,7 +73,7 @@ export function guardedHttp(
 }
 
 /** Node goes on reading while a request waits, and keeps an object for each chunk. Returns a function that ends the count. */
-function countWaiting(request: IncomingMessage, memory: RequestMemory): () => void {
+function trackWaitingMemory(request: IncomingMessage, memory: RequestMemory): () => void {
   const { socket } = request;
   const evict = (): void => void socket.destroy();
   const holder = { address: socket.remoteAddress ?? '', isUnfinished: true, evict };
@@ -88,22 +88,22 @@ function countWaiting(request: IncomingMessage, memory: RequestMemory): () => vo
   };
   const push = request.push.bind(request);
   request.push = (chunk: Buffer | null): boolean => {
-    add(chunk === null ? bytesOf(request.rawTrailers) : CHUNK_BYTES + chunk.length);
+    add(chunk === null ? estimateBytes(request.rawTrailers) : CHUNK_BYTES + chunk.length);
     return push(chunk);
   };
   request.once('close', release);
-  add(REQUEST_BYTES + bytesOf([request.url ?? '', ...request.rawHeaders]));
+  add(REQUEST_BYTES + estimateBytes([request.url ?? '', ...request.rawHeaders]));
   return release;
 }
 
-function bytesOf(texts: readonly string[]): number {
+function estimateBytes(texts: readonly string[]): number {
   return texts.reduce((bytes, { length }) => bytes + TEXT_BYTES + length, 0);
 }
 
 /** For the `catch` of a promise that belongs to this response, and that its handler does not return. */
-export function failResponse(response: ServerResponse, during: string): (error: unknown) => void {
+export function failResponse(response: ServerResponse, context: string): (error: unknown) => void {
   return (error) => {
-    requestErrors.add('http', during, error);
+    requestErrors.add('http', context, error);
     if (response.writableEnded) return;
     if (response.headersSent) response.destroy();
     else {

@@ -23,7 +23,7 @@ export interface HttpPortOptions {
   /** For HTTPS. Default: plain HTTP. */
   readonly secure?: TlsIdentity | undefined;
   /** Handles other paths, for example the dashboard's pages. Returns false for an unknown path. */
-  readonly others?: (
+  readonly handleOtherPath?: (
     request: IncomingMessage,
     response: ServerResponse,
     keepOpen: KeepOpen,
@@ -31,7 +31,7 @@ export interface HttpPortOptions {
 }
 
 /** Sets the time limit of a connection for this answer, ms. Infinity: the answer is a stream without a time limit. */
-export type KeepOpen = (answeredWithinMs: number) => void;
+export type KeepOpen = (timeoutMs: number) => void;
 
 export interface HttpPort {
   readonly port: number;
@@ -54,7 +54,7 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
       const { socket } = request;
       socket.setTimeout(STALLED_MS);
       response.once('close', () => socket.setTimeout(0));
-      answer(options, request, response, (ms) => socket.setTimeout(ms === Infinity ? 0 : ms));
+      route(options, request, response, (ms) => socket.setTimeout(ms === Infinity ? 0 : ms));
     },
     PIPELINED_MAX,
   );
@@ -62,7 +62,7 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
   if (options.limit !== undefined) limitConnections(server, options.limit);
   const { host, port } = options;
   const bound = await listen(server, { host, port, exclusive: true });
-  return { port: bound, close: () => closed(server) };
+  return { port: bound, close: () => closeServer(server) };
 }
 
 function limitConnections(server: Server, limit: ConnectionLimit): void {
@@ -74,7 +74,7 @@ function limitConnections(server: Server, limit: ConnectionLimit): void {
   });
 }
 
-function answer(
+function route(
   options: HttpPortOptions,
   request: IncomingMessage,
   response: ServerResponse,
@@ -90,7 +90,7 @@ function answer(
     return;
   }
   if (!HEALTH_PATHS.has(path) && path !== '/metrics') {
-    if (options.others?.(request, response, keepOpen) !== true) {
+    if (options.handleOtherPath?.(request, response, keepOpen) !== true) {
       send(response, 404, 'no such page; try /livez, /readyz or /metrics\n');
     }
     return;
@@ -142,7 +142,7 @@ export function send(
   response.end(response.req.method === 'HEAD' ? undefined : body);
 }
 
-function closed(server: Server): Promise<void> {
+function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     server.close(() => {
       resolve();

@@ -24,7 +24,7 @@ export function toJson(value: unknown, depth = 0): JsonValue {
     case 'bigint':
       return String(value);
     case 'object':
-      return value === null ? null : jsonObject(value, depth);
+      return value === null ? null : convertObject(value, depth);
     case 'undefined':
       return null;
     default:
@@ -32,28 +32,31 @@ export function toJson(value: unknown, depth = 0): JsonValue {
   }
 }
 
-function jsonObject(value: object, depth: number): JsonValue {
+function convertObject(value: object, depth: number): JsonValue {
   if (ArrayBuffer.isView(value)) return `(${value.byteLength} bytes)`;
   if (value instanceof Date)
     return Number.isNaN(value.getTime()) ? '(no time)' : value.toISOString();
   if (depth >= DEPTH_MAX) return '(too deep)';
-  if (value instanceof Error) return jsonError(value, depth);
-  if (value instanceof Map) return jsonMembers([...value.entries()], depth);
+  if (value instanceof Error) return convertError(value, depth);
+  if (value instanceof Map) return convertMembers([...value.entries()], depth);
   if (Array.isArray(value) || value instanceof Set) {
     const items = [...(value as Iterable<unknown>)];
-    const shown = items.slice(0, ITEMS_MAX).map((item) => toJson(item, depth + 1));
-    return items.length > ITEMS_MAX ? [...shown, `(${items.length} items in total)`] : shown;
+    const kept = items.slice(0, ITEMS_MAX).map((item) => toJson(item, depth + 1));
+    return items.length > ITEMS_MAX ? [...kept, `(${items.length} items in total)`] : kept;
   }
-  return jsonMembers(Object.entries(value), depth);
+  return convertMembers(Object.entries(value), depth);
 }
 
-function jsonMembers(members: readonly (readonly [unknown, unknown])[], depth: number): JsonValue {
-  const shown = members.filter(([, value]) => value !== undefined).slice(0, ITEMS_MAX);
-  return Object.fromEntries(shown.map(([name, value]) => [String(name), toJson(value, depth + 1)]));
+function convertMembers(
+  members: readonly (readonly [unknown, unknown])[],
+  depth: number,
+): JsonValue {
+  const kept = members.filter(([, value]) => value !== undefined).slice(0, ITEMS_MAX);
+  return Object.fromEntries(kept.map(([name, value]) => [String(name), toJson(value, depth + 1)]));
 }
 
-function jsonError(error: Error, depth: number): JsonValue {
+function convertError(error: Error, depth: number): JsonValue {
   const { name, message, stack, cause } = error;
   const { code } = error as { code?: unknown };
-  return jsonMembers(Object.entries({ name, message, code, stack, cause }), depth);
+  return convertMembers(Object.entries({ name, message, code, stack, cause }), depth);
 }

@@ -35,7 +35,7 @@ const StreamTransport: new (options: {
 
 export class Logger {
   readonly #name: string;
-  readonly #least: number;
+  readonly #threshold: number;
   readonly #now: () => Date;
   readonly #winston: winston.Logger;
 
@@ -44,21 +44,23 @@ export class Logger {
     const isPretty =
       options.format === 'pretty' || (options.format === 'auto' && stream.isTTY === true);
     this.#name = options.name;
-    this.#least = LEVELS[options.level];
+    this.#threshold = LEVELS[options.level];
     this.#now = options.now ?? (() => new Date());
     // If the reader of the output is gone, the process must still serve.
     if (stream.listenerCount('error') === 0) stream.on('error', () => undefined);
     this.#winston = winston.createLogger({
       levels: { ...LEVELS },
       level: options.level,
-      format: winston.format.printf(isPretty ? prettyLine(stream.isTTY === true) : jsonLine),
+      format: winston.format.printf(
+        isPretty ? createPrettyFormat(stream.isTTY === true) : formatJson,
+      ),
       transports: [new StreamTransport({ stream, eol: '\n' })],
     });
   }
 
   /** `event` describes what happened, in a few words that are always the same. */
   log(level: LogLevel, event: string, fields: LogFields = {}): void {
-    if (LEVELS[level] > this.#least) return;
+    if (LEVELS[level] > this.#threshold) return;
     const time = this.#now().toISOString();
     // The fields are in an object of their own, so that they can't overwrite `time` or `name`.
     this.#winston.log({ level, message: event, line: { time, name: this.#name, fields } });
@@ -93,21 +95,23 @@ interface LogRecord {
   readonly fields: LogFields;
 }
 
-function jsonLine(info: winston.Logform.TransformableInfo): string {
+function formatJson(info: winston.Logform.TransformableInfo): string {
   const { time, name, fields } = info['line'] as LogRecord;
   const head = { time, level: info.level, node: name, event: String(info.message) };
-  const { term, request, ...others } = jsonFields(fields);
+  const { term, request, ...others } = convertFields(fields);
   const ordered = {
     ...head,
     ...(term === undefined ? {} : { term }),
     ...(request === undefined ? {} : { request }),
-    ...renamed(others, head),
+    ...renameReserved(others, head),
   };
   // JSON escapes only the characters below a space. Terminals also interpret others.
   return escapeControl(JSON.stringify(ordered));
 }
 
-function prettyLine(isTerminal: boolean): (info: winston.Logform.TransformableInfo) => string {
+function createPrettyFormat(
+  isTerminal: boolean,
+): (info: winston.Logform.TransformableInfo) => string {
   const colors = picocolors.createColors(isTerminal && picocolors.isColorSupported);
   const paint: Readonly<Record<string, (text: string) => string>> = {
     error: colors.red,
@@ -117,12 +121,12 @@ function prettyLine(isTerminal: boolean): (info: winston.Logform.TransformableIn
   };
   return (info) => {
     const { time, name, fields } = info['line'] as LogRecord;
-    const { error, ...others } = jsonFields(fields);
+    const { error, ...others } = convertFields(fields);
     const level = (paint[info.level] ?? String)(info.level.toUpperCase().padEnd(5));
     const members = Object.entries(others).map(
-      ([key, value]) => `${colors.dim(`${escapeControl(key)}=`)}${shown(value)}`,
+      ([key, value]) => `${colors.dim(`${escapeControl(key)}=`)}${formatValue(value)}`,
     );
-    const failure = error === undefined ? [] : [colors.red(failureText(error))];
+    const failure = error === undefined ? [] : [colors.red(formatError(error))];
     const event = escapeControl(String(info.message));
     return [
       colors.dim(time.slice(11, 23)),
@@ -135,19 +139,22 @@ function prettyLine(isTerminal: boolean): (info: winston.Logform.TransformableIn
   };
 }
 
-function jsonFields(fields: LogFields): Record<string, JsonValue> {
+function convertFields(fields: LogFields): Record<string, JsonValue> {
   const given = Object.entries(fields).filter(([, value]) => value !== undefined);
   return Object.fromEntries(given.map(([key, value]) => [key, toJson(value)]));
 }
 
 /** Renames fields that have the name of a standard field, which they would hide. */
-function renamed(fields: Record<string, JsonValue>, head: object): Record<string, JsonValue> {
+function renameReserved(
+  fields: Record<string, JsonValue>,
+  head: object,
+): Record<string, JsonValue> {
   return Object.fromEntries(
     Object.entries(fields).map(([key, value]) => [key in head ? `${key}_` : key, value]),
   );
 }
 
-function shown(value: JsonValue): string {
+function formatValue(value: JsonValue): string {
   const text = typeof value === 'string' ? value : JSON.stringify(value);
   return escapeControl(
     /[\s"=]/.test(text) && typeof value === 'string' ? JSON.stringify(text) : text,
@@ -155,11 +162,11 @@ function shown(value: JsonValue): string {
 }
 
 /** Returns the error's stack, which is the only value that takes several lines. */
-function failureText(error: JsonValue): string {
+function formatError(error: JsonValue): string {
   const stack =
     typeof error === 'object' && error !== null && !Array.isArray(error)
       ? error['stack']
       : undefined;
-  const text = typeof stack === 'string' ? stack : shown(error);
+  const text = typeof stack === 'string' ? stack : formatValue(error);
   return text.split('\n').map(escapeControl).join('\n  ');
 }

@@ -48,8 +48,8 @@ class BucketedHistogram extends Histogram {
 
   /** prom-client calls this for both the text and the JSON format. */
   async getForPromString(): ReturnType<Histogram['get']> {
-    const shown = await GET_FOR_PROM_STRING.call(this);
-    return { ...shown, values: this.#read().flatMap((reading) => this.#values(reading)) };
+    const metric = await GET_FOR_PROM_STRING.call(this);
+    return { ...metric, values: this.#read().flatMap((reading) => this.#values(reading)) };
   }
 
   #values({ labels, buckets, sum }: BucketReading): MetricValueWithName<string>[] {
@@ -70,7 +70,7 @@ class BucketedHistogram extends Histogram {
  * How often the event loop's lag is measured. The default of 10 ms causes most of the work of an idle process. The
  * metrics `nodejs_eventloop_lag_*` include this interval: 0.1 means no lag.
  */
-const EVENT_LOOP_LOOK_MS = 100;
+const EVENT_LOOP_SAMPLE_MS = 100;
 
 /** The commit from which an artefact was built. `scripts/artefact/bundle.js` replaces this expression. */
 const COMMIT = process.env.RELEVO_COMMIT ?? '';
@@ -92,7 +92,7 @@ export class Metrics {
     this.#own.setDefaultLabels({ ...labels });
     collectDefaultMetrics({
       register: this.#standard,
-      eventLoopMonitoringPrecision: EVENT_LOOP_LOOK_MS,
+      eventLoopMonitoringPrecision: EVENT_LOOP_SAMPLE_MS,
     });
     const build = { release: PROGRAM.release, commit: COMMIT, nodejs: process.versions.node };
     this.gauge(
@@ -129,7 +129,7 @@ export class Metrics {
     read: () => MetricValue,
     labelNames: readonly string[],
   ): void {
-    const registers = [this.#registryOf(name)];
+    const registers = [this.#chooseRegistry(name)];
     const metric: Counter | Gauge = new Kind({
       name,
       help,
@@ -154,7 +154,7 @@ export class Metrics {
     labelNames: readonly string[],
     read: () => readonly BucketReading[],
   ): void {
-    this.#registryOf(name).registerMetric(
+    this.#chooseRegistry(name).registerMetric(
       new BucketedHistogram(
         { name, help, buckets: [...bounds], labelNames: [...labelNames] },
         read,
@@ -175,14 +175,14 @@ export class Metrics {
 
   async #gather(): Promise<string> {
     await sleep(Math.max(0, this.#pauseEndsAt - performance.now()));
-    const began = performance.now();
+    const startedAt = performance.now();
     const texts = await Promise.all([this.#own.metrics(), this.#standard.metrics()]);
     const now = performance.now();
-    this.#pauseEndsAt = now + Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (now - began));
+    this.#pauseEndsAt = now + Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (now - startedAt));
     return texts.join('\n');
   }
 
-  #registryOf(name: string): Registry {
+  #chooseRegistry(name: string): Registry {
     return name.startsWith('relevo_') ? this.#own : this.#standard;
   }
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cluster, issuedIn, read, TERMS, profileIn } from './testing/certificates.js';
 import { readMaterial, type Role } from './index.js';
-import { CertificateFolder, OutOfOrder, type RotationStep } from './authority/index.js';
+import { CertificateDirectory, OutOfOrder, type RotationStep } from './authority/index.js';
 
 let directory = '';
 
@@ -17,7 +17,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-const folder = (): CertificateFolder => new CertificateFolder(directory, TERMS);
+const folder = (): CertificateDirectory => new CertificateDirectory(directory, TERMS);
 
 async function rotate(step: RotationStep): Promise<Record<string, string>> {
   const done = await folder().rotate(step);
@@ -104,10 +104,10 @@ test('drop fails while a certificate in the folder is signed by the old authorit
 
 test('certificates can be renewed during a rotation, and an interrupted drop can be repeated', async () => {
   await rotate('trust');
-  await folder().ensure(folder().known());
+  await folder().ensure(folder().listProcesses());
   expect(trusted()).toEqual(all(2));
   await rotate('issue');
-  const kept = await folder().ensure(folder().known());
+  const kept = await folder().ensure(folder().listProcesses());
   expect(new Set(kept.map(({ done }) => done))).toEqual(new Set(['kept']));
   const whole = mkdtempSync(join(tmpdir(), 'relevo-authorities-'));
   cpSync(directory, whole, { recursive: true });
@@ -118,7 +118,7 @@ test('certificates can be renewed during a rotation, and an interrupted drop can
   writeFileSync(join(directory, 'authorities/peer-ca.key'), next.key);
   writeFileSync(join(directory, 'authorities/peer-ca.pem'), next.certificate);
   await rotate('drop');
-  await new CertificateFolder(whole, TERMS).rotate('drop');
+  await new CertificateDirectory(whole, TERMS).rotate('drop');
   const cut = contents();
   rmSync(directory, { recursive: true });
   cpSync(whole, directory, { recursive: true });

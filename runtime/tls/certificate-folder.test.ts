@@ -3,8 +3,8 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DAY_MS, issuedIn, TERMS } from './testing/certificates.js';
-import { CertificateFolder, type Process } from './authority/index.js';
-import { commonNameOf, isMarked } from './names.js';
+import { CertificateDirectory, type Process } from './authority/index.js';
+import { readCommonName, hasServiceUri } from './names.js';
 import { IS_POSIX } from '../../testing/jest/needs.js';
 
 let directory = '';
@@ -28,7 +28,7 @@ const P1: Process = { kind: 'proxy', name: 'p1', hosts: ['proxy.internal'] };
 const ME: Process = { kind: 'client', name: 'me', hosts: [] };
 
 async function ensure(processes: readonly Process[], at = now): Promise<Record<string, string>> {
-  const done = await new CertificateFolder(directory, { ...TERMS, now: at }).ensure(processes);
+  const done = await new CertificateDirectory(directory, { ...TERMS, now: at }).ensure(processes);
   return Object.fromEntries(done.map((each) => [each.path.replaceAll('\\', '/'), each.done]));
 }
 
@@ -79,14 +79,14 @@ test('server certificates contain the host names, and peer certificates the node
 test('the client certificate of a proxy is marked, and that of a client has the name of a user', async () => {
   await ensure([P1, ME]);
   const [proxy, client] = [own('proxies/p1/client'), own('clients/me/client')];
-  expect([isMarked(proxy), commonNameOf(proxy)]).toEqual([true, 'proxy p1']);
-  expect([isMarked(client), commonNameOf(client)]).toEqual([false, 'me']);
+  expect([hasServiceUri(proxy), readCommonName(proxy)]).toEqual([true, 'proxy p1']);
+  expect([hasServiceUri(client), readCommonName(client)]).toEqual([false, 'me']);
 });
 
 test('a second run changes nothing', async () => {
   await ensure([ADA, P1, ME]);
   const before = issuedIn(join(directory, 'nodes/ada/server'));
-  const done = await ensure(new CertificateFolder(directory, TERMS).known());
+  const done = await ensure(new CertificateDirectory(directory, TERMS).listProcesses());
   expect(new Set(Object.values(done))).toEqual(new Set(['kept']));
   expect(Object.keys(done)).toHaveLength(8);
   expect(issuedIn(join(directory, 'nodes/ada/server'))).toEqual(before);
@@ -95,8 +95,8 @@ test('a second run changes nothing', async () => {
 test('certificates that expire soon are renewed with the same names and authority', async () => {
   await ensure([ADA, ME]);
   const later = now + 61 * DAY_MS;
-  const folder = new CertificateFolder(directory, { ...TERMS, now: later });
-  const done = await folder.ensure(folder.known());
+  const folder = new CertificateDirectory(directory, { ...TERMS, now: later });
+  const done = await folder.ensure(folder.listProcesses());
   expect(done.map((each) => each.done)).toEqual([
     'kept',
     'kept',
@@ -142,13 +142,13 @@ test.each(['authorities', 'authorities/client-ca.key'])(
 test('a process whose hosts are unknown must be listed again', async () => {
   await ensure([P1]);
   rmSync(join(directory, 'proxies/p1/server.pem'));
-  const folder = new CertificateFolder(directory, TERMS);
-  expect(() => folder.known()).toThrow(/list p1 in --proxies again/);
-  expect(folder.known([P1])).toEqual([]);
+  const folder = new CertificateDirectory(directory, TERMS);
+  expect(() => folder.listProcesses()).toThrow(/list p1 in --proxies again/);
+  expect(folder.listProcesses([P1])).toEqual([]);
 });
 
 test('invalid files cause an error and are not overwritten', async () => {
   await ensure([ADA]);
   writeFileSync(join(directory, 'nodes/ada/peer.pem'), 'noise');
-  expect(() => new CertificateFolder(directory, TERMS).known()).toThrow();
+  expect(() => new CertificateDirectory(directory, TERMS).listProcesses()).toThrow();
 });

@@ -12,13 +12,13 @@ const USAGE_DER = { server: '06082b06010505070301', client: '06082b0601050507030
 const SEQUENCE = 0x30;
 
 /** A certificate without extended key usages allows all. */
-export function allows(certificate: X509Certificate, usage: Usage): boolean {
+export function allowsUsage(certificate: X509Certificate, usage: Usage): boolean {
   const usages = certificate.keyUsage as readonly string[] | undefined;
   return usages?.includes(USAGE[usage]) ?? true;
 }
 
-export function hasSigned(authority: X509Certificate, own: X509Certificate): boolean {
-  return own.issuer === authority.subject && own.verify(authority.publicKey);
+export function hasSigned(authority: X509Certificate, certificate: X509Certificate): boolean {
+  return certificate.issuer === authority.subject && certificate.verify(authority.publicKey);
 }
 
 const isRoot = (certificate: X509Certificate): boolean => hasSigned(certificate, certificate);
@@ -27,8 +27,8 @@ const isRoot = (certificate: X509Certificate): boolean => hasSigned(certificate,
  * An authority as OpenSSL needs it. Go trusts each certificate in the file of authorities. OpenSSL trusts an intermediate
  * without its root only if trust settings follow it, as `openssl x509 -addtrust` writes them.
  */
-export function trustAnchor(authority: X509Certificate): string {
-  const usages = (['server', 'client'] as const).filter((usage) => allows(authority, usage));
+export function formatTrustAnchor(authority: X509Certificate): string {
+  const usages = (['server', 'client'] as const).filter((usage) => allowsUsage(authority, usage));
   if (isRoot(authority) || usages.length === 0) return authority.toString();
   const list = Buffer.from(usages.map((usage) => USAGE_DER[usage]).join(''), 'hex');
   const head = Buffer.from([SEQUENCE, list.length + 2, SEQUENCE, list.length]);
@@ -38,7 +38,7 @@ export function trustAnchor(authority: X509Certificate): string {
 }
 
 /** The certificate itself, and all certificates above it among `known`. */
-function ancestry(certificate: X509Certificate, known: Certificates): X509Certificate[] {
+function collectChain(certificate: X509Certificate, known: Certificates): X509Certificate[] {
   const found = new Set([certificate]);
   for (const below of found) {
     for (const each of known) if (hasSigned(each, below)) found.add(each);
@@ -47,12 +47,12 @@ function ancestry(certificate: X509Certificate, known: Certificates): X509Certif
 }
 
 /** Compares keys, because an authority may have several certificates. `known`: further intermediates. */
-export function isBelow(
+export function chainsTo(
   certificate: X509Certificate,
   authorities: Certificates,
   known: Certificates,
 ): boolean {
-  return ancestry(certificate, [...authorities, ...known]).some(({ publicKey }) =>
+  return collectChain(certificate, [...authorities, ...known]).some(({ publicKey }) =>
     authorities.some((authority) => authority.publicKey.equals(publicKey)),
   );
 }
@@ -61,31 +61,37 @@ export function isBelow(
  * Why a client's certificate might also be valid for the authorities of the peers; null if the files prove that it is not.
  * `known`: further intermediates.
  */
-export function overlapOf(
+export function findOverlap(
   peers: Certificates,
   clients: Certificates,
   known: Certificates,
 ): string | null {
   const all = [...peers, ...clients, ...known];
   const shared =
-    clients.find((client) => isBelow(client, peers, all)) ??
-    peers.find((peer) => isBelow(peer, clients, all));
-  if (shared !== undefined) return `both trust the certificates of ${titleOf(shared)}`;
-  const unknown = clients.find((client) => !peers.every((peer) => isApart(client, peer, all)));
-  if (unknown === undefined) return null;
-  return `the files do not show the root of ${titleOf(unknown)}, so an authority of the peers may be above it`;
+    clients.find((client) => chainsTo(client, peers, all)) ??
+    peers.find((peer) => chainsTo(peer, clients, all));
+  if (shared !== undefined) return `both trust the certificates of ${formatSubject(shared)}`;
+  const unproven = clients.find(
+    (client) => !peers.every((peer) => isProvablySeparate(client, peer, all)),
+  );
+  if (unproven === undefined) return null;
+  return `the files do not show the root of ${formatSubject(unproven)}, so an authority of the peers may be above it`;
 }
 
 /** Neither is above the other among `known`. That is a proof if the client's chain is complete, or joins the peer's chain. */
-function isApart(client: X509Certificate, peer: X509Certificate, known: Certificates): boolean {
-  const abovePeer = ancestry(peer, known).map(({ issuer }) => issuer);
-  return ancestry(client, known).some(
+function isProvablySeparate(
+  client: X509Certificate,
+  peer: X509Certificate,
+  known: Certificates,
+): boolean {
+  const abovePeer = collectChain(peer, known).map(({ issuer }) => issuer);
+  return collectChain(client, known).some(
     (each) => isRoot(each) || (each.issuer !== peer.subject && abovePeer.includes(each.issuer)),
   );
 }
 
 /** The subject on one line, in quotes. */
-export function titleOf(certificate: X509Certificate): string {
+export function formatSubject(certificate: X509Certificate): string {
   // Node has no subject for a certificate with an empty one.
   const subject = certificate.subject as string | undefined;
   return JSON.stringify((subject ?? '').replaceAll('\n', ', ').slice(0, 120));

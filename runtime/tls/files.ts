@@ -4,10 +4,10 @@ import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { ownerProblem } from '../lifecycle/file-owner.js';
-import { allows, isBelow, overlapOf, trustAnchor } from './chains.js';
-import { isMarked } from './names.js';
+import { allowsUsage, chainsTo, findOverlap, formatTrustAnchor } from './chains.js';
+import { hasServiceUri } from './names.js';
 import { protocolOptions, type Protocol } from './protocol.js';
-import { revokedSerials } from './revocation.js';
+import { parseRevokedSerials } from './revocation.js';
 import type { Trust } from './trust.js';
 
 /** The paths of the files. */
@@ -21,7 +21,7 @@ export interface IdentityFiles {
   /** A certificate revocation list. */
   readonly revoked?: string | null;
   /** The authorities of the clients if this is a peer, and the reverse. Both must be separate. */
-  readonly apartFrom?: string | null;
+  readonly separateAuthority?: string | null;
 }
 
 /** All that a process needs for one side of its connections. */
@@ -54,7 +54,7 @@ export class TlsProblem extends Error {
   }
 }
 
-export const LIST_NAMES =
+export const LIST_NAMES_ADVICE =
   'list the names of the nodes and proxies in PEER_CERT_ALLOWED_CN or PEER_CERT_ALLOWED_HOSTNAME';
 const REMEDY = 'check the path, or create the files with `relevo certs`';
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
@@ -64,37 +64,37 @@ const PRIVATE_KEY = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^]*?-----END \1-----/;
 export function readMaterial(profile: Profile, now = Date.now()): Material {
   const { files, protocol } = profile;
   const problems: string[] = [];
-  const authorities = certificatesIn(files.authority, problems);
-  const chain = certificatesIn(files.certificate, problems);
-  const key = keyIn(files.key ?? files.certificate, problems);
-  const revoked = revokedIn(files.revoked ?? null, problems);
-  const others = certificatesIn(files.apartFrom ?? null, problems);
+  const authorities = readCertificates(files.authority, problems);
+  const chain = readCertificates(files.certificate, problems);
+  const key = readKey(files.key ?? files.certificate, problems);
+  const revoked = readRevokedSerials(files.revoked ?? null, problems);
+  const others = readCertificates(files.separateAuthority ?? null, problems);
   if (problems.length > 0) throw new TlsProblem([...new Set(problems)]);
   const problem =
-    ownProblem(profile, chain, key, now) ??
-    signerProblem(files, chain, authorities) ??
-    overlapProblem(profile, authorities, others, chain.slice(1));
+    checkOwnCertificate(profile, chain, key, now) ??
+    checkSigner(files, chain, authorities) ??
+    checkSeparation(profile, authorities, others, chain.slice(1));
   if (problem !== null) throw new TlsProblem([problem]);
   const options: SecureContextOptions = {
     ...protocolOptions(protocol),
-    ...(files.authority !== null && { ca: authorities.map(trustAnchor) }),
+    ...(files.authority !== null && { ca: authorities.map(formatTrustAnchor) }),
     ...(key !== null && {
       cert: chain.join(''),
       key: key.export({ type: 'pkcs8', format: 'pem' }),
     }),
   };
   const expiresAt = chain[0] === undefined ? null : Date.parse(chain[0].validTo);
-  return { options, context: contextOf(options, files), revoked, expiresAt, authorities };
+  return { options, context: createContext(options, files), revoked, expiresAt, authorities };
 }
 
 /** Whether the first certificate in the file has the URI of a node or proxy. False if it can't be read. */
-export function isMarkedFile(path: string | null): boolean {
-  const [own] = certificatesIn(path, []);
-  return own !== undefined && isMarked(own);
+export function fileHasServiceUri(path: string | null): boolean {
+  const [own] = readCertificates(path, []);
+  return own !== undefined && hasServiceUri(own);
 }
 
 /** OpenSSL has rules of its own, for example for the size of keys. */
-function contextOf(options: SecureContextOptions, files: IdentityFiles): SecureContext {
+function createContext(options: SecureContextOptions, files: IdentityFiles): SecureContext {
   try {
     return createSecureContext(options);
   } catch (error) {
@@ -104,7 +104,7 @@ function contextOf(options: SecureContextOptions, files: IdentityFiles): SecureC
 }
 
 /** Returns null if there is no path. Also returns null, and adds a problem, if the file can't be read. */
-function bytesOf(path: string | null, problems: string[]): Buffer | null {
+function readBytes(path: string | null, problems: string[]): Buffer | null {
   if (path === null) return null;
   try {
     return readFileSync(path);
@@ -116,8 +116,8 @@ function bytesOf(path: string | null, problems: string[]): Buffer | null {
   }
 }
 
-function certificatesIn(path: string | null, problems: string[]): X509Certificate[] {
-  const text = bytesOf(path, problems)?.toString('latin1');
+function readCertificates(path: string | null, problems: string[]): X509Certificate[] {
+  const text = readBytes(path, problems)?.toString('latin1');
   if (text === undefined) return [];
   try {
     const found = (text.match(CERTIFICATE) ?? []).map((each) => new X509Certificate(each));
@@ -129,8 +129,8 @@ function certificatesIn(path: string | null, problems: string[]): X509Certificat
   }
 }
 
-function keyIn(path: string | null, problems: string[]): KeyObject | null {
-  const text = bytesOf(path, problems)?.toString('latin1');
+function readKey(path: string | null, problems: string[]): KeyObject | null {
+  const text = readBytes(path, problems)?.toString('latin1');
   if (text === undefined) return null;
   const [block = ''] = PRIVATE_KEY.exec(text) ?? [];
   if (/^-----BEGIN ENCRYPTED|^Proc-Type:.*ENCRYPTED/m.test(block)) {
@@ -147,17 +147,17 @@ function keyIn(path: string | null, problems: string[]): KeyObject | null {
   }
 }
 
-function revokedIn(path: string | null, problems: string[]): Set<string> {
-  const bytes = bytesOf(path, problems);
+function readRevokedSerials(path: string | null, problems: string[]): Set<string> {
+  const bytes = readBytes(path, problems);
   try {
-    if (bytes !== null) return revokedSerials(bytes);
+    if (bytes !== null) return parseRevokedSerials(bytes);
   } catch {
     problems.push(`${path} is no certificate revocation list in PEM or DER; check the path`);
   }
   return new Set();
 }
 
-function ownProblem(
+function checkOwnCertificate(
   { files, dials = false }: Profile,
   chain: readonly X509Certificate[],
   key: KeyObject | null,
@@ -166,11 +166,11 @@ function ownProblem(
   const [own] = chain;
   if (own === undefined || key === null) return null;
   const path = files.certificate;
-  const keyAt = chain.findIndex((each) => each.checkPrivateKey(key));
-  if (keyAt < 0) {
+  const keyIndex = chain.findIndex((each) => each.checkPrivateKey(key));
+  if (keyIndex < 0) {
     return `${files.key ?? 'the key'} does not belong to ${path}; use the key for which this certificate was made`;
   }
-  if (keyAt > 0) {
+  if (keyIndex > 0) {
     return `${path} has the wrong order; put the certificate of this process first, and the intermediates after it`;
   }
   if (now > Date.parse(own.validTo)) {
@@ -179,7 +179,7 @@ function ownProblem(
   if (now < Date.parse(own.validFrom)) {
     return `${path} is not valid before ${own.validFrom}; check the clock of this host`;
   }
-  if (dials && !allows(own, 'client')) {
+  if (dials && !allowsUsage(own, 'client')) {
     return (
       `${path} is only for servers, but this process also connects to nodes with it; use one with the extended key usage ` +
       'clientAuth, or set PEER_CLIENT_CERT_FILE'
@@ -189,28 +189,28 @@ function ownProblem(
 }
 
 /** Other certificates may be of another authority than those of the other side, as in etcd. */
-function signerProblem(
+function checkSigner(
   files: IdentityFiles,
   chain: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
 ): string | null {
   const [own] = chain;
-  if (own === undefined || authorities.length === 0 || !isMarked(own)) return null;
-  if (isBelow(own, authorities, chain)) return null;
+  if (own === undefined || authorities.length === 0 || !hasServiceUri(own)) return null;
+  if (chainsTo(own, authorities, chain)) return null;
   return `${files.certificate} is not signed by the authority in ${files.authority}; use files from the same run of \`relevo certs\``;
 }
 
-function overlapProblem(
+function checkSeparation(
   { files, trust }: Profile,
   own: readonly X509Certificate[],
   others: readonly X509Certificate[],
   intermediates: readonly X509Certificate[],
 ): string | null {
   const [peers, clients] = trust.kind === 'clients' ? [others, own] : [own, others];
-  const overlap = others.length === 0 ? null : overlapOf(peers, clients, intermediates);
+  const overlap = others.length === 0 ? null : findOverlap(peers, clients, intermediates);
   if (overlap === null) return null;
   return (
-    `a client could act as a node or as a proxy, and so as root: ${files.authority} and ${files.apartFrom} are not separate ` +
-    `authorities (${overlap}); ${LIST_NAMES}, or set PEER_TRUSTED_CA_FILE to an authority that signs only nodes and proxies`
+    `a client could act as a node or as a proxy, and so as root: ${files.authority} and ${files.separateAuthority} are not separate ` +
+    `authorities (${overlap}); ${LIST_NAMES_ADVICE}, or set PEER_TRUSTED_CA_FILE to an authority that signs only nodes and proxies`
   );
 }

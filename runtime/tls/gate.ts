@@ -28,9 +28,9 @@ export interface GateEvents {
   /** The caller is accepted, and `callerNames` knows it. */
   passed(socket: TLSSocket): void;
   /** The certificate was rejected. The encrypted connection is still open, so that the error can be sent. */
-  refused(socket: TLSSocket, why: string): void;
+  refused(socket: TLSSocket, reason: string): void;
   /** The handshake failed. The connection is closed. */
-  failed(why: string): void;
+  failed(reason: string): void;
 }
 
 export interface TlsGateOptions {
@@ -44,18 +44,18 @@ export class TlsGate {
   readonly #server: Server;
   /** A server of its own, so that no step of a handshake can change which authorities it trusts. */
   readonly #clusterServer: Server;
-  readonly #unfollow: (() => void)[] = [];
+  readonly #unsubscribes: (() => void)[] = [];
   readonly #handshakes = new Map<string, GateEvents>();
 
   /** `cluster`: the identity for callers that ask for CLUSTER_SERVER_NAME; null: `identity`. */
   constructor(identity: TlsIdentity, cluster: TlsIdentity | null, options: TlsGateOptions) {
-    this.#server = this.#serverOf(identity, options);
-    this.#clusterServer = cluster === null ? this.#server : this.#serverOf(cluster, options);
+    this.#server = this.#createServer(identity, options);
+    this.#clusterServer = cluster === null ? this.#server : this.#createServer(cluster, options);
   }
 
   /** Starts the handshake. From now on, only this class may read the socket. `hello`: the bytes that wait in it. */
   enter(socket: Socket, hello: Buffer, events: GateEvents): void {
-    const key = keyOf(socket);
+    const key = connectionKey(socket);
     this.#handshakes.set(key, events);
     socket.once('close', () => {
       if (this.#handshakes.get(key) !== events) return;
@@ -68,30 +68,32 @@ export class TlsGate {
   }
 
   close(): void {
-    for (const unfollow of this.#unfollow) unfollow();
+    for (const unsubscribe of this.#unsubscribes) unsubscribe();
     this.#handshakes.clear();
   }
 
-  #serverOf(identity: TlsIdentity, { handshakeTimeoutMs, takesHttp1 }: TlsGateOptions): Server {
+  #createServer(identity: TlsIdentity, { handshakeTimeoutMs, takesHttp1 }: TlsGateOptions): Server {
     const server = createServer({
       ...identity.serverOptions,
       ALPNProtocols: takesHttp1 ? ['h2', 'http/1.1'] : ['h2'],
       handshakeTimeout: handshakeTimeoutMs,
     });
-    this.#unfollow.push(identity.follow(() => server.setSecureContext(identity.serverOptions)));
+    this.#unsubscribes.push(
+      identity.subscribe(() => server.setSecureContext(identity.serverOptions)),
+    );
     server.on('secureConnection', (socket) => {
-      const events = this.#take(socket);
+      const events = this.#endHandshake(socket);
       if (events === undefined) socket.destroy();
       else checkCaller(socket, identity, events, takesHttp1);
     });
     server.on('tlsClientError', (error, socket) => {
-      this.#take(socket)?.failed(`the TLS handshake failed (${error.message})`);
+      this.#endHandshake(socket)?.failed(`the TLS handshake failed (${error.message})`);
     });
     return server;
   }
 
-  #take(socket: Socket): GateEvents | undefined {
-    const key = keyOf(socket);
+  #endHandshake(socket: Socket): GateEvents | undefined {
+    const key = connectionKey(socket);
     const events = this.#handshakes.get(key);
     this.#handshakes.delete(key);
     return events;
@@ -99,7 +101,7 @@ export class TlsGate {
 }
 
 /** Both addresses and ports of a connection, which are unique while it is open. */
-function keyOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
+function connectionKey({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress}:${remotePort} ${localAddress}:${localPort}`;
 }
 

@@ -13,8 +13,8 @@ import {
 } from './testing/certificates.js';
 import { readMaterial, TlsProblem } from './files.js';
 import { TlsIdentity } from './identity.js';
-import { nodeOf, nodeUri } from './names.js';
-import { isLoopback, plaintextProblem } from './plaintext.js';
+import { parseNodeId, nodeUri } from './names.js';
+import { isLoopback, checkPlaintextHosts } from './plaintext.js';
 
 let directory = '';
 const own = (...path: string[]): string => join(directory, ...path);
@@ -122,7 +122,7 @@ describe('an identity', () => {
 
   test('loads new files when both are there, and calls its followers', async () => {
     let followed = 0;
-    identity.follow(() => {
+    identity.subscribe(() => {
       followed += 1;
     });
     const before = identity.material.expiresAt;
@@ -150,12 +150,12 @@ describe('an identity', () => {
 });
 
 test('a node id is read only if the certificate contains exactly one', () => {
-  expect(nodeOf(`URI:${nodeUri(6787)}`)).toBe(6787);
-  expect(nodeOf(`DNS:ada, URI:${nodeUri(7)}, IP Address:127.0.0.1`)).toBe(7);
-  expect(nodeOf(`URI:${nodeUri(7)}, URI:${nodeUri(8)}`)).toBeNull();
-  expect(nodeOf('DNS:"URI:relevo:node:7"')).toBeNull();
-  expect(nodeOf('URI:relevo:node:7x')).toBeNull();
-  expect(nodeOf(undefined)).toBeNull();
+  expect(parseNodeId(`URI:${nodeUri(6787)}`)).toBe(6787);
+  expect(parseNodeId(`DNS:ada, URI:${nodeUri(7)}, IP Address:127.0.0.1`)).toBe(7);
+  expect(parseNodeId(`URI:${nodeUri(7)}, URI:${nodeUri(8)}`)).toBeNull();
+  expect(parseNodeId('DNS:"URI:relevo:node:7"')).toBeNull();
+  expect(parseNodeId('URI:relevo:node:7x')).toBeNull();
+  expect(parseNodeId(undefined)).toBeNull();
 });
 
 test.each([
@@ -171,7 +171,7 @@ test.each([
   ['ada.internal', false],
 ])('%s stays on this machine: %s', (host, stays) => {
   expect(isLoopback(host)).toBe(stays);
-  expect(plaintextProblem([host], 'loopback', 'CERT_FILE') === null).toBe(stays);
-  expect(plaintextProblem([host], 'http', 'CERT_FILE') === null).toBe(stays);
-  expect(plaintextProblem([host], 'all', 'CERT_FILE')).toBeNull();
+  expect(checkPlaintextHosts([host], 'loopback', 'CERT_FILE') === null).toBe(stays);
+  expect(checkPlaintextHosts([host], 'http', 'CERT_FILE') === null).toBe(stays);
+  expect(checkPlaintextHosts([host], 'all', 'CERT_FILE')).toBeNull();
 });

@@ -4,10 +4,10 @@ import { statSync } from 'node:fs';
 import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { RequestListener } from 'node:http';
 import type { TlsOptions, TLSSocket } from 'node:tls';
-import { titleOf } from './chains.js';
+import { formatSubject } from './chains.js';
 import { readMaterial, type IdentityFiles, type Material, type Profile } from './files.js';
-import { serialOf } from './revocation.js';
-import { ANONYMOUS_CLIENT, judge, type CertificateNames } from './trust.js';
+import { normalizeSerial } from './revocation.js';
+import { ANONYMOUS_CLIENT, verifyNames, type CertificateNames } from './trust.js';
 
 export interface IdentityEvents {
   /** New files were loaded. New connections use them. */
@@ -17,7 +17,7 @@ export interface IdentityEvents {
 }
 
 /** How often the files are checked. Within this time, both the certificate and the key are written. */
-const LOOK_EVERY_MS = 5_000;
+const POLL_MS = 5_000;
 
 const NO_CERTIFICATE =
   'the client has no certificate; give it one (TLS_DIR, or --cert and --key), or set CLIENT_CERT_AUTH=optional for the server';
@@ -26,24 +26,24 @@ export class TlsIdentity {
   readonly profile: Profile;
   readonly #events: IdentityEvents;
   readonly #timer: NodeJS.Timeout;
-  readonly #followers = new Set<() => void>();
+  readonly #subscribers = new Set<() => void>();
   #material: Material;
   /** Node hands out the intermediates of a connection only once. */
   readonly #verdicts = new WeakMap<TLSSocket, CertificateNames | string>();
-  #stamp: string;
+  #fingerprint: string;
   /** The last error. It is reported only if the next check finds it too, because a renewal may be half written. */
-  #failing = '';
-  #told = '';
+  #lastError = '';
+  #reportedError = '';
 
   /** Throws TlsProblem if the files are invalid at the start. */
-  constructor(profile: Profile, events: IdentityEvents, lookEveryMs = LOOK_EVERY_MS) {
+  constructor(profile: Profile, events: IdentityEvents, pollMs = POLL_MS) {
     this.profile = profile;
     this.#events = events;
-    this.#stamp = stampOf(profile.files);
+    this.#fingerprint = fingerprintFiles(profile.files);
     this.#material = readMaterial(profile);
     this.#timer = setInterval(() => {
-      this.#look();
-    }, lookEveryMs);
+      this.#reloadIfChanged();
+    }, pollMs);
     this.#timer.unref();
   }
 
@@ -59,24 +59,24 @@ export class TlsIdentity {
 
   /** Identifies the caller after a handshake with `serverOptions`. Returns the reason as a text if the caller is refused. */
   admit(socket: TLSSocket): CertificateNames | string {
-    const verdict = this.#verdicts.get(socket) ?? this.#admit(socket);
+    const verdict = this.#verdicts.get(socket) ?? this.#verifyCaller(socket);
     this.#verdicts.set(socket, verdict);
     return verdict;
   }
 
   /** The reason if one of these certificates is revoked; else null. */
-  revocationIn(chain: readonly X509Certificate[]): string | null {
+  checkRevocation(chain: readonly X509Certificate[]): string | null {
     const { revoked } = this.#material;
-    const found = chain.find(({ serialNumber }) => revoked.has(serialOf(serialNumber)));
+    const found = chain.find(({ serialNumber }) => revoked.has(normalizeSerial(serialNumber)));
     return found === undefined
       ? null
-      : `the certificate ${titleOf(found)} is revoked; use a new one`;
+      : `the certificate ${formatSubject(found)} is revoked; use a new one`;
   }
 
   /** Calls `renewed` whenever `material` changes. Returns a function that stops this. */
-  follow(renewed: () => void): () => void {
-    this.#followers.add(renewed);
-    return () => this.#followers.delete(renewed);
+  subscribe(renewed: () => void): () => void {
+    this.#subscribers.add(renewed);
+    return () => this.#subscribers.delete(renewed);
   }
 
   /**
@@ -84,58 +84,59 @@ export class TlsIdentity {
    */
   httpsServer(options: ServerOptions, listener: RequestListener): Server {
     const server = createServer({ ...options, ...this.serverOptions }, listener);
-    const unfollow = this.follow(() => {
+    const unsubscribe = this.subscribe(() => {
       server.setSecureContext(this.serverOptions);
     });
-    server.once('close', unfollow);
+    server.once('close', unsubscribe);
     return server;
   }
 
   close(): void {
     clearInterval(this.#timer);
-    this.#followers.clear();
+    this.#subscribers.clear();
   }
 
-  #admit(socket: TLSSocket): CertificateNames | string {
+  #verifyCaller(socket: TLSSocket): CertificateNames | string {
     const { trust } = this.profile;
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) {
       const isAllowed = trust.kind === 'clients' && trust.certificates !== 'required';
       return isAllowed ? ANONYMOUS_CLIENT : NO_CERTIFICATE;
     }
-    if (!socket.authorized) return because(String(socket.authorizationError), certificate);
+    if (!socket.authorized)
+      return explainVerifyError(String(socket.authorizationError), certificate);
     const chain = [certificate];
     for (const { issuerCertificate: next } of chain) if (next !== undefined) chain.push(next);
-    return this.revocationIn(chain) ?? judge(trust, certificate);
+    return this.checkRevocation(chain) ?? verifyNames(trust, certificate);
   }
 
-  #look(): void {
-    const stamp = stampOf(this.profile.files);
-    if (stamp === this.#stamp) return;
+  #reloadIfChanged(): void {
+    const fingerprint = fingerprintFiles(this.profile.files);
+    if (fingerprint === this.#fingerprint) return;
     try {
       this.#material = readMaterial(this.profile);
     } catch (error) {
-      this.#failed(error instanceof Error ? error.message : String(error));
+      this.#reportIfRepeated(error instanceof Error ? error.message : String(error));
       return;
     }
-    this.#stamp = stamp;
-    this.#failing = '';
-    this.#told = '';
-    for (const renewed of this.#followers) renewed();
+    this.#fingerprint = fingerprint;
+    this.#lastError = '';
+    this.#reportedError = '';
+    for (const renewed of this.#subscribers) renewed();
     this.#events.renewed(this.#material);
   }
 
-  #failed(message: string): void {
-    const again = message === this.#failing;
-    this.#failing = message;
-    if (!again || message === this.#told) return;
-    this.#told = message;
+  #reportIfRepeated(message: string): void {
+    const isRepeated = message === this.#lastError;
+    this.#lastError = message;
+    if (!isRepeated || message === this.#reportedError) return;
+    this.#reportedError = message;
     this.#events.failed(message);
   }
 }
 
 /** Explains OpenSSL's error code. */
-function because(code: string, { validFrom, validTo }: X509Certificate): string {
+function explainVerifyError(code: string, { validFrom, validTo }: X509Certificate): string {
   switch (code) {
     case 'CERT_HAS_EXPIRED':
       return `the certificate of the client expired on ${validTo}; renew it, for example with \`relevo certs DIR\``;
@@ -149,7 +150,7 @@ function because(code: string, { validFrom, validTo }: X509Certificate): string 
 }
 
 /** A text that changes when one of the files changes. */
-function stampOf(files: IdentityFiles): string {
+function fingerprintFiles(files: IdentityFiles): string {
   return Object.values(files)
     .filter((path) => typeof path === 'string')
     .map((path) => {

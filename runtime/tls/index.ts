@@ -1,8 +1,8 @@
 export { readMaterial, TlsProblem, type IdentityFiles, type Profile } from './files.js';
 export { callerNames, CLUSTER_SERVER_NAME, shareCaller, TlsGate } from './gate.js';
 export { TlsIdentity } from './identity.js';
-export { isLoopback, PLAINTEXT, plaintextProblem, type Plaintext } from './plaintext.js';
-export { hasHost, nodeOf, nodeUri } from './names.js';
+export { isLoopback, PLAINTEXT, checkPlaintextHosts, type Plaintext } from './plaintext.js';
+export { hasHost, parseNodeId, nodeUri } from './names.js';
 export {
   clientProfile,
   hasClusterTls,
@@ -14,5 +14,5 @@ export {
   type Role,
   type TlsSettings,
 } from './profiles.js';
-export { cipherSuitesOf, TLS_VERSIONS, type Protocol } from './protocol.js';
-export { judge, type CertificateNames } from './trust.js';
+export { translateCipherSuites, TLS_VERSIONS, type Protocol } from './protocol.js';
+export { verifyNames, type CertificateNames } from './trust.js';

@@ -13,8 +13,8 @@ export function nodeUri(nodeId: number): string {
 }
 
 /** Returns the node id in a `subjectAltName` as Node prints it; null if it contains none or several. */
-export function nodeOf(subjectAltName: string | undefined): number | null {
-  const ids = urisIn(subjectAltName).flatMap((name) => {
+export function parseNodeId(subjectAltName: string | undefined): number | null {
+  const ids = splitAltNames(subjectAltName).flatMap((name) => {
     const [, id] = NODE_URI.exec(name) ?? [];
     return id === undefined ? [] : [Number(id)];
   });
@@ -23,17 +23,20 @@ export function nodeOf(subjectAltName: string | undefined): number | null {
 }
 
 /** Empty if a name has special characters. Node quotes such a name, and it may look like several names. */
-function urisIn(subjectAltName = ''): string[] {
+function splitAltNames(subjectAltName = ''): string[] {
   return subjectAltName.includes('"') ? [] : subjectAltName.split(', ');
 }
 
 /** Whether it has the URI of a node or of a proxy. */
-export function isMarked({ subjectAltName }: X509Certificate): boolean {
-  return nodeOf(subjectAltName) !== null || urisIn(subjectAltName).includes(`URI:${PROXY_URI}`);
+export function hasServiceUri({ subjectAltName }: X509Certificate): boolean {
+  return (
+    parseNodeId(subjectAltName) !== null ||
+    splitAltNames(subjectAltName).includes(`URI:${PROXY_URI}`)
+  );
 }
 
 /** Empty if there is none, or if there are several: an authority may have checked only one of them. */
-export function commonNameOf(certificate: X509Certificate): string {
+export function readCommonName(certificate: X509Certificate): string {
   const subject = certificate.toLegacyObject().subject as { CN?: unknown } | undefined;
   return typeof subject?.CN === 'string' ? subject.CN : '';
 }

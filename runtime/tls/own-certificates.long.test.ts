@@ -2,7 +2,7 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
-import { cipherSuitesOf, proxyProfiles, TlsIdentity, type TlsSettings } from './index.js';
+import { translateCipherSuites, proxyProfiles, TlsIdentity, type TlsSettings } from './index.js';
 import { NO_TLS } from './testing/certificates.js';
 import { fixedIdentity, gateOf, handshake } from './testing/handshake.js';
 import { hasOpenssl, LOOPBACK, OpensslFolder } from './testing/openssl.js';
@@ -176,7 +176,7 @@ needs('OpenSSL 3', hasOpenssl())("an operator's certificates", () => {
   test("the oldest version and the cipher suites can be set, with etcd's names", async () => {
     const old = { maxVersion: 'TLSv1.2' } as const;
     expect(await call({ tlsMinVersion: 'TLS1.3' }, old)).toMatch(/handshake failed/);
-    const cipherSuites = cipherSuitesOf([
+    const cipherSuites = translateCipherSuites([
       'TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305',
       'TLS_RSA_WITH_AES_128_CBC_SHA',
     ]);
@@ -186,7 +186,7 @@ needs('OpenSSL 3', hasOpenssl())("an operator's certificates", () => {
     expect(await call({ cipherSuites }, { ...old, ciphers: 'ECDHE+AESGCM' })).toMatch(
       /handshake failed/,
     );
-    expect(cipherSuitesOf(['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA257'])).toBeNull();
+    expect(translateCipherSuites(['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA257'])).toBeNull();
   });
 
   test('a Kubernetes secret is a TLS_DIR, and is loaded again when its link is swapped', async () => {

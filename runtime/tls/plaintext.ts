@@ -19,15 +19,15 @@ export function isLoopback(host: string): boolean {
  * Returns an error if a connection without TLS to one of `hosts` would leave this host; null if it is allowed. `files`: the
  * setting for the operator's own certificates.
  */
-export function plaintextProblem(
+export function checkPlaintextHosts(
   hosts: readonly string[],
   plaintext: Plaintext,
-  files: string,
+  certificateSetting: string,
 ): string | null {
-  const outside = hosts.find((host) => !isLoopback(host));
-  if (plaintext === 'all' || outside === undefined) return null;
+  const remoteHost = hosts.find((host) => !isLoopback(host));
+  if (plaintext === 'all' || remoteHost === undefined) return null;
   return (
-    `connections to or from other machines (${outside}) must be encrypted; set TLS_DIR (\`relevo certs\` makes the ` +
-    `files) or ${files}. On a network that nobody else can reach, you can set PLAINTEXT=all instead`
+    `connections to or from other machines (${remoteHost}) must be encrypted; set TLS_DIR (\`relevo certs\` makes the ` +
+    `files) or ${certificateSetting}. On a network that nobody else can reach, you can set PLAINTEXT=all instead`
   );
 }

@@ -1,7 +1,13 @@
 /** Turns the settings of a process into the files and the rules for each side of its connections. See README.md. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { isMarkedFile, LIST_NAMES, TlsProblem, type IdentityFiles, type Profile } from './files.js';
+import {
+  fileHasServiceUri,
+  LIST_NAMES_ADVICE,
+  TlsProblem,
+  type IdentityFiles,
+  type Profile,
+} from './files.js';
 import { DEFAULT_PROTOCOL, type Protocol } from './protocol.js';
 import type { ClientTrust, ClusterTrust, NameList } from './trust.js';
 
@@ -79,9 +85,9 @@ export function clientProfile(files: IdentityFiles, protocol = DEFAULT_PROTOCOL)
 export function proxyProfiles(settings: TlsSettings, hasNodes: boolean): ProxyProfiles {
   const server = serverProfile(settings, null);
   if (!hasNodes || !hasClusterTls(settings)) return { server, client: null };
-  const files = callerFiles(settings);
+  const files = proxyClientFiles(settings);
   const trust = clusterTrust(settings, files);
-  return { server, client: { files, trust, protocol: protocolOf(settings), dials: true } };
+  return { server, client: { files, trust, protocol: pickProtocol(settings), dials: true } };
 }
 
 /** Throws TlsProblem, above all if nothing tells nodes and proxies from clients. */
@@ -89,15 +95,15 @@ export function nodeProfiles(settings: TlsSettings): NodeProfiles {
   if (!hasClusterTls(settings)) {
     return { server: null, client: null, cluster: null, peer: null, peerClient: null };
   }
-  const protocol = protocolOf(settings);
+  const protocol = pickProtocol(settings);
   const own = peerFiles(settings, 'peer');
   const trust = clusterTrust(settings, own);
   const isByAuthority = trust.kind === 'authority';
-  const files = { ...own, apartFrom: isByAuthority ? clientAuthority(settings) : null };
+  const files = { ...own, separateAuthority: isByAuthority ? clientAuthority(settings) : null };
   const server = serverProfile(settings, isByAuthority ? own.authority : null);
   const peerClient = { files: withClientKey(settings, files), trust, protocol, dials: true };
   const peer = settings.peerClientCertFile === null ? peerClient : { files, trust, protocol };
-  if (isByAuthority || settings.peerCertFile !== null || !isOfRelevoCerts(settings)) {
+  if (isByAuthority || settings.peerCertFile !== null || !usesGeneratedCertificates(settings)) {
     return { peer, server, client: peerClient, cluster: peer, peerClient };
   }
   // `relevo certs` signs proxies with the authority of the clients, so that they can't use the port for peers.
@@ -106,17 +112,17 @@ export function nodeProfiles(settings: TlsSettings): NodeProfiles {
   return { peer, server, client, cluster, peerClient };
 }
 
-function isOfRelevoCerts({ tlsDirectory }: TlsSettings): boolean {
+function usesGeneratedCertificates({ tlsDirectory }: TlsSettings): boolean {
   if (tlsDirectory === null || !hasFiles(tlsDirectory, 'server')) return false;
-  return isMarkedFile(identityFiles(tlsDirectory, 'peer').certificate);
+  return fileHasServiceUri(identityFiles(tlsDirectory, 'peer').certificate);
 }
 
-const protocolOf = ({ tlsMinVersion, cipherSuites }: Protocol): Protocol => ({
+const pickProtocol = ({ tlsMinVersion, cipherSuites }: Protocol): Protocol => ({
   tlsMinVersion,
   cipherSuites,
 });
 
-function folderFiles({ tlsDirectory }: TlsSettings, role: Role): IdentityFiles {
+function defaultFiles({ tlsDirectory }: TlsSettings, role: Role): IdentityFiles {
   if (tlsDirectory !== null) return identityFiles(tlsDirectory, role);
   return { authority: null, certificate: null, key: null };
 }
@@ -124,15 +130,20 @@ function folderFiles({ tlsDirectory }: TlsSettings, role: Role): IdentityFiles {
 /** The PEER_ settings, with the files of `role` in TLS_DIR as their defaults. */
 function peerFiles(settings: TlsSettings, role: Role): IdentityFiles {
   const { peerCertFile, peerKeyFile, peerTrustedCaFile, peerCrlFile } = settings;
-  const folder = folderFiles(settings, role);
-  const authority = peerTrustedCaFile ?? folder.authority;
+  const defaults = defaultFiles(settings, role);
+  const authority = peerTrustedCaFile ?? defaults.authority;
   if (authority === null) {
     throw new TlsProblem([
       'PEER_CERT_FILE needs PEER_TRUSTED_CA_FILE; set it to the authority of the nodes and proxies',
     ]);
   }
-  const key = peerKeyFile ?? (peerCertFile === null ? folder.key : null);
-  return { authority, certificate: peerCertFile ?? folder.certificate, key, revoked: peerCrlFile };
+  const key = peerKeyFile ?? (peerCertFile === null ? defaults.key : null);
+  return {
+    authority,
+    certificate: peerCertFile ?? defaults.certificate,
+    key,
+    revoked: peerCrlFile,
+  };
 }
 
 function withClientKey(settings: TlsSettings, files: IdentityFiles): IdentityFiles {
@@ -141,12 +152,12 @@ function withClientKey(settings: TlsSettings, files: IdentityFiles): IdentityFil
 }
 
 /** With what a proxy calls the nodes. `relevo certs` gives it a client certificate; otherwise it is a peer. */
-function callerFiles(settings: TlsSettings): IdentityFiles {
+function proxyClientFiles(settings: TlsSettings): IdentityFiles {
   const { tlsDirectory } = settings;
   const isPeer =
     tlsDirectory !== null &&
     hasFiles(tlsDirectory, 'peer') &&
-    !isMarkedFile(identityFiles(tlsDirectory, 'client').certificate);
+    !fileHasServiceUri(identityFiles(tlsDirectory, 'client').certificate);
   return withClientKey(settings, peerFiles(settings, isPeer ? 'peer' : 'client'));
 }
 
@@ -157,7 +168,7 @@ function clusterTrust(settings: TlsSettings, own: IdentityFiles): ClusterTrust {
   if (nodes.commonNames.length + nodes.hostnames.length > 0) {
     return { kind: 'names', nodes, proxies };
   }
-  return { kind: isMarkedFile(own.certificate) ? 'marks' : 'authority' };
+  return { kind: fileHasServiceUri(own.certificate) ? 'marks' : 'authority' };
 }
 
 const nameList = (commonNames: Names, hostnames: Names): NameList => ({
@@ -167,24 +178,24 @@ const nameList = (commonNames: Names, hostnames: Names): NameList => ({
 
 /** Without it, a node can't know whether the authority of its peers also signs the clients of the proxies. */
 function clientAuthority(settings: TlsSettings): string {
-  const authority = settings.trustedCaFile ?? folderFiles(settings, 'server').authority;
+  const authority = settings.trustedCaFile ?? defaultFiles(settings, 'server').authority;
   if (authority !== null) return authority;
   throw new TlsProblem([
-    `this node cannot tell nodes and proxies from clients; ${LIST_NAMES}. If PEER_TRUSTED_CA_FILE signs only nodes ` +
+    `this node cannot tell nodes and proxies from clients; ${LIST_NAMES_ADVICE}. If PEER_TRUSTED_CA_FILE signs only nodes ` +
       'and proxies, you can set TRUSTED_CA_FILE to the authority of the clients instead',
   ]);
 }
 
-/** `apartFrom`: see IdentityFiles. */
-function serverProfile(settings: TlsSettings, apartFrom: string | null): Profile | null {
+/** `separateAuthority`: see IdentityFiles. */
+function serverProfile(settings: TlsSettings, separateAuthority: string | null): Profile | null {
   const { certFile, keyFile, trustedCaFile, clientCertAuth, clientCrlFile } = settings;
-  const folder = folderFiles(settings, 'server');
-  const certificate = certFile ?? folder.certificate;
+  const defaults = defaultFiles(settings, 'server');
+  const certificate = certFile ?? defaults.certificate;
   if (certificate === null) return null;
-  const key = keyFile ?? (certFile === null ? folder.key : null);
-  const authority = trustedCaFile ?? (clientCertAuth === false ? null : folder.authority);
-  const files = { authority, certificate, key, revoked: clientCrlFile, apartFrom };
-  return { files, trust: clientTrust(settings, authority), protocol: protocolOf(settings) };
+  const key = keyFile ?? (certFile === null ? defaults.key : null);
+  const authority = trustedCaFile ?? (clientCertAuth === false ? null : defaults.authority);
+  const files = { authority, certificate, key, revoked: clientCrlFile, separateAuthority };
+  return { files, trust: clientTrust(settings, authority), protocol: pickProtocol(settings) };
 }
 
 /** As in etcd, an authority alone makes certificates required, and only CLIENT_CERT_AUTH makes their names users. */
@@ -194,7 +205,7 @@ function clientTrust(settings: TlsSettings, authority: string | null): ClientTru
   return {
     kind: 'clients',
     certificates: authority === null ? 'none' : wanted,
-    namesUser: clientCertAuth === null ? trustedCaFile === null : clientCertAuth !== false,
+    commonNameIsUser: clientCertAuth === null ? trustedCaFile === null : clientCertAuth !== false,
     hostnames: clientHostnames ?? [],
   };
 }

@@ -6,14 +6,14 @@ export const TLS_VERSIONS = ['TLS1.2', 'TLS1.3'] as const;
 
 export interface Protocol {
   readonly tlsMinVersion: (typeof TLS_VERSIONS)[number];
-  /** For TLS 1.2, from `cipherSuitesOf`. Null: the default. */
+  /** For TLS 1.2, from `translateCipherSuites`. Null: the default. */
   readonly cipherSuites: readonly string[] | null;
 }
 
 export const DEFAULT_PROTOCOL: Protocol = { tlsMinVersion: 'TLS1.2', cipherSuites: null };
 
 /** As in Go, these are always allowed. */
-const OF_TLS_1_3 = [
+const TLS_1_3_SUITES = [
   'TLS_AES_256_GCM_SHA384',
   'TLS_CHACHA20_POLY1305_SHA256',
   'TLS_AES_128_GCM_SHA256',
@@ -21,12 +21,12 @@ const OF_TLS_1_3 = [
 /** Go's default: only suites with forward secrecy. */
 const DEFAULT_SUITES = ['ECDHE+AESGCM', 'ECDHE+CHACHA20', 'ECDHE+AES+SHA1'];
 /** Go knows them, and OpenSSL has removed them. */
-const BROKEN = /^TLS_\w+_WITH_(RC4_128|3DES_EDE_CBC)_SHA$/;
+const REMOVED_SUITES = /^TLS_\w+_WITH_(RC4_128|3DES_EDE_CBC)_SHA$/;
 
 /** Translates IANA's names to those of OpenSSL. Null if one is unknown. */
-export function cipherSuitesOf(names: readonly string[]): string[] | null {
+export function translateCipherSuites(names: readonly string[]): string[] | null {
   const suites = names
-    .filter((name) => !OF_TLS_1_3.includes(name) && !BROKEN.test(name))
+    .filter((name) => !TLS_1_3_SUITES.includes(name) && !REMOVED_SUITES.test(name))
     .map((name) =>
       name
         .replace(/^TLS_(RSA_)?|WITH_|CBC_|(?<=POLY1305)_SHA256/g, '')
@@ -40,7 +40,7 @@ export function cipherSuitesOf(names: readonly string[]): string[] | null {
 export function protocolOptions({ tlsMinVersion, cipherSuites }: Protocol): SecureContextOptions {
   return {
     minVersion: tlsMinVersion === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2',
-    ciphers: [...OF_TLS_1_3, ...(cipherSuites ?? DEFAULT_SUITES)].join(':'),
+    ciphers: [...TLS_1_3_SUITES, ...(cipherSuites ?? DEFAULT_SUITES)].join(':'),
     // Each connection has one full handshake. A resumed session would skip the check of the chain, and Node reports it as
     // authorized even without a certificate.
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,

@@ -86,7 +86,7 @@ function profileOf(name: string): Profile {
   });
   return {
     ...own,
-    trust: { kind: 'clients', certificates: 'none', namesUser: false, hostnames: [] },
+    trust: { kind: 'clients', certificates: 'none', commonNameIsUser: false, hostnames: [] },
   };
 }
 

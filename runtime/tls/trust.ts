@@ -1,7 +1,7 @@
 /** Decides who the other side is, after OpenSSL has checked the chain of its certificate. See README.md. */
 import type { X509Certificate } from 'node:crypto';
-import { titleOf } from './chains.js';
-import { commonNameOf, hasHost, isMarked, nodeOf } from './names.js';
+import { formatSubject } from './chains.js';
+import { readCommonName, hasHost, hasServiceUri, parseNodeId } from './names.js';
 
 export interface NameList {
   readonly commonNames: readonly string[];
@@ -15,7 +15,7 @@ export interface ClientTrust {
   /** `none`: the port does not ask for a certificate. */
   readonly certificates: 'required' | 'optional' | 'none';
   /** The common name is the name of a user. */
-  readonly namesUser: boolean;
+  readonly commonNameIsUser: boolean;
   /** A certificate must be valid for one of them. Empty: any certificate. */
   readonly hostnames: readonly string[];
 }
@@ -44,45 +44,49 @@ export interface CertificateNames {
 export const ANONYMOUS_CLIENT: CertificateNames = { nodeId: null, isService: false, name: '' };
 
 /** Returns the reason as a text if the certificate is refused. */
-export function judge(trust: Trust, certificate: X509Certificate): CertificateNames | string {
+export function verifyNames(trust: Trust, certificate: X509Certificate): CertificateNames | string {
   switch (trust.kind) {
     case 'servers':
       return ANONYMOUS_CLIENT;
     case 'clients':
-      return clientOf(trust, certificate);
+      return verifyClient(trust, certificate);
     case 'authority':
-      return service('any');
+      return serviceNames('any');
     case 'marks':
-      if (isMarked(certificate)) return service(nodeOf(certificate.subjectAltName));
-      return `the certificate ${titleOf(certificate)} is not that of a proxy or node; make one with relevo certs DIR --proxies NAME@HOST`;
+      if (hasServiceUri(certificate)) return serviceNames(parseNodeId(certificate.subjectAltName));
+      return `the certificate ${formatSubject(certificate)} is not that of a proxy or node; make one with relevo certs DIR --proxies NAME@HOST`;
     case 'names':
-      if (isListed(trust.nodes, certificate)) return service('any');
-      if (isListed(trust.proxies, certificate)) return service(null);
+      if (isListed(trust.nodes, certificate)) return serviceNames('any');
+      if (isListed(trust.proxies, certificate)) return serviceNames(null);
       return (
-        `the certificate ${titleOf(certificate)} is not that of a proxy or node; if it is, add its name to ` +
+        `the certificate ${formatSubject(certificate)} is not that of a proxy or node; if it is, add its name to ` +
         'PEER_CERT_ALLOWED_CN or PEER_CERT_ALLOWED_HOSTNAME (for a proxy: PROXY_CERT_ALLOWED_...)'
       );
   }
 }
 
-function service(nodeId: CertificateNames['nodeId']): CertificateNames {
+function serviceNames(nodeId: CertificateNames['nodeId']): CertificateNames {
   return { nodeId, isService: true, name: '' };
 }
 
-function clientOf(
-  { hostnames, namesUser }: ClientTrust,
+function verifyClient(
+  { hostnames, commonNameIsUser }: ClientTrust,
   certificate: X509Certificate,
 ): CertificateNames | string {
   if (hostnames.length > 0 && !hostnames.some((host) => hasHost(certificate, host, true))) {
-    return `the certificate ${titleOf(certificate)} has no name that is in CLIENT_CERT_ALLOWED_HOSTNAME`;
+    return `the certificate ${formatSubject(certificate)} has no name that is in CLIENT_CERT_ALLOWED_HOSTNAME`;
   }
-  return { nodeId: null, isService: false, name: namesUser ? commonNameOf(certificate) : '' };
+  return {
+    nodeId: null,
+    isService: false,
+    name: commonNameIsUser ? readCommonName(certificate) : '',
+  };
 }
 
 /** Only equal names count. Else a client's certificate for `*.example.org` would make it the node `ada.example.org`. */
 function isListed({ commonNames, hostnames }: NameList, certificate: X509Certificate): boolean {
   return (
-    commonNames.includes(commonNameOf(certificate)) ||
+    commonNames.includes(readCommonName(certificate)) ||
     hostnames.some((host) => hasHost(certificate, host, false))
   );
 }

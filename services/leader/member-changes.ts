@@ -1,7 +1,7 @@
 /** Changes of the members that operators request from the leader. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ErrorCode } from '../../core/api/errors.js';
-import { nodeAddressOf, nodeName } from '../../runtime/config/index.js';
+import { parseNodeAddress, nodeName } from '../../runtime/config/index.js';
 import { addressFromUrls, hasAnyUrl } from '../../runtime/config/peer-urls.js';
 import type { Failure } from '../../runtime/rpc/errors.js';
 import {
@@ -151,7 +151,7 @@ function recordOf(
   }
   if (address === '' && type === ADD) return null;
   if (address === '') throw invalid('expected the new address of the node');
-  if (nodeAddressOf(address) === null) {
+  if (parseNodeAddress(address) === null) {
     throw invalid(
       `${address.slice(0, 80)} is not an address; expected host:port, or host:port/peerPort`,
     );

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { CertificateFolder } from '../../runtime/tls/authority/index.js';
+import { CertificateDirectory } from '../../runtime/tls/authority/index.js';
 import { TERMS } from '../../runtime/tls/testing/certificates.js';
 import { EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
 import { choosePort } from '../../tools/cluster/ports.js';
@@ -176,7 +176,7 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
   }, 60_000);
 
   test('connects with TLS, and gives nobody the rights of its certificate', async () => {
-    const folderOf = new CertificateFolder(join(folder, 'tls'), TERMS);
+    const folderOf = new CertificateDirectory(join(folder, 'tls'), TERMS);
     await folderOf.ensure([{ kind: 'proxy', name: 'p1', hosts: ['127.0.0.1'] }]);
     const member = await EtcdMember.start('etcd', folder, certificates);
     const before = replacements;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { execPath } from 'node:process';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { promisify } from 'node:util';
-import { CertificateFolder } from '../../runtime/tls/authority/index.js';
+import { CertificateDirectory } from '../../runtime/tls/authority/index.js';
 import { tlsFolder } from '../../tools/cluster/certificates.js';
 import { Cluster, type ClusterNode, type ClusterProcess } from '../../tools/cluster/index.js';
 import { tailOfLog } from '../../tools/cluster/log-tail.js';
@@ -89,7 +89,7 @@ export class Target {
     try {
       await cluster.startAll();
       const terms = { days: 90, renewDays: 30, authorityDays: 3_650, now: Date.now() };
-      await new CertificateFolder(join(cluster.dataDirectory, 'tls'), terms).ensure(
+      await new CertificateDirectory(join(cluster.dataDirectory, 'tls'), terms).ensure(
         CLIENTS.map((name) => ({ kind: 'client', name, hosts: [] })),
       );
       await target.#untilReady();

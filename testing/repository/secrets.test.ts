@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import ignore from 'ignore';
-import { CertificateFolder } from '../../runtime/tls/authority/index.js';
+import { CertificateDirectory } from '../../runtime/tls/authority/index.js';
 import { ROOT, textOf } from './tree.js';
 
 /** Whether a `.gitignore` in one of the folders above the file excludes it. */
@@ -29,7 +29,7 @@ test('git ignores the keys of authorities in any folder of any repository', asyn
   const repository = mkdtempSync(join(tmpdir(), 'relevo-repository-'));
   try {
     const terms = { days: 1, renewDays: 0, authorityDays: 1, now: Date.now() };
-    const folder = new CertificateFolder(join(repository, 'mine'), terms);
+    const folder = new CertificateDirectory(join(repository, 'mine'), terms);
     await folder.ensure([{ kind: 'client', name: 'me', hosts: [] }]);
     expect(isIgnored(repository, 'mine/authorities/client-ca.key')).toBe(true);
     expect(isIgnored(repository, 'mine/notes.txt')).toBe(false);

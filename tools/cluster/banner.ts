@@ -13,9 +13,9 @@ export function startLines(cluster: Cluster): readonly string[] {
   if (reused)
     lines.push(`using the existing data in ${dataDirectory} (to start without it, use --fresh)`);
   const [firstNode] = nodes;
-  if (settings.unread.length > 0) {
+  if (settings.ignored.length > 0) {
     lines.push(
-      `ignored, because npm start sets these for each process: ${settings.unread.join(', ')}`,
+      `ignored, because npm start sets these for each process: ${settings.ignored.join(', ')}`,
     );
   }
   if (!reused && settings.nodes === null && firstNode?.port !== FIRST_NODE_PORT) {

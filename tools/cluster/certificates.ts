@@ -33,9 +33,9 @@ export async function ensureCertificates({
   proxies,
 }: Members): Promise<void> {
   // Load the certificate library only if it is needed.
-  const { CertificateFolder } = await import('../../runtime/tls/authority/index.js');
+  const { CertificateDirectory } = await import('../../runtime/tls/authority/index.js');
   const terms = { days: DAYS, renewDays: RENEW_DAYS, authorityDays: AUTHORITY_DAYS };
-  const folder = new CertificateFolder(join(dataDirectory, TLS_FOLDER), {
+  const folder = new CertificateDirectory(join(dataDirectory, TLS_FOLDER), {
     ...terms,
     now: Date.now(),
   });

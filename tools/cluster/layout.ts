@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
   loadNodeConfig,
-  nodeListText,
+  formatNodeList,
   portHolder,
   prefixedName,
   proxyEndpoint,
@@ -195,7 +195,7 @@ export function proxySettings(layout: Layout, proxy: ProxyPorts): ProcessSetting
 
 /** The value of the setting NODES. */
 export function nodesSetting(layout: Pick<Layout, 'record' | 'options'>): string {
-  return nodeListText(
+  return formatNodeList(
     layout.record.nodes.map(({ id, name, port, peerPort }) => ({
       id,
       host: hostOf(layout, name),
@@ -306,8 +306,8 @@ function checkReuse(
   const nodes = nodesGiven(options, local);
   const made = nodesSetting({ record, options });
   const problem =
-    nodes !== null && nodeListText(nodes) !== made
-      ? `the nodes ${made}, but NODES is ${nodeListText(nodes)}`
+    nodes !== null && formatNodeList(nodes) !== made
+      ? `the nodes ${made}, but NODES is ${formatNodeList(nodes)}`
       : clusterName !== null && clusterName !== record.clusterName
         ? `the cluster ${record.clusterName}, but CLUSTER_NAME is ${clusterName}`
         : null;

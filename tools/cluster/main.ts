@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { CommanderError } from 'commander';
 import { escapeLines } from '../../core/text/safe-text.js';
 import {
-  DATA_FOLDER,
-  noteRunning,
+  DATA_ROOT,
+  registerProxies,
   settingsDirectory,
   invocationDirectory,
 } from '../../runtime/config/index.js';
@@ -77,7 +77,7 @@ async function runUntilEnd(cluster: Cluster, control: Control): Promise<number> 
   // Commands in this folder find the cluster through this file, wherever its data is.
   process.on(
     'exit',
-    noteRunning(join(process.cwd(), DATA_FOLDER), {
+    registerProxies(join(process.cwd(), DATA_ROOT), {
       processId: process.pid,
       clusterId: cluster.name,
       endpoints: cluster.endpoints,

@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { IDENTITY } from '../../core/storage/index.js';
-import { clusterIdOf, DIRECTORY_MODE, portHolder } from '../../runtime/config/index.js';
+import { computeClusterId, DIRECTORY_MODE, portHolder } from '../../runtime/config/index.js';
 import { FIRST_NODE_PORT, isPortFree, portsFrom, type NodePorts } from './ports.js';
 import { writeAtomically } from '../../runtime/lifecycle/atomic-file.js';
 import { ClusterError } from './error.js';
@@ -58,7 +58,7 @@ function recordOfDefaults(dataDirectory: string): ClusterRecord | null {
     name,
     ...portsFrom(FIRST_NODE_PORT + at),
   }));
-  const clusterId = clusterIdOf(
+  const clusterId = computeClusterId(
     'relevo',
     nodes.map((node) => ({ ...node, host })),
   );

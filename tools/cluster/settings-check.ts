@@ -29,7 +29,7 @@ export function refuseWrongSettings(layout: Layout): void {
 
 /** Checks settings that do not fit a cluster on one host with its own certificates. */
 function placeProblems({ local, options }: Layout): readonly Problem[] {
-  const { nodes, unread } = local;
+  const { nodes, ignored: unread } = local;
   const problems: Problem[] = [];
   const hosts = new Set(nodes?.map(({ host }) => host));
   if (hosts.size > 1 || [...hosts].some((host) => !isLoopback(host))) {

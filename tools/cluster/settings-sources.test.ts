@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
-  CHOSEN_FOR_EACH,
+  PER_PROCESS_SETTINGS,
   CLIENT_SETTINGS,
   loadClientConfig,
   loadNodeConfig,
@@ -160,7 +160,7 @@ test.each(cases)('$command: $name', ({ setting: { name, flag }, load }) => {
 });
 
 describe('npm start', () => {
-  const OWN = new Set(CHOSEN_FOR_EACH);
+  const OWN = new Set(PER_PROCESS_SETTINGS);
   const layoutOf = (environment: Record<string, string>, file: string): Layout => {
     writeFileSync(join(folder, '.env'), file);
     const dataDirectory = join(folder, 'data');
@@ -206,7 +206,7 @@ describe('npm start', () => {
     'says that it chooses %s for each process',
     (name) => {
       const [given] = samplesOf(name);
-      expect(layoutOf({ [name]: given }, '').local.unread).toEqual([`${name} (environment)`]);
+      expect(layoutOf({ [name]: given }, '').local.ignored).toEqual([`${name} (environment)`]);
       expect(started({ [name]: given, [`RELEVO_${name}`]: given })).toEqual(started({}));
     },
   );

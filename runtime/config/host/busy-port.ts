@@ -1,7 +1,7 @@
 /** Errors for a port that can't be opened: they name the setting, the process that uses the port, and the remedy. */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { StartRefused } from '../../lifecycle/exit.js';
-import { addressesText, thisMachine } from './machine.js';
+import { formatAddresses, thisMachine } from './machine.js';
 
 /** The state of a listening socket in /proc/net/tcp. */
 const LISTENING = '0A';
@@ -10,21 +10,21 @@ const LISTENING = '0A';
 export function listenError(error: unknown, setting: string, host: string, port: number): Error {
   const text = error instanceof Error ? error.message : String(error);
   const code = /EADDRINUSE|EACCES|EADDRNOTAVAIL|ENOTFOUND/.exec(text)?.[0];
-  const at = `${host}:${port} (${setting})`;
+  const address = `${host}:${port} (${setting})`;
   switch (code) {
     case 'EADDRINUSE':
       return new StartRefused(
-        `${at} is in use by ${portHolder(port)}; stop that process, or set ${setting} to a free port`,
+        `${address} is in use by ${portHolder(port)}; stop that process, or set ${setting} to a free port`,
       );
     case 'EACCES':
       return new StartRefused(
-        `this user is not allowed to listen on ${at}; set ${setting} to a port above 1023, or grant the permission`,
+        `this user is not allowed to listen on ${address}; set ${setting} to a port above 1023, or grant the permission`,
       );
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
       return new StartRefused(
         `${host} is not an address of this machine; set ${setting.startsWith('PROXY') ? 'PROXY_HOST' : 'HOST'} to one ` +
-          `of its addresses (${addressesText(thisMachine())}), or to 0.0.0.0 for all`,
+          `of its addresses (${formatAddresses(thisMachine())}), or to 0.0.0.0 for all`,
       );
     default:
       return error instanceof Error ? error : new Error(text);
@@ -34,43 +34,45 @@ export function listenError(error: unknown, setting: string, host: string, port:
 /** Names the process, such as `process 4121 (node dist/x.js)`. Only Linux shows it; else a command that finds it. */
 export function portHolder(port: number): string {
   if (process.platform === 'win32') return `another process (see: netstat -ano | findstr ${port})`;
-  const pid = process.platform === 'linux' ? listenerOf(port) : null;
+  const pid = process.platform === 'linux' ? findListeningProcess(port) : null;
   if (pid === null) return `another process (see: lsof -nP -iTCP:${port} -sTCP:LISTEN)`;
-  return `process ${pid} (${commandOf(pid)})`;
+  return `process ${pid} (${readCommandLine(pid)})`;
 }
 
-function listenerOf(port: number): number | null {
+function findListeningProcess(port: number): number | null {
   const inodes = new Set(
-    ['/proc/net/tcp', '/proc/net/tcp6'].flatMap((table) => inodesIn(table, port)),
+    ['/proc/net/tcp', '/proc/net/tcp6'].flatMap((table) => findListeningSockets(table, port)),
   );
   if (inodes.size === 0) return null;
-  const found = namesIn('/proc').find(
+  const found = listDirectory('/proc').find(
     (entry) =>
       /^\d+$/.test(entry) &&
-      namesIn(`/proc/${entry}/fd`).some((fd) => inodes.has(linkOf(`/proc/${entry}/fd/${fd}`))),
+      listDirectory(`/proc/${entry}/fd`).some((fd) =>
+        inodes.has(readLink(`/proc/${entry}/fd/${fd}`)),
+      ),
   );
   return found === undefined ? null : Number(found);
 }
 
 /** The sockets that listen on the port, written as the links in /proc/PID/fd. */
-function inodesIn(table: string, port: number): readonly string[] {
-  const end = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+function findListeningSockets(table: string, port: number): readonly string[] {
+  const portSuffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   return textOf(table)
     .split('\n')
     .slice(1)
     .map((line) => line.trim().split(/\s+/))
-    .filter((columns) => columns[1]?.endsWith(end) === true && columns[3] === LISTENING)
+    .filter((columns) => columns[1]?.endsWith(portSuffix) === true && columns[3] === LISTENING)
     .map((columns) => `socket:[${columns[9] ?? ''}]`);
 }
 
-function commandOf(pid: number): string {
+function readCommandLine(pid: number): string {
   const command = textOf(`/proc/${pid}/cmdline`).split('\0').join(' ').trim();
   return command === '' ? 'unknown command' : command;
 }
 
 // These return nothing on errors: processes of other users are not readable, and processes may end meanwhile.
 
-function namesIn(directory: string): readonly string[] {
+function listDirectory(directory: string): readonly string[] {
   try {
     return readdirSync(directory);
   } catch {
@@ -78,7 +80,7 @@ function namesIn(directory: string): readonly string[] {
   }
 }
 
-function linkOf(file: string): string {
+function readLink(file: string): string {
   try {
     return readlinkSync(file);
   } catch {

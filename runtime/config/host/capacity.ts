@@ -24,12 +24,12 @@ function hostMemory(): number {
  */
 export function cgroupLimit(root = '/'): number {
   const groups = textOf(join(root, 'proc/self/cgroup'));
-  const ofVersion1 = /^\d+:memory:(.*)$/m.exec(groups)?.[1];
-  const [folder, file] =
-    ofVersion1 === undefined ? ['', 'memory.max'] : ['memory', 'memory.limit_in_bytes'];
-  const names = (ofVersion1 ?? /^0::(.*)$/m.exec(groups)?.[1] ?? '').split('/');
-  const limits = names.map((_, at) => {
-    const path = join(root, 'sys/fs/cgroup', folder, ...names.slice(0, at + 1), file);
+  const version1Group = /^\d+:memory:(.*)$/m.exec(groups)?.[1];
+  const [controller, file] =
+    version1Group === undefined ? ['', 'memory.max'] : ['memory', 'memory.limit_in_bytes'];
+  const names = (version1Group ?? /^0::(.*)$/m.exec(groups)?.[1] ?? '').split('/');
+  const limits = names.map((_, depth) => {
+    const path = join(root, 'sys/fs/cgroup', controller, ...names.slice(0, depth + 1), file);
     return Number(textOf(path)) || Infinity;
   });
   return Math.min(...limits);

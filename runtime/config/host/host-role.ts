@@ -1,7 +1,7 @@
 /** What runs on a host, as its settings tell. For commands that check a host. */
 import type { Environment } from '../sources/environment.js';
-import { isOn, thisMachine, type Machine } from './machine.js';
-import { nodeListOf } from '../nodes.js';
+import { isOwnHost, thisMachine, type Machine } from './machine.js';
+import { parseNodeList } from '../nodes.js';
 import { CLIENT_SETTINGS, CLUSTER_SETTINGS, NODE_SETTINGS } from '../settings/index.js';
 import { openSources } from '../sources/sources.js';
 
@@ -19,6 +19,6 @@ export function hostRole(
   const list = sources.given(CLUSTER_SETTINGS.nodes.name);
   if (isGiven(CLIENT_SETTINGS.endpoints) || list === undefined) return 'client';
   if (isGiven(NODE_SETTINGS.nodeId) || isGiven(NODE_SETTINGS.dataDirectory)) return 'node';
-  const here = nodeListOf(list.text)?.filter(({ host }) => isOn(machine, host));
-  return here?.length === 1 ? 'node' : 'proxy';
+  const localNodes = parseNodeList(list.text)?.filter(({ host }) => isOwnHost(machine, host));
+  return localNodes?.length === 1 ? 'node' : 'proxy';
 }

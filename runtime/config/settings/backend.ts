@@ -1,50 +1,50 @@
 /** Settings of a proxy in front of an etcd cluster. */
 import * as parsers from '../parsers.js';
-import { derived, setting } from '../setting.js';
+import { optionalSetting, setting } from '../setting.js';
 
 export const BACKEND_SETTINGS = {
   backend: setting('BACKEND', {
     unit: 'relevo, or etcd://host:port,host:port',
     default: 'relevo',
-    reason:
+    description:
       'The members of an existing etcd cluster. The proxy then stands in front of them, and not of ' +
       'nodes of Relevo. With TLS: etcds://host:port,host:port.',
     parser: parsers.etcdAddresses,
   }),
-  backendAuthority: derived('BACKEND_CACERT', {
+  backendAuthority: optionalSetting('BACKEND_CACERT', {
     default: 'the authorities that Node.js knows',
-    reason: 'The certificate of the authority of the etcd cluster, as a PEM file.',
+    description: 'The certificate of the authority of the etcd cluster, as a PEM file.',
     parser: parsers.path,
   }),
-  backendCertificate: derived('BACKEND_CERT', {
+  backendCertificate: optionalSetting('BACKEND_CERT', {
     default: 'none',
-    reason: 'The certificate of the proxy, if the etcd cluster requires one.',
+    description: 'The certificate of the proxy, if the etcd cluster requires one.',
     parser: parsers.path,
   }),
-  backendKey: derived('BACKEND_KEY', {
+  backendKey: optionalSetting('BACKEND_KEY', {
     default: 'the key in BACKEND_CERT',
-    reason: 'The private key of this certificate.',
+    description: 'The private key of this certificate.',
     parser: parsers.path,
   }),
   batchPuts: setting('BATCH_PUTS', {
     default: 'false',
-    reason:
+    description:
       'Sends puts that arrive together to the etcd cluster as one transaction. This is faster if there are ' +
       'many clients, but the puts of a transaction have the same revision. Do not use it with ' +
       'programs that order keys by their revision, such as locks.',
-    parser: parsers.truth,
+    parser: parsers.boolean,
   }),
   nudge: setting('NUDGE', {
     default: 'false',
-    reason:
+    description:
       'Makes the etcd cluster elect a new leader at once when its leader is gone, instead of after one or two ' +
       "seconds. The proxy sends an internal message of etcd to the members' ports for each other, " +
       'after a member has confirmed that it has lost the leader as well.',
-    parser: parsers.truth,
+    parser: parsers.boolean,
   }),
-  backendUser: derived('BACKEND_USER', {
+  backendUser: optionalSetting('BACKEND_USER', {
     default: 'none',
-    reason:
+    description:
       'If the etcd cluster has users: the user of the proxy itself. docs/over-etcd.md shows which rights it ' +
       'needs. The requests of clients are sent with their own logins.',
     parser: parsers.userAndPassword,

@@ -1,13 +1,13 @@
 /** The settings of a client. */
 import * as parsers from '../parsers.js';
-import { derived, setting } from '../setting.js';
+import { optionalSetting, setting } from '../setting.js';
 import { SECURITY_SETTINGS } from './shared.js';
 
 export const CLIENT_SETTINGS = {
   endpoints: setting('RELEVO_ENDPOINTS', {
     unit: 'host:port or URLs, separated by commas',
     default: '127.0.0.1:2379',
-    reason:
+    description:
       'Addresses of proxies. The client uses the first one that answers, so one address is ' +
       'enough. If a cluster runs in the current folder (started with npm start, or with npm run ' +
       'proxy), the client uses the proxies of that cluster by default.',
@@ -15,42 +15,42 @@ export const CLIENT_SETTINGS = {
   }),
   timeoutMs: setting('RELEVO_TIMEOUT', {
     default: '30s',
-    reason:
+    description:
       'Time limit of each call. The default is long enough for several elections. If you do not ' +
       'set it, a command fails after about 5 s when the proxy or most nodes cannot be reached.',
     parser: parsers.duration(1),
   }),
   consistency: setting('RELEVO_CONSISTENCY', {
     default: 'linearizable',
-    reason:
+    description:
       'How reads work. linearizable: a read sees every write that was acknowledged before it. ' +
       'stale: any node answers with the data that it has, which may be old. This also works ' +
       'without a leader.',
     parser: parsers.choice(['linearizable', 'stale']),
   }),
-  user: derived('RELEVO_USER', {
+  user: optionalSetting('RELEVO_USER', {
     default: 'nobody',
-    reason:
+    description:
       'The user that sends the commands. Needed if the cluster has authentication enabled (relevo auth ' +
       'enable).',
     parser: parsers.userAndPassword,
   }),
   ...SECURITY_SETTINGS,
-  authority: derived('RELEVO_CACERT', {
+  authority: optionalSetting('RELEVO_CACERT', {
     default: 'the authority in TLS_DIR, or those that Node.js knows',
-    reason:
+    description:
       'The authorities that sign the certificates of the proxies, as a PEM file. With it, the client uses TLS.',
     parser: parsers.path,
   }),
-  certificate: derived('RELEVO_CERT', {
+  certificate: optionalSetting('RELEVO_CERT', {
     default: 'the certificate in TLS_DIR, or none',
-    reason:
+    description:
       'The certificate of this client, followed by its intermediates. With it, the client uses TLS.',
     parser: parsers.path,
   }),
-  key: derived('RELEVO_KEY', {
+  key: optionalSetting('RELEVO_KEY', {
     default: 'the key in RELEVO_CERT',
-    reason: 'The private key of this certificate.',
+    description: 'The private key of this certificate.',
     parser: parsers.path,
   }),
 } as const;

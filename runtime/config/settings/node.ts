@@ -1,72 +1,72 @@
 /** A node's settings. */
 import * as parsers from '../parsers.js';
-import { derived, setting } from '../setting.js';
+import { optionalSetting, setting } from '../setting.js';
 import { CLUSTER_SETTINGS, SERVICE_SETTINGS } from './shared.js';
-import { GIB, KIB, MANY, MIB } from './units.js';
+import { GIB, KIB, COUNT_MAX, MIB } from './units.js';
 
 export const NODE_SETTINGS = {
-  nodeId: derived('NODE_ID', {
+  nodeId: optionalSetting('NODE_ID', {
     unit: 'number',
     default:
       'the node in NODES that has an address of this machine; if there are several, one that is not running',
-    reason:
+    description:
       'The id of this node. The cluster accepts it only with the data directory that it had first; ' +
       'after a disk was lost, run `relevo member replace`.',
     parser: parsers.integer(1, 2 ** 31 - 1),
   }),
-  name: derived('NODE_NAME', {
+  name: optionalSetting('NODE_NAME', {
     default: 'ada, bob, cy for the ids 1, 2, 3 and 6787, 6788, 6789; otherwise node-NODE_ID',
-    reason: 'The name of this node in logs, tables and the dashboard.',
+    description: 'The name of this node in logs, tables and the dashboard.',
     parser: parsers.name,
   }),
   ...CLUSTER_SETTINGS,
   clusterState: setting('CLUSTER_STATE', {
     default: 'new',
-    reason:
+    description:
       'new: a node with an empty data directory may vote, which is necessary to form a cluster. ' +
       'Set existing after the cluster has formed. Then a node whose disk was wiped cannot vote ' +
       'until it has the data again, so no acknowledged write is lost.',
     parser: parsers.choice(['new', 'existing']),
   }),
-  quorum: derived('QUORUM', {
+  quorum: optionalSetting('QUORUM', {
     unit: 'number of nodes',
     default: 'floor(N / 2) + 1 for N nodes in NODES',
-    reason:
+    description:
       'The number of nodes that must store a write. It always follows from NODES. If you set ' +
       'it, the node compares it, and does not start if the value is different.',
     parser: parsers.integer(1, 9),
   }),
-  host: derived('HOST', {
+  host: optionalSetting('HOST', {
     default: "this node's address in NODES; 0.0.0.0 if that is a host name",
-    reason:
+    description:
       'The address to listen on. 0.0.0.0 accepts connections from every network. All but ' +
       'loopback addresses require TLS_DIR or PLAINTEXT=all.',
     parser: parsers.host,
   }),
-  port: derived('PORT', {
+  port: optionalSetting('PORT', {
     default: "this node's port in NODES",
-    reason:
+    description:
       'The port for clients and proxies. Set it only if NODES contains a different port, for ' +
       'example that of a load balancer or container. Hosting platforms set PORT for web servers, ' +
       'so in the environment only RELEVO_PORT can choose another port.',
     parser: parsers.port,
   }),
-  peerPort: derived('PEER_PORT', {
+  peerPort: optionalSetting('PEER_PORT', {
     default:
       "this node's peer port in NODES, which is its port + 10000 unless NODES says otherwise",
-    reason:
+    description:
       'The port for the other nodes. It is separate, so that a firewall can block it for ' +
       'clients.',
     parser: parsers.port,
   }),
-  httpPort: derived('HTTP_PORT', {
+  httpPort: optionalSetting('HTTP_PORT', {
     default: 'PORT + 20000',
-    reason: 'The port for health checks and metrics: /livez, /readyz and /metrics.',
+    description: 'The port for health checks and metrics: /livez, /readyz and /metrics.',
     parser: parsers.port,
   }),
-  dataDirectory: derived('DATA_DIR', {
+  dataDirectory: optionalSetting('DATA_DIR', {
     default: './data/NODE_NAME',
-    reason:
+    description:
       'The folder for the log, the data, the vote and the identity of this node. All files are ' +
       'text. Only one process can use a folder at a time.',
     parser: parsers.path,
@@ -74,16 +74,16 @@ export const NODE_SETTINGS = {
   electionTimeout: setting('ELECTION_TIMEOUT', {
     unit: 'auto, a time in ms or s, or a range of times',
     default: 'auto',
-    reason:
+    description:
       'How long a follower waits for a silent leader before it starts an election. With auto, ' +
       'the time follows the measured delays: about 0.15 s on a quiet local network. With a range ' +
       'such as 1000-2000ms, the node picks a new random time from it each time. With a fixed ' +
       'time such as 10s, a lost connection to the leader does not start an early election.',
     parser: parsers.autoOr(parsers.timeoutRange),
   }),
-  heartbeatMs: derived('HEARTBEAT', {
+  heartbeatMs: optionalSetting('HEARTBEAT', {
     default: '100ms, or a third of the shortest election timeout if that is less',
-    reason:
+    description:
       'How often the leader sends a heartbeat. It can be at most a third of the shortest election ' +
       'timeout, so that two lost heartbeats do not cause an election. With ELECTION_TIMEOUT=auto, ' +
       'heartbeats are four times as frequent while there are requests.',
@@ -91,7 +91,7 @@ export const NODE_SETTINGS = {
   }),
   diskStallMs: setting('DISK_STALL', {
     default: '2s',
-    reason:
+    description:
       'If a write to the log takes longer than this, the node reports a problem. Proxies then ' +
       'send their reads to other nodes, and a leader hands over to a node with a faster disk. A ' +
       'leader whose last writes were all slow waits up to 8 times as long.',
@@ -100,16 +100,16 @@ export const NODE_SETTINGS = {
   snapshotEntries: setting('SNAPSHOT_ENTRIES', {
     unit: 'number of entries',
     default: '100000',
-    reason:
+    description:
       'The cluster takes a snapshot after this many log entries, or after half as many entries ' +
       'as there are keys (at most 2 million) if that is more. Under heavy load it collects up to ' +
       '20 s of writes first. Snapshots keep restarts short. The log keeps a tenth of this number ' +
       'of older entries, so that a follower that is a little behind needs no snapshot.',
-    parser: parsers.integer(10, MANY),
+    parser: parsers.integer(10, COUNT_MAX),
   }),
   snapshotBytes: setting('SNAPSHOT_BYTES', {
     default: '64MiB',
-    reason:
+    description:
       'The cluster also takes a snapshot after this many bytes of log entries, or after half ' +
       'the size of the last snapshot if that is more. This size also limits the older entries ' +
       'that the log keeps.',
@@ -117,7 +117,7 @@ export const NODE_SETTINGS = {
   }),
   quietSnapshotMs: setting('QUIET_SNAPSHOT', {
     default: '2s',
-    reason:
+    description:
       'The cluster also takes a snapshot after this time without a write, if the data has ' +
       'changed. Then the data files show the current data.',
     parser: parsers.duration(10, 86_400_000),
@@ -125,22 +125,22 @@ export const NODE_SETTINGS = {
   historyRevisions: setting('HISTORY_REVISIONS', {
     unit: 'number of revisions',
     default: '0',
-    reason:
+    description:
       'How many past revisions can be read; older ones are compacted automatically. 0 sets no such ' +
       "limit. This is etcd's --auto-compaction-retention in the mode revision.",
-    parser: parsers.integer(0, MANY),
+    parser: parsers.integer(0, COUNT_MAX),
   }),
   historyBytes: setting('HISTORY_BYTES', {
     default: '256MiB',
-    reason:
+    description:
       'When past revisions take more memory than this, those older than 20 minutes are compacted. ' +
       'Whatever their age, they get at most half of what the current data leave of MAX_DATA_BYTES.',
     parser: parsers.byteCount(64 * KIB, 1024 * GIB),
   }),
-  dataBytesMax: derived('MAX_DATA_BYTES', {
+  dataBytesMax: optionalSetting('MAX_DATA_BYTES', {
     unit: 'size in bytes, KiB, MiB or GiB',
     default: '40 % of what the host or the container has above 256MiB, at most 16GiB',
-    reason:
+    description:
       'How much memory the data may take, with past revisions and sessions. The smallest value ' +
       'of all nodes applies. When it is reached, writes that add data are refused, and reads and ' +
       'deletes go on. A node needs up to 2.5 times as much. Lower it if other programs share the host.',
@@ -148,14 +148,14 @@ export const NODE_SETTINGS = {
   }),
   sessionTimeoutMs: setting('SESSION_TIMEOUT', {
     default: '60s',
-    reason:
+    description:
       'The session of a client ends after this time without a message. After that, the cluster ' +
       'cannot recognise a repeated write of this client.',
     parser: parsers.duration(1_000, 3_600_000),
   }),
   loginTimeoutMs: setting('LOGIN_TIMEOUT', {
     default: '5m',
-    reason:
+    description:
       'A login ends when it was not used for this time, as in etcd. An open watch counts as a use. ' +
       'Clients then log in again by themselves. Set it equally on all nodes.',
     parser: parsers.duration(1_000, 86_400_000),
@@ -163,16 +163,16 @@ export const NODE_SETTINGS = {
   txnOperationsMax: setting('MAX_TXN_OPS', {
     unit: 'number of operations',
     default: '128',
-    reason:
+    description:
       'The maximum number of operations in each list of a transaction. A transaction within ' +
       "another may have what is left. No other write runs during a transaction. It is etcd's " +
       '--max-txn-ops.',
     parser: parsers.integer(1, 10_000),
   }),
   ...SERVICE_SETTINGS,
-  auditLog: derived('AUDIT_LOG', {
+  auditLog: optionalSetting('AUDIT_LOG', {
     default: 'none',
-    reason:
+    description:
       'A file for the audit log: who changed users, members or the leader, who deleted data, and ' +
       'who was refused, one JSON object in each line. It has keys, but never values.',
     parser: parsers.path,

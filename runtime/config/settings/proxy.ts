@@ -1,41 +1,41 @@
 /** A proxy's settings. */
 import * as parsers from '../parsers.js';
-import { derived, setting } from '../setting.js';
+import { optionalSetting, setting } from '../setting.js';
 import { BACKEND_SETTINGS } from './backend.js';
 import { CLUSTER_SETTINGS, SERVICE_SETTINGS } from './shared.js';
-import { MANY } from './units.js';
+import { COUNT_MAX } from './units.js';
 
 export const PROXY_SETTINGS = {
-  name: derived('PROXY_NAME', {
+  name: optionalSetting('PROXY_NAME', {
     default: 'proxy-PORT',
-    reason: 'The name of this proxy in logs and tables. Useful if there are several.',
+    description: 'The name of this proxy in logs and tables. Useful if there are several.',
     parser: parsers.name,
   }),
   host: setting('PROXY_HOST', {
     default: '127.0.0.1',
-    reason:
+    description:
       'The address on which the proxy listens. By default only this machine can connect. Its ' +
       'private address, or 0.0.0.0 for all addresses, requires TLS_DIR or PLAINTEXT=all.',
     parser: parsers.host,
   }),
   port: setting('PROXY_PORT', {
     default: '2379',
-    reason: 'The port for clients. etcd has the same default.',
+    description: 'The port for clients. etcd has the same default.',
     parser: parsers.port,
   }),
-  endpoints: derived('PROXY_ENDPOINTS', {
+  endpoints: optionalSetting('PROXY_ENDPOINTS', {
     unit: 'host:port, separated by commas',
     default: 'the address of this proxy',
-    reason:
+    description:
       "The addresses of all proxies, as clients reach them. etcd's clients replace their own list " +
       'by this one. Set it if there are several proxies, or if clients use another address than ' +
       'this proxy does, for example that of a load balancer.',
     parser: parsers.endpoints,
   }),
-  corsOrigins: derived('CORS', {
+  corsOrigins: optionalSetting('CORS', {
     unit: 'origins such as https://ui.example, separated by commas, or *',
     default: 'none',
-    reason:
+    description:
       "The web pages that may call the JSON gateway from a browser, like etcd's --cors. With *, " +
       'any page that somebody opens in this network can read and write keys, unless users are enabled. ' +
       'Only a page whose origin is listed acts as the user in the certificate of the browser.',
@@ -43,21 +43,21 @@ export const PROXY_SETTINGS = {
   }),
   httpPort: setting('PROXY_HTTP_PORT', {
     default: '8080',
-    reason:
+    description:
       'The port for health checks, metrics and the dashboard: /livez, /readyz, /metrics and /.',
     parser: parsers.port,
   }),
   dashboard: setting('DASHBOARD', {
     default: 'true',
-    reason:
+    description:
       'Shows the dashboard on PROXY_HTTP_PORT. If other machines can connect to that port, the ' +
       'dashboard requires DASHBOARD_TOKEN.',
-    parser: parsers.truth,
+    parser: parsers.boolean,
   }),
-  dashboardToken: derived('DASHBOARD_TOKEN', {
+  dashboardToken: optionalSetting('DASHBOARD_TOKEN', {
     unit: '16 to 200 letters, digits, - or _',
     default: 'none; only this machine can see the dashboard, and it cannot change anything',
-    reason:
+    description:
       'The secret that the dashboard needs before it can change anything. If other machines can ' +
       'connect, it also needs the token to show the cluster. npm start creates a new token for ' +
       'each run and prints it in the address of the dashboard, after the #.',
@@ -66,7 +66,7 @@ export const PROXY_SETTINGS = {
   dashboardHosts: setting('DASHBOARD_HOSTS', {
     unit: 'host names, separated by commas',
     default: 'localhost',
-    reason:
+    description:
       'The host names that a browser may use for the dashboard, in addition to PROXY_HOST and ' +
       'IP addresses of this machine. Requests with another name are rejected. This protects ' +
       'against pages of others whose name leads to this machine (DNS rebinding).',
@@ -74,15 +74,15 @@ export const PROXY_SETTINGS = {
   }),
   control: setting('CONTROL', {
     default: 'false',
-    reason:
+    description:
       'Allows a dashboard with the token to write keys, to stop processes and to inject faults. ' +
       'Faults and stopped processes also need a cluster that allows them, such as that of npm ' +
       'start. false: the dashboard only shows the cluster.',
-    parser: parsers.truth,
+    parser: parsers.boolean,
   }),
-  supervisorSocket: derived('SUPERVISOR_SOCKET', {
+  supervisorSocket: optionalSetting('SUPERVISOR_SOCKET', {
     default: 'none; the dashboard cannot start or stop processes',
-    reason:
+    description:
       'The socket of the program that starts and stops the processes for the dashboard. npm ' +
       'start sets it.',
     parser: parsers.path,
@@ -91,21 +91,21 @@ export const PROXY_SETTINGS = {
   ...BACKEND_SETTINGS,
   queueTimeoutMs: setting('QUEUE_TIMEOUT', {
     default: '15s',
-    reason:
+    description:
       'How long a request waits in the proxy for a leader. An election usually takes two ' +
       'seconds, and ten seconds in a bad case.',
     parser: parsers.duration(10),
   }),
   progressEveryMs: setting('WATCH_PROGRESS_INTERVAL', {
     default: '10m',
-    reason:
+    description:
       'How often an idle watch gets a progress notification, if it has asked for them. This is ' +
       "etcd's --watch-progress-notify-interval. Kubernetes clusters often use 5s.",
     parser: parsers.duration(100, 86_400_000),
   }),
   nodeSilenceMs: setting('NODE_SILENCE', {
     default: 'auto',
-    reason:
+    description:
       'The proxy sends no reads to a node that has been silent for this time. A healthy node ' +
       'sends its status every 100 ms. With auto, the time follows the measured delays: about ' +
       '0.2 s on a quiet local network. Members of etcd (BACKEND) have 500 ms.',
@@ -114,17 +114,17 @@ export const PROXY_SETTINGS = {
   maxLagEntries: setting('MAX_LAG_ENTRIES', {
     unit: 'number of entries',
     default: '20000',
-    reason:
+    description:
       'The proxy sends no reads to a follower that is more than this many log entries behind, ' +
       'because the read would have to wait.',
-    parser: parsers.integer(0, MANY),
+    parser: parsers.integer(0, COUNT_MAX),
   }),
   readFromLeader: setting('READ_FROM_LEADER', {
     default: 'true',
-    reason:
+    description:
       'Sends reads to the leader if no follower is available. false: such reads wait for a ' +
       'follower, and the leader has more time for writes.',
-    parser: parsers.truth,
+    parser: parsers.boolean,
   }),
   ...SERVICE_SETTINGS,
 } as const;

@@ -3,7 +3,7 @@ import { REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
 import { PLAINTEXT } from '../../tls/index.js';
 import { nodes } from '../nodes.js';
 import * as parsers from '../parsers.js';
-import { derived, setting } from '../setting.js';
+import { optionalSetting, setting } from '../setting.js';
 import { GIB, KIB } from './units.js';
 import { TLS_SETTINGS } from './tls.js';
 
@@ -12,7 +12,7 @@ export const CLUSTER_SETTINGS = {
   nodes: setting('NODES', {
     unit: 'addresses, or id=host:port, separated by commas',
     default: '6787=127.0.0.1:6787,6788=127.0.0.1:6788,6789=127.0.0.1:6789',
-    reason:
+    description:
       'The nodes with which the cluster forms, in the same order on all nodes and proxies. With ' +
       'addresses alone, the ids are 1, 2, 3 and the port is 6787. Nodes connect to each other on ' +
       'port + 10000; for another port, write id=host:port/peerPort. After the cluster has formed, ' +
@@ -21,7 +21,7 @@ export const CLUSTER_SETTINGS = {
   }),
   clusterName: setting('CLUSTER_NAME', {
     default: 'relevo',
-    reason:
+    description:
       'The name of the cluster. The cluster id begins with it, so that clusters on the same ' +
       'hosts never mix. You cannot change it while there is data. If you set neither this nor ' +
       'NODES, and npm start has made a cluster in the current folder, services that you start ' +
@@ -32,9 +32,9 @@ export const CLUSTER_SETTINGS = {
 
 /** Settings for every process that opens or accepts connections. */
 export const SECURITY_SETTINGS = {
-  tlsDirectory: derived('TLS_DIR', {
+  tlsDirectory: optionalSetting('TLS_DIR', {
     default: 'none; connections are not encrypted',
-    reason:
+    description:
       'The folder with the certificates of this process, made by `relevo certs`, or a Kubernetes ' +
       'secret with ca.crt, tls.crt and tls.key. With it, all connections use TLS, and both sides ' +
       'show a certificate. New files are loaded without a restart. For other files, see CERT_FILE.',
@@ -42,7 +42,7 @@ export const SECURITY_SETTINGS = {
   }),
   plaintext: setting('PLAINTEXT', {
     default: 'loopback',
-    reason:
+    description:
       'Where connections without TLS are allowed. loopback: only on this machine. http: also ' +
       'from other machines, but only for health checks and metrics. all: everywhere; then ' +
       'everyone on the network can read and write.',
@@ -54,11 +54,11 @@ export const SECURITY_SETTINGS = {
 export const SERVICE_SETTINGS = {
   ...SECURITY_SETTINGS,
   ...TLS_SETTINGS,
-  connectionsMax: derived('MAX_CONNECTIONS', {
+  connectionsMax: optionalSetting('MAX_CONNECTIONS', {
     unit: 'number of connections',
     default:
       'as many as the process may open files (ulimit -n), but at most one for each 128KiB that Node.js may use',
-    reason:
+    description:
       'The maximum number of connections on the port for clients. One address may have all of ' +
       'them. At the limit, a new connection replaces an idle one of the address that has the most.',
     parser: parsers.integer(1, 1_000_000),
@@ -66,7 +66,7 @@ export const SERVICE_SETTINGS = {
   queueRequestsMax: setting('QUEUE_REQUESTS', {
     unit: 'number of requests',
     default: '100000',
-    reason:
+    description:
       'The maximum number of waiting requests. In a proxy, requests wait during an election. In a ' +
       'node, reads wait for the leader or for a future revision. Further requests fail at once, ' +
       'and have no effect.',
@@ -74,13 +74,14 @@ export const SERVICE_SETTINGS = {
   }),
   queueBytesMax: setting('QUEUE_BYTES', {
     default: '64MiB',
-    reason: 'The maximum total size of the waiting requests. It limits memory during an election.',
+    description:
+      'The maximum total size of the waiting requests. It limits memory during an election.',
     parser: parsers.byteCount(64 * KIB, 16 * GIB),
   }),
   sessionsMax: setting('MAX_SESSIONS', {
     unit: 'number of sessions',
     default: '100000',
-    reason:
+    description:
       'The maximum number of open sessions in the cluster. The client library needs one session. ' +
       'A connection may open a thousandth of this number (at least 10), and an IP address 100 ' +
       'times as many as a connection. Set the same value on all nodes and proxies.',
@@ -89,12 +90,13 @@ export const SERVICE_SETTINGS = {
   watchesMax: setting('MAX_WATCHES', {
     unit: 'number of watches',
     default: '100000',
-    reason: 'The maximum number of open watches in this process. Each takes about 1 KiB of memory.',
+    description:
+      'The maximum number of open watches in this process. Each takes about 1 KiB of memory.',
     parser: parsers.integer(2, 10_000_000),
   }),
   requestBytesMax: setting('MAX_REQUEST_BYTES', {
     default: '1.5MiB',
-    reason:
+    description:
       'The maximum size of a write, and so of a key with its value. Set it on all nodes and proxies. ' +
       "It is etcd's --max-request-bytes. Other requests wait while a large one is written. A proxy " +
       'in front of etcd leaves the limit to etcd, unless you set it.',
@@ -102,36 +104,37 @@ export const SERVICE_SETTINGS = {
   }),
   requestTimeoutMs: setting('REQUEST_TIMEOUT', {
     default: '30s',
-    reason:
+    description:
       'Time limit of a request if the client does not set one. The client library has the same ' +
       'default.',
     parser: parsers.duration(10),
   }),
   logLevel: setting('LOG_LEVEL', {
     default: 'info',
-    reason:
+    description:
       'The least important messages that are logged. info logs each change of role, leader, ' +
       'connection or snapshot, but no single requests.',
     parser: parsers.choice(['error', 'warn', 'info', 'debug']),
   }),
   logFormat: setting('LOG_FORMAT', {
     default: 'auto',
-    reason: 'The format of log lines. auto: pretty (easy to read) on a terminal, otherwise json.',
+    description:
+      'The format of log lines. auto: pretty (easy to read) on a terminal, otherwise json.',
     parser: parsers.choice(['json', 'pretty', 'auto']),
   }),
   fastHttp2: setting('FAST_HTTP2', {
     default: 'true',
-    reason:
+    description:
       "Uses Relevo's own HTTP/2 code for gRPC calls. With false, all calls of this process go " +
       'through the library grpc-js, which is several times slower. The protocol and the limits ' +
       'are the same, so each process can have its own value.',
-    parser: parsers.truth,
+    parser: parsers.boolean,
   }),
   reflection: setting('REFLECTION', {
     default: 'false',
-    reason:
+    description:
       'Lets tools such as grpcurl list the gRPC services. It is off by default, because ' +
       'strangers could use it too.',
-    parser: parsers.truth,
+    parser: parsers.boolean,
   }),
 } as const;

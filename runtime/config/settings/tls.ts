@@ -1,22 +1,22 @@
 /** The certificates of nodes and proxies. The names are those of etcd's flags. runtime/tls/README.md has the rules. */
-import { cipherSuitesOf, TLS_VERSIONS } from '../../tls/index.js';
+import { translateCipherSuites, TLS_VERSIONS } from '../../tls/index.js';
 import * as parsers from '../parsers.js';
-import { derived, setting, type Parser } from '../setting.js';
+import { optionalSetting, setting, type Parser } from '../setting.js';
 
 const commonNames: Parser<readonly string[]> = {
   unit: 'names, separated by commas',
   expected: 'expected names, separated by commas',
-  parse: (text) => parsers.listOf(text, (name) => name !== ''),
+  parse: (text) => parsers.parseList(text, (name) => name !== ''),
 };
 
 const hostnames: Parser<readonly string[]> = {
   unit: 'host names or IP addresses, separated by commas',
   expected: parsers.hosts.expected,
-  parse: (text) => parsers.listOf(text, (name) => parsers.isHost(name.replace(/^\*\./, ''))),
+  parse: (text) => parsers.parseList(text, (name) => parsers.isHost(name.replace(/^\*\./, ''))),
 };
 
 const fileSetting = (name: string, fallback: string, reason: string) =>
-  derived(name, { default: fallback, reason, parser: parsers.path });
+  optionalSetting(name, { default: fallback, description: reason, parser: parsers.path });
 
 /** For connections from clients. */
 export const CLIENT_PORT_FILES = {
@@ -79,66 +79,66 @@ export const PEER_FILES = {
 } as const;
 
 export const PEER_NAMES = {
-  peerCommonNames: derived('PEER_CERT_ALLOWED_CN', {
+  peerCommonNames: optionalSetting('PEER_CERT_ALLOWED_CN', {
     default: 'none',
-    reason:
+    description:
       'The common names of the certificates that are trusted as a node or as a proxy. They can change all data, so ' +
       'no client may have such a name.',
     parser: commonNames,
   }),
-  peerHostnames: derived('PEER_CERT_ALLOWED_HOSTNAME', {
+  peerHostnames: optionalSetting('PEER_CERT_ALLOWED_HOSTNAME', {
     default: 'none',
-    reason:
+    description:
       "The same for the subject's alternative names. The names must be equal: to trust a wildcard certificate, list " +
       'its name, such as *.nodes.example.org.',
     parser: hostnames,
   }),
-  proxyCommonNames: derived('PROXY_CERT_ALLOWED_CN', {
+  proxyCommonNames: optionalSetting('PROXY_CERT_ALLOWED_CN', {
     default: 'none',
-    reason:
+    description:
       'Further common names that are trusted only as a proxy. A proxy can act as any user, but not as a node.',
     parser: commonNames,
   }),
-  proxyHostnames: derived('PROXY_CERT_ALLOWED_HOSTNAME', {
+  proxyHostnames: optionalSetting('PROXY_CERT_ALLOWED_HOSTNAME', {
     default: 'none',
-    reason: "The same for the subject's alternative names.",
+    description: "The same for the subject's alternative names.",
     parser: hostnames,
   }),
 } as const;
 
 export const TLS_SETTINGS = {
   ...CLIENT_PORT_FILES,
-  clientCertAuth: derived<boolean | 'optional'>('CLIENT_CERT_AUTH', {
+  clientCertAuth: optionalSetting<boolean | 'optional'>('CLIENT_CERT_AUTH', {
     default: 'true with the authority in TLS_DIR, otherwise false',
-    reason:
+    description:
       'true: each client needs a certificate, and its common name is its user. optional: the same, but clients without ' +
       'a certificate are accepted too. false: names are no users, and clients need a certificate only if ' +
       'TRUSTED_CA_FILE is set.',
     parser: {
       unit: 'true, false or optional',
       expected: 'expected true, false or optional',
-      parse: (text) => (text === 'optional' ? text : parsers.truth.parse(text)),
+      parse: (text) => (text === 'optional' ? text : parsers.boolean.parse(text)),
     },
   }),
-  clientHostnames: derived('CLIENT_CERT_ALLOWED_HOSTNAME', {
+  clientHostnames: optionalSetting('CLIENT_CERT_ALLOWED_HOSTNAME', {
     default: 'any name',
-    reason: 'The certificate of a client must be valid for one of these names.',
+    description: 'The certificate of a client must be valid for one of these names.',
     parser: hostnames,
   }),
   ...PEER_FILES,
   ...PEER_NAMES,
   tlsMinVersion: setting('TLS_MIN_VERSION', {
     default: 'TLS1.2',
-    reason: 'The oldest version of TLS that this process accepts.',
+    description: 'The oldest version of TLS that this process accepts.',
     parser: parsers.choice(TLS_VERSIONS),
   }),
-  cipherSuites: derived<readonly string[]>('CIPHER_SUITES', {
+  cipherSuites: optionalSetting<readonly string[]>('CIPHER_SUITES', {
     default: 'those with ECDHE and AES or ChaCha20',
-    reason: 'The cipher suites for TLS 1.2. Those of TLS 1.3 are always allowed.',
+    description: 'The cipher suites for TLS 1.2. Those of TLS 1.3 are always allowed.',
     parser: {
       unit: 'names, separated by commas',
       expected: 'expected names such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, separated by commas',
-      parse: (text) => cipherSuitesOf(text.split(',').map((name) => name.trim())),
+      parse: (text) => translateCipherSuites(text.split(',').map((name) => name.trim())),
     },
   }),
 } as const;

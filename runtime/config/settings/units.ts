@@ -4,4 +4,4 @@ export const MIB = 1024 * KIB;
 export const GIB = 1024 * MIB;
 
 /** An upper limit for counts that no real cluster reaches. */
-export const MANY = 1_000_000_000;
+export const COUNT_MAX = 1_000_000_000;

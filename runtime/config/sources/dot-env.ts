@@ -5,7 +5,7 @@ import { parse } from 'dotenv';
 import { ownerProblem } from '../../lifecycle/file-owner.js';
 import type { Environment } from './environment.js';
 import { adviceForVariable } from '../etcd-flags.js';
-import { namesOf, PREFIX } from './names.js';
+import { variableNames, PREFIX } from './names.js';
 import { nearest } from '../../text/nearest.js';
 import type { Problem } from '../problem.js';
 import { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from '../settings/index.js';
@@ -20,17 +20,19 @@ export type DotEnvOwner = 'ours' | 'any';
 
 /** All names are valid in every file, because one file may serve a node, a proxy and a client. */
 const ALL_NAMES = [NODE_SETTINGS, PROXY_SETTINGS, CLIENT_SETTINGS]
-  .flatMap(namesIn)
-  .flatMap(namesOf);
-const CLIENT_NAMES = namesIn(CLIENT_SETTINGS);
+  .flatMap(listNames)
+  .flatMap(variableNames);
+const CLIENT_NAMES = listNames(CLIENT_SETTINGS);
 const PROTO_LINE = /^\s*(?:export\s+)?__proto__\s*(?:=|:\s)/m;
 
 /** The folder where the user started the command. npm runs scripts in the package's folder, and sets INIT_CWD. */
 export function invocationDirectory(environment: Environment, workingDirectory: string): string {
-  const { INIT_CWD: started, npm_package_json: script } = environment;
+  const { INIT_CWD: userDirectory, npm_package_json: script } = environment;
   // Programs started by npm may start others in another folder. INIT_CWD does not apply to those.
   const isScript = script !== undefined && dirname(script) === workingDirectory;
-  return isScript && started !== undefined && started !== '' ? started : workingDirectory;
+  return isScript && userDirectory !== undefined && userDirectory !== ''
+    ? userDirectory
+    : workingDirectory;
 }
 
 /**
@@ -38,9 +40,9 @@ export function invocationDirectory(environment: Environment, workingDirectory: 
  * that one has a `.env` and the user's folder has none.
  */
 export function settingsDirectory(environment: Environment, workingDirectory: string): string {
-  const started = invocationDirectory(environment, workingDirectory);
-  if (existsSync(join(started, DOT_ENV))) return started;
-  return existsSync(join(workingDirectory, DOT_ENV)) ? workingDirectory : started;
+  const userDirectory = invocationDirectory(environment, workingDirectory);
+  if (existsSync(join(userDirectory, DOT_ENV))) return userDirectory;
+  return existsSync(join(workingDirectory, DOT_ENV)) ? workingDirectory : userDirectory;
 }
 
 /** Returns the settings in the file; empty if there is no file. Adds the problems of the file to `problems`. */
@@ -55,15 +57,15 @@ export function readDotEnv(
     text = readFileSync(file, 'utf8');
   } catch (error) {
     const { code = 'an error' } = error as NodeJS.ErrnoException;
-    if (code !== 'ENOENT') problems.push(unreadable(file, code));
+    if (code !== 'ENOENT') problems.push(explainReadError(file, code));
     return {};
   }
   const values = parse(text);
   for (const name of Object.keys(values)) {
-    const problem = owner === 'ours' ? unknownSetting(name) : unknownToClient(name);
+    const problem = owner === 'ours' ? checkName(name) : checkClientName(name);
     if (problem !== null) problems.push({ ...problem, given: `in ${file}` });
   }
-  problems.push(...invalidLines(text, file, owner));
+  problems.push(...findInvalidLines(text, file, owner));
   if (owner === 'ours') {
     // The parsed object never has this name as a member.
     if (PROTO_LINE.test(text)) {
@@ -74,7 +76,7 @@ export function readDotEnv(
   return values;
 }
 
-function unknownSetting(name: string): Pick<Problem, 'name' | 'expected'> | null {
+function checkName(name: string): Pick<Problem, 'name' | 'expected'> | null {
   if (ALL_NAMES.includes(name)) return null;
   const advice = adviceForVariable(name);
   if (advice !== null) return { name, expected: advice };
@@ -84,21 +86,21 @@ function unknownSetting(name: string): Pick<Problem, 'name' | 'expected'> | null
   return { name, expected: `no setting has this name; ${remedy}` };
 }
 
-function unknownToClient(name: string): Pick<Problem, 'name' | 'expected'> | null {
-  const isMeant = name.startsWith(PREFIX) || nearest(name, CLIENT_NAMES) !== null;
-  return isMeant ? unknownSetting(name) : null;
+function checkClientName(name: string): Pick<Problem, 'name' | 'expected'> | null {
+  const isForRelevo = name.startsWith(PREFIX) || nearest(name, CLIENT_NAMES) !== null;
+  return isForRelevo ? checkName(name) : null;
 }
 
 /**
  * Finds what the parser would drop: a line without `=`, such as `ELECTION_TIMEOUT 10s`, and the rest of a value after `#`. No value has
  * several lines. A line may contain a secret, so a problem shows only the name of its setting.
  */
-function invalidLines(text: string, file: string, owner: DotEnvOwner): readonly Problem[] {
+function findInvalidLines(text: string, file: string, owner: DotEnvOwner): readonly Problem[] {
   return text.split(/\r?\n/).flatMap((line, at) => {
     const [, name = '', value] =
       /^\s*(?:export\s+)?([\w.-]+)\s*(?:(?:=|:\s)\s*(.*))?/.exec(line) ?? [];
-    const isMeant = owner === 'ours' || CLIENT_NAMES.flatMap(namesOf).includes(name);
-    if (!isMeant || /^\s*(?:#|$)/.test(line)) return [];
+    const isForRelevo = owner === 'ours' || CLIENT_NAMES.flatMap(variableNames).includes(name);
+    if (!isForRelevo || /^\s*(?:#|$)/.test(line)) return [];
     if (value !== undefined && !/^(?!["'`])[^#]*[^#\s]#/.test(value)) return [];
     const given = ALL_NAMES.includes(name) ? `"${name} ..." (${file})` : `in ${file}`;
     const expected =
@@ -121,7 +123,7 @@ export function misspeltVariables(environment: Environment): readonly string[] {
   });
 }
 
-function unreadable(file: string, code: string): Problem {
+function explainReadError(file: string, code: string): Problem {
   const remedy = ownerProblem(file, 'read') ?? 'make it a readable file, or remove it';
   return {
     name: DOT_ENV,
@@ -130,6 +132,6 @@ function unreadable(file: string, code: string): Problem {
   };
 }
 
-function namesIn(table: Readonly<Record<string, { readonly name: string }>>): readonly string[] {
+function listNames(table: Readonly<Record<string, { readonly name: string }>>): readonly string[] {
   return Object.values(table).map(({ name }) => name);
 }

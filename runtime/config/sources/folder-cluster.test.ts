@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { loadClientConfig, loadNodeConfig, loadProxyConfig, noteRunning } from '../index.js';
+import { loadClientConfig, loadNodeConfig, loadProxyConfig, registerProxies } from '../index.js';
 
 let folder = '';
 let data = '';
@@ -33,13 +33,13 @@ const save = (): void => {
 
 describe('a client without an endpoint', () => {
   test('uses the cluster that runs in its folder, and checks its id', () => {
-    const takeBack = noteRunning(data, running);
-    const { endpoints, clusterId, tlsDirectory, silence } = client();
-    expect({ endpoints, clusterId, tlsDirectory, silence }).toEqual({
+    const takeBack = registerProxies(data, running);
+    const { endpoints, clusterId, tlsDirectory, unreachableReason } = client();
+    expect({ endpoints, clusterId, tlsDirectory, unreachableReason }).toEqual({
       endpoints: ['127.0.0.1:2380'],
       clusterId: 'c0ffee',
       tlsDirectory: '/certificates',
-      silence: null,
+      unreachableReason: null,
     });
     takeBack();
     expect(existsSync(data)).toBe(false);
@@ -47,21 +47,23 @@ describe('a client without an endpoint', () => {
 
   test('gets an error if the cluster of its folder is not running', () => {
     save();
-    expect(client().silence).toMatch(/is not running; start it with npm start, or .* --endpoints/);
+    expect(client().unreachableReason).toMatch(
+      /is not running; start it with npm start, or .* --endpoints/,
+    );
     // It was killed, and could not take its note back.
     const { pid } = spawnSync(process.execPath, ['--version']);
-    noteRunning(data, { ...running, processId: pid });
-    expect(client().silence).toMatch(/is not running/);
+    registerProxies(data, { ...running, processId: pid });
+    expect(client().unreachableReason).toMatch(/is not running/);
   });
 
   test('gets an error if several clusters run in its folder', () => {
-    noteRunning(data, running);
-    noteRunning(data, { ...running, processId: process.ppid, clusterId: 'bad' });
-    expect(client().silence).toMatch(/several clusters/);
+    registerProxies(data, running);
+    registerProxies(data, { ...running, processId: process.ppid, clusterId: 'bad' });
+    expect(client().unreachableReason).toMatch(/several clusters/);
   });
 
   test('uses the default address if the folder has no cluster', () => {
-    const usual = { endpoints: ['127.0.0.1:2379'], clusterId: null, silence: null };
+    const usual = { endpoints: ['127.0.0.1:2379'], clusterId: null, unreachableReason: null };
     expect(client()).toMatchObject(usual);
     mkdirSync(data);
     writeFileSync(join(data, 'cluster.json'), '{"nodes":"none"}');
@@ -70,8 +72,13 @@ describe('a client without an endpoint', () => {
 });
 
 test('an endpoint from a flag, the environment or .env is taken as it is', () => {
-  noteRunning(data, running);
-  const named = { endpoints: ['127.0.0.1:1'], clusterId: null, silence: null, tlsDirectory: null };
+  registerProxies(data, running);
+  const named = {
+    endpoints: ['127.0.0.1:1'],
+    clusterId: null,
+    unreachableReason: null,
+    tlsDirectory: null,
+  };
   expect(client({}, ['--endpoints=127.0.0.1:1'])).toMatchObject(named);
   expect(client({ RELEVO_ENDPOINTS: '127.0.0.1:1' })).toMatchObject(named);
   writeFileSync(join(folder, '.env'), 'RELEVO_ENDPOINTS=127.0.0.1:1\n');

@@ -14,13 +14,13 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { DIRECTORY_MODE, FILE_MODE } from '../host/file-modes.js';
-import { nodeListText, PEER_PORT_OFFSET } from '../nodes.js';
-import type { Given, Sources } from './sources.js';
+import { formatNodeList, PEER_PORT_OFFSET } from '../nodes.js';
+import type { GivenValue, Sources } from './sources.js';
 
 /** The default folder of the cluster of `npm start`. */
-export const DATA_FOLDER = 'data';
+export const DATA_ROOT = 'data';
 const CLUSTER_FILE = 'cluster.json';
-const RUNNING_FOLDER = '.running';
+const RUNNING_DIRECTORY = '.running';
 
 /** The running proxies of a cluster, and the process that started them. */
 export interface RunningProxies {
@@ -33,41 +33,41 @@ export interface RunningProxies {
   readonly tlsDirectory: string | null;
 }
 
-export type FolderCluster =
+export type DirectoryCluster =
   | { readonly type: 'none' }
   /** The cluster can't be asked. `problem`: the reason and the remedy. */
   | { readonly type: 'silent'; readonly problem: string }
   | ({ readonly type: 'running' } & Omit<RunningProxies, 'processId'>);
 
 /** Writes the file of a running cluster. Returns a function that removes it. Throws errors of the file system. */
-export function noteRunning(dataFolder: string, running: RunningProxies): () => void {
-  const folder = join(dataFolder, RUNNING_FOLDER);
-  const made = mkdirSync(folder, { recursive: true, mode: DIRECTORY_MODE });
-  const file = join(folder, `${running.processId}.json`);
+export function registerProxies(dataRoot: string, running: RunningProxies): () => void {
+  const directory = join(dataRoot, RUNNING_DIRECTORY);
+  const firstCreated = mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
+  const file = join(directory, `${running.processId}.json`);
   writeFileSync(file, `${JSON.stringify(running)}\n`, { mode: FILE_MODE });
   return () => {
     rmSync(file, { force: true });
-    removeIfEmpty(folder);
-    if (made !== undefined && made !== folder) removeIfEmpty(dataFolder);
+    removeIfEmpty(directory);
+    if (firstCreated !== undefined && firstCreated !== directory) removeIfEmpty(dataRoot);
   };
 }
 
-function removeIfEmpty(folder: string): void {
+function removeIfEmpty(directory: string): void {
   try {
-    rmdirSync(folder);
+    rmdirSync(directory);
   } catch {
     // Another process has a file there, or has already removed the folder.
   }
 }
 
 /** Finds the cluster of `npm start`, or of a proxy that was started by hand. */
-export function folderCluster(dataFolder: string): FolderCluster {
-  const running = runningIn(join(dataFolder, RUNNING_FOLDER));
+export function findDirectoryCluster(dataRoot: string): DirectoryCluster {
+  const running = readRunningProxies(join(dataRoot, RUNNING_DIRECTORY));
   const [first] = running;
   if (first === undefined) {
-    if (savedCluster(dataFolder) === null) return { type: 'none' };
+    if (readSavedCluster(dataRoot) === null) return { type: 'none' };
     const problem =
-      `the cluster of this folder (${dataFolder}) is not running; start it with npm start, or name the proxy of ` +
+      `the cluster of this folder (${dataRoot}) is not running; start it with npm start, or name the proxy of ` +
       'another cluster with --endpoints HOST:PORT';
     return { type: 'silent', problem };
   }
@@ -83,19 +83,19 @@ export function folderCluster(dataFolder: string): FolderCluster {
 }
 
 /** For services started by hand: adds the settings of the folder's cluster, unless a setting in `others` is given. */
-export function withFolderCluster(
+export function withDirectoryCluster(
   sources: Sources,
   directory: string,
-  others: readonly string[],
+  selectors: readonly string[],
 ): Sources {
-  const dataFolder = join(directory, DATA_FOLDER);
-  const isNamed = others.some((name) => sources.given(name) !== undefined);
-  const saved = isNamed ? null : savedCluster(dataFolder, sources.given('NODE_ID')?.text);
+  const dataRoot = join(directory, DATA_ROOT);
+  const selectsAnother = selectors.some((name) => sources.given(name) !== undefined);
+  const saved = selectsAnother ? null : readSavedCluster(dataRoot, sources.given('NODE_ID')?.text);
   if (saved === null) return sources;
-  const from = join(dataFolder, CLUSTER_FILE);
+  const from = join(dataRoot, CLUSTER_FILE);
   return {
     ...sources,
-    given: (name): Given | undefined => {
+    given: (name): GivenValue | undefined => {
       const text = saved.get(name);
       return sources.given(name) ?? (text === undefined ? undefined : { text, from });
     },
@@ -103,14 +103,14 @@ export function withFolderCluster(
 }
 
 /** The saved settings by name; null if there is no valid file. `nodeId`: the node whose name is wanted. */
-function savedCluster(
-  dataFolder: string,
+function readSavedCluster(
+  dataRoot: string,
   nodeId?: string,
 ): ReadonlyMap<string, string | undefined> | null {
-  const saved = contentOf(join(dataFolder, CLUSTER_FILE)) as Partial<SavedCluster> | null;
+  const saved = readJson(join(dataRoot, CLUSTER_FILE)) as Partial<SavedCluster> | null;
   if (typeof saved?.clusterName !== 'string' || typeof saved.host !== 'string') return null;
   const { host, nodes: list = [] } = saved;
-  if (!isFilledList(list)) return null;
+  if (!isNonEmptyArray(list)) return null;
   const nodes = list.map(({ id, port, peerPort = port + PEER_PORT_OFFSET }) => ({
     id,
     host,
@@ -118,13 +118,13 @@ function savedCluster(
     peerPort,
   }));
   return new Map([
-    ['NODES', nodeListText(nodes)],
+    ['NODES', formatNodeList(nodes)],
     ['CLUSTER_NAME', saved.clusterName],
     ['NODE_NAME', list.find(({ id }) => String(id) === nodeId)?.name],
   ]);
 }
 
-function isFilledList(value: unknown): boolean {
+function isNonEmptyArray(value: unknown): boolean {
   return Array.isArray(value) && value.length > 0;
 }
 
@@ -141,17 +141,17 @@ interface SavedCluster {
 }
 
 /** Ignores files of processes that ended without removing them. */
-function runningIn(folder: string): readonly RunningProxies[] {
-  if (!existsSync(folder)) return [];
-  return readdirSync(folder)
+function readRunningProxies(directory: string): readonly RunningProxies[] {
+  if (!existsSync(directory)) return [];
+  return readdirSync(directory)
     .sort()
-    .map((name) => contentOf(join(folder, name)) as RunningProxies | null)
+    .map((name) => readJson(join(directory, name)) as RunningProxies | null)
     .filter((each) => each !== null)
     .filter(({ processId }) => isAlive(processId));
 }
 
 /** Null: unreadable, or not JSON. Another program may have a folder called `data` too. */
-function contentOf(file: string): unknown {
+function readJson(file: string): unknown {
   try {
     return JSON.parse(readFileSync(file, 'utf8'));
   } catch {

@@ -12,7 +12,7 @@ export function prefixedName(name: string): string {
 }
 
 /** All names of a setting, in order of precedence. */
-export function namesOf(name: string): readonly string[] {
+export function variableNames(name: string): readonly string[] {
   return name.startsWith(PREFIX) ? [name] : [prefixedName(name), name];
 }
 

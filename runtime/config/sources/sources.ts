@@ -6,24 +6,24 @@ import { withoutSecrets } from '../../../core/text/safe-text.js';
 import { DOT_ENV, misspeltVariables, readDotEnv, type DotEnvOwner } from './dot-env.js';
 import type { Environment } from './environment.js';
 import { adviceForFlag, ignoredEtcdVariables } from '../etcd-flags.js';
-import { isServiceLink, namesOf, prefixedName } from './names.js';
+import { isServiceLink, variableNames, prefixedName } from './names.js';
 import { nearest } from '../../text/nearest.js';
 import type { Problem } from '../problem.js';
 import type { SettingTable } from '../setting.js';
 
 /** The text of a setting, and its source for people. */
-export interface Given {
+export interface GivenValue {
   readonly text: string;
   readonly from: string;
 }
 
 export interface Sources {
   /** Undefined: no source has this setting. An empty text counts as not given. */
-  given(name: string): Given | undefined;
+  given(name: string): GivenValue | undefined;
   /** Unknown flags, unknown names in .env, and an unreadable .env. */
   readonly problems: readonly Problem[];
   /** Ignored variables, as sentences: those of etcd, and some of the requested ones. */
-  readonly remarks: ReadonlySet<string>;
+  readonly warnings: ReadonlySet<string>;
 }
 
 const HELP_FLAGS: ReadonlySet<string> = new Set(['--help', '-h']);
@@ -43,25 +43,25 @@ export function openSources(
   const problems: Problem[] = [];
   const flags = readFlags(table, argv, problems);
   const file = readDotEnv(directory, dotEnv, problems);
-  const remarks = new Set([
+  const warnings = new Set([
     ...ignoredEtcdVariables(environment),
     ...misspeltVariables(environment),
   ]);
-  const given = (name: string): Given | undefined =>
-    flags.get(name) ?? fromEnvironment(environment, name, remarks) ?? fromDotEnv(file, name);
-  return { given, problems, remarks };
+  const given = (name: string): GivenValue | undefined =>
+    flags.get(name) ?? fromEnvironment(environment, name, warnings) ?? fromDotEnv(file, name);
+  return { given, problems, warnings };
 }
 
 function fromEnvironment(
   environment: Environment,
   setting: string,
-  remarks: Set<string>,
-): Given | undefined {
-  for (const name of namesOf(setting)) {
-    const found = nonEmpty(environment[name], placeOf('environment', name, setting));
+  warnings: Set<string>,
+): GivenValue | undefined {
+  for (const name of variableNames(setting)) {
+    const found = nonEmpty(environment[name], describeSource('environment', name, setting));
     if (found === undefined) continue;
     if (!isServiceLink(name, found.text)) return found;
-    remarks.add(
+    warnings.add(
       `${name}=${JSON.stringify(found.text)} in the environment is ignored, because a container platform set it for a ` +
         `service with that name; to override it, set ${prefixedName(setting)} yourself`,
     );
@@ -69,16 +69,16 @@ function fromEnvironment(
   return undefined;
 }
 
-function fromDotEnv(file: Environment, setting: string): Given | undefined {
-  for (const name of namesOf(setting)) {
-    const found = nonEmpty(file[name], placeOf(DOT_ENV, name, setting));
+function fromDotEnv(file: Environment, setting: string): GivenValue | undefined {
+  for (const name of variableNames(setting)) {
+    const found = nonEmpty(file[name], describeSource(DOT_ENV, name, setting));
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
-function placeOf(place: string, name: string, setting: string): string {
-  return name === setting ? place : `${name}, ${place}`;
+function describeSource(source: string, name: string, setting: string): string {
+  return name === setting ? source : `${name}, ${source}`;
 }
 
 /** Reads `--name value` and `--name=value`. A boolean flag needs no value. */
@@ -86,9 +86,9 @@ function readFlags(
   table: SettingTable,
   argv: readonly string[],
   problems: Problem[],
-): ReadonlyMap<string, Given> {
+): ReadonlyMap<string, GivenValue> {
   const settings = new Map(Object.values(table).map((each) => [each.flag, each]));
-  const flags = new Map<string, Given>();
+  const flags = new Map<string, GivenValue>();
   const rest = argv.filter((argument) => !HELP_FLAGS.has(argument));
   let isAfterSecret = false;
   for (let at = 0; at < rest.length; at += 1) {
@@ -98,8 +98,8 @@ function readFlags(
     const found = settings.get(flag);
     if (found === undefined) {
       // It may be the rest of a secret: `--backend-user root secret`.
-      const shown = isAfterSecret && !flag.startsWith('--') ? '...' : withoutSecrets(argument);
-      problems.push(unknown(shown.replace(/[=\s].*/s, ''), [...settings.keys()]));
+      const redacted = isAfterSecret && !flag.startsWith('--') ? '...' : withoutSecrets(argument);
+      problems.push(explainUnknownFlag(redacted.replace(/[=\s].*/s, ''), [...settings.keys()]));
       const next = rest[at + 1];
       if (equals < 0 && flag.startsWith('-') && next?.startsWith('-') === false) at += 1;
       continue;
@@ -125,7 +125,7 @@ function readFlags(
   return flags;
 }
 
-function unknown(flag: string, known: readonly string[]): Problem {
+function explainUnknownFlag(flag: string, known: readonly string[]): Problem {
   if (!flag.startsWith('-')) {
     return {
       name: `"${flag}"`,
@@ -135,13 +135,13 @@ function unknown(flag: string, known: readonly string[]): Problem {
   }
   const advice = adviceForFlag(flag);
   if (advice !== null) return { name: flag, given: '', expected: advice };
-  const begun = known.find((each) => each.startsWith(flag) || flag.startsWith(each));
-  const near = begun ?? nearest(flag, known);
+  const samePrefix = known.find((each) => each.startsWith(flag) || flag.startsWith(each));
+  const near = samePrefix ?? nearest(flag, known);
   const hint = near === null ? 'see --help' : `did you mean ${near}? See --help`;
   return { name: flag, given: '', expected: `this program has no such flag; ${hint}` };
 }
 
-function nonEmpty(text: string | undefined, from: string): Given | undefined {
+function nonEmpty(text: string | undefined, from: string): GivenValue | undefined {
   const trimmed = text?.trim() ?? '';
   return trimmed === '' ? undefined : { text: trimmed, from };
 }

@@ -11,31 +11,31 @@ import { FILE_MODE } from '../../config/index.js';
 import { isOutOfDescriptors, NO_DESCRIPTOR_PAUSE_MS } from '../open-files.js';
 import { closeServer, listenAt, socketAddress } from './liveness.js';
 import {
-  holderOf,
+  describeHolder,
   LOCK_FILE,
   readLock,
-  recordIn,
+  parseRecord,
   writeRecord,
-  type FoundLock,
+  type LockFile,
   type LockRecord,
 } from './record.js';
 
 export interface LockTimes {
   /** How often the holder renews its record. */
-  readonly signMs: number;
+  readonly renewEveryMs: number;
   /** How long the holder may act, counted from the start of a renewal. */
-  readonly sureMs: number;
+  readonly leaseMs: number;
   /** If a record of another kernel does not change for this time, its owner counts as dead. */
-  readonly silentMs: number;
-  /** How long the new holder waits after it replaces such a record. Must be longer than sureMs. */
-  readonly settleMs: number;
+  readonly staleAfterMs: number;
+  /** How long the new holder waits after it replaces such a record. Must be longer than leaseMs. */
+  readonly takeoverWaitMs: number;
 }
 
 /** A data directory, and what this process knows about it. */
-export interface Place {
+export interface LockTarget {
   readonly directory: string;
   /** An open descriptor of the directory; null: the platform needs none. */
-  readonly folder: FileHandle | null;
+  readonly handle: FileHandle | null;
   readonly kernel: string | null;
   readonly device: number;
   readonly isLocal: boolean;
@@ -50,48 +50,57 @@ export class DirectoryLost extends Error {
 /** Code that writes to the directory must check this first. */
 export interface DirectoryLease {
   /** True if no other process can have taken the directory yet. Cheap: two comparisons. */
-  isSure(): boolean;
-  /** Resolves when `isSure()` is true again. Rejects with DirectoryLost. */
-  sure(): Promise<void>;
+  isValid(): boolean;
+  /** Resolves when `isValid()` is true again. Rejects with DirectoryLost. */
+  waitUntilValid(): Promise<void>;
   /** Checks now that the directory at this path still has the lock of this process. Rejects with DirectoryLost. */
   renew(): Promise<void>;
 }
 
 /** The lease of a directory that no other process uses. */
-export const UNDISPUTED: DirectoryLease = {
-  isSure: () => true,
-  sure: () => Promise.resolve(),
+export const PERMANENT_LEASE: DirectoryLease = {
+  isValid: () => true,
+  waitUntilValid: () => Promise.resolve(),
   renew: () => Promise.resolve(),
 };
 
 /** Each renewal is synced, so that other hosts see it on a network file system too. */
-const SYNCED = { linux: constants.O_DSYNC, win32: 0 } as Readonly<Record<string, number>>;
-const FLAGS = constants.O_RDWR | (SYNCED[process.platform] ?? constants.O_SYNC);
+const SYNC_FLAGS = { linux: constants.O_DSYNC, win32: 0 } as Readonly<Record<string, number>>;
+const FLAGS = constants.O_RDWR | (SYNC_FLAGS[process.platform] ?? constants.O_SYNC);
 /** While an editor saves a file, it is missing or empty for less than this time. */
-const SAVE_MS = 50;
+const EDITOR_SAVE_MS = 50;
 
 export class DirectoryLock implements DirectoryLease {
-  readonly #place: Place;
+  readonly #target: LockTarget;
   #file: FileHandle;
   readonly #server: Server | null;
   #record: LockRecord;
-  #sureUntil = -Infinity;
-  #sureUntilOnWall = -Infinity;
+  #validUntil = -Infinity;
+  #validUntilWallClock = -Infinity;
   #renewal: Promise<void> | null = null;
   #timer: NodeJS.Timeout | null = null;
-  #isOver = false;
+  #isStopped = false;
   #lost: DirectoryLost | null = null;
   #onLost: (error: DirectoryLost) => void = () => undefined;
 
-  private constructor(place: Place, file: FileHandle, server: Server | null, record: LockRecord) {
-    this.#place = place;
+  private constructor(
+    target: LockTarget,
+    file: FileHandle,
+    server: Server | null,
+    record: LockRecord,
+  ) {
+    this.#target = target;
     this.#file = file;
     this.#server = server;
     this.#record = record;
   }
 
   /** Creates a new file with a record. Returns null if a file of this name exists. */
-  static async draft(place: Place, name: string, token: string): Promise<DirectoryLock | null> {
+  static async createDraft(
+    target: LockTarget,
+    name: string,
+    token: string,
+  ): Promise<DirectoryLock | null> {
     let file: FileHandle;
     try {
       file = await open(name, FLAGS | constants.O_CREAT | constants.O_EXCL, FILE_MODE);
@@ -100,30 +109,30 @@ export class DirectoryLock implements DirectoryLease {
       throw error;
     }
     const socket = `lock-${token}.sock`;
-    const address = socketAddress(place.directory, place.folder?.fd ?? null, socket);
+    const address = socketAddress(target.directory, target.handle?.fd ?? null, socket);
     const server = address === null ? null : await listenAt(address);
     const record: LockRecord = {
       token,
       state: 'taking',
       host: hostname().slice(0, HOST_LENGTH_MAX),
       processId: process.pid,
-      kernel: place.kernel,
-      device: place.device,
-      isLocal: place.isLocal,
+      kernel: target.kernel,
+      device: target.device,
+      isLocal: target.isLocal,
       socket: server === null ? null : socket,
       sign: 0,
     };
     await writeRecord(file, record);
-    return new DirectoryLock(place, file, server, record);
+    return new DirectoryLock(target, file, server, record);
   }
 
-  isSure(): boolean {
+  isValid(): boolean {
     // Some monotonic clocks stop while a computer sleeps, so check the wall clock too. It can only end the lease early.
-    return performance.now() < this.#sureUntil && Date.now() < this.#sureUntilOnWall;
+    return performance.now() < this.#validUntil && Date.now() < this.#validUntilWallClock;
   }
 
-  async sure(): Promise<void> {
-    while (!this.isSure()) await this.renew();
+  async waitUntilValid(): Promise<void> {
+    while (!this.isValid()) await this.renew();
   }
 
   /** Writes a new sign of life, then checks that the lock still belongs to this process. Rejects with DirectoryLost. */
@@ -139,7 +148,7 @@ export class DirectoryLock implements DirectoryLease {
   async hold(onLost: (error: DirectoryLost) => void = () => undefined): Promise<void> {
     await this.#renewal;
     this.#record = { ...this.#record, state: 'held' };
-    this.#sureUntil = -Infinity;
+    this.#validUntil = -Infinity;
     await this.renew();
     this.#onLost = onLost;
     this.#renewLater();
@@ -150,33 +159,34 @@ export class DirectoryLock implements DirectoryLease {
     await this.#stopRenewing();
     // Write to our own file, even if another process has replaced it by now.
     await writeRecord(this.#file, { ...this.#record, state: 'released' });
-    await this.withdraw();
-    await this.#place.folder?.close();
+    await this.abandon();
+    await this.#target.handle?.close();
   }
 
   /** Stops without changing the record, as if the process was killed. */
-  async withdraw(): Promise<void> {
+  async abandon(): Promise<void> {
     await this.#stopRenewing();
     if (this.#server !== null) await closeServer(this.#server);
     await this.#file.close();
   }
 
   async #stopRenewing(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
     await this.#renewal?.catch(() => undefined);
   }
 
   async #renew(): Promise<void> {
-    const { directory, times } = this.#place;
-    const began = performance.now();
-    const beganOnWall = Date.now();
-    let found: FoundLock;
+    const { directory, times } = this.#target;
+    const startedAt = performance.now();
+    const startedAtWallClock = Date.now();
+    let found: LockFile;
     try {
       this.#record = { ...this.#record, sign: this.#record.sign + 1 };
       await writeRecord(this.#file, this.#record);
       found = await readLock(directory);
-      if (found.record === null) found = await pause(SAVE_MS).then(() => readLock(directory));
+      if (found.record === null)
+        found = await pause(EDITOR_SAVE_MS).then(() => readLock(directory));
       const { token, sign } = this.#record;
       if (found.record?.token === token && found.record.sign !== sign) await this.#adoptCopy();
     } catch (error) {
@@ -185,53 +195,53 @@ export class DirectoryLock implements DirectoryLease {
         return;
       }
       // A holder may retry until its lease ends. A process that is still taking the directory may not.
-      if (this.#record.state === 'held' && this.isSure()) return;
+      if (this.#record.state === 'held' && this.isValid()) return;
       throw this.#lose(`cannot write ${LOCK_FILE} (${(error as Error).message})`);
     }
-    if (found.record?.token !== this.#record.token) throw this.#lose(takenBy(found));
-    this.#sureUntil = began + times.sureMs;
-    this.#sureUntilOnWall = beganOnWall + times.sureMs;
+    if (found.record?.token !== this.#record.token) throw this.#lose(explainLoss(found));
+    this.#validUntil = startedAt + times.leaseMs;
+    this.#validUntilWallClock = startedAtWallClock + times.leaseMs;
   }
 
   /** An editor has replaced the file by a copy. Other processes read that one, so the signs of life must go there. */
   async #adoptCopy(): Promise<void> {
-    let spare = await open(join(this.#place.directory, LOCK_FILE), FLAGS);
+    let toClose = await open(join(this.#target.directory, LOCK_FILE), FLAGS);
     try {
       // Read through this descriptor, because another process may just have taken the directory.
-      if (recordIn(await spare.readFile('utf8'))?.token !== this.#record.token) return;
-      await writeRecord(spare, this.#record);
-      [this.#file, spare] = [spare, this.#file];
+      if (parseRecord(await toClose.readFile('utf8'))?.token !== this.#record.token) return;
+      await writeRecord(toClose, this.#record);
+      [this.#file, toClose] = [toClose, this.#file];
     } finally {
-      await spare.close();
+      await toClose.close();
     }
   }
 
-  #lose(why: string): DirectoryLost {
-    this.#sureUntil = -Infinity;
+  #lose(reason: string): DirectoryLost {
+    this.#validUntil = -Infinity;
     this.#lost = new DirectoryLost(
-      `lost the data directory ${this.#place.directory}: ${why}. This process stops now`,
+      `lost the data directory ${this.#target.directory}: ${reason}. This process stops now`,
     );
     this.#onLost(this.#lost);
     return this.#lost;
   }
 
   #renewLater(): void {
-    if (this.#isOver) return;
+    if (this.#isStopped) return;
     this.#timer = setTimeout(() => {
       this.renew().then(
         () => this.#renewLater(),
         () => undefined,
       );
-    }, this.#place.times.signMs);
+    }, this.#target.times.renewEveryMs);
     this.#timer.unref();
   }
 }
 
 const HOST_LENGTH_MAX = 64;
 
-function takenBy({ text, record }: FoundLock): string {
+function explainLoss({ text, record }: LockFile): string {
   if (text === null)
     return `${LOCK_FILE} was removed, or the whole directory was moved or removed. If it was moved, put it back before the next start`;
   if (record === null) return `another program has replaced ${LOCK_FILE}`;
-  return `${holderOf(record)} has taken it, because this process did not update ${LOCK_FILE} in time (it was paused, or its disk did not respond). All writes that this process acknowledged are in the directory`;
+  return `${describeHolder(record)} has taken it, because this process did not update ${LOCK_FILE} in time (it was paused, or its disk did not respond). All writes that this process acknowledged are in the directory`;
 }

@@ -16,7 +16,7 @@ import { FILE_MODE } from '../../config/index.js';
 const PATH_BYTES_MAX = 103;
 
 /** An id that differs for any two kernels that run at the same time; null: unknown. */
-export function thisKernel(): string | null {
+export function readKernelId(): string | null {
   if (process.platform === 'linux') {
     try {
       return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
@@ -50,11 +50,12 @@ export async function isOnLocalDisk(directory: string): Promise<boolean> {
  */
 export function socketAddress(
   directory: string,
-  folder: number | null,
+  descriptor: number | null,
   name: string,
 ): string | null {
   if (process.platform === 'win32') return `\\\\.\\pipe\\relevo-${name}`;
-  const address = folder === null ? path.join(directory, name) : `/proc/self/fd/${folder}/${name}`;
+  const address =
+    descriptor === null ? path.join(directory, name) : `/proc/self/fd/${descriptor}/${name}`;
   return Buffer.byteLength(address) <= PATH_BYTES_MAX ? address : null;
 }
 
@@ -72,7 +73,7 @@ export async function listenAt(address: string): Promise<Server | null> {
   server.unref();
   // Pipes on Windows, and sockets on some file systems, have no mode.
   await chmod(address, FILE_MODE).catch(() => undefined);
-  if ((await answers(address)) === true) return server;
+  if ((await probeSocket(address)) === true) return server;
   await closeServer(server);
   return null;
 }
@@ -83,7 +84,7 @@ export const closeServer = (server: Server): Promise<void> =>
   });
 
 /** Whether a process answers at the socket; null: unknown. */
-export function answers(address: string): Promise<boolean | null> {
+export function probeSocket(address: string): Promise<boolean | null> {
   return new Promise((resolve) => {
     const socket = connect(address);
     socket.once('connect', () => {
@@ -92,8 +93,8 @@ export function answers(address: string): Promise<boolean | null> {
     });
     socket.once('error', (error: NodeJS.ErrnoException) => {
       // A pipe of Windows disappears with its process.
-      const gone = process.platform === 'win32' ? 'ENOENT' : 'ECONNREFUSED';
-      resolve(error.code === gone ? false : null);
+      const deadCode = process.platform === 'win32' ? 'ENOENT' : 'ECONNREFUSED';
+      resolve(error.code === deadCode ? false : null);
     });
   });
 }

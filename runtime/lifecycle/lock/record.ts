@@ -28,10 +28,10 @@ export interface LockRecord {
   readonly sign: number;
 }
 
-export const holderOf = (record: LockRecord | null): string =>
+export const describeHolder = (record: LockRecord | null): string =>
   record === null ? 'another process' : `process ${record.processId} on ${record.host}`;
 
-export interface FoundLock {
+export interface LockFile {
   /** Null: the file does not exist. */
   readonly text: string | null;
   /** Null: the file does not exist or is damaged. */
@@ -48,7 +48,7 @@ export async function writeRecord(file: FileHandle, record: LockRecord): Promise
 }
 
 /** Opens the file again for each read. On a network file system, this is what shows changes of other hosts. */
-export async function readLock(directory: string): Promise<FoundLock> {
+export async function readLock(directory: string): Promise<LockFile> {
   let file: FileHandle;
   try {
     file = await open(path.join(directory, LOCK_FILE), 'r');
@@ -58,7 +58,7 @@ export async function readLock(directory: string): Promise<FoundLock> {
   }
   try {
     const text = await file.readFile('utf8');
-    return { text, record: recordIn(text) };
+    return { text, record: parseRecord(text) };
   } finally {
     await file.close();
   }
@@ -67,7 +67,7 @@ export async function readLock(directory: string): Promise<FoundLock> {
 const LINE_FEED = 10;
 
 /** Returns null if the record is invalid: a power failure may have damaged it, or a person may have edited it. */
-export function recordIn(text: string): LockRecord | null {
+export function parseRecord(text: string): LockRecord | null {
   try {
     const { lock } = JSON.parse(text.split('\n', 1).join()) as { readonly lock?: LockRecord };
     return typeof lock?.token === 'string' && typeof lock.state === 'string' ? lock : null;

@@ -11,9 +11,14 @@ import { DirectoryHeld, lockDirectory, type LockOptions } from './take.js';
 import { IS_POSIX, posixTest } from '../../../testing/jest/needs.js';
 
 /** As in production, but quicker. */
-const TIMES: LockTimes = { signMs: 100, sureMs: 400, silentMs: 500, settleMs: 500 };
+const TIMES: LockTimes = {
+  renewEveryMs: 100,
+  leaseMs: 400,
+  staleAfterMs: 500,
+  takeoverWaitMs: 500,
+};
 /** Renews nothing by itself: what a process does that is paused. */
-const PAUSED: LockTimes = { ...TIMES, signMs: 1_000_000 };
+const PAUSED: LockTimes = { ...TIMES, renewEveryMs: 1_000_000 };
 
 let directory = '';
 let lost: DirectoryLost[] = [];
@@ -31,8 +36,8 @@ afterEach(async () => {
 
 const lock = (options: Partial<LockOptions> = {}, at = directory): Promise<DirectoryLock> =>
   lockDirectory(at, {
-    lost: (error) => lost.push(error),
-    waits: (message) => waits.push(message),
+    onLost: (error) => lost.push(error),
+    onWait: (message) => waits.push(message),
     times: TIMES,
     ...options,
   });
@@ -76,7 +81,7 @@ test('any process can take a released directory, and only lock.json stays', asyn
 
   const next = await lock({ kernel: 'another' });
 
-  expect(next.isSure()).toBe(true);
+  expect(next.isValid()).toBe(true);
   expect(waits).toEqual([]);
   await next.release();
   expect(await readdir(directory)).toEqual(['lock.json']);
@@ -135,7 +140,7 @@ test.each(['a new directory', 'the directory of a killed process'])(
     const won = outcomes.filter((outcome) => outcome.status === 'fulfilled');
     expect(won).toHaveLength(1);
     for (const { value } of won) {
-      expect(value.isSure()).toBe(true);
+      expect(value.isValid()).toBe(true);
       await value.release();
     }
   },
@@ -158,11 +163,11 @@ test('on another host, a holder counts as alive while it renews its record', asy
   );
 
   expect(waits).toHaveLength(1);
-  expect(first.isSure()).toBe(true);
+  expect(first.isValid()).toBe(true);
   await first.release();
 });
 
-test('the directory of a dead host is taken after a wait, and takenFromSilence is called before', async () => {
+test('the directory of a dead host is taken after a wait, and fencePreviousOwner is called before', async () => {
   await leaveBehind();
   const given: string[] = [];
 
@@ -170,14 +175,14 @@ test('the directory of a dead host is taken after a wait, and takenFromSilence i
     lock({
       kernel: 'another',
       isLocal: false,
-      takenFromSilence: (at) => {
+      fencePreviousOwner: (at) => {
         given.push(at);
         return Promise.resolve();
       },
     }),
   );
 
-  expect(ms).toBeGreaterThanOrEqual(TIMES.silentMs + TIMES.settleMs);
+  expect(ms).toBeGreaterThanOrEqual(TIMES.staleAfterMs + TIMES.takeoverWaitMs);
   expect(given).toEqual([directory]);
   expect(waits[0]).toMatch(/may still run.*after 1 s$/);
   await next.release();
@@ -189,13 +194,13 @@ posixTest(
     const paused = await lock({ times: PAUSED });
     const next = await lock({ kernel: 'another' });
 
-    expect(paused.isSure()).toBe(false);
-    await expect(paused.sure()).rejects.toBeInstanceOf(DirectoryLost);
+    expect(paused.isValid()).toBe(false);
+    await expect(paused.waitUntilValid()).rejects.toBeInstanceOf(DirectoryLost);
 
     expect(lost.map(({ message }) => message)).toEqual([
       expect.stringContaining(`process ${process.pid} on `),
     ]);
-    expect(next.isSure()).toBe(true);
+    expect(next.isValid()).toBe(true);
     await paused.release();
     await expect(lock()).rejects.toBeInstanceOf(DirectoryHeld);
     await next.release();
@@ -204,12 +209,12 @@ posixTest(
 
 test('a paused holder continues if no other process has taken the directory', async () => {
   const paused = await lock({ times: PAUSED });
-  await pause(TIMES.sureMs);
-  expect(paused.isSure()).toBe(false);
+  await pause(TIMES.leaseMs);
+  expect(paused.isValid()).toBe(false);
 
-  await paused.sure();
+  await paused.waitUntilValid();
 
-  expect(paused.isSure()).toBe(true);
+  expect(paused.isValid()).toBe(true);
   await paused.release();
 });
 
@@ -222,7 +227,7 @@ posixTest(
 
     const next = await lock();
 
-    expect(first.isSure()).toBe(false);
+    expect(first.isValid()).toBe(false);
     expect(lost[0]?.message).toContain('lock.json was removed');
     await next.release();
   },

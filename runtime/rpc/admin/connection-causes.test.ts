@@ -1,6 +1,6 @@
 import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { PROGRAM } from '../../../core/session/versions.js';
-import { listsConflict, nodeListOf } from '../../config/index.js';
+import { listsConflict, parseNodeList } from '../../config/index.js';
 import { evaluateHealth, unheardState, type ClusterView } from './admin.js';
 import { connectionCauses, isCutOff, mayComeBack } from './connection-causes.js';
 import { greetingMismatch } from '../peer/greeting.js';
@@ -67,7 +67,7 @@ test.each([
   ['a,b,c', 'a,b,d', true],
   ['a,b', '3=a,4=b', true],
 ])('whether the lists %s and %s conflict', (one, other, expected) => {
-  expect(listsConflict(nodeListOf(one) ?? [], nodeListOf(other) ?? [])).toBe(expected);
+  expect(listsConflict(parseNodeList(one) ?? [], parseNodeList(other) ?? [])).toBe(expected);
 });
 
 test.each(['the same', 'another'])(

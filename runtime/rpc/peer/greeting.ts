@@ -1,7 +1,7 @@
 /** The handshake between two nodes: which nodes may talk to each other. */
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { nodesProblem } from '../../../core/session/versions.js';
-import { shortListText } from '../../config/nodes.js';
+import { shortenNodeList } from '../../config/nodes.js';
 import { escapeControl } from '../../../core/text/safe-text.js';
 
 /**
@@ -53,7 +53,7 @@ function listsText(theirs: PeerGreeting, ours: PeerGreeting): string | null {
   // Two nodes with different lists may have the same name.
   const [one, other] = [theirs, ours].map(
     ({ nodeList, address, name }) =>
-      `${shortListText(nodeList)} on ${address.replace(/:[\d/]+$/, '') || name}`,
+      `${shortenNodeList(nodeList)} on ${address.replace(/:[\d/]+$/, '') || name}`,
   );
   return `NODES is ${one}, but ${other}. Use the same list, in the same order, on all hosts`;
 }

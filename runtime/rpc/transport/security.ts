@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { DetailedPeerCertificate, PeerCertificate, SecureContext } from 'node:tls';
-import { CLUSTER_SERVER_NAME, hasHost, judge, type TlsIdentity } from '../../tls/index.js';
+import { CLUSTER_SERVER_NAME, hasHost, verifyNames, type TlsIdentity } from '../../tls/index.js';
 
 /** Options of `tls.connect`; null: a plaintext connection. */
 export type Security = {
@@ -47,7 +47,7 @@ function nodeProblem(
   shown: X509Certificate,
   wanted: number | null,
 ): string | null {
-  const names = judge(identity.profile.trust, shown);
+  const names = verifyNames(identity.profile.trust, shown);
   if (typeof names === 'string') return names;
   const { nodeId } = names;
   if (nodeId === null)
@@ -62,7 +62,7 @@ function securityOf(identity: TlsIdentity, servername: string, verify: Verifier)
     servername,
     checkServerIdentity: (_name, shown) => {
       const problem =
-        identity.revocationIn(chainOf(shown)) ?? verify(new X509Certificate(shown.raw));
+        identity.checkRevocation(chainOf(shown)) ?? verify(new X509Certificate(shown.raw));
       return problem === null ? undefined : new Error(problem);
     },
   };

@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 
 /** A certificate and its private key, both PEM. */
-export interface Issued {
+export interface KeyAndCertificate {
   readonly certificate: string;
   readonly key: string;
 }
@@ -41,9 +41,9 @@ export class Authority {
   }
 
   static async create(name: string, days: number, now = Date.now()): Promise<Authority> {
-    const keys = await newKeys();
+    const keys = await generateKeys();
     const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-      serialNumber: serialNumber(),
+      serialNumber: randomSerialNumber(),
       name: [{ CN: [name] }],
       ...validity(days, now),
       keys,
@@ -57,39 +57,39 @@ export class Authority {
         await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
       ],
     });
-    return new Authority(certificate, keys.privateKey, await pemOf(keys.privateKey));
+    return new Authority(certificate, keys.privateKey, await exportKey(keys.privateKey));
   }
 
   /** Loads an authority from the value of `issued`. Throws if the certificate or key is invalid. */
-  static async load({ certificate, key }: Issued): Promise<Authority> {
+  static async load({ certificate, key }: KeyAndCertificate): Promise<Authority> {
     const der = createPrivateKey(key).export({ type: 'pkcs8', format: 'der' });
     const privateKey = await webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, true, ['sign']);
     return new Authority(new x509.X509Certificate(certificate), privateKey, key);
   }
 
   /** The authority's certificate and key, to be stored. Keep the key secret: it can sign any certificate. */
-  get issued(): Issued {
+  get keyAndCertificate(): KeyAndCertificate {
     return { certificate: pem(this.#certificate), key: this.#keys.pem };
   }
 
   /** Creates a key and a certificate for `subject`, valid for `days` from now. */
-  async sign(subject: Subject, days: number, now = Date.now()): Promise<Issued> {
-    const keys = await newKeys();
+  async sign(subject: Subject, days: number, now = Date.now()): Promise<KeyAndCertificate> {
+    const keys = await generateKeys();
     const certificate = await x509.X509CertificateGenerator.create({
-      serialNumber: serialNumber(),
+      serialNumber: randomSerialNumber(),
       subject: [{ CN: [subject.name] }],
       issuer: this.#certificate.subjectName,
       ...validity(days, now),
       publicKey: keys.publicKey,
       signingKey: this.#keys.privateKey,
       signingAlgorithm: ALGORITHM,
-      extensions: await extensionsOf(subject, keys.publicKey, this.#certificate),
+      extensions: await buildExtensions(subject, keys.publicKey, this.#certificate),
     });
-    return { certificate: pem(certificate), key: await pemOf(keys.privateKey) };
+    return { certificate: pem(certificate), key: await exportKey(keys.privateKey) };
   }
 }
 
-async function extensionsOf(
+async function buildExtensions(
   { hosts, uris, purposes }: Subject,
   publicKey: webcrypto.CryptoKey,
   authority: x509.X509Certificate,
@@ -117,17 +117,17 @@ function validity(days: number, now: number): { notBefore: Date; notAfter: Date 
 }
 
 /** A random number of 127 bits: positive and unique. */
-function serialNumber(): string {
+function randomSerialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = (bytes[0] ?? 0) & 0x7f;
   return bytes.toString('hex');
 }
 
-async function newKeys(): Promise<webcrypto.CryptoKeyPair> {
+async function generateKeys(): Promise<webcrypto.CryptoKeyPair> {
   return await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
 }
 
-async function pemOf(privateKey: webcrypto.CryptoKey): Promise<string> {
+async function exportKey(privateKey: webcrypto.CryptoKey): Promise<string> {
   const der = await webcrypto.subtle.exportKey('pkcs8', privateKey);
   return `${x509.PemConverter.encode(der, x509.PemConverter.PrivateKeyTag)}\n`;
 }

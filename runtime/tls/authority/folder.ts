@@ -7,15 +7,15 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:f
 import { join } from 'node:path';
 import { writeAtomically, type TextFile } from '../../lifecycle/atomic-file.js';
 import { hasSigned } from '../chains.js';
-import { commonNameOf, nodeOf, nodeUri, PROXY_URI } from '../names.js';
-import { Authority, type Issued, type Subject } from './authority.js';
+import { readCommonName, parseNodeId, nodeUri, PROXY_URI } from '../names.js';
+import { Authority, type KeyAndCertificate, type Subject } from './authority.js';
 import {
   endRotation,
   OutOfOrder,
-  refuseOutOfOrder,
+  checkStepOrder,
   rotationCommand,
   rotationFile,
-  stepReached,
+  readLastStep,
   type RotationStep,
 } from './rotation.js';
 
@@ -49,11 +49,11 @@ export interface CertificateOptions {
 }
 
 /** A file that can't be made again is missing. The message says what to do. */
-export class IncompleteFolder extends Error {
-  override readonly name = 'IncompleteFolder';
+export class IncompleteDirectory extends Error {
+  override readonly name = 'IncompleteDirectory';
 }
 
-const FOLDERS = { node: 'nodes', proxy: 'proxies', client: 'clients' } as const;
+const SUBDIRECTORIES = { node: 'nodes', proxy: 'proxies', client: 'clients' } as const;
 const GIT_IGNORE = join('authorities', '.gitignore');
 const THIS_MACHINE = ['localhost', '127.0.0.1', '::1'];
 const DAY_MS = 86_400_000;
@@ -76,33 +76,33 @@ interface Signing {
 
 const AUTHORITIES: readonly AuthorityName[] = ['peer', 'client'];
 
-const currentOf = (name: AuthorityName): string => join('authorities', `${name}-ca`);
+const currentAuthorityPath = (name: AuthorityName): string => join('authorities', `${name}-ca`);
 /** The path of the authority that will replace the current one. */
-const nextOf = (name: AuthorityName): string => join('authorities', `${name}-ca-next`);
+const nextAuthorityPath = (name: AuthorityName): string => join('authorities', `${name}-ca-next`);
 
-export class CertificateFolder {
+export class CertificateDirectory {
   readonly #directory: string;
-  readonly #terms: CertificateOptions;
-  readonly #done: Certificate[] = [];
+  readonly #options: CertificateOptions;
+  readonly #results: Certificate[] = [];
   readonly #authorities = new Map<AuthorityName, Signing>();
 
-  constructor(directory: string, terms: CertificateOptions) {
+  constructor(directory: string, options: CertificateOptions) {
     this.#directory = directory;
-    this.#terms = terms;
+    this.#options = options;
   }
 
   get hasProcesses(): boolean {
-    return Object.values(FOLDERS).some((name) => existsSync(join(this.#directory, name)));
+    return Object.values(SUBDIRECTORIES).some((name) => existsSync(join(this.#directory, name)));
   }
 
-  /** The processes that have a folder, without those in `except`. Throws IncompleteFolder. */
-  known(except: readonly Process[] = []): Process[] {
+  /** The processes that have a folder, without those in `except`. Throws IncompleteDirectory. */
+  listProcesses(except: readonly Process[] = []): Process[] {
     return (['node', 'proxy', 'client'] as const).flatMap((kind) => {
-      const folder = join(this.#directory, FOLDERS[kind]);
-      if (!existsSync(folder)) return [];
-      return readdirSync(folder)
+      const directory = join(this.#directory, SUBDIRECTORIES[kind]);
+      if (!existsSync(directory)) return [];
+      return readdirSync(directory)
         .filter((name) => !except.some((each) => each.kind === kind && each.name === name))
-        .map((name) => this.#processIn(kind, name));
+        .map((name) => this.#readProcess(kind, name));
     });
   }
 
@@ -112,39 +112,39 @@ export class CertificateFolder {
    * the next step.
    */
   async rotate(step: RotationStep): Promise<readonly Certificate[]> {
-    const reached = stepReached(this.#directory);
-    refuseOutOfOrder(step, reached);
-    if (step === 'drop' && reached !== null) this.#refuseOld();
+    const reached = readLastStep(this.#directory);
+    checkStepOrder(step, reached);
+    if (step === 'drop' && reached !== null) this.#checkAllReissued();
     // The rotation is already complete.
-    if (step === 'drop' && reached === null) return this.ensure(this.known());
-    this.#refuseLostAuthority();
-    if (step === 'trust') await this.#makeNext();
+    if (step === 'drop' && reached === null) return this.ensure(this.listProcesses());
+    this.#checkAuthoritiesExist();
+    if (step === 'trust') await this.#createNextAuthorities();
     if (step !== reached) {
       this.#writeFiles(rotationFile(step));
     }
-    if (step !== 'drop') return this.ensure(this.known());
+    if (step !== 'drop') return this.ensure(this.listProcesses());
     this.#promoteNext();
-    const done = await this.ensure(this.known());
+    const done = await this.ensure(this.listProcesses());
     endRotation(this.#directory);
     return done;
   }
 
   /** Creates both new authorities. They sign all certificates from the step `issue` on. */
-  async #makeNext(): Promise<void> {
-    const { authorityDays, now } = this.#terms;
+  async #createNextAuthorities(): Promise<void> {
+    const { authorityDays, now } = this.#options;
     for (const name of AUTHORITIES) {
-      if (this.#read(nextOf(name)) !== null) continue;
+      if (this.#read(nextAuthorityPath(name)) !== null) continue;
       const authority = await Authority.create(`relevo ${name}s`, authorityDays, now);
-      this.#write(nextOf(name), authority.issued);
+      this.#write(nextAuthorityPath(name), authority.keyAndCertificate);
     }
   }
 
   /** Throws OutOfOrder if a certificate in the folder was not signed by the new authority. */
-  #refuseOld(): void {
-    for (const process of this.known()) {
-      for (const name of certificatesOf(process)) {
-        const next = this.#read(nextOf(SIGNER[name]));
-        const path = join(FOLDERS[process.kind], process.name, name);
+  #checkAllReissued(): void {
+    for (const process of this.listProcesses()) {
+      for (const name of requiredCertificates(process)) {
+        const next = this.#read(nextAuthorityPath(SIGNER[name]));
+        const path = join(SUBDIRECTORIES[process.kind], process.name, name);
         const found = this.#read(path);
         if (next === null || found === null || isSignedBy(found, next.certificate)) continue;
         throw new OutOfOrder(
@@ -156,56 +156,61 @@ export class CertificateFolder {
 
   /** Replaces the old authorities. Safe to repeat after an interruption, because the new files are deleted last. */
   #promoteNext(): void {
-    const found = AUTHORITIES.map((name) => [name, this.#read(nextOf(name))] as const);
-    for (const [name, next] of found) if (next !== null) this.#write(currentOf(name), next);
+    const found = AUTHORITIES.map((name) => [name, this.#read(nextAuthorityPath(name))] as const);
+    for (const [name, next] of found)
+      if (next !== null) this.#write(currentAuthorityPath(name), next);
     for (const [name] of found) {
-      for (const ending of ['pem', 'key']) {
-        rmSync(join(this.#directory, `${nextOf(name)}.${ending}`), { force: true });
+      for (const extension of ['pem', 'key']) {
+        rmSync(join(this.#directory, `${nextAuthorityPath(name)}.${extension}`), { force: true });
       }
     }
   }
 
   /**
    * Creates missing certificates, and renews those that expire soon or have other names. Returns what happened to each
-   * certificate. Throws WriteFailed, IncompleteFolder, and Error if a file is not a certificate.
+   * certificate. Throws WriteFailed, IncompleteDirectory, and Error if a file is not a certificate.
    */
   async ensure(processes: readonly Process[]): Promise<readonly Certificate[]> {
-    this.#refuseLostAuthority();
-    this.#done.length = 0;
-    const step = stepReached(this.#directory);
+    this.#checkAuthoritiesExist();
+    this.#results.length = 0;
+    const step = readLastStep(this.#directory);
     for (const name of AUTHORITIES) await this.#ensureAuthority(name, step);
     for (const process of processes) {
-      for (const name of certificatesOf(process)) await this.#ensureCertificate(process, name);
+      for (const name of requiredCertificates(process))
+        await this.#ensureCertificate(process, name);
     }
-    return [...this.#done];
+    return [...this.#results];
   }
 
   /** A new authority would replace all certificates with some that no running process trusts. */
-  #refuseLostAuthority(): void {
-    const lost = AUTHORITIES.map(currentOf).find((path) => this.#read(path) === null);
+  #checkAuthoritiesExist(): void {
+    const lost = AUTHORITIES.map(currentAuthorityPath).find((path) => this.#read(path) === null);
     if (lost === undefined || !this.hasProcesses) return;
-    throw new IncompleteFolder(
+    throw new IncompleteDirectory(
       `${join(this.#directory, lost)}.key or its .pem is missing; put it back. For new authorities, use an empty directory`,
     );
   }
 
   async #ensureAuthority(name: AuthorityName, step: RotationStep | null): Promise<void> {
-    const path = currentOf(name);
+    const path = currentAuthorityPath(name);
     const found = this.#read(path);
     const authority =
       found === null
-        ? await Authority.create(`relevo ${name}s`, this.#terms.authorityDays, this.#terms.now)
+        ? await Authority.create(`relevo ${name}s`, this.#options.authorityDays, this.#options.now)
         : await Authority.load(found);
-    if (found === null) this.#write(path, authority.issued);
-    this.#note(`${path}.pem`, authority.issued, found === null ? 'made' : 'kept');
-    const next = this.#read(nextOf(name));
+    if (found === null) this.#write(path, authority.keyAndCertificate);
+    this.#addResult(`${path}.pem`, authority.keyAndCertificate, found === null ? 'made' : 'kept');
+    const next = this.#read(nextAuthorityPath(name));
     if (next === null) {
-      this.#authorities.set(name, { signer: authority, trusted: authority.issued.certificate });
+      this.#authorities.set(name, {
+        signer: authority,
+        trusted: authority.keyAndCertificate.certificate,
+      });
       return;
     }
-    this.#note(`${nextOf(name)}.pem`, next, 'kept');
+    this.#addResult(`${nextAuthorityPath(name)}.pem`, next, 'kept');
     const signer = step === 'trust' ? authority : await Authority.load(next);
-    const trusted = authority.issued.certificate + next.certificate;
+    const trusted = authority.keyAndCertificate.certificate + next.certificate;
     this.#authorities.set(name, { signer, trusted });
   }
 
@@ -213,70 +218,86 @@ export class CertificateFolder {
     const found = this.#authorities.get(SIGNER[name]);
     if (found === undefined) throw new Error(`there is no authority for ${name}`);
     const { signer: authority, trusted } = found;
-    const folder = join(FOLDERS[process.kind], process.name);
-    const path = join(folder, name);
-    const subject = subjectOf(process, name);
-    const own = this.#read(path);
-    const isGood = own !== null && this.#isGood(own, subject, authority);
-    const issued = isGood ? own : await authority.sign(subject, this.#terms.days, this.#terms.now);
-    if (!isGood) this.#write(path, issued);
-    const authorities = join(folder, `${SIGNER[name]}-ca.pem`);
-    if (this.#text(authorities) !== trusted)
+    const directory = join(SUBDIRECTORIES[process.kind], process.name);
+    const path = join(directory, name);
+    const subject = buildSubject(process, name);
+    const existing = this.#read(path);
+    const canKeep = existing !== null && this.#canKeep(existing, subject, authority);
+    const issued = canKeep
+      ? existing
+      : await authority.sign(subject, this.#options.days, this.#options.now);
+    if (!canKeep) this.#write(path, issued);
+    const authorities = join(directory, `${SIGNER[name]}-ca.pem`);
+    if (this.#readText(authorities) !== trusted)
       this.#writeFiles({ path: authorities, text: trusted, mode: 0o644 });
-    this.#note(`${path}.pem`, issued, isGood ? 'kept' : own === null ? 'made' : 'renewed');
+    this.#addResult(
+      `${path}.pem`,
+      issued,
+      canKeep ? 'kept' : existing === null ? 'made' : 'renewed',
+    );
   }
 
   /** True if the certificate belongs to its key, is valid for long enough, has these names, and was signed by this authority. */
-  #isGood({ certificate, key }: Issued, subject: Subject, authority: Authority): boolean {
-    const own = new X509Certificate(certificate);
-    if (!own.checkPrivateKey(createPrivateKey(key))) return false;
-    if (commonNameOf(own) !== subject.name) return false;
-    const { now, renewDays } = this.#terms;
-    const lasts = Date.parse(own.validTo) > now + renewDays * DAY_MS;
-    const names = new Set(namesIn(own));
-    const wanted = [...subject.hosts.map(bareHost), ...subject.uris];
-    const isForThem = wanted.length === names.size && wanted.every((each) => names.has(each));
-    return lasts && isForThem && isSignedBy({ certificate }, authority.issued.certificate);
+  #canKeep(
+    { certificate, key }: KeyAndCertificate,
+    subject: Subject,
+    authority: Authority,
+  ): boolean {
+    const existing = new X509Certificate(certificate);
+    if (!existing.checkPrivateKey(createPrivateKey(key))) return false;
+    if (readCommonName(existing) !== subject.name) return false;
+    const { now, renewDays } = this.#options;
+    const isValidLongEnough = Date.parse(existing.validTo) > now + renewDays * DAY_MS;
+    const names = new Set(listAltNames(existing));
+    const wanted = [...subject.hosts.map(normalizeHost), ...subject.uris];
+    const hasSameNames = wanted.length === names.size && wanted.every((each) => names.has(each));
+    return (
+      isValidLongEnough &&
+      hasSameNames &&
+      isSignedBy({ certificate }, authority.keyAndCertificate.certificate)
+    );
   }
 
-  #processIn(kind: Process['kind'], name: string): Process {
+  #readProcess(kind: Process['kind'], name: string): Process {
     if (kind === 'client') return { kind, name, hosts: [] };
-    const certificateIn = (file: string): X509Certificate => {
-      const path = join(FOLDERS[kind], name, file);
-      const text = this.#text(path);
+    const readCertificate = (file: string): X509Certificate => {
+      const path = join(SUBDIRECTORIES[kind], name, file);
+      const text = this.#readText(path);
       if (text !== null) return new X509Certificate(text);
-      throw new IncompleteFolder(
-        `${join(this.#directory, path)} is missing; list ${name} in --${FOLDERS[kind]} again, or remove its folder`,
+      throw new IncompleteDirectory(
+        `${join(this.#directory, path)} is missing; list ${name} in --${SUBDIRECTORIES[kind]} again, or remove its folder`,
       );
     };
-    const hosts = namesIn(certificateIn('server.pem')).filter((host) => !isThisMachine(host));
+    const hosts = listAltNames(readCertificate('server.pem')).filter(
+      (host) => !isThisMachine(host),
+    );
     if (kind === 'proxy') return { kind, name, hosts };
-    const nodeId = nodeOf(certificateIn('peer.pem').subjectAltName);
+    const nodeId = parseNodeId(readCertificate('peer.pem').subjectAltName);
     if (nodeId === null)
-      throw new Error(`${join(FOLDERS[kind], name, 'peer.pem')} contains no node id`);
+      throw new Error(`${join(SUBDIRECTORIES[kind], name, 'peer.pem')} contains no node id`);
     return { kind, name, hosts, nodeId };
   }
 
-  #note(path: string, { certificate }: Issued, done: Certificate['done']): void {
+  #addResult(path: string, { certificate }: KeyAndCertificate, done: Certificate['done']): void {
     const expiresAt = Date.parse(new X509Certificate(certificate).validTo);
-    this.#done.push({ path, expiresAt, done });
+    this.#results.push({ path, expiresAt, done });
   }
 
-  #read(path: string): Issued | null {
-    const certificate = this.#text(`${path}.pem`);
-    const key = this.#text(`${path}.key`);
+  #read(path: string): KeyAndCertificate | null {
+    const certificate = this.#readText(`${path}.pem`);
+    const key = this.#readText(`${path}.key`);
     return certificate === null || key === null ? null : { certificate, key };
   }
 
-  #text(path: string): string | null {
-    const whole = join(this.#directory, path);
-    return existsSync(whole) ? readFileSync(whole, 'utf8') : null;
+  #readText(path: string): string | null {
+    const fullPath = join(this.#directory, path);
+    return existsSync(fullPath) ? readFileSync(fullPath, 'utf8') : null;
   }
 
   /** Writes the key first. A process that reads in between finds a pair that does not match, and reads again later. */
-  #write(path: string, { certificate, key }: Issued): void {
+  #write(path: string, { certificate, key }: KeyAndCertificate): void {
     // The folder may be inside a repository, under any name.
-    if (this.#text(GIT_IGNORE) === null) this.#writeFiles({ path: GIT_IGNORE, text: '*\n' });
+    if (this.#readText(GIT_IGNORE) === null) this.#writeFiles({ path: GIT_IGNORE, text: '*\n' });
     this.#writeFiles(
       { path: `${path}.key`, text: key },
       { path: `${path}.pem`, text: certificate, mode: 0o644 },
@@ -290,41 +311,47 @@ export class CertificateFolder {
   }
 }
 
-function isSignedBy({ certificate }: Pick<Issued, 'certificate'>, authority: string): boolean {
+function isSignedBy(
+  { certificate }: Pick<KeyAndCertificate, 'certificate'>,
+  authority: string,
+): boolean {
   return hasSigned(new X509Certificate(authority), new X509Certificate(certificate));
 }
 
-function certificatesOf({ kind }: Process): readonly CertificateName[] {
+function requiredCertificates({ kind }: Process): readonly CertificateName[] {
   if (kind === 'node') return ['peer', 'server', 'client'];
   return kind === 'proxy' ? ['server', 'client'] : ['client'];
 }
 
-function subjectOf({ kind, name, nodeId, hosts }: Process, certificate: CertificateName): Subject {
+function buildSubject(
+  { kind, name, nodeId, hosts }: Process,
+  certificate: CertificateName,
+): Subject {
   // The name of a client can be the name of a user.
-  const title = kind === 'client' ? name : `${kind} ${name}`;
+  const commonName = kind === 'client' ? name : `${kind} ${name}`;
   const nodeUris = nodeId === undefined ? [] : [nodeUri(nodeId)];
   if (certificate === 'client') {
     const uris = kind === 'proxy' ? [PROXY_URI] : nodeUris;
-    return { name: title, hosts: [], uris, purposes: ['client'] };
+    return { name: commonName, hosts: [], uris, purposes: ['client'] };
   }
   if (certificate === 'server') {
     const all = [...new Set([...hosts, ...THIS_MACHINE])];
-    return { name: title, hosts: all, uris: [], purposes: ['server'] };
+    return { name: commonName, hosts: all, uris: [], purposes: ['server'] };
   }
-  return { name: title, hosts: [], uris: nodeUris, purposes: ['server', 'client'] };
+  return { name: commonName, hosts: [], uris: nodeUris, purposes: ['server', 'client'] };
 }
 
 /** The host names, IP addresses and URIs in a certificate. */
-function namesIn({ subjectAltName }: X509Certificate): string[] {
+function listAltNames({ subjectAltName }: X509Certificate): string[] {
   return (subjectAltName ?? '').split(', ').flatMap((each) => {
     const [, kind, value] = /^(DNS|IP Address|URI):(.+)$/.exec(each) ?? [];
     if (kind === undefined || value === undefined) return [];
-    return [kind === 'URI' ? value : bareHost(value)];
+    return [kind === 'URI' ? value : normalizeHost(value)];
   });
 }
 
 /** Normalises a host: certificates show `::1` as `0:0:0:0:0:0:0:1`. */
-function bareHost(host: string): string {
+function normalizeHost(host: string): string {
   return host.includes(':')
     ? new URL(`http://[${host}]`).hostname.slice(1, -1)
     : host.toLowerCase();

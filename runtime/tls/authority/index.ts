@@ -1,3 +1,8 @@
-export { Authority, type Issued, type Subject } from './authority.js';
+export { Authority, type KeyAndCertificate, type Subject } from './authority.js';
 export { OutOfOrder, ROTATION_STEPS, type RotationStep } from './rotation.js';
-export { CertificateFolder, IncompleteFolder, type Certificate, type Process } from './folder.js';
+export {
+  CertificateDirectory,
+  IncompleteDirectory,
+  type Certificate,
+  type Process,
+} from './folder.js';

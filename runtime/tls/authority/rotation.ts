@@ -17,7 +17,7 @@ export class OutOfOrder extends Error {
   override readonly name = 'OutOfOrder';
 }
 
-const STATE = join('authorities', 'rotation.json');
+const STATE_FILE = join('authorities', 'rotation.json');
 
 /** The command for a step, for error messages. */
 export function rotationCommand(step: RotationStep): string {
@@ -25,40 +25,40 @@ export function rotationCommand(step: RotationStep): string {
 }
 
 /** Returns the last step; null if there is no rotation. Throws if the file is invalid. */
-export function stepReached(directory: string): RotationStep | null {
-  const path = join(directory, STATE);
+export function readLastStep(directory: string): RotationStep | null {
+  const path = join(directory, STATE_FILE);
   if (!existsSync(path)) return null;
   const { step } = JSON.parse(readFileSync(path, 'utf8')) as { readonly step: unknown };
-  const reached = ROTATION_STEPS.find((each) => each === step);
-  if (reached === undefined)
+  const lastStep = ROTATION_STEPS.find((each) => each === step);
+  if (lastStep === undefined)
     throw new Error(`${path} has no valid step; expected ${ROTATION_STEPS.join(', ')}`);
-  return reached;
+  return lastStep;
 }
 
 export function rotationFile(step: RotationStep): { readonly path: string; readonly text: string } {
-  return { path: STATE, text: `${JSON.stringify({ step })}\n` };
+  return { path: STATE_FILE, text: `${JSON.stringify({ step })}\n` };
 }
 
 export function endRotation(directory: string): void {
-  rmSync(join(directory, STATE), { force: true });
+  rmSync(join(directory, STATE_FILE), { force: true });
 }
 
 /** Throws OutOfOrder if the step is not allowed now. A step may be repeated until the next one. */
-export function refuseOutOfOrder(step: RotationStep, reached: RotationStep | null): void {
-  if (step === 'trust' && reached !== null && reached !== 'trust') {
+export function checkStepOrder(step: RotationStep, lastStep: RotationStep | null): void {
+  if (step === 'trust' && lastStep !== null && lastStep !== 'trust') {
     throw new OutOfOrder(
-      `the current rotation has already reached the step ${reached}; finish it with ${rotationCommand('drop')} before you ` +
+      `the current rotation has already reached the step ${lastStep}; finish it with ${rotationCommand('drop')} before you ` +
         'start another one',
     );
   }
-  if (step === 'issue' && reached !== 'trust' && reached !== 'issue') {
+  if (step === 'issue' && lastStep !== 'trust' && lastStep !== 'issue') {
     throw new OutOfOrder(
-      reached === null
+      lastStep === null
         ? `no new authority is trusted yet; run ${rotationCommand('trust')} first, and copy each folder to its host`
         : `the rotation has already reached the step drop; run ${rotationCommand('drop')} again to finish it`,
     );
   }
-  if (step === 'drop' && reached === 'trust') {
+  if (step === 'drop' && lastStep === 'trust') {
     throw new OutOfOrder(
       `the old authority still signs the certificates; run ${rotationCommand('issue')} first, and copy each folder to its host`,
     );

@@ -12,7 +12,12 @@ import {
   type TlsSettings,
 } from '../index.js';
 import { DEFAULT_PROTOCOL } from '../protocol.js';
-import { Authority, CertificateFolder, type Issued, type Subject } from '../authority/index.js';
+import {
+  Authority,
+  CertificateDirectory,
+  type KeyAndCertificate,
+  type Subject,
+} from '../authority/index.js';
 
 export const DAY_MS = 86_400_000;
 export const TERMS = { days: 90, renewDays: 30, authorityDays: 3_650, now: Date.now() };
@@ -21,7 +26,7 @@ export const HOSTS = ['127.0.0.1'];
 
 /** A cluster of two nodes, a proxy and a client, in `directory`. */
 export async function cluster(directory: string, now = Date.now()): Promise<void> {
-  await new CertificateFolder(directory, { ...TERMS, now }).ensure([
+  await new CertificateDirectory(directory, { ...TERMS, now }).ensure([
     { kind: 'node', name: 'ada', nodeId: 1, hosts: HOSTS },
     { kind: 'node', name: 'bob', nodeId: 2, hosts: HOSTS },
     { kind: 'proxy', name: 'p1', hosts: HOSTS },
@@ -76,7 +81,7 @@ export async function forged(
   authority: 'peer' | 'client',
   subject: Partial<Subject>,
   when: { readonly days?: number; readonly now?: number } = {},
-): Promise<Issued> {
+): Promise<KeyAndCertificate> {
   const signer = await Authority.load(issuedIn(join(directory, 'authorities', `${authority}-ca`)));
   const whole: Subject = {
     name: 'test',
@@ -88,11 +93,11 @@ export async function forged(
   return signer.sign(whole, when.days ?? 90, when.now ?? Date.now());
 }
 
-export function issuedIn(path: string): Issued {
+export function issuedIn(path: string): KeyAndCertificate {
   return { certificate: read(`${path}.pem`), key: read(`${path}.key`) };
 }
 
-export function writeIssued(path: string, { certificate, key }: Issued): void {
+export function writeIssued(path: string, { certificate, key }: KeyAndCertificate): void {
   mkdirSync(join(path, '..'), { recursive: true });
   writeFileSync(`${path}.key`, key);
   writeFileSync(`${path}.pem`, certificate);

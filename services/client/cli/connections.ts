@@ -20,7 +20,15 @@ export class Connections {
   }
 
   client(settings: Settings, signal: AbortSignal): Promise<RelevoClient> {
-    const { endpoints, clusterId, silence, timeoutMs, tls, plaintext, user } = settings;
+    const {
+      endpoints,
+      clusterId,
+      unreachableReason: silence,
+      timeoutMs,
+      tls,
+      plaintext,
+      user,
+    } = settings;
     if (silence !== null) return Promise.reject(new StatusUnavailable(silence));
     const name = nameOf(settings);
     const known = this.#clients.get(name);
@@ -43,7 +51,7 @@ export class Connections {
   }
 
   status(settings: Settings): StatusReader {
-    const { endpoints, clusterId, silence, tls } = settings;
+    const { endpoints, clusterId, unreachableReason: silence, tls } = settings;
     if (silence !== null) return silent(silence);
     const name = nameOf(settings);
     const status = this.#statuses.get(name) ?? this.#cli.openStatus(endpoints, tls, clusterId);

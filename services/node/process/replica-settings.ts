@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import process from 'node:process';
 import { nodeId } from '../../../core/raft/index.js';
-import { endpointText, nodeAddressText, type NodeConfig } from '../../../runtime/config/index.js';
+import { endpointText, formatNodeAddress, type NodeConfig } from '../../../runtime/config/index.js';
 import type { ReplicaConfig } from '../core/replica-config.js';
 
 /** How long a watch may need to go on at another node, with much to spare, ms. */
@@ -23,7 +23,7 @@ export function replicaConfigOf(
     address: endpointText(config.host, config.port),
     processId: process.pid,
     incarnation,
-    nodes: new Map(config.nodes.map((node) => [nodeId(node.id), nodeAddressText(node)])),
+    nodes: new Map(config.nodes.map((node) => [nodeId(node.id), formatNodeAddress(node)])),
     seed: randomInt(2 ** 31),
     asksToLead,
     heldMs: HELD_MS,

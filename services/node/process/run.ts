@@ -9,11 +9,11 @@ import {
   type NodeConfig,
 } from '../../../runtime/config/index.js';
 import {
-  followReadiness,
-  identitiesOf,
+  watchReadiness,
+  loadIdentities,
   limitHeapGrowth,
   runService,
-  secureHttp,
+  chooseHttpIdentity,
   type RunningService,
   type ServiceTools,
 } from '../../../runtime/lifecycle/index.js';
@@ -99,7 +99,7 @@ async function serveAgain(
     changing = changing.then(look).catch(fatal);
   }, ROOM_LOOK_MS);
   return {
-    who: serving.who,
+    label: serving.label,
     notReady: () => serving.notReady(),
     stop: async () => {
       clearInterval(timer);
@@ -119,7 +119,7 @@ async function serve(
   const log: Log = (level, event, data) => logger.log(level, event, data);
   const { auditLog } = config;
   const audit = auditLog === null ? null : await AuditLog.open(auditLog, config.name, log);
-  const identities = identitiesOf(nodeProfiles(config), log);
+  const identities = loadIdentities(nodeProfiles(config), log);
   const closeFiles = async (): Promise<void> => {
     await audit?.close();
     for (const identity of Object.values(identities)) identity?.close();
@@ -142,15 +142,19 @@ async function serve(
   const { host, httpPort: port } = config;
   const notReady = (): string | null => notReadyReason(node);
   const limit = new ConnectionLimit(connectionLimits(config).http);
-  const secure = secureHttp(identities.server ?? identities.cluster, host, config.plaintext);
+  const secure = chooseHttpIdentity(
+    identities.server ?? identities.cluster,
+    host,
+    config.plaintext,
+  );
   const http = await startHttpPort({ host, port, metrics, notReady, limit, secure }).catch(
     (error: unknown) => {
       throw listenError(error, 'HTTP_PORT', host, port);
     },
   );
-  const unfollow = followReadiness(notReady, (reason) => setServing(reason === null));
+  const unfollow = watchReadiness(notReady, (reason) => setServing(reason === null));
   return {
-    who: `node ${config.nodeId} (${config.name}) on port ${config.port}`,
+    label: `node ${config.nodeId} (${config.name}) on port ${config.port}`,
     notReady,
     isFull: () => node.replica.state().problem === 'disk-full',
     stop: async () => {

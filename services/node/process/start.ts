@@ -106,9 +106,9 @@ export async function startNode(config: NodeConfig, options: StartOptions): Prom
   const { log } = options;
   await prepareDirectory(config, options.identities ?? PLAIN, log);
   const lock = await lockDirectory(config.dataDirectory, {
-    lost: options.fatal,
-    takenFromSilence: detachLog,
-    waits: (message) => log('warn', 'waits for its data directory', { message }),
+    onLost: options.fatal,
+    fencePreviousOwner: detachLog,
+    onWait: (message) => log('warn', 'waits for its data directory', { message }),
   });
   log('info', 'starts as follower', { id: config.nodeId, dataDirectory: config.dataDirectory });
   try {

@@ -3,10 +3,10 @@ import process from 'node:process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import {
-  DATA_FOLDER,
+  DATA_ROOT,
   endpointText,
   loadProxyConfig,
-  noteRunning,
+  registerProxies,
   proxyUsage,
   settingsDirectory,
   type ProxyConfig,
@@ -28,9 +28,9 @@ export function runProxy(argv: readonly string[], decorate?: Decorate): Promise<
     async (config, { logger }) => {
       const log: Log = (level, event, data) => logger.log(level, event, data);
       const proxy = await startProxy(config, log, decorate);
-      noteInFolder(config, join(directory, DATA_FOLDER), log);
+      noteInFolder(config, join(directory, DATA_ROOT), log);
       return {
-        who: `proxy ${config.name} on port ${proxy.port}`,
+        label: `proxy ${config.name} on port ${proxy.port}`,
         notReady: () => proxy.notReady(),
         stop: () => proxy.stop(),
       };
@@ -51,7 +51,7 @@ function noteInFolder(
   const endpoints = [endpointText(isEverywhere ? '127.0.0.1' : host, port)];
   try {
     const running = { processId: process.pid, clusterId, endpoints, tlsDirectory: null };
-    process.on('exit', noteRunning(dataFolder, running));
+    process.on('exit', registerProxies(dataFolder, running));
   } catch (error) {
     log('info', 'proxy address not recorded; commands in this folder need --endpoints', { error });
   }

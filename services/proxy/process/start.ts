@@ -8,10 +8,10 @@ import { listenError, proxyEndpoint, type ProxyConfig } from '../../../runtime/c
 import {
   addProcessMetrics,
   EventLoop,
-  followReadiness,
-  identitiesOf,
+  watchReadiness,
+  loadIdentities,
   NO_CONNECTIONS,
-  secureHttp,
+  chooseHttpIdentity,
   shareOpenFiles,
   type SharedFiles,
 } from '../../../runtime/lifecycle/index.js';
@@ -139,7 +139,10 @@ export class RunningProxy {
     this.#config = config;
     this.#watchStreams = new WatchStreams(config);
     this.#log = new ReportLog(log, (node) => this.#nodes.nameOf(node));
-    this.#identities = identitiesOf(proxyProfiles(config, config.backend === null), this.#log.line);
+    this.#identities = loadIdentities(
+      proxyProfiles(config, config.backend === null),
+      this.#log.line,
+    );
     this.#limits = shareOpenFiles({
       clients: config,
       peers: NO_CONNECTIONS,
@@ -240,8 +243,8 @@ export class RunningProxy {
     try {
       const notReady = this.notReady.bind(this);
       const limit = new ConnectionLimit(this.#limits.http);
-      const secure = secureHttp(this.#identities.server, host, this.#config.plaintext);
-      const others: HttpPortOptions['others'] = (request, response, keepOpen) =>
+      const secure = chooseHttpIdentity(this.#identities.server, host, this.#config.plaintext);
+      const others: HttpPortOptions['handleOtherPath'] = (request, response, keepOpen) =>
         answerEtcdPage(request, response, this.#pages) ||
         this.#dashboard.answer(request, response, keepOpen);
       const options = { host, port: httpPort, metrics, notReady, limit, secure, others };
@@ -252,7 +255,7 @@ export class RunningProxy {
     }
     this.httpPort = this.#http.port;
     this.#nodes.connect();
-    this.#unfollow = followReadiness(
+    this.#unfollow = watchReadiness(
       () => this.notReady(),
       (reason) => this.#setServing(reason === null),
     );

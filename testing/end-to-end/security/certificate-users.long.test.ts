@@ -1,6 +1,6 @@
 /** A client whose certificate has the name of a user needs no password, and can't be anybody else. */
 import { join } from 'node:path';
-import { CertificateFolder } from '../../../runtime/tls/authority/index.js';
+import { CertificateDirectory } from '../../../runtime/tls/authority/index.js';
 import { identityIn, TERMS } from '../../../runtime/tls/testing/certificates.js';
 import { KVClient, RangeRequest } from '../../../proto/generated/etcd/rpc.js';
 import { metadataOf } from '../../../runtime/rpc/login.js';
@@ -20,7 +20,7 @@ afterAll(() => {
 async function callerFor(name: string, login?: { name: string; password: string }) {
   const { cluster, connect } = shared();
   const folder = join(cluster.dataDirectory, 'tls');
-  const certificates = new CertificateFolder(folder, TERMS);
+  const certificates = new CertificateDirectory(folder, TERMS);
   await certificates.ensure([{ kind: 'client', name, hosts: [] }]);
   const directory = join(folder, 'clients', name);
   const options = { tls: { directory }, ...(login && { user: login }) };

@@ -1,7 +1,7 @@
 /** Replaces the certificates and then their authorities under load, one process at a time. No request may fail. */
 import { Cluster } from '../../../tools/cluster/index.js';
 import { Relevo } from '../../../services/client/index.js';
-import { CertificateFolder } from '../../../runtime/tls/authority/index.js';
+import { CertificateDirectory } from '../../../runtime/tls/authority/index.js';
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -93,8 +93,8 @@ test('all certificates are renewed under load: no request fails, new connections
 
   const old = written('nodes/bob/server.pem');
   const terms = { ...TERMS, now: Date.now(), days: 88, renewDays: 100 };
-  const folder = new CertificateFolder(join(directory, 'tls'), terms);
-  const done = await folder.ensure(folder.known());
+  const folder = new CertificateDirectory(join(directory, 'tls'), terms);
+  const done = await folder.ensure(folder.listProcesses());
   expect(done.filter((each) => each.done === 'renewed')).toHaveLength(12);
   for (const each of done.slice(2)) expect(each.expiresAt).toBeLessThan(Date.now() + 89 * DAY_MS);
   expect(written('nodes/bob/server.pem')).not.toBe(old);

@@ -13,7 +13,7 @@ import { encode } from '../../../core/protobuf/index.js';
 import { Position } from '../../../proto/generated/messages.js';
 import { dialSession, PeerKind } from '../../../runtime/rpc/session/index.js';
 import { GREETING } from '../../../runtime/rpc/session/testing/loopback.js';
-import { CertificateFolder } from '../../../runtime/tls/authority/index.js';
+import { CertificateDirectory } from '../../../runtime/tls/authority/index.js';
 import { identityIn, TERMS } from '../../../runtime/tls/testing/certificates.js';
 import { encodeRequest, type Relevo } from '../../../services/client/index.js';
 import { sharedCluster } from '../temporary.js';
@@ -24,7 +24,7 @@ let root: Relevo;
 
 async function directoryOf(name: string): Promise<string> {
   const folder = join(shared().cluster.dataDirectory, 'tls');
-  await new CertificateFolder(folder, TERMS).ensure([{ kind: 'client', name, hosts: [] }]);
+  await new CertificateDirectory(folder, TERMS).ensure([{ kind: 'client', name, hosts: [] }]);
   return join(folder, 'clients', name);
 }
 

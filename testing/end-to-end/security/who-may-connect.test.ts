@@ -25,7 +25,7 @@ import {
 import { SessionRequests } from '../../../proto/generated/relevo/v1/session.js';
 import { Metrics, startHttpPort } from '../../../runtime/telemetry/index.js';
 import { CLUSTER_SERVER_NAME } from '../../../runtime/tls/index.js';
-import type { Issued } from '../../../runtime/tls/authority/index.js';
+import type { KeyAndCertificate } from '../../../runtime/tls/authority/index.js';
 import { PROGRAM, greetingVersions } from '../../../core/session/versions.js';
 import {
   cluster,
@@ -163,7 +163,7 @@ interface Outcome {
 /** Greets, and waits for an answer or the end. `shown` null: without a certificate; undefined: without TLS. */
 function call(
   port: Port,
-  shown: Issued | null | undefined,
+  shown: KeyAndCertificate | null | undefined,
   serverName = 'relevo.invalid',
 ): Promise<Outcome> {
   const ca = [read(ours('authorities/client-ca.pem')), read(ours('authorities/peer-ca.pem'))];
@@ -207,7 +207,7 @@ async function saidBy({ refused }: Port): Promise<string> {
   return refused.join('\n');
 }
 
-async function expectRefused(port: Port, shown: Issued | null | undefined, why: RegExp) {
+async function expectRefused(port: Port, shown: KeyAndCertificate | null | undefined, why: RegExp) {
   const { bytes, error } = await call(port, shown);
   expect(error).not.toBe('');
   expect(bytes.toString('latin1')).not.toContain(SECRET);
@@ -328,7 +328,7 @@ describe('valid certificates are accepted', () => {
 });
 
 /** Over HTTP/1.1: status and text. A handshake that fails rejects. */
-function fetched(port: number, path: string, shown: Issued | null): Promise<string> {
+function fetched(port: number, path: string, shown: KeyAndCertificate | null): Promise<string> {
   const certificate = shown === null ? {} : { cert: shown.certificate, key: shown.key };
   const ca = read(ours('authorities/client-ca.pem'));
   return new Promise((resolve, reject) => {
@@ -348,7 +348,7 @@ function fetched(port: number, path: string, shown: Issued | null): Promise<stri
 }
 
 describe('the port of a proxy, which also answers HTTP/1.1', () => {
-  async function get(shown: Issued | null): Promise<string> {
+  async function get(shown: KeyAndCertificate | null): Promise<string> {
     const identity = identityIn(ours('proxies/p1'), 'server');
     cleanups.push(() => identity.close());
     const gateway = createServer((_request, response) => response.end(SECRET));
@@ -375,7 +375,7 @@ describe('the port of a proxy, which also answers HTTP/1.1', () => {
 });
 
 describe('the HTTP port', () => {
-  type Shown = Issued | null;
+  type Shown = KeyAndCertificate | null;
 
   async function get(path: string, shown: Shown): Promise<string> {
     const identity = identityIn(ours('nodes/bob'), 'server');
@@ -386,7 +386,7 @@ describe('the HTTP port', () => {
       notReady: () => null,
       metrics: new Metrics({}),
       secure: identity,
-      others: (_request, response) => {
+      handleOtherPath: (_request, response) => {
         response.end(SECRET);
         return true;
       },
@@ -395,10 +395,10 @@ describe('the HTTP port', () => {
     return fetched(face.port, path, shown);
   }
 
-  const early = (): Promise<Issued> =>
+  const early = (): Promise<KeyAndCertificate> =>
     forged(ours('.'), 'client', {}, { now: Date.now() + 9 * DAY_MS });
-  const foreign = (): Promise<Issued> => forged(theirs('.'), 'client', {});
-  const nodes = (): Promise<Issued> => Promise.resolve(issuedIn(ours('nodes/ada/peer')));
+  const foreign = (): Promise<KeyAndCertificate> => forged(theirs('.'), 'client', {});
+  const nodes = (): Promise<KeyAndCertificate> => Promise.resolve(issuedIn(ours('nodes/ada/peer')));
 
   test.each([
     ['nobody', () => Promise.resolve(null)],

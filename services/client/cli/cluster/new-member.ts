@@ -2,9 +2,9 @@
 import { clusterNameOf } from '../../../../core/session/cluster-id.js';
 import type { MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
 import {
-  nodeAddressOf,
-  nodeAddressText,
-  nodeListOf,
+  parseNodeAddress,
+  formatNodeAddress,
+  parseNodeList,
   nodeName,
 } from '../../../../runtime/config/index.js';
 import { isLoopback } from '../../../../runtime/tls/index.js';
@@ -56,8 +56,8 @@ function parse({ nextId }: MemberList, first: string, second: string): NewMember
 }
 
 function withPort(text: string): string {
-  const [node, ...others] = (text.includes('=') ? null : nodeListOf(text)) ?? [];
-  if (node !== undefined && others.length === 0) return nodeAddressText(node);
+  const [node, ...others] = (text.includes('=') ? null : parseNodeList(text)) ?? [];
+  if (node !== undefined && others.length === 0) return formatNodeAddress(node);
   throw new UsageError(`"${text}" is not an address; expected HOST, or HOST:PORT`);
 }
 
@@ -68,7 +68,7 @@ export function joinInstructions(
   member: NewMember,
 ): string {
   const { id, name, address } = member;
-  const host = nodeAddressOf(address)?.host ?? 'HOST';
+  const host = parseNodeAddress(address)?.host ?? 'HOST';
   const nodes = list.members.map((each) => `${each.id}=${each.address || 'HOST:PORT'}`).join(',');
   const hasTls = invocation.settings.tls !== null;
   const isLocal = isLoopback(host);

@@ -1,7 +1,7 @@
 /** Finds out why a command gets no answer, and ends it early if waiting is useless. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { status, type ServiceError } from '@grpc/grpc-js';
-import { endpointOf } from '../../../../runtime/config/index.js';
+import { parseEndpoint } from '../../../../runtime/config/index.js';
 import {
   connectionCauses,
   isCutOff,
@@ -142,7 +142,7 @@ async function examine(
   { tls, clusterId }: Settings,
   cli: CliEnvironment,
 ): Promise<Examined> {
-  const { host, port } = endpointOf(endpoint) ?? { host: endpoint, port: 0 };
+  const { host, port } = parseEndpoint(endpoint) ?? { host: endpoint, port: 0 };
   const probed = probeCause({ kind: 'proxy', host, port, otherPort: null });
   const reader = cli.openStatus([endpoint], tls, clusterId);
   try {

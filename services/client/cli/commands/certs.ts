@@ -1,6 +1,6 @@
 import type {
   Certificate,
-  CertificateFolder,
+  CertificateDirectory,
   Process,
 } from '../../../../runtime/tls/authority/index.js';
 import type { Invocation } from '../invocation.js';
@@ -45,10 +45,10 @@ export const certs: Command = {
       throw new UsageError(`--days ${days}: expected 1 to ${AUTHORITY_DAYS} days`);
     }
     // Loaded here, because only this command needs the library.
-    const { CertificateFolder, IncompleteFolder } =
+    const { CertificateDirectory, IncompleteDirectory } =
       await import('../../../../runtime/tls/authority/index.js');
     const terms = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
-    const folder = new CertificateFolder(directory, terms);
+    const folder = new CertificateDirectory(directory, terms);
     const { rotateAuthority } = options;
     if (
       rotateAuthority !== undefined &&
@@ -72,7 +72,7 @@ export const certs: Command = {
         return ExitCode.ok;
       });
     } catch (error) {
-      throw error instanceof IncompleteFolder ? new UsageError(error.message) : error;
+      throw error instanceof IncompleteDirectory ? new UsageError(error.message) : error;
     }
   },
 };
@@ -88,7 +88,7 @@ const NEXT_STEPS = {
 
 async function rotate(
   invocation: Invocation,
-  folder: CertificateFolder,
+  folder: CertificateDirectory,
   given: string,
 ): Promise<ExitCode> {
   const { OutOfOrder, ROTATION_STEPS } = await import('../../../../runtime/tls/authority/index.js');
@@ -118,8 +118,8 @@ function show({ print }: Invocation, certificates: readonly Certificate[], hint:
 }
 
 /** An entry that was given replaces the known entry with the same kind and name. */
-function merged(folder: CertificateFolder, given: readonly Process[]): Process[] {
-  const all = [...folder.known(given), ...given];
+function merged(folder: CertificateDirectory, given: readonly Process[]): Process[] {
+  const all = [...folder.listProcesses(given), ...given];
   const ids = all.flatMap(({ nodeId }) => (nodeId === undefined ? [] : [nodeId]));
   const twice = ids.find((id, at) => ids.indexOf(id) !== at);
   if (twice !== undefined) throw new UsageError(`two nodes have the id ${twice}`);

@@ -1,5 +1,5 @@
 import {
-  endpointOf,
+  parseEndpoint,
   endpointText,
   hostRole,
   loadNodeConfig,
@@ -157,7 +157,7 @@ function answerFindings({ targets, expected }: Host, answers: readonly Answer[])
 function hostOf({ cli, settings }: Invocation, role: HostRole): Host {
   const { environment, directory } = cli;
   if (role === 'client') {
-    const { endpoints, clusterId, silence, tls } = settings;
+    const { endpoints, clusterId, unreachableReason: silence, tls } = settings;
     if (silence !== null) throw new StatusUnavailable(silence);
     const targets = endpoints.map(endpointTarget);
     const nothing = { expected: null, dataDirectory: null, remarks: [] };
@@ -175,7 +175,7 @@ function hostOf({ cli, settings }: Invocation, role: HostRole): Host {
     profiles: profilesOf(() =>
       'backend' in config ? proxyProfiles(config, config.backend === null) : nodeProfiles(config),
     ),
-    remarks: config.remarks,
+    remarks: config.warnings,
     dataDirectory: 'dataDirectory' in config ? config.dataDirectory : null,
   };
 }
@@ -191,7 +191,7 @@ const PEER_PORT = {
 };
 
 function endpointTarget(endpoint: string): Target {
-  const { host, port } = endpointOf(endpoint) ?? { host: endpoint, port: 0 };
+  const { host, port } = parseEndpoint(endpoint) ?? { host: endpoint, port: 0 };
   const ports = [{ ...CLIENT_PORT, port, otherPort: null }];
   return { name: endpoint, kind: 'proxy', host, ports, setting: 'RELEVO_ENDPOINTS' };
 }

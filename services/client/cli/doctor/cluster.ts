@@ -2,8 +2,8 @@
 import { isOfCluster } from '../../../../core/session/cluster-id.js';
 import {
   listsConflict,
-  nodeListOf,
-  nodeListText,
+  parseNodeList,
+  formatNodeList,
   type NodeAddress,
 } from '../../../../runtime/config/index.js';
 import { connectionCauses } from '../../../../runtime/rpc/admin/connection-causes.js';
@@ -84,11 +84,11 @@ export function identityFindings(
 ): Finding[] {
   const views = answers.flatMap(({ view }) => view ?? []);
   if (views.length === 0) return [];
-  const ours = nodeListText(expected.nodes);
+  const ours = formatNodeList(expected.nodes);
   const idsOf = (list: readonly NodeAddress[]): string => list.map(({ id }) => id).join();
   const other = views.find(({ clusterId }) => !isOfCluster(clusterId, expected.clusterName));
   const otherList = views
-    .flatMap(({ nodes }) => nodes.map(({ state }) => nodeListOf(state?.members ?? '')))
+    .flatMap(({ nodes }) => nodes.map(({ state }) => parseNodeList(state?.members ?? '')))
     .filter((list) => list !== null)
     .find((list) => idsOf(list) !== idsOf(expected.nodes) || listsConflict(list, expected.nodes));
   return [
@@ -103,7 +103,7 @@ export function identityFindings(
       ? well('list of nodes', ours)
       : poor(
           'list of nodes',
-          `the members are ${nodeListText(otherList)}, and NODES on this host is ${ours}`,
+          `the members are ${formatNodeList(otherList)}, and NODES on this host is ${ours}`,
           'correct NODES before the next start; `relevo member list` shows the addresses',
         ),
   ];

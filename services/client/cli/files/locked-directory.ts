@@ -20,7 +20,7 @@ export async function whileLocked<Result>(
     const lock = await lockDirectory(directory);
     try {
       const result = await work();
-      await lock.sure();
+      await lock.waitUntilValid();
       return result;
     } finally {
       await lock.release();

@@ -3,7 +3,7 @@ import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from
 import { join, relative } from 'node:path';
 import process from 'node:process';
 import { IDENTITY, KEYS, LOG, Refused, type Steps } from '../../../../core/storage/index.js';
-import { DATA_FOLDER, dataDirectorySetting } from '../../../../runtime/config/index.js';
+import { DATA_ROOT, dataDirectorySetting } from '../../../../runtime/config/index.js';
 import { readDirectory } from '../files/directory.js';
 import type { CliEnvironment } from '../environment.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
@@ -14,7 +14,7 @@ const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code
 export function ownDirectories({ environment, directory, command }: CliEnvironment): string[] {
   const setting = dataDirectorySetting(environment, directory);
   if (setting !== null) return [setting];
-  const folder = join(directory, DATA_FOLDER);
+  const folder = join(directory, DATA_ROOT);
   const found = existsSync(folder) ? nodeDirectoriesIn(folder) : [];
   if (found.length > 0) return found.map((path) => relative(process.cwd(), path));
   throw new UsageError(

@@ -68,8 +68,16 @@ function firstSteps(commands: readonly Command[]): string {
  * line looks for this cluster again, because it may have moved.
  */
 function worldOfLine(cli: CliEnvironment, settings: Settings): CliEnvironment {
-  const { endpoints, clusterId, silence, timeoutMs, consistency, tlsDirectory, plaintext, user } =
-    settings;
+  const {
+    endpoints,
+    clusterId,
+    unreachableReason: silence,
+    timeoutMs,
+    consistency,
+    tlsDirectory,
+    plaintext,
+    user,
+  } = settings;
   // With TLS_DIR alone they stay empty, so that a line can name another folder.
   const isOwn =
     tlsDirectory === null ||

@@ -1,6 +1,10 @@
 /** The gRPC service for operators (relevo.v1.Admin): the cluster as this node sees it, its members, and its leader. */
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
-import { endpointText, nodeAddressOf, type NodeConfig } from '../../../../runtime/config/index.js';
+import {
+  endpointText,
+  parseNodeAddress,
+  type NodeConfig,
+} from '../../../../runtime/config/index.js';
 import {
   evaluateHealth,
   passToLeader,
@@ -153,7 +157,7 @@ function atLeader<Request, Response>(
 
 /** Where a node answers clients, as `host:port`; empty if that is unknown. */
 function clientAddress(replica: Replica, node: NodeId): string {
-  const address = nodeAddressOf(replica.addressesOf(node)[0] ?? '');
+  const address = parseNodeAddress(replica.addressesOf(node)[0] ?? '');
   return address === null ? '' : endpointText(address.host, address.port);
 }
 

@@ -214,8 +214,8 @@ describe('a directory that another process may have taken', () => {
     let isSure = true;
     const done: DiskCompletion[] = [];
     const disk = new FileDisk(directory, (completions) => done.push(...completions), {
-      isSure: () => isSure,
-      sure: () => Promise.reject(lost),
+      isValid: () => isSure,
+      waitUntilValid: () => Promise.reject(lost),
       renew: () => Promise.reject(lost),
     });
     const data = new TextEncoder().encode('a line\n');

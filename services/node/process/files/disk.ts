@@ -13,7 +13,7 @@ import { addDuration, noDurations } from '../../../../core/diagnostics/durations
 import {
   isOutOfDescriptors,
   NO_DESCRIPTOR_PAUSE_MS,
-  UNDISPUTED,
+  PERMANENT_LEASE,
   type DirectoryLease,
 } from '../../../../runtime/lifecycle/index.js';
 import {
@@ -82,7 +82,7 @@ export class FileDisk implements Disk {
   constructor(
     root: string,
     deliver: (completions: DiskCompletion[]) => void,
-    lease: DirectoryLease = UNDISPUTED,
+    lease: DirectoryLease = PERMANENT_LEASE,
     warn: DiskWarning = () => undefined,
   ) {
     this.#root = root;
@@ -171,7 +171,7 @@ export class FileDisk implements Disk {
   async #attempt(operation: DiskOperation): Promise<DiskResult> {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        if (!this.#lease.isSure()) await this.#lease.sure();
+        if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
         return await this.#perform(operation);
       } catch (error) {
         const name = 'path' in operation ? operation.path : operation.from;
@@ -202,7 +202,7 @@ export class FileDisk implements Disk {
         return this.#rename(operation.from, operation.to);
       case 'remove':
         await this.#forget(operation.path);
-        if (!this.#lease.isSure()) await this.#lease.sure();
+        if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
         await rm(this.#at(operation.path), { force: true });
         return DONE;
       case 'truncate':
@@ -247,7 +247,7 @@ export class FileDisk implements Disk {
 
   async #rename(from: string, to: string): Promise<DiskResult> {
     await this.#forget(to);
-    if (!this.#lease.isSure()) await this.#lease.sure();
+    if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
     const file = this.#open.get(from);
     if (file === undefined) await replaceFile(this.#at(from), this.#at(to));
     else {
@@ -294,7 +294,7 @@ export class FileDisk implements Disk {
     this.#open.set(name, file);
     this.#keepNewestSegment();
     // Checked again: another process may have taken over the directory before the file was opened.
-    if (!this.#lease.isSure()) await this.#lease.sure();
+    if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
     return file;
   }
 

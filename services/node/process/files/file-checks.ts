@@ -72,7 +72,7 @@ export class FileChecks {
     for (let index = 0; index < this.#committed;) {
       index = this.#committed;
       const line = committedFile(owner, index);
-      if (lease.isSure())
+      if (lease.isValid())
         await writeFile(join(directory, COMMITTED), line, inPlace).catch(() => undefined);
       await pause(RECORD_MS, undefined, { signal }).catch(() => undefined);
     }

@@ -19,7 +19,7 @@ import {
   segmentPath,
   snapshotPath,
 } from '../../../../core/storage/paths.js';
-import { UNDISPUTED } from '../../../../runtime/lifecycle/index.js';
+import { PERMANENT_LEASE } from '../../../../runtime/lifecycle/index.js';
 import { IS_POSIX } from '../../../../testing/jest/needs.js';
 import { FileDisk } from './disk.js';
 import { SMALL_FILE_BYTES } from './guarded-file.js';
@@ -53,7 +53,7 @@ async function start(): Promise<void> {
   disk = new FileDisk(
     directory,
     (completions) => events.push(...completions.flatMap((one) => storage.complete(one, 0))),
-    { ...UNDISPUTED, renew },
+    { ...PERMANENT_LEASE, renew },
     (_, { message }) => warnings.push(message),
   );
   if (filesIn(directory).length === 0)

@@ -5,7 +5,7 @@ import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Store } from '../../../../core/kv/index.js';
 import { Driver, put } from '../../../../core/kv/testing/driver.js';
-import { UNDISPUTED } from '../../../../runtime/lifecycle/index.js';
+import { PERMANENT_LEASE } from '../../../../runtime/lifecycle/index.js';
 import { KeysFile } from './keys-file.js';
 
 let directory = '';
@@ -26,7 +26,7 @@ afterEach(async () => {
 
 function begin(store: Store, where = directory): { store: Store } {
   const source = { store, raft: { commitIndex: 0, leader: null } };
-  file = new KeysFile(where, source, UNDISPUTED, (_, event, data) => {
+  file = new KeysFile(where, source, PERMANENT_LEASE, (_, event, data) => {
     logged.push(`${event}: ${JSON.stringify(data)}`);
   });
   file.update(performance.now());

@@ -107,10 +107,10 @@ export class KeysFile {
     const unfinished = this.#path + UNFINISHED;
     try {
       await this.#checkRoom(store, 0);
-      await this.#lease.sure();
+      await this.#lease.waitUntilValid();
       const file = await open(unfinished, 'wx', FILE_MODE);
       const isComplete = await this.#fill(file, listing, store).finally(() => file.close());
-      await this.#lease.sure();
+      await this.#lease.waitUntilValid();
       if (!isComplete) {
         this.#schedule.abandoned();
         await rm(unfinished);
@@ -161,7 +161,7 @@ export class KeysFile {
       this.#log('warn', 'keys.txt is not written', { path: this.#path, message, next });
     }
     this.#isFailing = true;
-    if (!this.#lease.isSure()) return;
+    if (!this.#lease.isValid()) return;
     const paths = [this.#path + UNFINISHED, this.#path];
     await Promise.allSettled(paths.map((path) => rm(path, { force: true })));
   }

@@ -2,9 +2,9 @@
 import {
   endpointText,
   listsConflict,
-  nodeAddressOf,
-  nodeAddressText,
-  nodeListOf,
+  parseNodeAddress,
+  formatNodeAddress,
+  parseNodeList,
   type NodeAddress,
   type NodeConfig,
 } from '../../../../runtime/config/index.js';
@@ -84,7 +84,7 @@ export class Peers {
     this.#events = events;
     this.#replica = replica;
     const own = config.nodes.find(({ id }) => id === config.nodeId);
-    this.#address = own === undefined ? '' : nodeAddressText(own);
+    this.#address = own === undefined ? '' : formatNodeAddress(own);
     this.#watch = new ConnectionWatch(() => this.#missing(), events.names, events.log);
     const refusals = new RejectionLog(({ address, why, count }) => {
       events.log('warn', 'peer refused', { address, message: why, count });
@@ -202,7 +202,7 @@ export class Peers {
   #addressesOf(peer: number): Omit<NodeAddress, 'id'>[] {
     const known = this.#replica.addressesOf(nodeId(peer));
     const greeted = this.#greetings.get(nodeId(peer))?.address ?? '';
-    return (known.length > 0 ? known : [greeted]).flatMap((text) => nodeAddressOf(text) ?? []);
+    return (known.length > 0 ? known : [greeted]).flatMap((text) => parseNodeAddress(text) ?? []);
   }
 
   #missing(): MissingConnection[] {
@@ -217,7 +217,7 @@ export class Peers {
         });
         return [{ node, name, destinations, failure }];
       }
-      const own = nodeAddressOf(this.#address);
+      const own = parseNodeAddress(this.#address);
       const isExpected = isMember(raft.membership, nodeId(this.#config.nodeId));
       if (own === null || !isExpected || this.#isStranger(nodeId(node))) return [];
       const incoming =
@@ -237,7 +237,7 @@ export class Peers {
         const { name, address, nodeList: theirs } = greeting;
         log('info', 'connected to peer', { peer, name, address, of, protocol });
         const ours = this.#config.nodeList;
-        const isWrong = listsConflict(nodeListOf(theirs) ?? [], this.#config.nodes);
+        const isWrong = listsConflict(parseNodeList(theirs) ?? [], this.#config.nodes);
         if (theirs !== ours) {
           log(isWrong ? 'warn' : 'info', 'NODES of a peer differs', { peer, theirs, ours });
         }

@@ -28,7 +28,7 @@ import { checksRightsWithinTransactions } from './routes.js';
 import { nudge, type Survivor } from './nudge.js';
 import { EtcdViewers } from './viewers.js';
 import { SESSION_TTL, WriteSessions } from './write-sessions.js';
-import { identityOf } from '../../../../runtime/lifecycle/index.js';
+import { loadIdentity } from '../../../../runtime/lifecycle/index.js';
 import { dialSecurity } from '../../../../runtime/rpc/transport/security.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
@@ -78,7 +78,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     this.#handle = handle;
     this.#log = log;
     this.#sessions = new WriteSessions(config.batchesPuts, log);
-    this.#identity = identityOf(config.tls, log);
+    this.#identity = loadIdentity(config.tls, log);
     this.#login = new OwnLogin(config.user);
     this.#hosts = new HostNames({
       stale: (host, addresses, message) => {

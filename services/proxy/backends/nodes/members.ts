@@ -8,7 +8,7 @@ import {
   type MemberChange,
   type MemberList,
 } from '../../../../proto/generated/relevo/v1/admin.js';
-import { checkedPeerUrls, peerUrlsOf } from '../../../../runtime/config/peer-urls.js';
+import { normalizePeerUrls, listPeerUrls } from '../../../../runtime/config/peer-urls.js';
 import { AdminFailed, type AdminCall } from '../../../../runtime/rpc/admin/admin.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
 import { UINT32_MAX } from '../../../../runtime/rpc/transport/wire.js';
@@ -54,7 +54,7 @@ export function memberHandlers(cluster: NodeCluster, addresses: Addresses, askLe
   return {
     MemberList: decoding(METHODS.MemberList, ({ linearizable }, call) => list(linearizable, call)),
     MemberAdd: decoding(METHODS.MemberAdd, async ({ peerURLs, isLearner }, call) => {
-      const peerUrls = checkedPeerUrls(peerURLs);
+      const peerUrls = normalizePeerUrls(peerURLs);
       if (peerUrls === null) throw apiError('bad-member-urls');
       await cluster.checkRights('change member', call);
       const wanted = { type: ADD, id: 0, address: '', etcd: { peerUrls, isLearner } };
@@ -84,7 +84,7 @@ function memberOf(member: MemberDescription, { endpoints, isSecure }: Addresses)
   const { id, name, isLearner } = member;
   const scheme = isSecure ? 'https' : 'http';
   const clientURLs = name === '' ? [] : endpoints().map((address) => `${scheme}://${address}`);
-  return { ID: id, name, isLearner, peerURLs: peerUrlsOf(member, scheme), clientURLs };
+  return { ID: id, name, isLearner, peerURLs: listPeerUrls(member, scheme), clientURLs };
 }
 
 /** A leader that is to be removed hands over first, so that writes continue. */

@@ -9,7 +9,7 @@ import {
 import type { NodeState, Welcome } from '../../../../core/session/frames.js';
 import type { DialFailure } from '../../../../core/diagnostics/outage.js';
 import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';
-import { shortListText } from '../../../../runtime/config/index.js';
+import { shortenNodeList } from '../../../../runtime/config/index.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 import type { NodeEvents } from '../backend.js';
@@ -125,8 +125,8 @@ export class NodeDialer {
       return;
     }
     this.leave(
-      `${this.#address} is node ${this.#otherNode}, not node ${this.#id}; NODES is ${shortListText(this.#options.nodeList)} on the ` +
-        `proxy, but ${shortListText(state.members)} on that node. Use the same list, in the same order, on all hosts`,
+      `${this.#address} is node ${this.#otherNode}, not node ${this.#id}; NODES is ${shortenNodeList(this.#options.nodeList)} on the ` +
+        `proxy, but ${shortenNodeList(state.members)} on that node. Use the same list, in the same order, on all hosts`,
     );
   }
 

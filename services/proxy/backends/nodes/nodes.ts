@@ -2,7 +2,7 @@
 import {
   endpointText,
   listsConflict,
-  nodeListOf,
+  parseNodeList,
   type NodeAddress,
   type ProxyConfig,
 } from '../../../../runtime/config/index.js';
@@ -291,7 +291,7 @@ export class Nodes implements Backend {
     this.#asOf = appliedIndex;
     if (members === this.#members) return;
     this.#members = members;
-    const list = nodeListOf(members);
+    const list = parseNodeList(members);
     if (list === null) return;
     if (listsConflict(list, this.#config.nodes) && !this.#conflicts.has(members)) {
       this.#conflicts.add(members);

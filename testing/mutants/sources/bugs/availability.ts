@@ -147,7 +147,12 @@ export const AVAILABILITY: readonly SourceBug[] = [
     name: 'connections-take-all-files',
     what: 'The limits of connections ignore how many files the process may open.',
     file: 'runtime/lifecycle/open-files.ts',
-    edits: [{ text: 'if (filesOf(asked) <= files) return asked;', replacement: 'return asked;' }],
+    edits: [
+      {
+        text: 'if (countDescriptors(requested) <= files) return requested;',
+        replacement: 'return requested;',
+      },
+    ],
     test: {
       file: 'runtime/lifecycle/open-files.test.ts',
       name: 'the ports leave files for the process itself, whatever its limit',

@@ -8,8 +8,8 @@ export const WRITES: readonly SourceBug[] = [
     file: 'runtime/lifecycle/lock/take.ts',
     edits: [
       {
-        text: "if (!(isNear || isSameDisk) || record.socket === null) return 'unknown';",
-        replacement: "if (!(isNear || isSameDisk) || record.socket === null) return 'gone';",
+        text: "if (!(isSameMount || isSameDisk) || record.socket === null) return 'unknown';",
+        replacement: "if (!(isSameMount || isSameDisk) || record.socket === null) return 'gone';",
       },
     ],
     test: {
@@ -23,7 +23,7 @@ export const WRITES: readonly SourceBug[] = [
     file: 'runtime/lifecycle/lock/directory-lock.ts',
     edits: [
       {
-        text: 'if (found.record?.token !== this.#record.token) throw this.#lose(takenBy(found));',
+        text: 'if (found.record?.token !== this.#record.token) throw this.#lose(explainLoss(found));',
         replacement: '',
       },
     ],
@@ -36,7 +36,12 @@ export const WRITES: readonly SourceBug[] = [
     name: 'folder-cluster-ignored',
     what: 'The client uses the default port, and not the cluster of its folder.',
     file: 'runtime/config/client.ts',
-    edits: [{ text: 'folderCluster(join(folder, DATA_FOLDER))', replacement: "{ type: 'none' }" }],
+    edits: [
+      {
+        text: 'findDirectoryCluster(join(workingDirectory, DATA_ROOT))',
+        replacement: "{ type: 'none' }",
+      },
+    ],
     test: {
       file: 'runtime/config/sources/folder-cluster.test.ts',
       name: 'uses the cluster that runs in its folder, and checks its id',

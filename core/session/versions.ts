@@ -3,9 +3,9 @@
  * together, and each side sends them when a connection starts. docs/releases.md has the details.
  */
 
-/** The versions as a program sends them. Releases that send no versions are handled by `normalizeVersions`. */
+/** The versions as a program sends them. */
 export interface Versions {
-  /** As in package.json. Empty if the program does not send it. */
+  /** The version in package.json. */
   readonly release: string;
   /** The range of protocol versions (proto/relevo/v1) that the program supports. */
   readonly protocolMin: number;
@@ -41,27 +41,10 @@ export function greetingVersions({
   return { release, protocolMin, protocolMax };
 }
 
-/** Replaces missing values (0 on the wire) by 1, the first version, and removes special characters from the release. */
-export function normalizeVersions({
-  release,
-  protocolMin,
-  protocolMax,
-  formatMax,
-}: Versions): Versions {
-  const lowest = protocolMin === 0 ? 1 : protocolMin;
-  return {
-    release: sanitized(release),
-    protocolMin: lowest,
-    protocolMax: protocolMax === 0 ? lowest : protocolMax,
-    formatMax: formatMax === 0 ? 1 : formatMax,
-  };
-}
-
 /** The highest protocol version that both programs support, or null. */
 export function commonProtocol(one: Versions, other: Versions): number | null {
-  const [a, b] = [normalizeVersions(one), normalizeVersions(other)];
-  const highest = Math.min(a.protocolMax, b.protocolMax);
-  return highest >= Math.max(a.protocolMin, b.protocolMin) ? highest : null;
+  const highest = Math.min(one.protocolMax, other.protocolMax);
+  return highest >= Math.max(one.protocolMin, other.protocolMin) ? highest : null;
 }
 
 /** A program, and its name for use in a sentence. */
@@ -70,7 +53,7 @@ export interface NamedVersions {
   readonly versions: Versions;
 }
 
-/** `formatLevel` is the level of the node's replicated state. 0 and 1 both mean the first level. */
+/** `formatLevel` is the level of the node's replicated state. */
 export interface NamedNodeVersions extends NamedVersions {
   readonly versions: Versions & { readonly formatLevel: number };
 }
@@ -87,7 +70,7 @@ export function protocolProblem(one: NamedVersions, other: NamedVersions): strin
 
 /** Why a program cannot read the format of a cluster with this level, and what to do. Null if it can. */
 export function formatProblem({ who, versions }: NamedVersions, level: number): string | null {
-  const { formatMax } = normalizeVersions(versions);
+  const { formatMax } = versions;
   if (level <= formatMax) return null;
   return (
     `${who} (${releaseOf(versions)}) reads formats up to level ${formatMax}, and the cluster writes level ${level}, ` +
@@ -104,21 +87,19 @@ export function nodesProblem(one: NamedNodeVersions, other: NamedNodeVersions): 
   );
 }
 
-/** For example `release 0.1.0`. */
+/** Names the release in a message, for example `release 0.1.0`. */
 export function releaseOf(versions: Versions): string {
-  const { release } = normalizeVersions(versions);
-  return release === '' ? 'a release that does not say which' : `release ${release}`;
+  return `release ${printableRelease(versions)}`;
 }
 
-function spokenBy(versions: Versions): string {
-  const { protocolMin, protocolMax } = normalizeVersions(versions);
+function spokenBy({ protocolMin, protocolMax }: Versions): string {
   return protocolMin === protocolMax
     ? `version ${protocolMin}`
     : `versions ${protocolMin} to ${protocolMax}`;
 }
 
 /** The text comes from another program and appears in logs and terminals, so it must not contain control characters. */
-function sanitized(release: string): string {
+export function printableRelease({ release }: Versions): string {
   return release.slice(0, RELEASE_CHARACTERS_MAX).replace(/[^\w.+-]/g, '?');
 }
 

@@ -80,7 +80,7 @@ export class Members {
   connected(peer: NodeId, member: Member, formatMax: number): void {
     this.#greeted.set(peer, member);
     // 0 means that the field is missing, so the peer reads level 1.
-    this.#formats.set(peer, Math.max(1, formatMax));
+    this.#formats.set(peer, formatMax);
     this.#mayLackRecords = true;
   }
 

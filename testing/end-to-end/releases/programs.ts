@@ -6,14 +6,8 @@ import { join } from 'node:path';
 import type { ClusterProcess } from '../../../tools/cluster/index.js';
 import { PROGRAM, type Program } from '../../../core/session/versions.js';
 
-/** A release from before greetings had a range of versions. On the wire it sends only one version. */
-export const OLD: Program = {
-  release: '',
-  protocolMin: 1,
-  protocolMax: 0,
-  formatMax: 0,
-  formatWritten: 1,
-};
+/** The release before the upgrade. */
+export const OLD: Program = PROGRAM;
 /** It writes a format that this release cannot read. */
 export const NEW: Program = {
   release: '0.9.0',

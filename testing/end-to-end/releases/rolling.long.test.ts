@@ -65,7 +65,7 @@ function rolling(): Promise<{ stdout: string }> {
   });
 }
 
-const OLDS = { release: '', protocolMax: 0, formatLevel: 1 };
+const OLDS = { release: OLD.release, protocolMax: OLD.protocolMax, formatLevel: OLD.formatWritten };
 
 /** What each node reports about itself, in order. */
 async function said(): Promise<object[]> {
@@ -108,7 +108,10 @@ test('it stops at the first node whose command fails, and says what to do', asyn
 test('from one release to the next: followers first, the leader last, and nothing fails meanwhile', async () => {
   order = [];
   const leader = await cluster.leader();
-  expect(await said()).toEqual([OLDS, OLDS, OLDS]);
+  await until(
+    'all nodes have the old format level',
+    async () => JSON.stringify(await said()) === JSON.stringify([OLDS, OLDS, OLDS]),
+  );
   const relevo = await cluster.connect();
   let acknowledged = 0;
   let loading = true;
@@ -156,7 +159,7 @@ test("a node that cannot read the cluster's format refuses to start, and a rolli
   await until('the node has stopped', () => process.state === 'stopped');
   expect(process.exit?.code).toBe(2);
   const words = new RegExp(
-    `reads formats up to level 1, and the cluster writes level ${LEVEL}, .*start a release`,
+    `reads formats up to level ${OLD.formatMax}, and the cluster writes level ${LEVEL}, .*start a release`,
   );
   expect(told('cy', words)).not.toEqual([]);
   becomes(process, NEW);

@@ -25,6 +25,8 @@ export function problemOfNewcomer(
   states: readonly NodeState[],
 ): string | null {
   for (const state of states) {
+    // A member of etcd has no versions of our protocol.
+    if (state.protocolMax === 0) continue;
     const comes = { who, versions: newcomer };
     const problem =
       protocolProblem(comes, speakerOf(state)) ?? formatProblem(comes, state.formatLevel);

@@ -4,7 +4,7 @@ import { connectionCauses } from '../../../../runtime/rpc/admin/connection-cause
 import { explainFailover, explainTimeouts } from '../../../../runtime/rpc/admin/failover-text.js';
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { normalizeVersions } from '../../../../core/session/versions.js';
+import { printableRelease } from '../../../../core/session/versions.js';
 import type { Invocation } from '../invocation.js';
 import { quotaUsageOf } from '../cluster/quota-usage.js';
 import { ExitCode, exitCodeOf, exitCodeOfHealth } from '../exit-code.js';
@@ -125,10 +125,11 @@ function rowOf(view: NodeView, committed: number): readonly string[] {
  * that the node reads. Members of etcd have only a release.
  */
 function versionCells(state: NodeState): readonly string[] {
-  const { release, protocolMin, protocolMax, formatMax } = normalizeVersions(state);
-  if (release.startsWith('etcd-')) return [release, '-', '-'];
+  const { protocolMin, protocolMax, formatLevel, formatMax } = state;
+  const release = printableRelease(state);
+  if (protocolMax === 0) return [release || '-', '-', '-'];
   const protocol = protocolMin === protocolMax ? `${protocolMin}` : `${protocolMin}-${protocolMax}`;
-  return [release || '-', protocol, `${Math.max(1, state.formatLevel)} of ${formatMax}`];
+  return [release, protocol, `${formatLevel} of ${formatMax}`];
 }
 
 /** The row of a node that is unreachable, or that is known only from the report of another node. */

@@ -14,7 +14,7 @@ import {
   type ClusterView,
 } from '../../../../runtime/rpc/admin/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { releaseOf, normalizeVersions } from '../../../../core/session/versions.js';
+import { releaseOf, printableRelease } from '../../../../core/session/versions.js';
 import { quotaUsageOf } from '../cluster/quota-usage.js';
 import { ExitCode, exitCodeOfHealth } from '../exit-code.js';
 import { problemAmong } from '../cluster/compatibility.js';
@@ -145,9 +145,7 @@ function dataFindings(view: ClusterView): Finding[] {
 
 /** `states`: the nodes that have reported their state. A node that is asked reports only its own. */
 function releasesFinding(states: readonly NodeState[]): Finding {
-  const seen = states
-    .map((state) => `${state.name} ${normalizeVersions(state).release || '(unknown release)'}`)
-    .join(', ');
+  const seen = states.map((state) => `${state.name} ${printableRelease(state)}`).join(', ');
   const apart = problemAmong(states);
   if (apart !== null) return bad('releases', seen, apart);
   const releases = new Set(states.map(({ release }) => release));
@@ -159,7 +157,9 @@ function releasesFinding(states: readonly NodeState[]): Finding {
     );
   }
   const [first] = states;
+  // A member of etcd has no format level.
+  const format = first?.formatLevel ? `, format level ${first.formatLevel}` : '';
   return first === undefined
     ? poor('releases', 'no node reports its release', 'check the logs of the nodes')
-    : well('releases', `${releaseOf(first)}, format level ${Math.max(1, first.formatLevel)}`);
+    : well('releases', releaseOf(first) + format);
 }

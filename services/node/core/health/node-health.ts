@@ -176,7 +176,7 @@ export function formatFailure(
   { name, program = PROGRAM }: ReplicaConfig,
   level: number,
 ): Failure | null {
-  if (level <= Math.max(1, program.formatMax)) return null;
+  if (level <= program.formatMax) return null;
   return { code: 'failed', message: formatProblem({ who: name, versions: program }, level) ?? '' };
 }
 

@@ -5,7 +5,7 @@ import {
   DATA_ROOT,
   findDirectoryCluster,
   type DirectoryCluster,
-} from './sources/folder-cluster.js';
+} from './sources/directory-cluster.js';
 import { deepFreeze } from './freeze.js';
 import { parseEndpoint, SCHEME_AND_SLASH } from './parsers.js';
 import { SettingsReader } from './reader.js';

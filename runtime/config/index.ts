@@ -20,7 +20,7 @@ export {
   PEER_PORT_OFFSET,
   quorumSize,
   shortenNodeList,
-} from './nodes.js';
+} from './node-list.js';
 export { name as nodeName } from './parsers.js';
 export { parseEndpoint, endpointText } from './parsers.js';
 export { ConfigError, type Problem } from './problem.js';
@@ -31,7 +31,7 @@ export {
   type DashboardConfig,
   type ProxyConfig,
 } from './proxy.js';
-export { DATA_ROOT, registerProxies } from './sources/folder-cluster.js';
+export { DATA_ROOT, registerProxies } from './sources/directory-cluster.js';
 export {
   PER_PROCESS_SETTINGS,
   OWN_CERTIFICATES,

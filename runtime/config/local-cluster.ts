@@ -3,7 +3,7 @@
  * processes read all others, except those that `npm start` must choose for each process.
  */
 import type { Environment } from './sources/environment.js';
-import type { NodeAddress } from './nodes.js';
+import type { NodeAddress } from './node-list.js';
 import type { Problem } from './problem.js';
 import { SettingsReader } from './reader.js';
 import {

@@ -19,8 +19,8 @@ import {
   formatNodeList,
   quorumSize,
   type NodeAddress,
-} from './nodes.js';
-import { withDirectoryCluster } from './sources/folder-cluster.js';
+} from './node-list.js';
+import { withDirectoryCluster } from './sources/directory-cluster.js';
 import type { MsRange } from './parsers.js';
 import { SettingsReader } from './reader.js';
 import { CLUSTER_SETTINGS, NODE_SETTINGS } from './settings/index.js';

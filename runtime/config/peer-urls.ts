@@ -1,5 +1,5 @@
 /** etcd's API knows a member by its peer URLs, and Relevo by an address as in NODES. This converts between them. */
-import { parseNodeAddress, formatNodeAddress, PEER_PORT_OFFSET } from './nodes.js';
+import { parseNodeAddress, formatNodeAddress, PEER_PORT_OFFSET } from './node-list.js';
 import { endpointText } from './parsers.js';
 
 export interface MemberAddress {

@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path';
 import { hasClusterTls, checkPlaintextHosts } from '../tls/index.js';
-import type { NodeAddress } from './nodes.js';
+import type { NodeAddress } from './node-list.js';
 import type { SettingsReader } from './reader.js';
 import type { Setting, ValuesOf } from './setting.js';
 import { SECURITY_SETTINGS } from './settings/shared.js';

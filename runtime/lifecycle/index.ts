@@ -1,14 +1,14 @@
 /** What every process shares: the event loop, start and stop, and the lock of a data directory. */
 export { bucketReading, type EventDurations } from './event-durations.js';
 export { addProcessMetrics } from './process-metrics.js';
-export { loadIdentities, loadIdentity, chooseHttpIdentity } from './identity.js';
+export { loadIdentities, loadIdentity, chooseHttpIdentity } from './tls-identities.js';
 export { EventLoop, type StateMachine } from './event-loop.js';
 export { watchReadiness } from './readiness.js';
 export { StartRefused } from './exit.js';
 export { runService, type RunningService, type ServiceTools } from './service.js';
 export { PERMANENT_LEASE, type DirectoryLock, type DirectoryLease } from './lock/directory-lock.js';
 export { LOCK_FILES } from './lock/record.js';
-export { DirectoryHeld, lockDirectory } from './lock/take.js';
+export { DirectoryHeld, lockDirectory } from './lock/acquire.js';
 export {
   isOutOfDescriptors,
   NO_CONNECTIONS,

@@ -8,9 +8,9 @@ import { Logger, type LoggerOptions } from '../telemetry/logger.js';
 import { TlsProblem } from '../tls/index.js';
 import { optimiseEarlier } from './compiler.js';
 import { EXIT, StartRefused } from './exit.js';
-import { DirectoryHeld } from './lock/take.js';
+import { DirectoryHeld } from './lock/acquire.js';
 import { watchReadiness } from './readiness.js';
-import { SystemdNotifier } from './service-manager.js';
+import { SystemdNotifier } from './systemd.js';
 import { onSignals } from './signals.js';
 
 interface ServiceConfig {

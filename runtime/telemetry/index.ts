@@ -8,7 +8,7 @@ export {
   type KeepOpen,
   send,
   startHttpPort,
-} from './http.js';
+} from './http-port.js';
 export { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 export { escapeControl } from '../../core/text/safe-text.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';

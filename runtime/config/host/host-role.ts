@@ -1,7 +1,7 @@
 /** What runs on a host, as its settings tell. For commands that check a host. */
 import type { Environment } from '../sources/environment.js';
 import { isOwnHost, thisMachine, type Machine } from './machine.js';
-import { parseNodeList } from '../nodes.js';
+import { parseNodeList } from '../node-list.js';
 import { CLIENT_SETTINGS, CLUSTER_SETTINGS, NODE_SETTINGS } from '../settings/index.js';
 import { openSources } from '../sources/sources.js';
 

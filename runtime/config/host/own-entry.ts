@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { isPublicAddress } from '../../../core/diagnostics/public-address.js';
 import { isLoopback } from '../../tls/index.js';
 import { formatAddresses, isOwnHost, type Machine } from './machine.js';
-import { DEFAULT_PORT, type NodeAddress } from '../nodes.js';
+import { DEFAULT_PORT, type NodeAddress } from '../node-list.js';
 
 /** The entry with this id; without an id, the one with an address of this machine. Undefined: there is not exactly one. */
 export function findOwnEntry(

@@ -1,7 +1,7 @@
 /** Settings that several kinds of processes have. */
 import { REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
 import { PLAINTEXT } from '../../tls/index.js';
-import { nodes } from '../nodes.js';
+import { nodes } from '../node-list.js';
 import * as parsers from '../parsers.js';
 import { optionalSetting, setting } from '../setting.js';
 import { GIB, KIB } from './units.js';

@@ -1,7 +1,7 @@
 /** The handshake between two nodes: which nodes may talk to each other. */
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { nodesProblem } from '../../../core/session/versions.js';
-import { shortenNodeList } from '../../config/nodes.js';
+import { shortenNodeList } from '../../config/node-list.js';
 import { escapeControl } from '../../../core/text/safe-text.js';
 
 /**

@@ -5,4 +5,4 @@ export {
   IncompleteDirectory,
   type Certificate,
   type Process,
-} from './folder.js';
+} from './certificate-directory.js';

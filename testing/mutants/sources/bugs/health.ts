@@ -108,7 +108,7 @@ export const HEALTH: readonly SourceBug[] = [
   {
     name: 'readyz-needs-certificate',
     what: '/readyz requires a client certificate, which load balancers do not have.',
-    file: 'runtime/telemetry/http.ts',
+    file: 'runtime/telemetry/http-port.ts',
     edits: [{ text: '!HEALTH_PATHS.has(path) && isRefused', replacement: 'isRefused' }],
     test: {
       file: 'testing/end-to-end/security/who-may-connect.test.ts',

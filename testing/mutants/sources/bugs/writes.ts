@@ -5,7 +5,7 @@ export const WRITES: readonly SourceBug[] = [
   {
     name: 'lock-of-one-kernel',
     what: 'A process takes a directory if it cannot reach the socket of the holder.',
-    file: 'runtime/lifecycle/lock/take.ts',
+    file: 'runtime/lifecycle/lock/acquire.ts',
     edits: [
       {
         text: "if (!(isSameMount || isSameDisk) || record.socket === null) return 'unknown';",
@@ -13,7 +13,7 @@ export const WRITES: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'runtime/lifecycle/lock/take.test.ts',
+      file: 'runtime/lifecycle/lock/acquire.test.ts',
       name: 'on another host, a holder counts as alive while it renews its record',
     },
   },
@@ -28,7 +28,7 @@ export const WRITES: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'runtime/lifecycle/lock/take.test.ts',
+      file: 'runtime/lifecycle/lock/acquire.test.ts',
       name: 'a paused holder must check its lock again, and notices that it lost the directory',
     },
   },
@@ -43,7 +43,7 @@ export const WRITES: readonly SourceBug[] = [
       },
     ],
     test: {
-      file: 'runtime/config/sources/folder-cluster.test.ts',
+      file: 'runtime/config/sources/directory-cluster.test.ts',
       name: 'uses the cluster that runs in its folder, and checks its id',
     },
   },

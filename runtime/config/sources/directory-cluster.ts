@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { DIRECTORY_MODE, FILE_MODE } from '../host/file-modes.js';
-import { formatNodeList, PEER_PORT_OFFSET } from '../nodes.js';
+import { formatNodeList, PEER_PORT_OFFSET } from '../node-list.js';
 import type { GivenValue, Sources } from './sources.js';
 
 /** The default folder of the cluster of `npm start`. */

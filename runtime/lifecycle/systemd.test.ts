@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SystemdNotifier } from './service-manager.js';
+import { SystemdNotifier } from './systemd.js';
 import { posixTest } from '../../testing/jest/needs.js';
 
 let directory = '';

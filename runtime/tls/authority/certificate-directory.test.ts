@@ -2,10 +2,10 @@ import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DAY_MS, issuedIn, TERMS } from './testing/certificates.js';
-import { CertificateDirectory, type Process } from './authority/index.js';
-import { readCommonName, hasServiceUri } from './names.js';
-import { IS_POSIX } from '../../testing/jest/needs.js';
+import { DAY_MS, issuedIn, TERMS } from '../testing/certificates.js';
+import { CertificateDirectory, type Process } from './index.js';
+import { readCommonName, hasServiceUri } from '../names.js';
+import { IS_POSIX } from '../../../testing/jest/needs.js';
 
 let directory = '';
 const now = Date.now();

@@ -16,9 +16,6 @@ plugins:
       - importSuffix=.js
       - outputPartialMethods=false
       - outputJsonMethods=false
-  - local: [node, scripts/shapes-plugin.js]
-    out: proto/generated
-    strategy: all
   - local: [node, scripts/messages-plugin.js]
     out: proto/generated
     strategy: all

@@ -26,7 +26,7 @@ export function decode<Strings>(
   partsMax = Infinity,
 ): Strings {
   const message = type.create('');
-  new Reader(bytes, false, partsMax).readInto(message as Properties, type, bytes.length, 0);
+  new MessageReader(bytes, false, partsMax).readInto(message as Properties, type, bytes.length, 0);
   return message as Strings;
 }
 
@@ -37,7 +37,7 @@ export function decodeViews<Views>(
   partsMax = Infinity,
 ): Views {
   const message = type.create(NO_BYTES);
-  new Reader(bytes, true, partsMax).readInto(message as Properties, type, bytes.length, 0);
+  new MessageReader(bytes, true, partsMax).readInto(message as Properties, type, bytes.length, 0);
   return message as Views;
 }
 
@@ -57,7 +57,7 @@ export function fieldsOf(bytes: Uint8Array): EncodedField[] {
 
 /** The same, one at a time, for a message with very many fields. */
 export function* eachFieldOf(bytes: Uint8Array): Iterable<EncodedField> {
-  const reader = new Reader(bytes, true, Infinity);
+  const reader = new MessageReader(bytes);
   while (reader.at < bytes.length) {
     const start = reader.at;
     const tag = reader.tag();
@@ -79,16 +79,18 @@ const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
 /** Wire types. */
 const VARINT = 0;
 const FIXED_64 = 1;
-const DELIMITED = 2;
+export const DELIMITED = 2;
 const FIXED_32 = 5;
 
-class Reader {
+/** Reads an encoded message from start to end. Its methods throw only `MalformedMessage`. */
+export class MessageReader {
+  /** The offset of the next byte. */
   at = 0;
   readonly #bytes: Uint8Array;
   readonly #makesViews: boolean;
   #partsLeft: number;
 
-  constructor(bytes: Uint8Array, makesViews: boolean, partsMax: number) {
+  constructor(bytes: Uint8Array, makesViews = true, partsMax = Infinity) {
     this.#bytes = bytes;
     this.#makesViews = makesViews;
     this.#partsLeft = partsMax;
@@ -122,7 +124,7 @@ class Reader {
       this.at++;
       return first;
     }
-    const tag = this.#varint();
+    const tag = this.varint();
     if (typeof tag === 'number' && tag >= 8 && tag < 2 ** 32) return tag;
     throw new MalformedMessage('a field in it has an invalid number');
   }
@@ -136,7 +138,7 @@ class Reader {
       this.at = fieldEnd;
       return content;
     }
-    if (wireType === VARINT) this.#varint();
+    if (wireType === VARINT) this.varint();
     else if (wireType === FIXED_64) this.at += 8;
     else if (wireType === FIXED_32) this.at += 4;
     else throw new MalformedMessage(`a field in it has wire type ${wireType}`);
@@ -164,7 +166,7 @@ class Reader {
     if (wireType !== (isDelimited ? DELIMITED : VARINT)) {
       throw new MalformedMessage(`its field ${field.protoName} has wire type ${wireType}`);
     }
-    if (!isDelimited) return numberOf(kind, this.#varint());
+    if (!isDelimited) return numberOf(kind, this.varint());
     const fieldEnd = this.#fieldEnd(end);
     if (field.type !== null) {
       this.#partsLeft -= PARTS_OF_MESSAGE - 1;
@@ -183,13 +185,13 @@ class Reader {
 
   /** Reads the length of a field. */
   #fieldEnd(end: number): number {
-    const length = this.#varint();
+    const length = this.varint();
     if (typeof length === 'number' && this.at + length <= end) return this.at + length;
     throw new MalformedMessage(`a field that begins at byte ${this.at} is longer than its message`);
   }
 
   /** Without a sign. Up to seven bytes it is a number. */
-  #varint(): number | bigint {
+  varint(): number | bigint {
     const bytes = this.#bytes;
     let value = 0;
     for (let scale = 1; scale < 2 ** 49; scale *= 0x80) {

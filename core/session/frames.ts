@@ -74,6 +74,8 @@ export interface Request {
   payload: Uint8Array;
   credit: number;
   caller?: Caller | undefined;
+  /** Only the codec sets this, in its own copy of a request. */
+  sameCaller?: boolean | undefined;
   /** The `position` of the last message that the client got; undefined: it got none. */
   position?: Uint8Array | undefined;
   /** The proxy opens or uses a session of its own. */
@@ -102,6 +104,8 @@ export interface Reply {
   leader: number;
   number: number;
   position: Uint8Array;
+  /** Only the codec sets this, in its own copy of a reply. */
+  sameData?: boolean | undefined;
   /** The request was carried out, but pairs that it has read are missing in `payload` (core/api/omitted-pairs.ts). */
   readGone?: boolean | undefined;
 }
@@ -202,12 +206,14 @@ export function timeoutOf({ timeoutMs, method }: Request, ownMs: number): number
   return Math.min(timeoutMs > 0 ? timeoutMs : ownMs, max);
 }
 
+// The next two functions list all fields in the order of session.proto. V8 then gives created and decoded frames the same hidden
+// class, which makes reading and copying them faster.
+
 /** A reply with the given outcome and default values. The caller sets the other members. */
 export function emptyReply(id: number, outcome: Outcome): Reply {
   return {
     id,
     outcome,
-    payload: NO_BYTES,
     code: '',
     message: '',
     session: 0,
@@ -217,7 +223,9 @@ export function emptyReply(id: number, outcome: Outcome): Reply {
     leader: 0,
     number: 0,
     position: NO_BYTES,
+    sameData: undefined,
     readGone: undefined,
+    payload: NO_BYTES,
   };
 }
 
@@ -235,6 +243,7 @@ export function emptyRequest(id: number, kind: RequestKind): Request {
     payload: NO_BYTES,
     credit: 0,
     caller: undefined,
+    sameCaller: undefined,
     position: undefined,
     inProxySession: undefined,
   };

@@ -1,18 +1,14 @@
 /** The clients of a benchmark. They have the same interface, so all systems get the same operations. */
-import { NO_BYTES } from '../../core/session/frames.js';
+import { encode, MessageReader } from '../../core/protobuf/index.js';
 import {
-  Compare_CompareResult,
-  Compare_CompareTarget,
+  CompareResult,
+  CompareTarget,
+  PutRequest,
+  RangeRequest,
   TxnRequest,
   WatchRequest,
-} from '../../proto/generated/etcd/rpc.js';
+} from '../../proto/generated/messages.js';
 import { ClientConnection } from '../../runtime/rpc/session/index.js';
-import {
-  fieldBytes,
-  WireReader,
-  writeData,
-  writeNumber,
-} from '../../runtime/rpc/transport/wire.js';
 import { Relevo } from '../../services/client/index.js';
 
 export interface BenchClient {
@@ -46,7 +42,6 @@ export async function relevoClient(endpoints: readonly string[]): Promise<BenchC
 
 /** A proxy accepts 128 calls at a time on one connection. */
 const CALLERS_PER_CONNECTION = 112;
-const SERIALIZABLE_TAG = 7 << 3;
 const CREATED_TAG = 3 << 3;
 const EVENT_TAG = (11 << 3) | 2;
 
@@ -62,10 +57,11 @@ export function etcdClient(endpoints: readonly string[], callers: number): Bench
   let turn = 0;
   const next = (): ClientConnection => connections[turn++ % connections.length] as ClientConnection;
   return {
-    put: (key, value) => next().call('/etcdserverpb.KV/Put', encodeKey(key, value, 0)),
+    put: (key, value) => next().call('/etcdserverpb.KV/Put', encode(PutRequest, { key, value })),
     get: (key, isStale) =>
-      next().call('/etcdserverpb.KV/Range', encodeKey(key, NO_BYTES, Number(isStale))),
-    list: (key, end) => next().call('/etcdserverpb.KV/Range', encodeKey(key, end, 0)),
+      next().call('/etcdserverpb.KV/Range', encode(RangeRequest, { key, serializable: isStale })),
+    list: (key, end) =>
+      next().call('/etcdserverpb.KV/Range', encode(RangeRequest, { key, rangeEnd: end })),
     update: (key, value) => next().call('/etcdserverpb.KV/Txn', encodeUpdate(key, value)),
     watch: async (keys, changed) => {
       const shareOf = (place: number) => keys.filter((_, n) => n % connections.length === place);
@@ -78,31 +74,11 @@ export function etcdClient(endpoints: readonly string[], callers: number): Bench
   };
 }
 
-/** A PutRequest, or a RangeRequest. */
-function encodeKey(key: Uint8Array, value: Uint8Array, serializable: number): Buffer {
-  const bytes = Buffer.allocUnsafe(
-    fieldBytes(key.length) + fieldBytes(value.length) + 2 * serializable,
-  );
-  const at = writeData(bytes, writeData(bytes, 0, 0x0a, key), 0x12, value);
-  writeNumber(bytes, at, SERIALIZABLE_TAG, serializable);
-  return bytes;
-}
-
 function encodeUpdate(key: Buffer, value: Buffer): Uint8Array {
-  const put = { key, value, lease: '0', prevKv: false, ignoreValue: false, ignoreLease: false };
-  return TxnRequest.encode({
-    compare: [
-      {
-        key,
-        rangeEnd: NO_BYTES,
-        target: Compare_CompareTarget.VERSION,
-        result: Compare_CompareResult.GREATER,
-        targetUnion: { $case: 'version', value: 0 },
-      },
-    ],
-    success: [{ request: { $case: 'requestPut', value: put } }],
-    failure: [],
-  }).finish();
+  return encode(TxnRequest, {
+    compare: [{ key, target: CompareTarget.VERSION, result: CompareResult.GREATER, version: 0 }],
+    success: [{ requestPut: { key, value } }],
+  });
 }
 
 /** Counts the events without decoding them. */
@@ -116,31 +92,16 @@ function watchAll(
     const stream = connection.open('/etcdserverpb.Watch/Watch', {
       received: (message) => {
         let events = 0;
-        for (const reader = new WireReader(message); reader.position < message.length;) {
-          const tag = reader.varint();
+        for (const reader = new MessageReader(message); reader.at < message.length;) {
+          const tag = reader.tag();
           if (tag === EVENT_TAG) events += 1;
           if (tag === CREATED_TAG && ++created === keys.length) resolve();
-          reader.skip(tag);
+          reader.skip(tag & 7, message.length);
         }
         changed(events);
       },
       ended: ({ details }) => reject(new Error(details)),
     });
-    for (const key of keys) {
-      const value = {
-        key,
-        rangeEnd: NO_BYTES,
-        startRevision: 0,
-        progressNotify: false,
-        filters: [],
-        prevKv: false,
-        watchId: '0',
-        fragment: false,
-      };
-      stream.write(
-        WatchRequest.encode({ requestUnion: { $case: 'createRequest', value } }).finish(),
-        null,
-      );
-    }
+    for (const key of keys) stream.write(encode(WatchRequest, { createRequest: { key } }), null);
   });
 }

@@ -4,7 +4,7 @@ import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
-} from '../../proto/generated/etcd/rpc.js';
+} from '../../proto/generated/messages.js';
 import { ClientConnection } from '../../runtime/rpc/session/index.js';
 import type { Cluster } from '../cluster/index.js';
 import { LoadRecord } from '../cluster/smoke/load-record.js';
@@ -12,6 +12,7 @@ import { etcdClient, relevoClient, type BenchClient } from './clients.js';
 import type { Finding } from './finding.js';
 import { startRelevo } from './subject.js';
 import { formatNumber, median } from './table.js';
+import { decode, encode } from '../../core/protobuf/index.js';
 
 const CALLERS = 100;
 /** Together they make 1,500 puts a second. */
@@ -21,7 +22,7 @@ const KEYS = Array.from({ length: CALLERS }, (_, n) =>
 );
 const VALUE = Buffer.alloc(100, 'v');
 const BETWEEN_MS = 1_000;
-const LEASE = { ID: '7', TTL: 5 };
+const LEASE = { ID: 7, TTL: 5 };
 const APIS = [
   { name: 'own client', connect: relevoClient, gapMsMax: 150 },
   { name: 'etcd API', connect: etcdClient, gapMsMax: 250 },
@@ -113,14 +114,14 @@ async function wrongWrites(cluster: Cluster, acknowledged: readonly number[]): P
 /** Keeps a lease alive. Returns a function that stops this, and says whether the lease and its stream were alive until then. */
 async function keepLease(address: string): Promise<() => boolean> {
   const connection = new ClientConnection(address);
-  await connection.call('/etcdserverpb.Lease/LeaseGrant', LeaseGrantRequest.encode(LEASE).finish());
+  await connection.call('/etcdserverpb.Lease/LeaseGrant', encode(LeaseGrantRequest, LEASE));
   let aliveUntil = 0;
   const stream = connection.open('/etcdserverpb.Lease/LeaseKeepAlive', {
     received: (message) =>
-      (aliveUntil = performance.now() + 1_000 * LeaseKeepAliveResponse.decode(message).TTL),
+      (aliveUntil = performance.now() + 1_000 * decode(LeaseKeepAliveResponse, message).TTL),
     ended: () => (aliveUntil = 0),
   });
-  const renew = (): void => stream.write(LeaseKeepAliveRequest.encode(LEASE).finish(), null);
+  const renew = (): void => stream.write(encode(LeaseKeepAliveRequest, LEASE), null);
   const timer = setInterval(renew, 1_000).unref();
   return () => {
     const isAlive = performance.now() < aliveUntil;

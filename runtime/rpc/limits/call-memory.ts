@@ -6,7 +6,7 @@ import { hostOf } from '../login.js';
 import { internalError } from '../server/call-boundary.js';
 import { decodedBytes, TooComplex, UNCHECKED_BYTES_MAX, type Shape } from './message-cost.js';
 import type { Holder, RequestMemory } from './request-memory.js';
-import { MalformedMessage } from '../transport/wire.js';
+import { MalformedMessage } from '../../../core/protobuf/index.js';
 
 export interface RequestLimits {
   readonly memory: RequestMemory;

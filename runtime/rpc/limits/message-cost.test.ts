@@ -1,6 +1,6 @@
 import { TxnRequest, WatchRequest, type RequestOp } from '../../../proto/generated/etcd/rpc.js';
 import { decodedBytes, TooComplex } from './message-cost.js';
-import { MalformedMessage } from '../transport/wire.js';
+import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { requestShape } from './shapes.js';
 
 const costOfTxn = (message: Uint8Array) =>

@@ -2,7 +2,7 @@
  * Finds what a request would cost before it is decoded. Two bytes of Protocol Buffers can become an object of several hundred
  * bytes, and a few thousand can be nested more deeply than the stack allows.
  */
-import { MalformedMessage, WireReader } from '../transport/wire.js';
+import { DELIMITED, MalformedMessage, MessageReader } from '../../../core/protobuf/index.js';
 
 /** The fields of a message that hold more than one value, by number: nested messages, and packed numbers. */
 export type Shape = ReadonlyMap<number, Shape | 'packed'>;
@@ -30,36 +30,36 @@ export class TooComplex extends Error {
 }
 
 /** The memory of the decoded message in bytes, without its keys and values. Throws MalformedMessage or TooComplex. */
-export function decodedBytes(shape: Shape, message: Uint8Array): number {
-  const reader = new WireReader(message);
+export function decodedBytes(
+  shape: Shape,
+  message: Uint8Array,
+  bytesMax = DECODED_BYTES_MAX,
+): number {
+  const reader = new MessageReader(message);
   let bytes = 0;
   const scan = (fields: Shape, end: number, depth: number): void => {
     if (depth > DEPTH_MAX) throw new TooComplex();
-    while (reader.position < end) {
-      const tag = reader.narrow(2 ** 32 - 1);
-      // The generated decoders leave a nested message here, and read the rest of it as fields of the outer one.
-      if (tag < 8) throw new MalformedMessage('a field in it has the number 0');
-      const inner = (tag & 7) === 2 ? fields.get(tag >>> 3) : undefined;
-      if (inner === undefined) {
-        bytes += FIELD_BYTES;
-        if ((tag & 7) === 0) skipNumber(reader, message);
-        else reader.skip(tag);
-      } else if (inner === 'packed') bytes += FIELD_BYTES * (1 + reader.data().length);
-      else {
+    while (reader.at < end) {
+      // This refuses the field number 0. There a generated decoder would leave the nested message, and read the rest of it as
+      // fields of the outer one.
+      const tag = reader.tag();
+      const contentStart = reader.skip(tag & 7, end);
+      const contentEnd = reader.at;
+      const inner = (tag & 7) === DELIMITED ? fields.get(tag >>> 3) : undefined;
+      if (inner === undefined) bytes += FIELD_BYTES;
+      else if (inner === 'packed') {
+        bytes += FIELD_BYTES * (1 + contentEnd - contentStart);
+        // A generated decoder would continue an unfinished number in the next field, and then read other fields than this scan.
+        if (contentEnd > contentStart && (message[contentEnd - 1] as number) >= 0x80)
+          throw new MalformedMessage('a list in it ends within a number');
+      } else {
         bytes += OBJECT_BYTES;
-        scan(inner, reader.end(), depth + 1);
+        reader.at = contentStart;
+        scan(inner, contentEnd, depth + 1);
       }
-      if (bytes > DECODED_BYTES_MAX) throw new TooComplex();
+      if (bytes > bytesMax) throw new TooComplex();
     }
-    reader.leave(end);
   };
   scan(shape, message.length, 0);
   return bytes;
-}
-
-/** Unlike `WireReader.skip`, it allows all 64 bits. */
-function skipNumber(reader: WireReader, message: Uint8Array): void {
-  const last = reader.position + 9;
-  while ((message[reader.position] ?? 0) >= 0x80 && reader.position < last) reader.position += 1;
-  reader.position += 1;
 }

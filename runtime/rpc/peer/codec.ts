@@ -1,51 +1,61 @@
-/** Encodes the messages between nodes (peer.proto) in batches. */
-import { PeerGreeting, PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
-import { bufferOf } from '../transport/generated-codecs.js';
-import { asUint8Array, WireReader } from '../transport/wire.js';
-import { decodeEnvelope, envelopeBytes, writeEnvelope, type Envelope } from './envelope.js';
-import { BATCH_ITEMS_MAX, encodeBatches, ITEM_TAG } from '../transport/batches.js';
+/**
+ * Encodes and decodes the messages between nodes with the code that ts-proto generates from peer.proto. Anybody who reaches the
+ * peer port can send bytes, so their structure and their cost in memory are checked before they are decoded.
+ */
+import {
+  PeerGreeting,
+  PeerMessage,
+  PeerMessages,
+} from '../../../proto/generated/relevo/v1/peer.js';
+import { decodedBytes } from '../limits/message-cost.js';
+import { shapeOfType } from '../limits/shapes.js';
+import {
+  BATCH_ITEMS_MAX,
+  decodeGreeting,
+  decodeItems,
+  encodeBatches,
+} from '../transport/batches.js';
+import { encode, encodedBytes, Reader } from '../transport/generated-codecs.js';
 
-export interface PeerBatch {
-  greeting?: PeerGreeting;
-  readonly messages: Envelope[];
-}
+/** A message between nodes in its generated form: a term, and one of the kinds of message. */
+export type Envelope = PeerMessage;
+export type PeerBatch = PeerMessages;
 
-const GREETING = 0x0a;
-/** Anybody who reaches the port may send one, and its lists become objects. */
 const GREETING_BYTES_MAX = 64 * 1024;
+/** `decodedBytes` counts about 4 KiB for a forwarded request that has all its fields. So a full batch of them passes. */
+const DECODED_BATCH_BYTES_MAX = BATCH_ITEMS_MAX * 4 * 1024;
 
-/** The first message of the node that dials. */
-export function encodePeerGreeting(greeting: PeerGreeting): Buffer {
-  return bufferOf(PeerMessages.encode({ greeting, messages: [] }).finish());
-}
+/** Encodes the first message of the node that opens a stream. */
+export const encodePeerGreeting = (greeting: PeerGreeting): Buffer =>
+  encode(PeerMessages, { greeting, messages: [] });
 
-/** The answer to it. */
-export function encodePeerAnswer(greeting: PeerGreeting): Buffer {
-  return bufferOf(PeerGreeting.encode(greeting).finish());
-}
+/** Encodes the only message of the node that accepts a stream. */
+export const encodePeerAnswer = (greeting: PeerGreeting): Buffer => encode(PeerGreeting, greeting);
 
+/** The encoded size of an envelope, without its tag and length. */
+export const envelopeBytes = (envelope: Envelope): number => encodedBytes(PeerMessage, envelope);
+
+/** Emits the envelopes in order, in batches. */
 export function encodeEnvelopes(
-  messages: readonly Envelope[],
+  envelopes: readonly Envelope[],
   emit: (batch: Buffer) => void,
 ): void {
-  encodeBatches(messages, envelopeBytes, writeEnvelope, emit);
+  encodeBatches(PeerMessage, envelopes, emit);
 }
 
-/** Throws an Error if it is malformed. The bytes in the messages are views of `batch`. */
+/** Decodes PeerMessages. Bytes in the result are views of `batch`. Throws MalformedMessage or TooComplex. */
 export function decodeBatch(batch: Buffer): PeerBatch {
-  const reader = new WireReader(asUint8Array(batch));
-  const decoded: PeerBatch = { messages: [] };
-  let greeting: Uint8Array | null = null;
-  while (reader.position < reader.length) {
-    const tag = reader.varint();
-    if (tag === ITEM_TAG) decoded.messages.push(decodeEnvelope(reader.data()));
-    else if (tag === GREETING) greeting = reader.data();
-    else reader.skip(tag);
-    if (decoded.messages.length > BATCH_ITEMS_MAX)
-      throw new Error(`it has more than ${BATCH_ITEMS_MAX} messages`);
-  }
-  if (greeting === null) return decoded;
-  if (greeting.length > GREETING_BYTES_MAX) throw new Error('its greeting is too long');
-  decoded.greeting = PeerGreeting.decode(greeting);
-  return decoded;
+  decodedBytes(shapeOfType('relevo.v1.PeerMessages'), batch, DECODED_BATCH_BYTES_MAX);
+  const { greeting, items: messages } = decodeItems(PeerMessage, batch);
+  if (greeting === null) return { messages };
+  return { greeting: decodeGreeting(PeerGreeting, greeting, GREETING_BYTES_MAX), messages };
+}
+
+/** Encodes one envelope without a batch, as the simulated network carries it. */
+export const encodeEnvelope = (envelope: Envelope): Uint8Array => encode(PeerMessage, envelope);
+
+/** The reverse of `encodeEnvelope`. Throws like `decodeBatch`. */
+export function decodeEnvelope(bytes: Uint8Array): Envelope {
+  decodedBytes(shapeOfType('relevo.v1.PeerMessage'), bytes);
+  return new Reader(bytes).read(PeerMessage);
 }

@@ -8,7 +8,7 @@ import { HOST_NAMES, type HostNames } from '../transport/host-names.js';
 import { dialStream, type MessageStream } from '../transport/message-stream.js';
 import { peerSecurity } from '../transport/security.js';
 import { encodeEnvelopes, encodePeerGreeting } from './codec.js';
-import { envelopeBytes, type Envelope } from './envelope.js';
+import { envelopeBytes, type Envelope } from './codec.js';
 import { greetingMismatch } from './greeting.js';
 import { NO_MEMBER, PEER_PATH } from './server.js';
 

@@ -9,7 +9,7 @@ import {
   streamService,
 } from '../transport/message-stream.js';
 import { decodeBatch, encodePeerAnswer, type PeerBatch } from './codec.js';
-import type { Envelope } from './envelope.js';
+import type { Envelope } from './codec.js';
 import { greetingMismatch } from './greeting.js';
 
 export const PEER_PATH = '/relevo.v1.Peer/Connect';

@@ -6,7 +6,7 @@ import {
   SessionRequests,
 } from '../../../proto/generated/relevo/v1/session.js';
 import { BATCH_BYTES_MAX } from '../transport/channel.js';
-import { MalformedMessage } from '../transport/wire.js';
+import { MalformedMessage } from '../../../core/protobuf/index.js';
 import {
   decodeReplies,
   decodeRequests,
@@ -93,7 +93,7 @@ const aRequest = (id: number, payload: Uint8Array): Request => ({
   credit: 0,
 });
 
-describe('against the generated codec', () => {
+describe('against the default writer of ts-proto', () => {
   test('requests become the same bytes, and come back', () => {
     fc.assert(
       fc.property(fc.array(request, { minLength: 1, maxLength: 20 }), (requests) => {
@@ -306,13 +306,20 @@ describe('the envelope', () => {
     );
   });
 
-  test('the generated codec writes the same bytes', () => {
+  test('the default writer of ts-proto writes the same bytes', () => {
     fc.assert(
       fc.property(enveloped, (one) => {
         const generated = REQUESTS_CODEC.encode({ requests: [one] }).finish();
         expect(encoded([one])).toEqual([Buffer.from(generated)]);
       }),
     );
+  });
+
+  test('a forwarded request never gets the caller of its new neighbour', () => {
+    const claimsSameCaller = decodeRequests(Buffer.of(0x12, 2, 0x58, 1)).requests;
+    const root = { ...emptyRequest(1, RequestKind.write), caller: { token: 'root' } };
+    const { requests } = decodeRequests(Buffer.concat(encoded([root, ...claimsSameCaller])));
+    expect(requests.map(({ caller }) => caller?.token)).toEqual(['root', undefined]);
   });
 
   test('requests of one caller are still sent in batches of a limited size', () => {

@@ -13,7 +13,7 @@ import {
 import type { HostNames } from '../transport/host-names.js';
 import { dialStream, type MessageStream } from '../transport/message-stream.js';
 import { dialSecurity } from '../transport/security.js';
-import { MalformedMessage } from '../transport/wire.js';
+import { MalformedMessage } from '../../../core/protobuf/index.js';
 import {
   decodeReplies,
   encodeGreeting,

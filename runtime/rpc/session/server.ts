@@ -20,7 +20,7 @@ import {
   streamService,
   whenBroken,
 } from '../transport/message-stream.js';
-import { MalformedMessage } from '../transport/wire.js';
+import { MalformedMessage } from '../../../core/protobuf/index.js';
 import {
   decodeRequests,
   encodeReplies,

@@ -1,50 +1,90 @@
-/** Encodes many items as one message. SessionRequests, SessionReplies and PeerMessages all have their items in field 2. */
+/**
+ * A batch is one gRPC message with many items: SessionRequests, SessionReplies or PeerMessages. This file passes the items to
+ * their generated codec one by one. So the sender can end a batch when it is full, and the receiver can stop at a limit.
+ */
+import { DELIMITED, MalformedMessage } from '../../../core/protobuf/index.js';
 import { BATCH_BYTES_MAX, SERVER_MESSAGE_BYTES_MAX } from './channel.js';
-import { varintBytes, writeVarint } from './wire.js';
+import { Reader, Writer, type Codec } from './generated-codecs.js';
 
-export const ITEM_TAG = 0x12;
-/** Receivers refuse more, because an item of two bytes becomes an object of a hundred. */
+/** All batches have the greeting or welcome in field 1, and the items in field 2. SessionReplies has the state in field 3. */
+const GREETING_TAG = (1 << 3) | DELIMITED;
+const ITEM_TAG = (2 << 3) | DELIMITED;
+const STATE_TAG = (3 << 3) | DELIMITED;
+
+/** Receivers refuse more, because an item of two bytes becomes an object of several hundred. */
 export const BATCH_ITEMS_MAX = 65_536;
 
 /**
- * Emits the items in order, in batches of about `BATCH_BYTES_MAX`. A larger item goes alone. `bytesOf`: the size of an item
- * without its tag and length. `isSame`: whether an item may leave out the data that it shares with the one before.
+ * Emits the items in order, in batches of about `BATCH_BYTES_MAX`. A larger item is sent alone. `shorten` may return a copy of
+ * an item without the data that it shares with the previous item of its batch. Otherwise it returns the item itself.
  */
 export function encodeBatches<Item>(
+  codec: Codec<Item>,
   items: readonly Item[],
-  bytesOf: (item: Item, isSame: boolean) => number,
-  write: (bytes: Buffer, at: number, item: Item, isSame: boolean) => number,
   emit: (batch: Buffer) => void,
-  isSame?: (item: Item, before: Item) => boolean,
+  shorten?: (item: Item, previous: Item) => Item,
 ): void {
-  let first = 0;
-  while (first < items.length) {
-    const sizes: number[] = [];
-    const start = first;
-    const repeats = (at: number): boolean =>
-      isSame !== undefined && at > start && isSame(items[at] as Item, items[at - 1] as Item);
-    let total = 0;
-    /** The bytes beyond the limit. */
-    let shared = 0;
-    for (let at = first; at < items.length; at += 1) {
-      const size = bytesOf(items[at] as Item, repeats(at));
-      const framed = 1 + varintBytes(size) + size;
-      const isFull = sizes.length > 0 && total + framed > BATCH_BYTES_MAX;
-      // A new batch would have to repeat the shared data, so a few more bytes are cheaper.
-      if (isFull && !(repeats(at) && shared + framed <= BATCH_BYTES_MAX)) break;
-      if (sizes.length === BATCH_ITEMS_MAX || (isFull && total + framed > SERVER_MESSAGE_BYTES_MAX))
-        break;
-      if (isFull) shared += framed;
-      sizes.push(size);
-      total += framed;
+  let next = 0;
+  while (next < items.length) {
+    const writer = new Writer();
+    const first = next;
+    const end = Math.min(items.length, first + BATCH_ITEMS_MAX);
+    let batchBytes = 0;
+    // A new batch would have to repeat the shared data, so shortened items may exceed the usual limit.
+    let extendedBytesMax = 0;
+    for (; next < end; next += 1) {
+      const item = items[next] as Item;
+      const sent = shorten && next > first ? shorten(item, items[next - 1] as Item) : item;
+      writer.uint32(ITEM_TAG).fork().write(codec, sent).join();
+      if (next === first || writer.length <= BATCH_BYTES_MAX)
+        extendedBytesMax = Math.min(writer.length + BATCH_BYTES_MAX, SERVER_MESSAGE_BYTES_MAX);
+      else if (sent === item || writer.length > extendedBytesMax) break;
+      batchBytes = writer.length;
     }
-    const bytes = Buffer.allocUnsafe(total);
-    let at = 0;
-    for (const size of sizes) {
-      bytes[at] = ITEM_TAG;
-      at = write(bytes, writeVarint(bytes, at + 1, size), items[first] as Item, repeats(first));
-      first += 1;
-    }
-    emit(bytes);
+    emit(writer.finish(batchBytes));
   }
+}
+
+/** A received batch. `greeting` and `state` are still encoded, and are null if the batch does not have them. */
+interface Batch<Item> {
+  readonly items: Item[];
+  greeting: Uint8Array | null;
+  state: Uint8Array | null;
+}
+
+/** Decodes the items of a batch. Bytes in the result are views of `bytes`. Throws MalformedMessage. */
+export function decodeItems<Item>(codec: Codec<Item>, bytes: Uint8Array): Batch<Item> {
+  const reader = new Reader(bytes);
+  const batch: Batch<Item> = { items: [], greeting: null, state: null };
+  // Only the last occurrence of such a field counts. Millions of them must cost no more than unknown fields.
+  let greetingAt = 0;
+  let stateAt = 0;
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    if (tag === GREETING_TAG) greetingAt = reader.pos;
+    if (tag === STATE_TAG) stateAt = reader.pos;
+    if (tag !== ITEM_TAG) reader.skip(tag & 7);
+    else if (batch.items.length < BATCH_ITEMS_MAX)
+      batch.items.push(reader.read(codec, reader.uint32()));
+    else throw new MalformedMessage(`it has more than ${BATCH_ITEMS_MAX} items`);
+  }
+  if (greetingAt > 0) batch.greeting = readFieldAt(reader, greetingAt);
+  if (stateAt > 0) batch.state = readFieldAt(reader, stateAt);
+  return batch;
+}
+
+function readFieldAt(reader: Reader, offset: number): Uint8Array {
+  reader.pos = offset;
+  return reader.bytes();
+}
+
+/** Decodes the greeting of a batch. Throws MalformedMessage, also if it has more than `bytesMax` bytes. */
+export function decodeGreeting<Greeting>(
+  codec: Codec<Greeting>,
+  bytes: Uint8Array,
+  bytesMax: number,
+): Greeting {
+  if (bytes.length > bytesMax)
+    throw new MalformedMessage(`its greeting has more than ${bytesMax} bytes`);
+  return new Reader(bytes).read(codec);
 }

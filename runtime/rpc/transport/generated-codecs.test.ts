@@ -1,60 +1,60 @@
+/** Compares our writer and reader with the defaults of ts-proto. */
 import fc from 'fast-check';
-import { PutResponse } from '../../../proto/generated/etcd/rpc.js';
-import { bufferOf, decode, encode } from './generated-codecs.js';
+import { MalformedMessage } from '../../../core/protobuf/index.js';
+import { emptyRequest } from '../../../core/session/frames.js';
+import { ForwardRequest } from '../../../proto/generated/relevo/v1/peer.js';
 import { sized } from '../../../testing/jest/size.js';
+import { encode, encodedBytes, Reader } from './generated-codecs.js';
 
 const edge = fc.tuple(fc.nat(52), fc.nat(2)).map(([bits, more]) => 2 ** bits - 1 + more);
 const unsigned = fc.oneof(edge, fc.maxSafeNat());
-const signed = fc.oneof(edge, fc.maxSafeInteger());
-const bytes = fc.uint8Array({ maxLength: 200, size: 'max' });
-const message = fc.record({
-  header: fc.record({
-    clusterId: unsigned.map(String),
-    memberId: unsigned.map(String),
-    revision: signed,
-    raftTerm: unsigned,
-  }),
-  prevKv: fc.record({
-    key: bytes,
-    value: bytes,
-    createRevision: signed,
-    modRevision: signed,
-    version: signed,
-    lease: signed.map(String),
-  }),
+const fields = fc.record({
+  session: unsigned,
+  credit: fc.nat(),
+  payload: fc.uint8Array({ maxLength: 200, size: 'max' }),
+  caller: fc.record({ token: fc.string({ unit: 'binary' }) }),
+  inProxySession: fc.boolean(),
 });
-const generated = (response: PutResponse) => Buffer.from(PutResponse.encode(response).finish());
+const messages: fc.Arbitrary<ForwardRequest> = fc.record({
+  id: unsigned,
+  request: fields.map((each) => ({ ...emptyRequest(1, 2), ...each })),
+});
 
-function outcomeOf(read: () => PutResponse): string {
+function decodeOrNull(bytes: Uint8Array): ForwardRequest | null {
   try {
-    return JSON.stringify(read());
-  } catch {
-    return 'refused';
+    return new Reader(bytes).read(ForwardRequest);
+  } catch (error) {
+    if (error instanceof MalformedMessage) return null;
+    throw error;
   }
 }
 
-test('the bytes are those of the generated codec, also after an error and after later messages', () => {
+test('a message gets the same bytes and size, and is read from them', () => {
   fc.assert(
-    fc.property(message, message, (one, other) => {
-      const first = bufferOf(encode(PutResponse, one));
-      expect(() => encode(PutResponse, { header: { ...one.header, raftTerm: -1 } })).toThrow();
-      const second = bufferOf(encode(PutResponse, other));
-      expect([first.equals(generated(one)), second.equals(generated(other))]).toEqual([true, true]);
+    fc.property(messages, (message) => {
+      const bytes = ForwardRequest.encode(message).finish();
+      expect([...encode(ForwardRequest, message)]).toEqual([...bytes]);
+      expect(encodedBytes(ForwardRequest, message)).toBe(bytes.length);
+      expect(decodeOrNull(bytes)).toEqual(message);
     }),
   );
 });
 
-test('valid, changed and short bytes are decoded as by the generated codec', () => {
+test('changed and short bytes are malformed, or have the same meaning', () => {
   fc.assert(
-    fc.property(message, fc.nat(50), fc.nat(255), (response, at, byte) => {
-      const valid = generated(response);
-      const changed = Buffer.from(valid);
+    fc.property(messages, fc.nat(50), fc.nat(255), (message, at, byte) => {
+      const valid = ForwardRequest.encode(message).finish();
+      const changed = valid.slice();
       changed[at] = byte;
-      for (const input of [valid, changed, valid.subarray(0, at)])
-        expect(outcomeOf(() => decode(PutResponse, input))).toBe(
-          outcomeOf(() => PutResponse.decode(input)),
-        );
+      for (const input of [changed, valid.subarray(0, at)]) {
+        const decoded = decodeOrNull(input);
+        expect(decoded).toEqual(decoded && ForwardRequest.decode(input));
+      }
     }),
     { numRuns: sized(300) },
   );
+});
+
+test.each([-1, 2 ** 53, NaN])('the number %d is not sent', (id) => {
+  expect(() => encode(ForwardRequest, { id })).toThrow(RangeError);
 });

@@ -1,75 +1,207 @@
 /**
- * Runs the generated codecs at a lower cost, with the same results. By themselves they allocate a growing buffer for
- * each message, and convert each 64-bit number to a BigInt.
+ * The writer and the reader that ts-proto's generated code gets on the session streams and the peer streams. The generated code
+ * knows the messages. These two classes know only numbers, strings and bytes.
+ *
+ * They replace the defaults of @bufbuild/protobuf for two reasons. Its writer copies a payload twice, and once more for each
+ * level of nesting. Its reader drops the high bits of a number that is too large, and makes a BigInt of each 64-bit number.
  */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, type BinaryWriter } from '@bufbuild/protobuf/wire';
+import { MalformedMessage, MessageReader, useCopies } from '../../../core/protobuf/index.js';
+import { NO_BYTES } from '../../../core/session/frames.js';
 
+/** What ts-proto generates for each message. */
 export interface Codec<Message> {
   encode(message: Message, writer?: BinaryWriter): BinaryWriter;
-  decode(input: BinaryReader | Uint8Array): Message;
+  decode(input: BinaryReader | Uint8Array, length?: number): Message;
 }
 
-type Long = string | number | bigint;
+export const UINT32_MAX = 2 ** 32 - 1;
+const INT32_MAX = 2 ** 31 - 1;
+/** Each byte of a varint has seven bits of the number. The eighth bit says that another byte follows. */
+const VARINT_BASE = 0x80;
 
-const isUint32 = (value: Long): value is number =>
-  typeof value === 'number' && value >>> 0 === value;
+/**
+ * Collects the values of a message, so that `finish` can write them into one buffer of the right size. It has methods only for
+ * the types of fields that session.proto and peer.proto use. They throw a RangeError for a number that does not fit its field.
+ */
+export class Writer {
+  /** The size of the encoded message so far, in bytes. */
+  length = 0;
+  /** A number stands for a varint. */
+  readonly #values: (number | string | Uint8Array)[] = [];
+  /** For each unfinished nested message, the index of its length in `#values`. */
+  readonly #forks: number[] = [];
 
-class Writer extends BinaryWriter {
-  override int64(value: Long): this {
-    return isUint32(value) ? this.uint32(value) : super.int64(value);
+  /** Adds the fields of a message. */
+  write<Message>(codec: Codec<Message>, message: NoInfer<Message>): this {
+    codec.encode(message, this as unknown as BinaryWriter);
+    return this;
   }
 
-  override uint64(value: Long): this {
-    return isUint32(value) ? this.uint32(value) : super.uint64(value);
+  uint32(value: number): this {
+    return this.#varint(value, UINT32_MAX);
+  }
+
+  /** Only enums use this type, and they have no negative values. */
+  int32(value: number): this {
+    return this.#varint(value, INT32_MAX);
+  }
+
+  uint64(value: number): this {
+    return this.#varint(value, Number.MAX_SAFE_INTEGER);
+  }
+
+  bool(value: boolean): this {
+    return this.uint32(value ? 1 : 0);
+  }
+
+  bytes(value: Uint8Array): this {
+    return this.uint32(value.length).#add(value, value.length);
+  }
+
+  string(value: string): this {
+    const size = Buffer.byteLength(value);
+    return this.uint32(size).#add(value, size);
+  }
+
+  /** Begins a nested message. Until `join`, the place of its length holds the offset at which it begins. */
+  fork(): this {
+    this.#forks.push(this.#values.length);
+    return this.#add(this.length, 0);
+  }
+
+  /** Ends a nested message. */
+  join(): this {
+    const index = this.#forks.pop() as number;
+    const size = this.length - (this.#values[index] as number);
+    this.#values[index] = size;
+    this.length += varintBytes(size, UINT32_MAX);
+    return this;
+  }
+
+  /** Returns the encoded message, or its first `length` bytes. These must end between two values. */
+  finish(length = this.length): Buffer {
+    const bytes = Buffer.allocUnsafe(length);
+    for (let index = 0, at = 0; at < length; index += 1) {
+      let value = this.#values[index] as number | string | Uint8Array;
+      if (typeof value === 'number') {
+        for (; value >= VARINT_BASE; value = Math.floor(value / VARINT_BASE))
+          bytes[at++] = value | VARINT_BASE;
+        bytes[at++] = value;
+      } else if (typeof value === 'string') at += bytes.write(value, at);
+      else {
+        bytes.set(value, at);
+        at += value.length;
+      }
+    }
+    return bytes;
+  }
+
+  #varint(value: number, max: number): this {
+    this.#values.push(value);
+    // Most values are tags and other numbers of one byte.
+    this.length += value >= 0 && value < VARINT_BASE ? 1 : varintBytes(value, max);
+    return this;
+  }
+
+  #add(value: number | string | Uint8Array, size: number): this {
+    this.#values.push(value);
+    this.length += size;
+    return this;
   }
 }
 
-/** It returns numbers as text, which is what the generated code converts them to first. */
-class Reader extends BinaryReader {
+function varintBytes(value: number, max: number): number {
+  if (!(value >= 0 && value <= max))
+    throw new RangeError(`${value} can't be sent: its field takes numbers from 0 to ${max}`);
+  let size = 1;
+  for (let limit = VARINT_BASE; value >= limit; limit *= VARINT_BASE) size += 1;
+  return size;
+}
+
+/** Reads bytes that may be hostile. It refuses a number that does not fit its field, and any above 2^53 - 1. */
+export class Reader extends BinaryReader {
   readonly #bytes: Uint8Array;
+  readonly #fields: MessageReader;
 
-  constructor(bytes: Uint8Array) {
+  constructor({ buffer, byteOffset, length }: Uint8Array) {
+    // Payloads must not be Buffers: pure code copies with `slice`, which returns only a view of a Buffer.
+    const bytes = new Uint8Array(buffer, byteOffset, length);
     super(bytes);
     this.#bytes = bytes;
+    this.#fields = new MessageReader(bytes);
   }
 
-  override int64(): bigint | string {
-    return this.#isShort() ? String(this.uint32()) : super.int64();
+  /** Decodes the next `length` bytes. Bytes in the result are views of the input. Throws only MalformedMessage. */
+  read<Message>(codec: Codec<Message>, length = this.len): Message {
+    const end = this.pos + length;
+    try {
+      const message = codec.decode(this, length);
+      if (this.pos === end) return message;
+    } catch (error) {
+      // BinaryReader throws a RangeError at the end of the input.
+      if (!(error instanceof RangeError)) throw error;
+    }
+    throw new MalformedMessage('a message within it does not end where its length says');
   }
 
-  override uint64(): bigint | string {
-    return this.#isShort() ? String(this.uint32()) : super.uint64();
+  override uint32 = (): number => this.#varint(UINT32_MAX);
+
+  override int32(): number {
+    return this.#varint(INT32_MAX);
   }
 
-  /** Whether the next number has at most 28 bits. */
-  #isShort(): boolean {
-    for (let at = this.pos; at < this.pos + 4; at += 1)
-      if ((this.#bytes[at] ?? 0x80) < 0x80) return true;
-    return false;
+  /** The generated code converts the result from a string to a number. */
+  override uint64(): string {
+    return String(this.#varint(Number.MAX_SAFE_INTEGER));
+  }
+
+  /** Skips an unknown field. The generated code ignores the result, so no view is made of it. */
+  override skip(wireType: number): Uint8Array {
+    this.#fields.at = this.pos;
+    this.#fields.skip(wireType, this.len);
+    this.pos = this.#fields.at;
+    return NO_BYTES;
+  }
+
+  #varint(max: number): number {
+    const first = this.#bytes[this.pos] ?? VARINT_BASE;
+    if (first >= VARINT_BASE) return this.#longVarint(max);
+    this.pos += 1;
+    return first;
+  }
+
+  #longVarint(max: number): number {
+    const fields = this.#fields;
+    fields.at = this.pos;
+    const value = fields.varint();
+    this.pos = fields.at;
+    if (typeof value === 'number' && value <= max) return value;
+    throw new MalformedMessage(`a number in it is above ${max}`);
   }
 }
 
-/** After a larger message, the writer and its buffer are dropped. */
-const KEPT_BYTES_MAX = 2 * 1024 * 1024;
-/** Null while it is in use. So a writer is not used again after an error. */
-let spare: Writer | null = null;
-
-export function encode<Message>(codec: Codec<Message>, message: NoInfer<Message>): Uint8Array {
-  const writer = spare ?? new Writer();
-  spare = null;
-  const bytes = codec.encode(message, writer).finish();
-  if (bytes.length <= KEPT_BYTES_MAX) spare = writer;
-  return bytes;
+/** Encodes a message of session.proto or peer.proto. Throws a RangeError for a number that does not fit its field. */
+export function encode<Message>(codec: Codec<Message>, message: NoInfer<Message>): Buffer {
+  return new Writer().write(codec, message).finish();
 }
 
-/** Throws the errors of the generated codec. Bytes in the result are views of `bytes`. */
-export function decode<Message>(codec: Codec<Message>, bytes: Uint8Array): Message {
-  return codec.decode(new Reader(bytes));
+/** The size of the encoded message, in bytes. It copies no payload. */
+export function encodedBytes<Message>(codec: Codec<Message>, message: NoInfer<Message>): number {
+  return new Writer().write(codec, message).length;
 }
 
-/** Small arrays are copied: V8 keeps them in its heap, and a view would move them out of it, which costs more. */
-export function bufferOf(bytes: Uint8Array): Buffer {
-  return bytes.length <= 64
-    ? Buffer.from(bytes)
-    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-}
+/** Node's functions behind the methods of a Buffer. They take any Uint8Array, which saves creating a Buffer. */
+const { latin1Slice, latin1Write, indexOf } = Buffer.prototype as unknown as {
+  latin1Slice: (this: Uint8Array, start: number, end: number) => string;
+  latin1Write: (this: Uint8Array, text: string, start: number, length: number) => number;
+  indexOf: (this: Uint8Array, byte: number, start: number) => number;
+};
+
+// The codec of the payloads is pure, so it can't import these. Every process that handles payloads loads this file.
+useCopies({
+  read: (bytes, start, end) => latin1Slice.call(bytes, start, end),
+  write: (bytes, start, text) => void latin1Write.call(bytes, text, start, text.length),
+  compare: (left, right) => Buffer.compare(left, right),
+  indexOf: (bytes, byte, start) => indexOf.call(bytes, byte, start),
+});

@@ -112,5 +112,5 @@ export function wireOf(message: PeerMessage): Uint8Array {
     chainAt: () => '00000000',
     linesBetween: () => linesOfEntries('00000000', entries),
   };
-  return encodeEnvelope(toWire(message, lines));
+  return new Uint8Array(encodeEnvelope(toWire(message, lines)));
 }

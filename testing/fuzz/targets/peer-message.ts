@@ -4,7 +4,7 @@ import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { LinesMalformed } from '../../../core/storage/index.js';
 import { PROGRAM } from '../../../core/session/versions.js';
 import type { PeerMessage } from '../../../services/node/core/ports.js';
-import { MalformedMessage } from '../../../runtime/rpc/transport/wire.js';
+import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { messageFlaw } from '../../../core/raft/message-flaw.js';
 import { greetingMismatch } from '../../../runtime/rpc/peer/greeting.js';
 import { splice } from '../mutations/bytes.js';

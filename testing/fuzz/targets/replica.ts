@@ -19,7 +19,7 @@ import { mutateWire } from '../mutations/wire.js';
 import { someRequest } from '../sources/frames.js';
 import { somePeerMessage, wireOf } from '../sources/messages.js';
 import { checkText, checkMessage, holds, type Target } from '../target.js';
-import { MalformedMessage } from '../../../runtime/rpc/transport/wire.js';
+import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { peerMessageOf } from './peer-message.js';
 
 const CONNECTION = 7;

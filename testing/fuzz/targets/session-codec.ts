@@ -9,7 +9,7 @@ import {
   encodeWelcome,
 } from '../../../runtime/rpc/session/codec.js';
 import { sendable } from '../../../runtime/rpc/session/sendable.js';
-import { MalformedMessage } from '../../../runtime/rpc/transport/wire.js';
+import { MalformedMessage } from '../../../core/protobuf/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { joined, splice } from '../mutations/bytes.js';
 import { mutateWire } from '../mutations/wire.js';

@@ -17,6 +17,7 @@ import {
   type Metadata,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
+import { Reply, Request } from './session.js';
 
 export const protobufPackage = 'relevo.v1';
 
@@ -26,8 +27,7 @@ export const protobufFileName = 'relevo/v1/peer.proto';
 export interface PeerGreeting {
   /**
    * The lowest and the highest protocol version that the node supports. Both sides use the highest version
-   * that both support. Older releases call the first field `protocol`, and do not know the fields after 9.
-   * An absent version field counts as 1.
+   * that both support.
    */
   protocolMin: number;
   clusterId: string;
@@ -75,7 +75,9 @@ export interface PeerMessages {
   messages: PeerMessage[];
 }
 
+/** The messages of Raft have the same fields as `Message` in core/raft/types.ts. */
 export interface PeerMessage {
+  /** The sender's current term. It is 0 in the kinds that are not part of Raft. */
   term: number;
   kind?:
     | { $case: 'preVoteRequest'; value: PreVoteRequest }
@@ -83,7 +85,8 @@ export interface PeerMessage {
     | { $case: 'voteRequest'; value: VoteRequest }
     | { $case: 'voteReply'; value: VoteReply }
     | { $case: 'appendRequest'; value: AppendRequest }
-    | { $case: 'appendReply'; value: AppendReply }
+    | { $case: 'appendSuccess'; value: AppendSuccess }
+    | { $case: 'appendRefusal'; value: AppendRefusal }
     | { $case: 'heartbeatRequest'; value: HeartbeatRequest }
     | { $case: 'heartbeatReply'; value: HeartbeatReply }
     | { $case: 'readIndexRequest'; value: ReadIndexRequest }
@@ -98,10 +101,17 @@ export interface PeerMessage {
     | undefined;
 }
 
+/** Identifies an entry of the log. Both numbers are 0 for the position before the first entry. */
+export interface LogPosition {
+  index: number;
+  term: number;
+}
+
+/** Asks whether the sender could win an election in the next term (dissertation, 9.6). */
 export interface PreVoteRequest {
-  lastIndex: number;
-  lastTerm: number;
-  /** True if the sender lost its connection to the leader; false if its election timer expired. */
+  /** The last entry in the sender's log. */
+  last?: LogPosition | undefined;
+  /** True if the sender lost its connection to the leader, or suspects it; false if its election timer expired. */
   hinted: boolean;
 }
 
@@ -111,10 +121,11 @@ export interface PreVoteReply {
   proposedTerm: number;
 }
 
+/** RequestVote of the Raft paper. */
 export interface VoteRequest {
-  lastIndex: number;
-  lastTerm: number;
-  /** True for a leadership transfer. Then the receiver may vote although it still hears from the leader. */
+  /** The last entry in the sender's log. */
+  last?: LogPosition | undefined;
+  /** True for a leadership transfer. Then the receiver may vote although its leader is alive. */
   transfer: boolean;
 }
 
@@ -122,33 +133,36 @@ export interface VoteReply {
   granted: boolean;
 }
 
+/** AppendEntries of the Raft paper. The answer is AppendSuccess or AppendRefusal. */
 export interface AppendRequest {
-  previousIndex: number;
-  previousTerm: number;
+  /** The entry before the new ones. */
+  previous?: LogPosition | undefined;
+  commitIndex: number;
   /** The chained checksum of the previous entry, as eight hexadecimal digits. */
   previousChain: string;
-  commitIndex: number;
-  /** The lines of the entries, exactly as in the log file, each with its line feed. */
-  lines: Uint8Array;
   /**
-   * True if the receiver has already confirmed the previous entry to this leader. If the entry is missing
+   * True if the receiver has already acknowledged the previous entry to this leader. If the entry is missing
    * now, the disk of the receiver lost it.
    */
-  confirmed: boolean;
+  confirmed?: boolean | undefined;
+  /** The lines of the entries, exactly as in the log file, each with its line feed. */
+  lines: Uint8Array;
 }
 
-export interface AppendReply {
-  success: boolean;
-  /** On success: the log is durable and equal to the leader's log up to this index. */
+export interface AppendSuccess {
+  /** The log is durable and equal to the leader's log up to this index. */
   matchIndex: number;
-  /** On failure: the previous_index that did not match, and where the leader can try next. */
+  /** True if the follower has watches, so the leader must send each new commit index at once. */
+  awaitsCommit?: boolean | undefined;
+}
+
+export interface AppendRefusal {
+  /** The `previous.index` that did not match. */
   refusedIndex: number;
-  hintIndex: number;
-  hintTerm: number;
-  /** On failure: true if the follower had confirmed refused_index, but its disk lost the entry. */
-  lost: boolean;
-  /** On success: the follower has watches, so the leader must send each new commit index at once. */
-  awaitsCommit: boolean;
+  /** The newest entry of the follower that may match. The leader continues its search there. */
+  hint?: LogPosition | undefined;
+  /** True if the follower had acknowledged `refused_index`, but its disk lost the entry. */
+  lost?: boolean | undefined;
 }
 
 export interface HeartbeatRequest {
@@ -156,11 +170,16 @@ export interface HeartbeatRequest {
   commitIndex: number;
   /** The number of the newest read round. A reply confirms this round and all earlier ones. */
   round: number;
-  /** The rest is only in the periodic heartbeats of a leader with adaptive timers. The time until its next one, in ms. */
+  /** Only the periodic heartbeats of a leader with adaptive timers have this. */
+  timing?: HeartbeatTiming | undefined;
+}
+
+export interface HeartbeatTiming {
+  /** The time until the next heartbeat. */
   intervalMs: number;
-  /** On the leader's clock, in microseconds. The reply returns it. */
+  /** The leader's clock, in microseconds. The reply returns it. */
   sentAtUs: number;
-  /** The longest round trip between the leader and another node, in microseconds; 0: unknown. */
+  /** The longest round trip between the leader and another node, in microseconds; 0 if it is unknown. */
   roundTripUs: number;
 }
 
@@ -168,10 +187,11 @@ export interface HeartbeatReply {
   round: number;
   /** Up to this index, the log is durable and verified against this leader; 0: nothing is verified yet. */
   matchIndex: number;
-  /** From the heartbeat. */
-  sentAtUs: number;
+  /** A copy of `HeartbeatTiming.sent_at_us`, from which the leader computes the round trip. */
+  sentAtUs?: number | undefined;
 }
 
+/** A follower asks for the commit index, to serve linearizable reads (dissertation, 6.4). */
 export interface ReadIndexRequest {
   /** The number that the sender gave to this batch of reads. */
   id: number;
@@ -179,20 +199,22 @@ export interface ReadIndexRequest {
 
 export interface ReadIndexReply {
   id: number;
-  confirmed: boolean;
-  index: number;
+  /** The reads may be answered when this index is applied. It is absent if the sender can't confirm that it is the leader. */
+  index?: number | undefined;
 }
 
+/** InstallSnapshot of the Raft paper. */
 export interface SnapshotChunk {
-  index: number;
-  snapshotTerm: number;
+  /** The last entry that the snapshot includes. */
+  last?: LogPosition | undefined;
   /** The size of the whole file, in bytes. */
   size: number;
-  offset: number;
-  data: Uint8Array;
-  /** The members at that index: voters, then learners. */
+  /** The members at that entry. */
   voters: number[];
   learners: number[];
+  /** Where `data` begins in the file. */
+  offset: number;
+  data: Uint8Array;
 }
 
 export interface SnapshotReply {
@@ -202,6 +224,7 @@ export interface SnapshotReply {
   installed: boolean;
 }
 
+/** Asks the receiver to start an election at once, for a leadership transfer (dissertation, 3.10). */
 export interface TimeoutNow {}
 
 /** A node that was first started with the program `leader` sends this once, to ask for the leadership. */
@@ -212,23 +235,24 @@ export interface LeadershipRequest {}
  * snapshot, and after each new connection.
  */
 export interface StateHashes {
-  indexes: number[];
-  /** For each index: the CRC-32 in the footer of that snapshot. */
-  hashes: number[];
+  hashes: SnapshotHash[];
 }
 
-/**
- * A client's request that a follower forwards to the leader, and the answer of the leader. They contain an
- * encoded Request and an encoded Reply.
- */
+export interface SnapshotHash {
+  index: number;
+  /** The CRC-32 in the footer of the snapshot. */
+  hash: number;
+}
+
+/** A client's request that a follower forwards to the leader, and the answer of the leader. */
 export interface ForwardRequest {
   id: number;
-  request: Uint8Array;
+  request?: Request | undefined;
 }
 
 export interface ForwardReply {
   id: number;
-  reply: Uint8Array;
+  reply?: Reply | undefined;
 }
 
 function createBasePeerGreeting(): PeerGreeting {
@@ -565,8 +589,11 @@ export const PeerMessage: MessageFns<PeerMessage> = {
       case 'appendRequest':
         AppendRequest.encode(message.kind.value, writer.uint32(50).fork()).join();
         break;
-      case 'appendReply':
-        AppendReply.encode(message.kind.value, writer.uint32(58).fork()).join();
+      case 'appendSuccess':
+        AppendSuccess.encode(message.kind.value, writer.uint32(58).fork()).join();
+        break;
+      case 'appendRefusal':
+        AppendRefusal.encode(message.kind.value, writer.uint32(154).fork()).join();
         break;
       case 'heartbeatRequest':
         HeartbeatRequest.encode(message.kind.value, writer.uint32(66).fork()).join();
@@ -684,8 +711,19 @@ export const PeerMessage: MessageFns<PeerMessage> = {
             }
 
             message.kind = {
-              $case: 'appendReply',
-              value: AppendReply.decode(reader, reader.uint32()),
+              $case: 'appendSuccess',
+              value: AppendSuccess.decode(reader, reader.uint32()),
+            };
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.kind = {
+              $case: 'appendRefusal',
+              value: AppendRefusal.decode(reader, reader.uint32()),
             };
             continue;
           }
@@ -823,20 +861,74 @@ export const PeerMessage: MessageFns<PeerMessage> = {
   },
 };
 
+function createBaseLogPosition(): LogPosition {
+  return { index: 0, term: 0 };
+}
+
+export const LogPosition: MessageFns<LogPosition> = {
+  encode(message: LogPosition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.index !== 0) {
+      writer.uint32(8).uint64(message.index);
+    }
+    if (message.term !== 0) {
+      writer.uint32(16).uint64(message.term);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LogPosition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLogPosition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.index = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.term = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBasePreVoteRequest(): PreVoteRequest {
-  return { lastIndex: 0, lastTerm: 0, hinted: false };
+  return { last: undefined, hinted: false };
 }
 
 export const PreVoteRequest: MessageFns<PreVoteRequest> = {
   encode(message: PreVoteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.lastIndex !== 0) {
-      writer.uint32(8).uint64(message.lastIndex);
-    }
-    if (message.lastTerm !== 0) {
-      writer.uint32(16).uint64(message.lastTerm);
+    if (message.last !== undefined) {
+      LogPosition.encode(message.last, writer.uint32(10).fork()).join();
     }
     if (message.hinted !== false) {
-      writer.uint32(24).bool(message.hinted);
+      writer.uint32(16).bool(message.hinted);
     }
     return writer;
   },
@@ -855,23 +947,15 @@ export const PreVoteRequest: MessageFns<PreVoteRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
-            if (tag !== 8) {
+            if (tag !== 10) {
               break;
             }
 
-            message.lastIndex = longToNumber(reader.uint64());
+            message.last = LogPosition.decode(reader, reader.uint32());
             continue;
           }
           case 2: {
             if (tag !== 16) {
-              break;
-            }
-
-            message.lastTerm = longToNumber(reader.uint64());
-            continue;
-          }
-          case 3: {
-            if (tag !== 24) {
               break;
             }
 
@@ -949,19 +1033,16 @@ export const PreVoteReply: MessageFns<PreVoteReply> = {
 };
 
 function createBaseVoteRequest(): VoteRequest {
-  return { lastIndex: 0, lastTerm: 0, transfer: false };
+  return { last: undefined, transfer: false };
 }
 
 export const VoteRequest: MessageFns<VoteRequest> = {
   encode(message: VoteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.lastIndex !== 0) {
-      writer.uint32(8).uint64(message.lastIndex);
-    }
-    if (message.lastTerm !== 0) {
-      writer.uint32(16).uint64(message.lastTerm);
+    if (message.last !== undefined) {
+      LogPosition.encode(message.last, writer.uint32(10).fork()).join();
     }
     if (message.transfer !== false) {
-      writer.uint32(24).bool(message.transfer);
+      writer.uint32(16).bool(message.transfer);
     }
     return writer;
   },
@@ -980,23 +1061,15 @@ export const VoteRequest: MessageFns<VoteRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
-            if (tag !== 8) {
+            if (tag !== 10) {
               break;
             }
 
-            message.lastIndex = longToNumber(reader.uint64());
+            message.last = LogPosition.decode(reader, reader.uint32());
             continue;
           }
           case 2: {
             if (tag !== 16) {
-              break;
-            }
-
-            message.lastTerm = longToNumber(reader.uint64());
-            continue;
-          }
-          case 3: {
-            if (tag !== 24) {
               break;
             }
 
@@ -1064,34 +1137,30 @@ export const VoteReply: MessageFns<VoteReply> = {
 
 function createBaseAppendRequest(): AppendRequest {
   return {
-    previousIndex: 0,
-    previousTerm: 0,
-    previousChain: '',
+    previous: undefined,
     commitIndex: 0,
+    previousChain: '',
+    confirmed: undefined,
     lines: new Uint8Array(0),
-    confirmed: false,
   };
 }
 
 export const AppendRequest: MessageFns<AppendRequest> = {
   encode(message: AppendRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.previousIndex !== 0) {
-      writer.uint32(8).uint64(message.previousIndex);
+    if (message.previous !== undefined) {
+      LogPosition.encode(message.previous, writer.uint32(10).fork()).join();
     }
-    if (message.previousTerm !== 0) {
-      writer.uint32(16).uint64(message.previousTerm);
+    if (message.commitIndex !== 0) {
+      writer.uint32(16).uint64(message.commitIndex);
     }
     if (message.previousChain !== '') {
       writer.uint32(26).string(message.previousChain);
     }
-    if (message.commitIndex !== 0) {
-      writer.uint32(32).uint64(message.commitIndex);
+    if (message.confirmed !== undefined) {
+      writer.uint32(32).bool(message.confirmed);
     }
     if (message.lines.length !== 0) {
       writer.uint32(42).bytes(message.lines);
-    }
-    if (message.confirmed !== false) {
-      writer.uint32(48).bool(message.confirmed);
     }
     return writer;
   },
@@ -1110,11 +1179,11 @@ export const AppendRequest: MessageFns<AppendRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
-            if (tag !== 8) {
+            if (tag !== 10) {
               break;
             }
 
-            message.previousIndex = longToNumber(reader.uint64());
+            message.previous = LogPosition.decode(reader, reader.uint32());
             continue;
           }
           case 2: {
@@ -1122,7 +1191,7 @@ export const AppendRequest: MessageFns<AppendRequest> = {
               break;
             }
 
-            message.previousTerm = longToNumber(reader.uint64());
+            message.commitIndex = longToNumber(reader.uint64());
             continue;
           }
           case 3: {
@@ -1138,7 +1207,7 @@ export const AppendRequest: MessageFns<AppendRequest> = {
               break;
             }
 
-            message.commitIndex = longToNumber(reader.uint64());
+            message.confirmed = reader.bool();
             continue;
           }
           case 5: {
@@ -1147,14 +1216,6 @@ export const AppendRequest: MessageFns<AppendRequest> = {
             }
 
             message.lines = reader.bytes();
-            continue;
-          }
-          case 6: {
-            if (tag !== 48) {
-              break;
-            }
-
-            message.confirmed = reader.bool();
             continue;
           }
         }
@@ -1170,45 +1231,22 @@ export const AppendRequest: MessageFns<AppendRequest> = {
   },
 };
 
-function createBaseAppendReply(): AppendReply {
-  return {
-    success: false,
-    matchIndex: 0,
-    refusedIndex: 0,
-    hintIndex: 0,
-    hintTerm: 0,
-    lost: false,
-    awaitsCommit: false,
-  };
+function createBaseAppendSuccess(): AppendSuccess {
+  return { matchIndex: 0, awaitsCommit: undefined };
 }
 
-export const AppendReply: MessageFns<AppendReply> = {
-  encode(message: AppendReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.success !== false) {
-      writer.uint32(8).bool(message.success);
-    }
+export const AppendSuccess: MessageFns<AppendSuccess> = {
+  encode(message: AppendSuccess, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.matchIndex !== 0) {
-      writer.uint32(16).uint64(message.matchIndex);
+      writer.uint32(8).uint64(message.matchIndex);
     }
-    if (message.refusedIndex !== 0) {
-      writer.uint32(24).uint64(message.refusedIndex);
-    }
-    if (message.hintIndex !== 0) {
-      writer.uint32(32).uint64(message.hintIndex);
-    }
-    if (message.hintTerm !== 0) {
-      writer.uint32(40).uint64(message.hintTerm);
-    }
-    if (message.lost !== false) {
-      writer.uint32(48).bool(message.lost);
-    }
-    if (message.awaitsCommit !== false) {
-      writer.uint32(56).bool(message.awaitsCommit);
+    if (message.awaitsCommit !== undefined) {
+      writer.uint32(16).bool(message.awaitsCommit);
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): AppendReply {
+  decode(input: BinaryReader | Uint8Array, length?: number): AppendSuccess {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -1217,7 +1255,7 @@ export const AppendReply: MessageFns<AppendReply> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseAppendReply();
+      const message = createBaseAppendSuccess();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -1226,51 +1264,11 @@ export const AppendReply: MessageFns<AppendReply> = {
               break;
             }
 
-            message.success = reader.bool();
+            message.matchIndex = longToNumber(reader.uint64());
             continue;
           }
           case 2: {
             if (tag !== 16) {
-              break;
-            }
-
-            message.matchIndex = longToNumber(reader.uint64());
-            continue;
-          }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
-            message.refusedIndex = longToNumber(reader.uint64());
-            continue;
-          }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.hintIndex = longToNumber(reader.uint64());
-            continue;
-          }
-          case 5: {
-            if (tag !== 40) {
-              break;
-            }
-
-            message.hintTerm = longToNumber(reader.uint64());
-            continue;
-          }
-          case 6: {
-            if (tag !== 48) {
-              break;
-            }
-
-            message.lost = reader.bool();
-            continue;
-          }
-          case 7: {
-            if (tag !== 56) {
               break;
             }
 
@@ -1290,8 +1288,76 @@ export const AppendReply: MessageFns<AppendReply> = {
   },
 };
 
+function createBaseAppendRefusal(): AppendRefusal {
+  return { refusedIndex: 0, hint: undefined, lost: undefined };
+}
+
+export const AppendRefusal: MessageFns<AppendRefusal> = {
+  encode(message: AppendRefusal, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.refusedIndex !== 0) {
+      writer.uint32(8).uint64(message.refusedIndex);
+    }
+    if (message.hint !== undefined) {
+      LogPosition.encode(message.hint, writer.uint32(18).fork()).join();
+    }
+    if (message.lost !== undefined) {
+      writer.uint32(24).bool(message.lost);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AppendRefusal {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAppendRefusal();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.refusedIndex = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.hint = LogPosition.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.lost = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseHeartbeatRequest(): HeartbeatRequest {
-  return { commitIndex: 0, round: 0, intervalMs: 0, sentAtUs: 0, roundTripUs: 0 };
+  return { commitIndex: 0, round: 0, timing: undefined };
 }
 
 export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
@@ -1302,14 +1368,8 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     if (message.round !== 0) {
       writer.uint32(16).uint64(message.round);
     }
-    if (message.intervalMs !== 0) {
-      writer.uint32(24).uint64(message.intervalMs);
-    }
-    if (message.sentAtUs !== 0) {
-      writer.uint32(32).uint64(message.sentAtUs);
-    }
-    if (message.roundTripUs !== 0) {
-      writer.uint32(40).uint64(message.roundTripUs);
+    if (message.timing !== undefined) {
+      HeartbeatTiming.encode(message.timing, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -1344,23 +1404,75 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
             continue;
           }
           case 3: {
-            if (tag !== 24) {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.timing = HeartbeatTiming.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHeartbeatTiming(): HeartbeatTiming {
+  return { intervalMs: 0, sentAtUs: 0, roundTripUs: 0 };
+}
+
+export const HeartbeatTiming: MessageFns<HeartbeatTiming> = {
+  encode(message: HeartbeatTiming, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.intervalMs !== 0) {
+      writer.uint32(8).uint64(message.intervalMs);
+    }
+    if (message.sentAtUs !== 0) {
+      writer.uint32(16).uint64(message.sentAtUs);
+    }
+    if (message.roundTripUs !== 0) {
+      writer.uint32(24).uint64(message.roundTripUs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HeartbeatTiming {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHeartbeatTiming();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
               break;
             }
 
             message.intervalMs = longToNumber(reader.uint64());
             continue;
           }
-          case 4: {
-            if (tag !== 32) {
+          case 2: {
+            if (tag !== 16) {
               break;
             }
 
             message.sentAtUs = longToNumber(reader.uint64());
             continue;
           }
-          case 5: {
-            if (tag !== 40) {
+          case 3: {
+            if (tag !== 24) {
               break;
             }
 
@@ -1381,7 +1493,7 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
 };
 
 function createBaseHeartbeatReply(): HeartbeatReply {
-  return { round: 0, matchIndex: 0, sentAtUs: 0 };
+  return { round: 0, matchIndex: 0, sentAtUs: undefined };
 }
 
 export const HeartbeatReply: MessageFns<HeartbeatReply> = {
@@ -1392,7 +1504,7 @@ export const HeartbeatReply: MessageFns<HeartbeatReply> = {
     if (message.matchIndex !== 0) {
       writer.uint32(16).uint64(message.matchIndex);
     }
-    if (message.sentAtUs !== 0) {
+    if (message.sentAtUs !== undefined) {
       writer.uint32(24).uint64(message.sentAtUs);
     }
     return writer;
@@ -1495,7 +1607,7 @@ export const ReadIndexRequest: MessageFns<ReadIndexRequest> = {
 };
 
 function createBaseReadIndexReply(): ReadIndexReply {
-  return { id: 0, confirmed: false, index: 0 };
+  return { id: 0, index: undefined };
 }
 
 export const ReadIndexReply: MessageFns<ReadIndexReply> = {
@@ -1503,11 +1615,8 @@ export const ReadIndexReply: MessageFns<ReadIndexReply> = {
     if (message.id !== 0) {
       writer.uint32(8).uint64(message.id);
     }
-    if (message.confirmed !== false) {
-      writer.uint32(16).bool(message.confirmed);
-    }
-    if (message.index !== 0) {
-      writer.uint32(24).uint64(message.index);
+    if (message.index !== undefined) {
+      writer.uint32(16).uint64(message.index);
     }
     return writer;
   },
@@ -1538,14 +1647,6 @@ export const ReadIndexReply: MessageFns<ReadIndexReply> = {
               break;
             }
 
-            message.confirmed = reader.bool();
-            continue;
-          }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
             message.index = longToNumber(reader.uint64());
             continue;
           }
@@ -1563,47 +1664,36 @@ export const ReadIndexReply: MessageFns<ReadIndexReply> = {
 };
 
 function createBaseSnapshotChunk(): SnapshotChunk {
-  return {
-    index: 0,
-    snapshotTerm: 0,
-    size: 0,
-    offset: 0,
-    data: new Uint8Array(0),
-    voters: [],
-    learners: [],
-  };
+  return { last: undefined, size: 0, voters: [], learners: [], offset: 0, data: new Uint8Array(0) };
 }
 
 export const SnapshotChunk: MessageFns<SnapshotChunk> = {
   encode(message: SnapshotChunk, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.index !== 0) {
-      writer.uint32(8).uint64(message.index);
-    }
-    if (message.snapshotTerm !== 0) {
-      writer.uint32(16).uint64(message.snapshotTerm);
+    if (message.last !== undefined) {
+      LogPosition.encode(message.last, writer.uint32(10).fork()).join();
     }
     if (message.size !== 0) {
-      writer.uint32(24).uint64(message.size);
-    }
-    if (message.offset !== 0) {
-      writer.uint32(32).uint64(message.offset);
-    }
-    if (message.data.length !== 0) {
-      writer.uint32(42).bytes(message.data);
+      writer.uint32(16).uint64(message.size);
     }
     if (message.voters.length !== 0) {
-      writer.uint32(50).fork();
+      writer.uint32(26).fork();
       for (const v of message.voters) {
         writer.uint32(v);
       }
       writer.join();
     }
     if (message.learners.length !== 0) {
-      writer.uint32(58).fork();
+      writer.uint32(34).fork();
       for (const v of message.learners) {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.offset !== 0) {
+      writer.uint32(40).uint64(message.offset);
+    }
+    if (message.data.length !== 0) {
+      writer.uint32(50).bytes(message.data);
     }
     return writer;
   },
@@ -1622,11 +1712,11 @@ export const SnapshotChunk: MessageFns<SnapshotChunk> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
-            if (tag !== 8) {
+            if (tag !== 10) {
               break;
             }
 
-            message.index = longToNumber(reader.uint64());
+            message.last = LogPosition.decode(reader, reader.uint32());
             continue;
           }
           case 2: {
@@ -1634,41 +1724,17 @@ export const SnapshotChunk: MessageFns<SnapshotChunk> = {
               break;
             }
 
-            message.snapshotTerm = longToNumber(reader.uint64());
-            continue;
-          }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
             message.size = longToNumber(reader.uint64());
             continue;
           }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.offset = longToNumber(reader.uint64());
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) {
-              break;
-            }
-
-            message.data = reader.bytes();
-            continue;
-          }
-          case 6: {
-            if (tag === 48) {
+          case 3: {
+            if (tag === 24) {
               message.voters.push(reader.uint32());
 
               continue;
             }
 
-            if (tag === 50) {
+            if (tag === 26) {
               const end2 = reader.uint32() + reader.pos;
               while (reader.pos < end2) {
                 message.voters.push(reader.uint32());
@@ -1679,14 +1745,14 @@ export const SnapshotChunk: MessageFns<SnapshotChunk> = {
 
             break;
           }
-          case 7: {
-            if (tag === 56) {
+          case 4: {
+            if (tag === 32) {
               message.learners.push(reader.uint32());
 
               continue;
             }
 
-            if (tag === 58) {
+            if (tag === 34) {
               const end2 = reader.uint32() + reader.pos;
               while (reader.pos < end2) {
                 message.learners.push(reader.uint32());
@@ -1696,6 +1762,22 @@ export const SnapshotChunk: MessageFns<SnapshotChunk> = {
             }
 
             break;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.offset = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
@@ -1849,24 +1931,13 @@ export const LeadershipRequest: MessageFns<LeadershipRequest> = {
 };
 
 function createBaseStateHashes(): StateHashes {
-  return { indexes: [], hashes: [] };
+  return { hashes: [] };
 }
 
 export const StateHashes: MessageFns<StateHashes> = {
   encode(message: StateHashes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.indexes.length !== 0) {
-      writer.uint32(10).fork();
-      for (const v of message.indexes) {
-        writer.uint64(v);
-      }
-      writer.join();
-    }
-    if (message.hashes.length !== 0) {
-      writer.uint32(18).fork();
-      for (const v of message.hashes) {
-        writer.uint32(v);
-      }
-      writer.join();
+    for (const v of message.hashes) {
+      SnapshotHash.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
   },
@@ -1885,40 +1956,69 @@ export const StateHashes: MessageFns<StateHashes> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
-            if (tag === 8) {
-              message.indexes.push(longToNumber(reader.uint64()));
-
-              continue;
+            if (tag !== 10) {
+              break;
             }
 
-            if (tag === 10) {
-              const end2 = reader.uint32() + reader.pos;
-              while (reader.pos < end2) {
-                message.indexes.push(longToNumber(reader.uint64()));
-              }
+            message.hashes.push(SnapshotHash.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
 
-              continue;
+function createBaseSnapshotHash(): SnapshotHash {
+  return { index: 0, hash: 0 };
+}
+
+export const SnapshotHash: MessageFns<SnapshotHash> = {
+  encode(message: SnapshotHash, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.index !== 0) {
+      writer.uint32(8).uint64(message.index);
+    }
+    if (message.hash !== 0) {
+      writer.uint32(16).uint32(message.hash);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SnapshotHash {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSnapshotHash();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
             }
 
-            break;
+            message.index = longToNumber(reader.uint64());
+            continue;
           }
           case 2: {
-            if (tag === 16) {
-              message.hashes.push(reader.uint32());
-
-              continue;
+            if (tag !== 16) {
+              break;
             }
 
-            if (tag === 18) {
-              const end2 = reader.uint32() + reader.pos;
-              while (reader.pos < end2) {
-                message.hashes.push(reader.uint32());
-              }
-
-              continue;
-            }
-
-            break;
+            message.hash = reader.uint32();
+            continue;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
@@ -1934,7 +2034,7 @@ export const StateHashes: MessageFns<StateHashes> = {
 };
 
 function createBaseForwardRequest(): ForwardRequest {
-  return { id: 0, request: new Uint8Array(0) };
+  return { id: 0, request: undefined };
 }
 
 export const ForwardRequest: MessageFns<ForwardRequest> = {
@@ -1942,8 +2042,8 @@ export const ForwardRequest: MessageFns<ForwardRequest> = {
     if (message.id !== 0) {
       writer.uint32(8).uint64(message.id);
     }
-    if (message.request.length !== 0) {
-      writer.uint32(18).bytes(message.request);
+    if (message.request !== undefined) {
+      Request.encode(message.request, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1974,7 +2074,7 @@ export const ForwardRequest: MessageFns<ForwardRequest> = {
               break;
             }
 
-            message.request = reader.bytes();
+            message.request = Request.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -1991,7 +2091,7 @@ export const ForwardRequest: MessageFns<ForwardRequest> = {
 };
 
 function createBaseForwardReply(): ForwardReply {
-  return { id: 0, reply: new Uint8Array(0) };
+  return { id: 0, reply: undefined };
 }
 
 export const ForwardReply: MessageFns<ForwardReply> = {
@@ -1999,8 +2099,8 @@ export const ForwardReply: MessageFns<ForwardReply> = {
     if (message.id !== 0) {
       writer.uint32(8).uint64(message.id);
     }
-    if (message.reply.length !== 0) {
-      writer.uint32(18).bytes(message.reply);
+    if (message.reply !== undefined) {
+      Reply.encode(message.reply, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2031,7 +2131,7 @@ export const ForwardReply: MessageFns<ForwardReply> = {
               break;
             }
 
-            message.reply = reader.bytes();
+            message.reply = Reply.decode(reader, reader.uint32());
             continue;
           }
         }

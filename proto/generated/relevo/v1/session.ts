@@ -140,6 +140,8 @@ export interface Request {
   /** Chosen by the caller. It must be unique among the unanswered requests of the stream. */
   id: number;
   kind: RequestKind;
+  /** The number of a method of proto/etcd or extensions.proto (core/api/methods.ts); 0: there is no payload. */
+  method: number;
   /**
    * For writes: the session, the sequence number of the write (from 1), and the lowest sequence number
    * whose answer the client still needs. People see `session:sequence` as the request id.
@@ -173,8 +175,6 @@ export interface Request {
    * only from a proxy.
    */
   inProxySession?: boolean | undefined;
-  /** The number of a method of proto/etcd or extensions.proto (core/api/methods.ts); 0: there is no payload. */
-  method: number;
 }
 
 /**
@@ -223,7 +223,6 @@ export interface Welcome {
 export interface Reply {
   id: number;
   outcome: Outcome;
-  payload: Uint8Array;
   /** For errors: a fixed code such as `no-leader`, and a message that says what to do. */
   code: string;
   message: string;
@@ -259,6 +258,8 @@ export interface Reply {
    * write was repeated. Ranges at the revision of the response can read them, and at the one before.
    */
   readGone?: boolean | undefined;
+  /** The encoded response. It must stay the last field here, so that a long one can be sent without a copy. */
+  payload: Uint8Array;
 }
 
 /** The state of a node, as it reports it. */
@@ -520,6 +521,7 @@ function createBaseRequest(): Request {
   return {
     id: 0,
     kind: 0,
+    method: 0,
     session: 0,
     sequence: 0,
     lowestAwaited: 0,
@@ -531,7 +533,6 @@ function createBaseRequest(): Request {
     sameCaller: undefined,
     position: undefined,
     inProxySession: undefined,
-    method: 0,
   };
 }
 
@@ -542,6 +543,9 @@ export const Request: MessageFns<Request> = {
     }
     if (message.kind !== 0) {
       writer.uint32(16).int32(message.kind);
+    }
+    if (message.method !== 0) {
+      writer.uint32(112).uint32(message.method);
     }
     if (message.session !== 0) {
       writer.uint32(24).uint64(message.session);
@@ -576,9 +580,6 @@ export const Request: MessageFns<Request> = {
     if (message.inProxySession !== undefined) {
       writer.uint32(104).bool(message.inProxySession);
     }
-    if (message.method !== 0) {
-      writer.uint32(112).uint32(message.method);
-    }
     return writer;
   },
 
@@ -609,6 +610,14 @@ export const Request: MessageFns<Request> = {
             }
 
             message.kind = reader.int32() as any;
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.method = reader.uint32();
             continue;
           }
           case 3: {
@@ -697,14 +706,6 @@ export const Request: MessageFns<Request> = {
             }
 
             message.inProxySession = reader.bool();
-            continue;
-          }
-          case 14: {
-            if (tag !== 112) {
-              break;
-            }
-
-            message.method = reader.uint32();
             continue;
           }
         }
@@ -1004,7 +1005,6 @@ function createBaseReply(): Reply {
   return {
     id: 0,
     outcome: 0,
-    payload: new Uint8Array(0),
     code: '',
     message: '',
     session: 0,
@@ -1016,6 +1016,7 @@ function createBaseReply(): Reply {
     position: new Uint8Array(0),
     sameData: undefined,
     readGone: undefined,
+    payload: new Uint8Array(0),
   };
 }
 
@@ -1026,9 +1027,6 @@ export const Reply: MessageFns<Reply> = {
     }
     if (message.outcome !== 0) {
       writer.uint32(16).int32(message.outcome);
-    }
-    if (message.payload.length !== 0) {
-      writer.uint32(26).bytes(message.payload);
     }
     if (message.code !== '') {
       writer.uint32(34).string(message.code);
@@ -1063,6 +1061,9 @@ export const Reply: MessageFns<Reply> = {
     if (message.readGone !== undefined) {
       writer.uint32(112).bool(message.readGone);
     }
+    if (message.payload.length !== 0) {
+      writer.uint32(26).bytes(message.payload);
+    }
     return writer;
   },
 
@@ -1093,14 +1094,6 @@ export const Reply: MessageFns<Reply> = {
             }
 
             message.outcome = reader.int32() as any;
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.payload = reader.bytes();
             continue;
           }
           case 4: {
@@ -1189,6 +1182,14 @@ export const Reply: MessageFns<Reply> = {
             }
 
             message.readGone = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.payload = reader.bytes();
             continue;
           }
         }

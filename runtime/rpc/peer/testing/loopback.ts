@@ -43,8 +43,10 @@ export const greetingOf = (
 /** The streams do not look into a message, so it can have any fields. */
 export const message = (number: number, size = 3): Envelope => ({
   term: 3,
-  kind: 6,
-  fields: [number + 1, new Uint8Array(size).fill(number)],
+  kind: {
+    $case: 'appendRequest',
+    value: { commitIndex: number + 1, previousChain: '', lines: new Uint8Array(size).fill(number) },
+  },
 });
 
 type ServerEntry =

@@ -1,17 +1,14 @@
-/** Compares the codec with the one that is generated from peer.proto. Each field of a message has another value. */
+/** Each field of a message has another value, so a field that is lost or swapped on the way shows. */
 import { logIndex, nodeId, term, type Message } from '../../../../core/raft/index.js';
 import { emptyReply, emptyRequest } from '../../../../core/session/frames.js';
 import { encodeEntries } from '../../../../core/storage/log/entry-line.js';
 import { PeerMessage as Generated } from '../../../../proto/generated/relevo/v1/peer.js';
-import { decodeEnvelope, encodeEnvelope } from '../../../../runtime/rpc/peer/envelope.js';
-import { encodeReply, encodeRequest } from '../../../../runtime/rpc/session/codec.js';
-import { MalformedMessage } from '../../../../runtime/rpc/transport/wire.js';
+import { decodeEnvelope, encodeEnvelope } from '../../../../runtime/rpc/peer/codec.js';
+import { MalformedMessage } from '../../../../core/protobuf/index.js';
 import type { PeerMessage } from '../../core/ports.js';
 import { fromWire, toWire } from './peer-codec.js';
 
-type Kind = NonNullable<Generated['kind']>;
 type WithoutTerm<Each> = Each extends unknown ? Omit<Each, 'term'> : never;
-type Case = readonly [PeerMessage, Generated];
 
 const timing = { intervalMs: 25, sentAtUs: 2 ** 45, roundTripUs: 400 };
 const index = logIndex(2 ** 53 - 1);
@@ -23,151 +20,65 @@ const data = Uint8Array.of(1, 2, 3);
 const membership = { voters: [nodeId(1), nodeId(200)], learners: [nodeId(3)] };
 const [request, reply] = [emptyRequest(8, 1), emptyReply(9, 1)];
 const refusal = { refusedIndex: logIndex(4), success: false, lost: true } as const;
-const noRefusal = { refusedIndex: 0, hintIndex: 0, hintTerm: 0, lost: false, awaitsCommit: false };
 
 const read = (bytes: Uint8Array): PeerMessage => fromWire(decodeEnvelope(bytes));
 
-const raft = (message: WithoutTerm<Message>, $case: Kind['$case'], value: Kind['value']): Case => [
-  { type: 'raft', message: { ...message, term: term(7) } },
-  { term: 7, kind: { $case, value } as Kind },
-];
-
-const CASES: readonly Case[] = [
-  raft({ type: 'pre-vote-request', last: position, hinted: true }, 'preVoteRequest', {
-    lastIndex: index,
-    lastTerm: 300,
-    hinted: true,
-  }),
-  raft({ type: 'pre-vote-reply', granted: true, proposedTerm: term(8) }, 'preVoteReply', {
-    granted: true,
-    proposedTerm: 8,
-  }),
-  raft({ type: 'vote-request', last: position, transfer: true }, 'voteRequest', {
-    lastIndex: index,
-    lastTerm: 300,
-    transfer: true,
-  }),
-  raft({ type: 'vote-reply', granted: true }, 'voteReply', { granted: true }),
-  raft({ type: 'vote-reply', granted: false }, 'voteReply', { granted: false }),
-  raft(
-    {
-      type: 'append-request',
-      previous: position,
-      entries,
-      commitIndex: logIndex(3),
-      confirmed: true,
-    },
-    'appendRequest',
-    {
-      previousIndex: index,
-      previousTerm: 300,
-      previousChain: '0a1b2c3d',
-      commitIndex: 3,
-      lines,
-      confirmed: true,
-    },
-  ),
-  raft({ type: 'append-reply', success: true, matchIndex: index }, 'appendReply', {
-    success: true,
-    matchIndex: index,
-    ...noRefusal,
-  }),
-  raft(
-    { type: 'append-reply', success: true, matchIndex: index, awaitsCommit: true },
-    'appendReply',
-    {
-      success: true,
-      matchIndex: index,
-      ...noRefusal,
-      awaitsCommit: true,
-    },
-  ),
-  raft({ type: 'append-reply', ...refusal, hint: position }, 'appendReply', {
-    awaitsCommit: false,
-    ...refusal,
-    matchIndex: 0,
-    hintIndex: index,
-    hintTerm: 300,
-  }),
-  raft({ type: 'heartbeat-request', commitIndex: index, round: 4 }, 'heartbeatRequest', {
-    commitIndex: index,
-    round: 4,
-    intervalMs: 0,
-    sentAtUs: 0,
-    roundTripUs: 0,
-  }),
-  raft({ type: 'heartbeat-request', commitIndex: index, round: 4, timing }, 'heartbeatRequest', {
-    commitIndex: index,
-    round: 4,
-    ...timing,
-  }),
-  raft({ type: 'heartbeat-reply', round: 4, matchIndex: index }, 'heartbeatReply', {
-    round: 4,
-    matchIndex: index,
-    sentAtUs: 0,
-  }),
-  raft({ type: 'heartbeat-reply', round: 4, matchIndex: index, sentAtUs: 9 }, 'heartbeatReply', {
-    round: 4,
-    matchIndex: index,
-    sentAtUs: 9,
-  }),
-  raft({ type: 'read-index-request', id: 4 }, 'readIndexRequest', { id: 4 }),
-  raft({ type: 'read-index-reply', id: 4, index }, 'readIndexReply', {
-    id: 4,
+const RAFT: readonly WithoutTerm<Message>[] = [
+  { type: 'pre-vote-request', last: position, hinted: true },
+  { type: 'pre-vote-reply', granted: true, proposedTerm: term(8) },
+  { type: 'vote-request', last: position, transfer: true },
+  { type: 'vote-reply', granted: true },
+  { type: 'vote-reply', granted: false },
+  {
+    type: 'append-request',
+    previous: position,
+    entries,
+    commitIndex: logIndex(3),
     confirmed: true,
-    index,
-  }),
-  raft({ type: 'read-index-reply', id: 4, index: null }, 'readIndexReply', {
-    id: 4,
-    confirmed: false,
-    index: 0,
-  }),
-  raft(
-    { type: 'snapshot-chunk', snapshot: { ...position, size: 9, membership }, offset: 6, data },
-    'snapshotChunk',
-    { index, snapshotTerm: 300, size: 9, offset: 6, data, ...membership },
-  ),
-  raft({ type: 'snapshot-reply', index, offset: 6, installed: true }, 'snapshotReply', {
-    index,
-    offset: 6,
-    installed: true,
-  }),
-  raft({ type: 'timeout-now' }, 'timeoutNow', {}),
-  [
-    { type: 'forward-request', id: 4, request },
-    {
-      term: 0,
-      kind: { $case: 'forwardRequest', value: { id: 4, request: encodeRequest(request) } },
-    },
-  ],
-  [
-    { type: 'forward-reply', id: 4, reply },
-    { term: 0, kind: { $case: 'forwardReply', value: { id: 4, reply: encodeReply(reply) } } },
-  ],
-  [{ type: 'leadership-request' }, { term: 0, kind: { $case: 'leadershipRequest', value: {} } }],
-  [
-    {
-      type: 'state-hashes',
-      hashes: [
-        { index: 2 ** 40, hash: 2 ** 32 - 1 },
-        { index: 7, hash: 0 },
-      ],
-    },
-    {
-      term: 0,
-      kind: { $case: 'stateHashes', value: { indexes: [2 ** 40, 7], hashes: [2 ** 32 - 1, 0] } },
-    },
-  ],
+  },
+  { type: 'append-request', previous: position, entries: [], commitIndex: logIndex(3) },
+  { type: 'append-reply', success: true, matchIndex: index },
+  { type: 'append-reply', success: true, matchIndex: index, awaitsCommit: true },
+  { type: 'append-reply', ...refusal, hint: position },
+  { type: 'heartbeat-request', commitIndex: index, round: 4 },
+  { type: 'heartbeat-request', commitIndex: index, round: 4, timing },
+  { type: 'heartbeat-reply', round: 4, matchIndex: index },
+  { type: 'heartbeat-reply', round: 4, matchIndex: index, sentAtUs: 9 },
+  { type: 'read-index-request', id: 4 },
+  { type: 'read-index-reply', id: 4, index },
+  { type: 'read-index-reply', id: 4, index: logIndex(0) },
+  { type: 'read-index-reply', id: 4, index: null },
+  { type: 'snapshot-chunk', snapshot: { ...position, size: 9, membership }, offset: 6, data },
+  { type: 'snapshot-reply', index, offset: 6, installed: true },
+  { type: 'timeout-now' },
 ];
 
-test.each(CASES.map(([ours, theirs]) => [theirs.kind?.$case, ours, theirs] as const))(
-  '%s has the bytes of the generated codec, and is read from them',
-  (_kind, ours, theirs) => {
-    const bytes = Generated.encode(theirs).finish();
-    expect([...encodeEnvelope(toWire(ours, LOG))]).toEqual([...bytes]);
-    expect(read(bytes)).toEqual(ours);
+const MESSAGES: readonly PeerMessage[] = [
+  ...RAFT.map((each): PeerMessage => ({ type: 'raft', message: { ...each, term: term(7) } })),
+  { type: 'forward-request', id: 4, request },
+  { type: 'forward-reply', id: 4, reply },
+  { type: 'leadership-request' },
+  {
+    type: 'state-hashes',
+    hashes: [
+      { index: 2 ** 40, hash: 2 ** 32 - 1 },
+      { index: 7, hash: 0 },
+    ],
+  },
+];
+
+test.each(MESSAGES.map((message) => [toWire(message, LOG).kind?.$case, message] as const))(
+  '%s has the bytes that the default writer of ts-proto makes, and is read from them',
+  (_kind, message) => {
+    const bytes = Generated.encode(toWire(message, LOG)).finish();
+    expect([...encodeEnvelope(toWire(message, LOG))]).toEqual([...bytes]);
+    expect(read(bytes)).toEqual(message);
   },
 );
+
+test('a field with the wrong wire type is skipped, so it grants no vote', () => {
+  expect(read(Uint8Array.of(0x2a, 3, 0x0a, 1, 1))).toHaveProperty('message.granted', false);
+});
 
 test('fields of a later release are skipped', () => {
   const inner = [0x08, 1, 0x48, 5, 0xa2, 1, 1, 9];
@@ -180,7 +91,8 @@ test('fields of a later release are skipped', () => {
 
 test.each([
   ['no kind', [0x08, 7]],
-  ['bytes instead of a number', [0x2a, 3, 0x0a, 1, 1]],
+  ['a term of 2^53', [0x08, ...Array<number>(7).fill(0x80), 0x10, 0x2a, 0]],
+  ['a list that ends within a number', [0x62, 5, 0x1a, 1, 0x80, 0x10, 0]],
   ['a number instead of bytes', [0x7a, 2, 0x10, 1]],
   ['a field that ends after its message', [0x2a, 1, 0x08, 1]],
 ])('a message with %s is malformed', (_what, bytes) => {

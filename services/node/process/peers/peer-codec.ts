@@ -1,242 +1,170 @@
-/** Converts the messages between nodes to lists of fields, and back. Each list of fields has the order of peer.proto. */
+/**
+ * Maps the messages of a replica to the types that ts-proto generates from peer.proto, and back. The fields have the same names
+ * on both sides. Only log entries change their form: they travel as the lines of the log file, with their checksums.
+ */
+import { MalformedMessage } from '../../../../core/protobuf/index.js';
 import {
   logIndex,
   nodeId,
-  term as termOf,
+  term as toTerm,
+  type LogPosition,
   type Message,
-  type MessageOf,
   type Term,
 } from '../../../../core/raft/index.js';
-import {
-  decodeReply,
-  decodeRequest,
-  encodeReply,
-  encodeRequest,
-} from '../../../../runtime/rpc/session/codec.js';
-import { byteStringOf, MalformedMessage } from '../../../../runtime/rpc/transport/wire.js';
-import { decodeLines, type SnapshotHash, type Storage } from '../../../../core/storage/index.js';
+import { NO_BYTES } from '../../../../core/session/frames.js';
+import { decodeLines, type Storage } from '../../../../core/storage/index.js';
+import type { Envelope } from '../../../../runtime/rpc/peer/codec.js';
+import { restoreReply, restoreRequest } from '../../../../runtime/rpc/session/codec.js';
+import { sendable } from '../../../../runtime/rpc/session/sendable.js';
 import type { PeerMessage } from '../../core/ports.js';
-import {
-  bytesOf,
-  flagOf,
-  numberOf,
-  numbersOf,
-  packed,
-  type Envelope,
-  type Fields,
-} from '../../../../runtime/rpc/peer/envelope.js';
 
-/** The part of the storage that the codec needs: log lines, which are sent as they are on disk. */
-export type LineSource = Pick<Storage, 'linesBetween' | 'chainAt'>;
+/** The part of the storage that provides the lines of the log. */
+type LineSource = Pick<Storage, 'linesBetween' | 'chainAt'>;
+type Kind = NonNullable<Envelope['kind']>;
+type RaftKind = Exclude<
+  Kind,
+  { $case: 'forwardRequest' | 'forwardReply' | 'leadershipRequest' | 'stateHashes' }
+>;
 
-/** The fields of PeerMessage. */
-const KINDS = {
-  'pre-vote-request': 2,
-  'pre-vote-reply': 3,
-  'vote-request': 4,
-  'vote-reply': 5,
-  'append-request': 6,
-  'append-reply': 7,
-  'heartbeat-request': 8,
-  'heartbeat-reply': 9,
-  'read-index-request': 10,
-  'read-index-reply': 11,
-  'snapshot-chunk': 12,
-  'snapshot-reply': 13,
-  'timeout-now': 14,
-  'forward-request': 15,
-  'forward-reply': 16,
-  'leadership-request': 17,
-  'state-hashes': 18,
-} as const;
-
-/** By the number of the field. */
-const TYPES = new Map(
-  Object.entries(KINDS).map(([type, kind]) => [kind as number, type as keyof typeof KINDS]),
-);
-
-export function toWire(message: PeerMessage, lines: LineSource): Envelope {
-  switch (message.type) {
-    case 'raft': {
-      const { term, type } = message.message;
-      return { term, kind: KINDS[type], fields: fieldsOf(message.message, lines) };
-    }
-    case 'forward-request':
-      return {
-        term: 0,
-        kind: KINDS[message.type],
-        fields: [message.id, encodeRequest(message.request)],
-      };
-    case 'forward-reply':
-      return {
-        term: 0,
-        kind: KINDS[message.type],
-        fields: [message.id, encodeReply(message.reply)],
-      };
-    case 'leadership-request':
-      return { term: 0, kind: KINDS[message.type], fields: [] };
-    case 'state-hashes': {
-      const indexes = packed(message.hashes.map(({ index }) => index));
-      const hashes = packed(message.hashes.map(({ hash }) => hash));
-      return { term: 0, kind: KINDS[message.type], fields: [indexes, hashes] };
-    }
-  }
+/** Maps a message for sending. `log` must still contain the entries of an append request. */
+export function toWire(message: PeerMessage, log: LineSource): Envelope {
+  return message.type === 'raft'
+    ? { term: message.message.term, kind: toKind(message.message, log) }
+    : { term: 0, kind: toKind(message, log) };
 }
 
-function fieldsOf(message: Message, lines: LineSource): Fields {
-  switch (message.type) {
+function toKind(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: LineSource): Kind {
+  switch (value.type) {
     case 'pre-vote-request':
-      return [message.last.index, message.last.term, message.hinted];
+      return { $case: 'preVoteRequest', value };
     case 'pre-vote-reply':
-      return [message.granted, message.proposedTerm];
+      return { $case: 'preVoteReply', value };
     case 'vote-request':
-      return [message.last.index, message.last.term, message.transfer];
+      return { $case: 'voteRequest', value };
     case 'vote-reply':
-      return [message.granted];
-    case 'append-request':
-      return fieldsOfAppend(message, lines);
-    case 'append-reply':
-      if (message.success) return [true, message.matchIndex, 0, 0, 0, false, message.awaitsCommit];
-      return [false, 0, message.refusedIndex, message.hint.index, message.hint.term, message.lost];
-    case 'heartbeat-request': {
-      const { commitIndex, round, timing } = message;
-      return [commitIndex, round, timing?.intervalMs, timing?.sentAtUs, timing?.roundTripUs];
-    }
-    case 'heartbeat-reply':
-      return [message.round, message.matchIndex, message.sentAtUs];
-    case 'read-index-request':
-      return [message.id];
-    case 'read-index-reply':
-      return [message.id, message.index !== null, message.index ?? 0];
-    case 'snapshot-chunk': {
-      const { index, term, size, membership } = message.snapshot;
-      const { voters, learners } = membership;
-      return [index, term, size, message.offset, message.data, packed(voters), packed(learners)];
-    }
-    case 'snapshot-reply':
-      return [message.index, message.offset, message.installed];
-    case 'timeout-now':
-      return [];
-  }
-}
-
-function fieldsOfAppend(message: MessageOf<'append-request'>, lines: LineSource): Fields {
-  const { previous, entries, commitIndex, confirmed } = message;
-  const first = entries[0];
-  const last = entries.at(-1);
-  const chain = Buffer.from(lines.chainAt(previous.index), 'latin1');
-  const data = first && last && lines.linesBetween(first.index, last.index);
-  return [previous.index, previous.term, chain, commitIndex, data, confirmed];
-}
-
-/** Throws `MalformedMessage`, or `LinesMalformed` of the storage. */
-export function fromWire({ term, kind, fields }: Envelope): PeerMessage {
-  const type = TYPES.get(kind);
-  switch (type) {
-    case undefined:
-      throw new MalformedMessage('a message of no known kind; is the other node newer than this?');
-    case 'forward-request':
-      return { type, id: numberOf(fields[0]), request: decodeRequest(bytesOf(fields[1])) };
-    case 'forward-reply':
-      return { type, id: numberOf(fields[0]), reply: decodeReply(bytesOf(fields[1])) };
-    case 'leadership-request':
-      return { type };
-    case 'state-hashes':
-      return { type, hashes: hashesOf(fields) };
-    default:
-      return { type: 'raft', message: messageOf(type, termOf(term), fields) };
-  }
-}
-
-function hashesOf(fields: Fields): SnapshotHash[] {
-  const indexes = numbersOf(fields[0], Number.MAX_SAFE_INTEGER);
-  const hashes = numbersOf(fields[1]);
-  if (indexes.length !== hashes.length)
-    throw new MalformedMessage('it has not one hash for each index');
-  return indexes.map((index, at) => ({ index, hash: hashes[at] as number }));
-}
-
-const indexOf = (field: Fields[number]) => logIndex(numberOf(field));
-
-/** An index, and the term in the next field. */
-const positionAt = (fields: Fields, at: number) => ({
-  index: indexOf(fields[at]),
-  term: termOf(numberOf(fields[at + 1])),
-});
-
-function messageOf(type: Message['type'], term: Term, fields: Fields): Message {
-  const { 0: first, 1: second, 2: third } = fields;
-  switch (type) {
-    case 'pre-vote-request':
-      return { type, term, last: positionAt(fields, 0), hinted: flagOf(third) };
-    case 'pre-vote-reply':
-      return { type, term, granted: flagOf(first), proposedTerm: termOf(numberOf(second)) };
-    case 'vote-request':
-      return { type, term, last: positionAt(fields, 0), transfer: flagOf(third) };
-    case 'vote-reply':
-      return { type, term, granted: flagOf(first) };
-    case 'append-request':
-      return appendOf(term, fields);
-    case 'append-reply': {
-      if (flagOf(first)) {
-        const reply = { type, term, success: true, matchIndex: indexOf(second) } as const;
-        return flagOf(fields[6]) ? { ...reply, awaitsCommit: true } : reply;
-      }
-      const refused = { refusedIndex: indexOf(third), hint: positionAt(fields, 3) };
-      return { type, term, success: false, ...refused, ...(flagOf(fields[5]) && { lost: true }) };
-    }
+      return { $case: 'voteReply', value };
     case 'heartbeat-request':
-      return heartbeatOf(term, fields);
-    case 'heartbeat-reply': {
-      const reply = { type, term, round: numberOf(first), matchIndex: indexOf(second) };
-      return numberOf(third) === 0 ? reply : { ...reply, sentAtUs: numberOf(third) };
-    }
+      return { $case: 'heartbeatRequest', value };
+    case 'heartbeat-reply':
+      return { $case: 'heartbeatReply', value };
     case 'read-index-request':
-      return { type, term, id: numberOf(first) };
-    case 'read-index-reply':
-      return { type, term, id: numberOf(first), index: flagOf(second) ? indexOf(third) : null };
-    case 'snapshot-chunk':
-      return chunkOf(term, fields);
+      return { $case: 'readIndexRequest', value };
     case 'snapshot-reply':
-      return {
-        type,
-        term,
-        index: indexOf(first),
-        offset: numberOf(second),
-        installed: flagOf(third),
-      };
+      return { $case: 'snapshotReply', value };
     case 'timeout-now':
-      return { type, term };
+      return { $case: 'timeoutNow', value };
+    case 'forward-request':
+      return { $case: 'forwardRequest', value };
+    case 'leadership-request':
+      return { $case: 'leadershipRequest', value };
+    case 'append-request': {
+      const { previous, entries, commitIndex, confirmed } = value;
+      const [first, last] = [entries[0], entries.at(-1)];
+      const previousChain = log.chainAt(previous.index);
+      const lines = first && last ? log.linesBetween(first.index, last.index) : NO_BYTES;
+      return {
+        $case: 'appendRequest',
+        value: { previous, commitIndex, previousChain, confirmed, lines },
+      };
+    }
+    case 'append-reply':
+      return value.success ? { $case: 'appendSuccess', value } : { $case: 'appendRefusal', value };
+    case 'read-index-reply':
+      return { $case: 'readIndexReply', value: { id: value.id, index: value.index ?? undefined } };
+    case 'snapshot-chunk': {
+      const { snapshot: last, offset, data } = value;
+      const [voters, learners] = [[...last.membership.voters], [...last.membership.learners]];
+      return {
+        $case: 'snapshotChunk',
+        value: { last, size: last.size, voters, learners, offset, data },
+      };
+    }
+    case 'forward-reply':
+      return { $case: 'forwardReply', value: { id: value.id, reply: sendable(value.reply) } };
+    case 'state-hashes':
+      return { $case: 'stateHashes', value: { hashes: [...value.hashes] } };
   }
 }
 
-function heartbeatOf(term: Term, fields: Fields): Message {
-  const [commitIndex, round] = [indexOf(fields[0]), numberOf(fields[1])];
-  const heartbeat = { type: 'heartbeat-request', term, commitIndex, round } as const;
-  const intervalMs = numberOf(fields[2]);
-  if (intervalMs === 0) return heartbeat;
-  const timing = { intervalMs, sentAtUs: numberOf(fields[3]), roundTripUs: numberOf(fields[4]) };
-  return { ...heartbeat, timing };
+/** Maps a received message. Throws `MalformedMessage`, or `LinesMalformed` of the storage. */
+export function fromWire({ term, kind }: Envelope): PeerMessage {
+  if (kind === undefined)
+    throw new MalformedMessage('a message of no known kind; is the other node newer than this?');
+  const { $case, value } = kind;
+  switch ($case) {
+    case 'forwardRequest':
+      if (value.request === undefined) throw new MalformedMessage('it forwards no request');
+      return { type: 'forward-request', id: value.id, request: restoreRequest(value.request) };
+    case 'forwardReply':
+      if (value.reply === undefined) throw new MalformedMessage('it forwards no reply');
+      return { type: 'forward-reply', id: value.id, reply: restoreReply(value.reply) };
+    case 'leadershipRequest':
+      return { type: 'leadership-request' };
+    case 'stateHashes':
+      return { type: 'state-hashes', hashes: value.hashes };
+    default:
+      return { type: 'raft', message: toRaftMessage(toTerm(term), kind) };
+  }
 }
 
-function appendOf(term: Term, fields: Fields): Message {
-  const { 2: chain, 3: commitIndex, 4: lines, 5: confirmed } = fields;
-  return {
-    type: 'append-request',
-    term,
-    previous: positionAt(fields, 0),
-    entries: decodeLines(byteStringOf(bytesOf(chain)), bytesOf(lines)),
-    commitIndex: indexOf(commitIndex),
-    ...(flagOf(confirmed) && { confirmed: true }),
-  };
+function toRaftMessage(term: Term, { $case, value }: RaftKind): Message {
+  switch ($case) {
+    case 'preVoteRequest':
+      return { type: 'pre-vote-request', term, last: toPosition(value.last), hinted: value.hinted };
+    case 'preVoteReply':
+      return { type: 'pre-vote-reply', term, ...value, proposedTerm: toTerm(value.proposedTerm) };
+    case 'voteRequest':
+      return { type: 'vote-request', term, last: toPosition(value.last), transfer: value.transfer };
+    case 'voteReply':
+      return { type: 'vote-reply', term, granted: value.granted };
+    case 'appendRequest':
+      return {
+        type: 'append-request',
+        term,
+        previous: toPosition(value.previous),
+        entries: decodeLines(value.previousChain, value.lines),
+        commitIndex: logIndex(value.commitIndex),
+        ...(value.confirmed && { confirmed: true }),
+      };
+    case 'appendSuccess': {
+      const matchIndex = logIndex(value.matchIndex);
+      const reply = { type: 'append-reply', term, success: true, matchIndex } as const;
+      return value.awaitsCommit ? { ...reply, awaitsCommit: true } : reply;
+    }
+    case 'appendRefusal': {
+      const [refusedIndex, hint] = [logIndex(value.refusedIndex), toPosition(value.hint)];
+      const reply = { type: 'append-reply', term, success: false, refusedIndex, hint } as const;
+      return value.lost ? { ...reply, lost: true } : reply;
+    }
+    case 'heartbeatRequest': {
+      const commitIndex = logIndex(value.commitIndex);
+      const request = { type: 'heartbeat-request', term, commitIndex, round: value.round } as const;
+      return value.timing?.intervalMs ? { ...request, timing: value.timing } : request;
+    }
+    case 'heartbeatReply': {
+      const matchIndex = logIndex(value.matchIndex);
+      const reply = { type: 'heartbeat-reply', term, round: value.round, matchIndex } as const;
+      return value.sentAtUs ? { ...reply, sentAtUs: value.sentAtUs } : reply;
+    }
+    case 'readIndexRequest':
+      return { type: 'read-index-request', term, id: value.id };
+    case 'readIndexReply': {
+      const index = value.index === undefined ? null : logIndex(value.index);
+      return { type: 'read-index-reply', term, id: value.id, index };
+    }
+    case 'snapshotChunk': {
+      const membership = { voters: value.voters.map(nodeId), learners: value.learners.map(nodeId) };
+      const snapshot = { ...toPosition(value.last), size: value.size, membership };
+      return { type: 'snapshot-chunk', term, snapshot, offset: value.offset, data: value.data };
+    }
+    case 'snapshotReply':
+      return { type: 'snapshot-reply', term, ...value, index: logIndex(value.index) };
+    case 'timeoutNow':
+      return { type: 'timeout-now', term };
+  }
 }
 
-function chunkOf(term: Term, fields: Fields): Message {
-  const { 2: size, 3: offset, 4: data, 5: voters, 6: learners } = fields;
-  const membership = {
-    voters: numbersOf(voters).map(nodeId),
-    learners: numbersOf(learners).map(nodeId),
-  };
-  const snapshot = { ...positionAt(fields, 0), size: numberOf(size), membership };
-  return { type: 'snapshot-chunk', term, snapshot, offset: numberOf(offset), data: bytesOf(data) };
+/** As usual in Protocol Buffers, an absent message stands for its default values. */
+function toPosition({ index, term } = { index: 0, term: 0 }): LogPosition {
+  return { index: logIndex(index), term: toTerm(term) };
 }

@@ -21,7 +21,7 @@ import {
   RejectionLog,
   type PeerGreeting,
 } from '../../../../runtime/rpc/peer/index.js';
-import { envelopeBytes } from '../../../../runtime/rpc/peer/envelope.js';
+import { envelopeBytes } from '../../../../runtime/rpc/peer/codec.js';
 import {
   ConnectionWatch,
   type MissingConnection,

@@ -7,10 +7,9 @@ import { tokenIn, type KnownCaller } from '../../../../runtime/rpc/login.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
 import type { CallStatus } from '../../../../runtime/rpc/http2/stream.js';
 import { CallMemory, type RequestLimits } from '../../../../runtime/rpc/limits/call-memory.js';
-import { bufferOf } from '../../../../runtime/rpc/transport/generated-codecs.js';
 import { TooComplex } from '../../../../runtime/rpc/limits/message-cost.js';
 import { callerNames } from '../../../../runtime/tls/index.js';
-import { joined } from '../../../../runtime/rpc/server/long-message.js';
+import { asBuffer, joined } from '../../../../runtime/rpc/server/long-message.js';
 import type { Endpoint } from '../dispatch.js';
 import { failureOf } from '../errors.js';
 import { HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
@@ -209,7 +208,7 @@ class RequestReader {
     if (this.#isStopped) return;
     try {
       for (const text of texts) {
-        const message = bufferOf(encodeJson(this.#endpoint.method.request, text));
+        const message = asBuffer(encodeJson(this.#endpoint.method.request, text));
         if (!this.#admits(message)) return;
         take(message);
       }

@@ -11,7 +11,7 @@ import {
 import { normalizePeerUrls, listPeerUrls } from '../../../../runtime/config/peer-urls.js';
 import { AdminFailed, type AdminCall } from '../../../../runtime/rpc/admin/admin.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
-import { UINT32_MAX } from '../../../../runtime/rpc/transport/wire.js';
+import { UINT32_MAX } from '../../../../runtime/rpc/transport/generated-codecs.js';
 import { RelevoError } from '../../../client/index.js';
 import { decoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';

@@ -6,6 +6,7 @@ import {
   type Caller,
   type Reply,
   type Request,
+  SNAPSHOT_MS_MAX,
 } from '../../../core/session/frames.js';
 import type { OutgoingCall } from '../../../core/session/outgoing-calls.js';
 import type { NewCall, RequestId } from './session-types.js';
@@ -142,7 +143,9 @@ export function frameFor(call: PendingCall, lowestAwaited: number, now: number):
  * side must report that the outcome is unknown.
  */
 function timeoutFor(leftMs: number): number {
-  return Math.max(1, Math.ceil(leftMs - Math.min(VERDICT_MS_MAX, leftMs / 10)));
+  const timeoutMs = Math.max(1, Math.ceil(leftMs - Math.min(VERDICT_MS_MAX, leftMs / 10)));
+  // No server waits longer, and the field has only 32 bits.
+  return Math.min(timeoutMs, SNAPSHOT_MS_MAX);
 }
 
 /** Null for a read, and for a write without a number. */

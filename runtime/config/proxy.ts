@@ -42,10 +42,6 @@ export interface EtcdBackend {
   readonly addresses: readonly string[];
   /** Null: the connections have no TLS. */
   readonly tls: Profile | null;
-  /** Whether puts that arrive together share a transaction. */
-  readonly batchesPuts: boolean;
-  /** Whether the proxy makes the cluster elect a new leader at once. */
-  readonly nudges: boolean;
   readonly fastHttp2: boolean;
   /** Of the proxy itself. */
   readonly user: { readonly name: string; readonly password: string } | null;
@@ -159,8 +155,6 @@ function buildBackend(values: ProxyValues, directory: string): EtcdBackend | nul
   return {
     addresses: values.backend.addresses,
     tls: values.backend.isSecure ? clientProfile(files, { tlsMinVersion, cipherSuites }) : null,
-    batchesPuts: values.batchPuts,
-    nudges: values.nudge,
     fastHttp2: values.fastHttp2,
     user: values.backendUser,
   };

@@ -105,12 +105,10 @@ class World {
       codec: wire.codecFor(PROXY_LEASE),
       sign: secretTags(random.fork()),
       random: (bound) => random.below(bound),
-      later: soon,
     };
     for (const lease of [PROXY_LEASE, LIVE_LEASE]) etcd.apply({ kind: 'grant', lease, ttl: 600 });
     etcd.apply(wire.decodeRequest('Txn', ports.codec.create(1)));
-    const config = { created: etcd.revision, batchesPuts: random.chance(0.5) };
-    this.#session = new OnceSession(config, ports);
+    this.#session = new OnceSession(etcd.revision, ports);
   }
 
   run(): string | null {

@@ -24,7 +24,6 @@ import { EtcdConnection } from '../../tools/bench/etcd/etcd-connection.js';
 import { choosePort } from '../../tools/cluster/ports.js';
 import { until } from '../end-to-end/temporary.js';
 import { definitionOf } from './connection.js';
-import { Relay } from './relay.js';
 import { needs } from '../jest/needs.js';
 
 const program = process.env['ETCD'] ?? 'etcd';
@@ -127,71 +126,7 @@ function watchPlace() {
   return { place, decorate };
 }
 
-/** The first member leads. The others start no election for 50 s, which is longer than a request waits. */
-async function withSlowElections(settings: Record<string, string>) {
-  const etcd = await startEtcd((at) =>
-    at === 0
-      ? ['--election-timeout=3000']
-      : ['--election-timeout=50000', '--initial-election-tick-advance=false'],
-  );
-  const relays = await Promise.all(etcd.addresses.map((address) => Relay.open(address)));
-  for (const relay of relays) endings.push(() => relay.close());
-  const { client } = await proxyBefore(
-    relays.map(({ address }) => address),
-    settings,
-  );
-  await client.put('before');
-  const survivor = await clientOf(etcd.addresses[1]);
-  const leadership = async () => {
-    const { leader, raftTerm } = await survivor.status();
-    return { leader, raftTerm };
-  };
-  const questions = (): number => relays.reduce((sum, relay) => sum + relay.metricsRequests, 0);
-  return { etcd, relays, client, survivor, leadership, questions, before: await leadership() };
-}
-
 needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
-  test(
-    'without NUDGE, the members wait for their election timeout',
-    async () => {
-      const { etcd, client, leadership, questions, before } = await withSlowElections({
-        QUEUE_TIMEOUT: '3s',
-        REQUEST_TIMEOUT: '4s',
-      });
-      await etcd.member(0).kill();
-      await expect(client.put('after')).rejects.toThrow();
-      expect(await leadership()).toEqual(before);
-      expect(questions()).toBe(0);
-    },
-    TEST_MS_MAX,
-  );
-
-  test(
-    'NUDGE replaces a dead leader before any election timeout',
-    async () => {
-      const { etcd, client, leadership, before } = await withSlowElections({ NUDGE: 'true' });
-      await etcd.member(0).kill();
-      await client.put('after');
-      expect((await leadership()).raftTerm).toBeGreaterThan(before.raftTerm);
-    },
-    TEST_MS_MAX,
-  );
-
-  test(
-    'NUDGE does not depose a leader that only the proxy has lost',
-    async () => {
-      const { relays, survivor, leadership, questions, before } = await withSlowElections({
-        NUDGE: 'true',
-      });
-      relays[0]?.close();
-      // The proxy asks one member at a time. So it has acted on the answers of both when it asks for the third time.
-      await until('the proxy has asked both other members', () => questions() >= 3);
-      await survivor.put('after');
-      expect(await leadership()).toEqual(before);
-    },
-    TEST_MS_MAX,
-  );
-
   test(
     'an idle watch survives a compaction and the death of its member',
     async () => {

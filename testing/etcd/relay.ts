@@ -1,4 +1,4 @@
-/** A TCP relay in front of one address. A test uses it to cut a single route, and to see the HTTP requests on it. */
+/** A TCP relay in front of one address. A test uses it to cut a single route. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
@@ -6,8 +6,6 @@ import { pipeline } from 'node:stream';
 export class Relay {
   /** `host:port`. */
   address = '';
-  /** How many requests for `/metrics` have passed. */
-  metricsRequests = 0;
   readonly #server = createServer({ noDelay: true });
   readonly #sockets = new Set<Socket>();
 
@@ -31,8 +29,5 @@ export class Relay {
     this.#sockets.add(socket);
     const onward = connect({ host, port: Number(port), noDelay: true });
     pipeline(socket, onward, socket, () => this.#sockets.delete(socket));
-    socket.on('data', (data: Buffer) => {
-      if (data.includes('GET /metrics')) this.metricsRequests += 1;
-    });
   }
 }

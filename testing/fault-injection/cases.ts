@@ -215,7 +215,7 @@ export const CASES = {
     ...OVER_ETCD,
     about: 'each write is applied once while the connections to etcd are reset all the time',
     nodes: 1,
-    proxies: [{ BATCH_PUTS: 'false' }, { BATCH_PUTS: 'true' }],
+    proxies: [{}, {}],
     rate: 2_000,
     faults: ['reset-etcd'],
     seconds: 120,

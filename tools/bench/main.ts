@@ -116,7 +116,7 @@ command
   });
 command
   .command('over-etcd')
-  .description('Measures what a proxy in front of an etcd cluster costs, also with BATCH_PUTS.')
+  .description('Measures what a proxy in front of an etcd cluster costs.')
   .action(() => sideBySide(true));
 command
   .command('fairness')
@@ -167,9 +167,6 @@ async function sideBySide(isOverEtcd: boolean): Promise<void> {
     const etcd = needsEtcd ? await startEtcd(root, options.etcd) : null;
     if (etcd !== null) subjects.push(etcd);
     if (etcd !== null && isOverEtcd) {
-      subjects.unshift(
-        await startProxyFor(etcd.cluster, 'batches', { ...set, BATCH_PUTS: 'true' }),
-      );
       subjects.unshift(await startProxyFor(etcd.cluster, 'proxy', { ...set }));
     } else subjects.unshift(await startRelevo(root, set));
     if (beside !== undefined) {

@@ -26,22 +26,6 @@ export const BACKEND_SETTINGS = {
     description: 'The private key of this certificate.',
     parser: parsers.path,
   }),
-  batchPuts: setting('BATCH_PUTS', {
-    default: 'false',
-    description:
-      'Sends puts that arrive together to the etcd cluster as one transaction. This is faster if there are ' +
-      'many clients, but the puts of a transaction have the same revision. Do not use it with ' +
-      'programs that order keys by their revision, such as locks.',
-    parser: parsers.boolean,
-  }),
-  nudge: setting('NUDGE', {
-    default: 'false',
-    description:
-      'Makes the etcd cluster elect a new leader at once when its leader is gone, instead of after one or two ' +
-      "seconds. The proxy sends an internal message of etcd to the members' ports for each other, " +
-      'after a member has confirmed that it has lost the leader as well.',
-    parser: parsers.boolean,
-  }),
   backendUser: optionalSetting('BACKEND_USER', {
     default: 'none',
     description:

@@ -3,7 +3,6 @@ import * as parsers from '../parsers.js';
 import { optionalSetting, setting } from '../setting.js';
 import { BACKEND_SETTINGS } from './backend.js';
 import { CLUSTER_SETTINGS, SERVICE_SETTINGS } from './shared.js';
-import { COUNT_MAX } from './units.js';
 
 export const PROXY_SETTINGS = {
   name: optionalSetting('PROXY_NAME', {
@@ -110,14 +109,6 @@ export const PROXY_SETTINGS = {
       'sends its status every 100 ms. With auto, the time follows the measured delays: about ' +
       '0.2 s on a quiet local network. Members of etcd (BACKEND) have 500 ms.',
     parser: parsers.autoOr(parsers.duration(100)),
-  }),
-  maxLagEntries: setting('MAX_LAG_ENTRIES', {
-    unit: 'number of entries',
-    default: '20000',
-    description:
-      'The proxy sends no reads to a follower that is more than this many log entries behind, ' +
-      'because the read would have to wait.',
-    parser: parsers.integer(0, COUNT_MAX),
   }),
   readFromLeader: setting('READ_FROM_LEADER', {
     default: 'true',

@@ -61,8 +61,7 @@ async function read(key: string, to = direct) {
 }
 
 describe('a write whose answer is lost', () => {
-  const sessions = new WriteSessions(false, () => undefined);
-  const batches = new WriteSessions(true, () => undefined);
+  const sessions = new WriteSessions(() => undefined);
   /** All transactions so far, which may come again at any time. */
   const copies: Uint8Array[] = [];
   const ask = (method: MethodName, message: Uint8Array): Promise<Uint8Array> => {
@@ -83,10 +82,11 @@ describe('a write whose answer is lost', () => {
   let sequence = 0;
 
   /** Returns a function that sends this write, also again. */
-  function write(method: MethodName, message: Uint8Array, of = sessions, session = opened) {
+  function write(method: MethodName, message: Uint8Array, session = opened) {
     sequence += 1;
     const request = { ...emptyRequest(1, RequestKind.write), session, sequence };
-    return (to: WriteTarget, token = 'alice') => of.write(request, { method, token, message }, to);
+    return (to: WriteTarget, token = 'alice') =>
+      sessions.write(request, { method, token, message }, to);
   }
 
   /** Sends it twice, and loses the first answer. */
@@ -97,10 +97,8 @@ describe('a write whose answer is lost', () => {
   }
 
   let opened = 0;
-  let openedForBatches = 0;
   beforeAll(async () => {
     opened = await sessions.open(ask);
-    openedForBatches = await batches.open(ask);
   });
 
   test('a put is applied once, and has its revision and the pair before', async () => {
@@ -142,16 +140,6 @@ describe('a write whose answer is lost', () => {
     expect(await read('txn')).toEqual([['new', 2]]);
   });
 
-  test('puts of one transaction are each applied once', async () => {
-    const keys = ['batch/1', 'batch/2', 'batch/3'];
-    const answers = await Promise.all(
-      keys.map((key) => twice('Put', put(key, key), batches, openedForBatches)),
-    );
-    const revisions = answers.map((answer) => PutResponse.decode(answer).header?.revision);
-    expect(new Set(revisions).size).toBe(1);
-    for (const key of keys) expect(await read(key)).toEqual([[key, 1]]);
-  });
-
   test('a put is applied once if the read that rebuilds its answer is lost too', async () => {
     const send = write('Put', put('two-breaks', 'x', true));
     await expect(send(deaf)).rejects.toThrow('lost');
@@ -160,10 +148,10 @@ describe('a write whose answer is lost', () => {
     expect(await read('two-breaks')).toEqual([['x', 1]]);
   });
 
-  test('a put with an expired lease does not fail the other puts of its batch', async () => {
+  test('a retried put with an expired lease gets its error, and does not fail another put', async () => {
     const expired = PutRequest.encode({ ...PutRequest.decode(put('e', 'v')), lease: '4711' });
     const [bad, good] = [expired.finish(), put('innocent', 'x')].map((message) =>
-      write('Put', message, batches, openedForBatches),
+      write('Put', message),
     );
     const unreachable = new WriteTarget(() => Promise.reject(notConnected()), ask);
     await Promise.allSettled([bad?.(unreachable), good?.(unreachable)]);
@@ -180,9 +168,9 @@ describe('a write whose answer is lost', () => {
   test('a record with the tag of an earlier write does not drop the next write', async () => {
     const session = await sessions.open(ask);
     const key = recordKey(session, 1);
-    await write('Put', put('forged', 'first'), sessions, session)(working);
+    await write('Put', put('forged', 'first'), session)(working);
     const { kvs } = RangeResponse.decode(await call('Range', range({ key })));
-    const send = write('Put', put('forged', 'second'), sessions, session);
+    const send = write('Put', put('forged', 'second'), session);
     await expect(
       send(new WriteTarget(() => Promise.reject(notConnected()), ask)),
     ).rejects.toThrow();

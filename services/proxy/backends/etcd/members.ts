@@ -1,5 +1,4 @@
 /** The members of an etcd cluster, as nodes of the router. */
-import { setTimeout as pause } from 'node:timers/promises';
 import type { MethodName } from '../../../../core/api/methods.js';
 import { NO_BYTES, type Request } from '../../../../core/session/frames.js';
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
@@ -25,7 +24,6 @@ import { EtcdHistory } from './history.js';
 import { OwnLogin, tokenOf } from './login.js';
 import { EtcdMember } from './member.js';
 import { checksRightsWithinTransactions } from './routes.js';
-import { nudge, type Survivor } from './nudge.js';
 import { EtcdViewers } from './viewers.js';
 import { SESSION_TTL, WriteSessions } from './write-sessions.js';
 import { loadIdentity } from '../../../../runtime/lifecycle/index.js';
@@ -35,9 +33,6 @@ import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
 
 /** A member is asked for its state more often than that. */
 const SILENCE_MS = 500;
-/** How long, and how often, other members are asked for an election. */
-const NUDGE_MS_MAX = 3_000;
-const NUDGE_EVERY_MS = 40;
 const LIST_EVERY_MS = 5_000;
 const ASK_MS_MAX = 5_000;
 
@@ -65,8 +60,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
   /** 0 until a member was connected. */
   #clusterId: Int64 = 0;
   #timer: NodeJS.Timeout | undefined;
-  /** The member that led last, and its term. */
-  #leader: Int64 = 0;
+  /** The term of the newest leader. */
   #term = 0;
   leadersSeen = 0;
   readonly history = new EtcdHistory(() => this.#replaced());
@@ -77,7 +71,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     this.#config = config;
     this.#handle = handle;
     this.#log = log;
-    this.#sessions = new WriteSessions(config.batchesPuts, log);
+    this.#sessions = new WriteSessions(log);
     this.#identity = loadIdentity(config.tls, log);
     this.#login = new OwnLogin(config.user);
     this.#hosts = new HostNames({
@@ -247,10 +241,7 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
         handle({ type: 'node-connected', node: id, welcome });
         void this.#follow();
       },
-      lost: () => {
-        handle({ type: 'node-lost', node: id });
-        void this.#nudge(id);
-      },
+      lost: () => handle({ type: 'node-lost', node: id }),
       state: (state: Extract<RouterEvent, { type: 'node-state' }>['state']) =>
         handle({ type: 'node-state', node: id, state }),
       replies: (replies: Extract<RouterEvent, { type: 'node-replies' }>['replies']) =>
@@ -259,37 +250,6 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     const member = new EtcdMember(id, options, events, this.#log);
     this.#nodes.set(id, member);
     return member;
-  }
-
-  /** If this member led: asks the others for an election, in turn, until there is a new leader. */
-  async #nudge(lost: number): Promise<void> {
-    const leader = this.#memberIds.get(lost);
-    if (!this.#config.nudges || leader === undefined || leader !== this.#leader) return;
-    const end = performance.now() + NUDGE_MS_MAX;
-    while (this.#leader === leader && performance.now() < end) {
-      for (const node of this.#nodes.values()) {
-        const survivor = this.#survivorAt(node);
-        if (survivor === null || this.#leader !== leader) continue;
-        await nudge(
-          survivor,
-          leader,
-          this.#clusterId,
-          this.#identity?.material.options ?? {},
-        ).catch((error: unknown) =>
-          this.#log('debug', 'no election', { member: node.address, error }),
-        );
-        await pause(NUDGE_EVERY_MS);
-      }
-      await pause(1);
-    }
-  }
-
-  #survivorAt({ status, address }: EtcdMember): Survivor | null {
-    const id = status?.header?.memberId ?? 0;
-    const [peerUrl] = this.#members.find((member) => member.ID === id)?.peerURLs ?? [];
-    if (status === null || peerUrl === undefined) return null;
-    const clientUrl = `${this.#identity === null ? 'http' : 'https'}://${address}`;
-    return { id, clientUrl, peerUrl, term: status.raftTerm, version: status.version };
   }
 
   /** The new cluster has lower revisions and terms. */
@@ -308,7 +268,6 @@ export class EtcdMembers implements Omit<Backend, 'api'> {
     this.saw(header);
     if (leader === 0 || raftTerm < this.#term) return;
     if (raftTerm > this.#term) this.leadersSeen += 1;
-    this.#leader = leader;
     this.#term = raftTerm;
   }
 

@@ -1,6 +1,5 @@
 /** etcd's messages for writes that take effect once (./core/exactly-once). The requests of clients stay encoded within them. */
 import type { MethodName } from '../../../../core/api/methods.js';
-import { NO_BYTES } from '../../../../core/session/frames.js';
 import { decode, decodeViews, encode, type Int64 } from '../../../../core/protobuf/index.js';
 import {
   CompareTarget,
@@ -21,7 +20,6 @@ import type {
   Guard,
   GuardResult,
   Recall,
-  Responses,
   Transaction,
   WriteCodec,
 } from './core/exactly-once/types.js';
@@ -49,20 +47,13 @@ export class EtcdWriteCodec implements WriteCodec {
     this.#records = new RecordMessages(lease);
   }
 
-  transaction(method: MethodName, messages: readonly Uint8Array[]): Transaction | null {
-    const operationOf = (message: Uint8Array): Operation =>
-      method === 'Put' ? { requestPut: message } : { requestDeleteRange: message };
+  transaction(method: MethodName, message: Uint8Array): Transaction | null {
+    const operation = method === 'Put' ? { requestPut: message } : { requestDeleteRange: message };
     const wanted: Txn =
-      method === 'Txn'
-        ? decodeTxn(messages[0] ?? NO_BYTES)
-        : { compare: [], success: messages.map(operationOf), failure: [] };
+      method === 'Txn' ? decodeTxn(message) : { compare: [], success: [operation], failure: [] };
     const { compare, success, failure } = wanted;
     if (Math.max(compare.length, success.length, failure.length) > OPERATIONS_MAX) return null;
     return new GuardedTransaction(method, wanted, this.#records);
-  }
-
-  keyOf(put: Uint8Array): string {
-    return textOf(decodeViews(PutRequest, put).key);
   }
 
   create(record: number): Uint8Array {
@@ -165,7 +156,7 @@ class GuardedTransaction implements Transaction {
       held: true,
       revision: result.revision,
       isTagged: hasPut(responses.slice(length)),
-      responses: this.#responses(headerOf(outer), succeeded, responses.slice(0, length)),
+      response: this.#clientResponse(headerOf(outer), succeeded, responses.slice(0, length)),
     };
   }
 
@@ -174,20 +165,22 @@ class GuardedTransaction implements Transaction {
     const plan = planRecall(this.#wanted[branch], revision);
     return {
       reads: plan.reads,
-      responses: (read) => this.#responses(header, branch === 'success', plan.responses(read)),
+      response: (read) => this.#clientResponse(header, branch === 'success', plan.responses(read)),
     };
   }
 
-  /** An element of `responses` is empty if it could not be rebuilt. */
-  #responses(header: ResponseHeader, succeeded: boolean, responses: OperationResult[]): Responses {
-    return (place) => {
-      if (this.#method === 'Txn') {
-        const isWhole = responses.every((each) => Object.values(each).some(Boolean));
-        return isWhole ? encode(TxnResponse, { header, succeeded, responses }) : null;
-      }
-      const response = responses[place]?.responsePut ?? responses[place]?.responseDeleteRange;
-      return response ? Buffer.concat([response, encode(AnyResponse, { header })]) : null;
-    };
+  /** Builds the response that the client expects. Returns null if one of `responses` could not be rebuilt. */
+  #clientResponse(
+    header: ResponseHeader,
+    succeeded: boolean,
+    responses: OperationResult[],
+  ): Uint8Array | null {
+    if (this.#method === 'Txn') {
+      const isComplete = responses.every((response) => Object.values(response).some(Boolean));
+      return isComplete ? encode(TxnResponse, { header, succeeded, responses }) : null;
+    }
+    const response = responses[0]?.responsePut ?? responses[0]?.responseDeleteRange;
+    return response ? Buffer.concat([response, encode(AnyResponse, { header })]) : null;
   }
 }
 
@@ -217,8 +210,4 @@ function hasPut(responses: readonly OperationResult[]): boolean {
     ({ responsePut, responseTxn }) =>
       responsePut !== undefined || hasPut(responseTxn?.responses ?? []),
   );
-}
-
-function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }

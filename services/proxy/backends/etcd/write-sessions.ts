@@ -61,11 +61,9 @@ interface Session {
 export class WriteSessions {
   /** By the id of their lease. */
   readonly #sessions = new Map<number, Session>();
-  readonly #batchesPuts: boolean;
   readonly #log: Log;
 
-  constructor(batchesPuts: boolean, log: Log) {
-    this.#batchesPuts = batchesPuts;
+  constructor(log: Log) {
     this.#log = log;
   }
 
@@ -86,7 +84,7 @@ export class WriteSessions {
         'gets an error. docs/over-etcd.md shows the rights that BACKEND_USER needs';
       this.#log('warn', 'writes are sent once', { message });
     }
-    const writes = new OnceSession({ created, batchesPuts: this.#batchesPuts }, ports);
+    const writes = new OnceSession(created, ports);
     this.#sessions.set(lease, { writes, hasRecords: created > 0, keptAt: performance.now() });
     return lease;
   }
@@ -141,7 +139,6 @@ function portsFor(lease: number): OncePorts {
     codec: new EtcdWriteCodec(lease),
     sign: (text) => createHmac('sha256', key).update(text).digest('base64').slice(0, TAG_LENGTH),
     random: (bound) => randomInt(bound),
-    later: (task) => void setImmediate(task),
   };
 }
 

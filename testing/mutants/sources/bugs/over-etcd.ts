@@ -28,8 +28,8 @@ export const OVER_ETCD: readonly SourceBug[] = [
     test: SIMULATOR,
   },
   {
-    name: 'one-put-fails-its-batch',
-    what: 'If etcd refuses a batch that is sent again, the outcome of all its puts is unknown.',
+    name: 'refused-retry-left-unknown',
+    what: 'If etcd refuses a write that is sent again, the proxy does not find out its outcome.',
     file: 'services/proxy/backends/etcd/core/exactly-once/records.ts',
     edits: [{ text: 'yield* this.#fence(write, state, wasLost)', replacement: 'UNKNOWN' }],
     test: SIMULATOR,

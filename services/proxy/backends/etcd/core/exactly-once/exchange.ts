@@ -32,10 +32,6 @@ export class Exchange<Result> {
     this.#next = this.#resume();
   }
 
-  get isInFlight(): boolean {
-    return this.#visit !== null;
-  }
-
   send(member: Member, reply: Reply<Result | Unknown>): void {
     if (this.#visit !== null && this.#next.done !== true) {
       if (this.#visit.member === member || this.#next.value.isUnguarded === true) {

@@ -1,7 +1,7 @@
 /** How each kind of write is sent, so that it takes effect at most once. */
 import type { Int64 } from '../../../../../../core/protobuf/index.js';
 import { repeat } from './exchange.js';
-import type { Records, Verdict } from './records.js';
+import type { Records } from './records.js';
 import {
   UNKNOWN,
   type EtcdCall,
@@ -41,25 +41,16 @@ export function protocolFor(
   }
 }
 
-/** The result for the write at this place of a transaction. */
-export function resultOf(
-  verdict: Exclude<Verdict, { type: 'not-applied' }>,
-  place: number,
-): WriteResult {
-  if (verdict.type !== 'applied') return verdict;
-  const message = verdict.responses(place);
-  return message === null ? UNKNOWN : { type: 'response', message };
-}
-
 /**
  * If etcd refuses the guarded transaction, it gets the write as the client wrote it. So clients get etcd's errors about their own
  * requests, users need no right to change records, and deletions make room in a full cluster.
  */
 function* sendGuarded(call: EtcdCall, records: Records, ports: OncePorts): Protocol<WriteResult> {
-  const transaction = ports.codec.transaction(call.method, [call.message]);
+  const transaction = ports.codec.transaction(call.method, call.message);
   const verdict = transaction === null ? null : yield* records.apply(transaction, call.token);
   if (verdict === null || verdict.type === 'not-applied') return yield* sendOnce(call);
-  return resultOf(verdict, 0);
+  if (verdict.type !== 'applied') return verdict;
+  return verdict.response === null ? UNKNOWN : { type: 'response', message: verdict.response };
 }
 
 function* sendOnce({ method, token, message }: EtcdCall): Protocol<WriteResult> {

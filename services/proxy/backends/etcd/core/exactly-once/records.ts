@@ -14,7 +14,6 @@ import {
   type OncePorts,
   type Protocol,
   type RecordState,
-  type Responses,
   type Transaction,
   type Unknown,
 } from './types.js';
@@ -30,8 +29,9 @@ const NOT_APPLIED = { type: 'not-applied' } as const;
 const STALE_GUARD = { type: 'stale-guard' } as const;
 const EXPIRED = { type: 'expired' } as const;
 
-export type Verdict =
-  | { readonly type: 'applied'; readonly responses: Responses }
+type Verdict =
+  /** `response` is null if the response was lost and can't be rebuilt. */
+  | { readonly type: 'applied'; readonly response: Uint8Array | null }
   | typeof NOT_APPLIED
   | typeof EXPIRED
   | Unknown;
@@ -115,7 +115,7 @@ export class Records {
     const attempt = transaction.resultOf(result.message);
     if (attempt.held) {
       if (attempt.isTagged) record.state = changedAt(state, attempt.revision);
-      return { type: 'applied', responses: attempt.responses };
+      return { type: 'applied', response: attempt.response };
     }
     record.state = attempt.record;
     if (!wasLost) return STALE_GUARD;
@@ -153,11 +153,11 @@ export class Records {
     const branch = BRANCHES.find((each) => tagOf(each) === found.value);
     if (branch === undefined) return null;
     const recall = transaction.recall(branch, found.modRevision, response);
-    if (recall.reads === null) return { type: 'applied', responses: recall.responses(null) };
+    if (recall.reads === null) return { type: 'applied', response: recall.response(null) };
     // As the client, so that etcd checks its right to read.
     const { result } = yield* repeat({ method: TXN, token, message: recall.reads });
     const read = result.type === 'response' ? result.message : null;
-    return { type: 'applied', responses: recall.responses(read) };
+    return { type: 'applied', response: recall.response(read) };
   }
 }
 

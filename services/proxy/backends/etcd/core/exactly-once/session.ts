@@ -2,7 +2,6 @@
  * The writes of one session of the proxy in front of etcd, by their sequence numbers. A deterministic state machine without I/O:
  * README.md is its contract.
  */
-import { PutBatches } from './batches.js';
 import { Exchange } from './exchange.js';
 import { protocolFor } from './protocols.js';
 import { Records } from './records.js';
@@ -12,15 +11,10 @@ import {
   type Member,
   type OncePorts,
   type Reply,
-  type Write,
   type WriteResult,
 } from './types.js';
 
-export interface OnceConfig {
-  /** The revision at which record 1 was created; 0: etcd refuses records, so writes to keys are sent once. */
-  readonly created: number;
-  readonly batchesPuts: boolean;
-}
+type Write = Exchange<WriteResult>;
 
 export interface NumberedCall {
   readonly sequence: number;
@@ -37,16 +31,17 @@ export type SessionResult = WriteResult | typeof NUMBER_TAKEN;
 export class OnceSession {
   readonly #ports: OncePorts;
   readonly #records: Records | null;
-  /** Null: each put has its own transaction. */
-  readonly #batches: PutBatches | null;
   /** By sequence number, until the client has the answer. */
   readonly #writes = new Map<number, { readonly call: EtcdCall; readonly write: Write }>();
   #lowestAwaited = 0;
 
-  constructor({ created, batchesPuts }: OnceConfig, ports: OncePorts) {
+  /**
+   * `created` is the revision at which record 1 was created. It is 0 if etcd refuses the records. Writes to
+   * keys are then never retried.
+   */
+  constructor(created: number, ports: OncePorts) {
     this.#ports = ports;
     this.#records = created > 0 ? new Records(ports, created) : null;
-    this.#batches = batchesPuts && this.#records ? new PutBatches(this.#records, ports) : null;
   }
 
   /** Sends a write to this member, also again. Calls `reply` once, perhaps before it returns. */
@@ -62,10 +57,7 @@ export class OnceSession {
   }
 
   #begin(sequence: number, call: EtcdCall): Write {
-    const write =
-      call.method === 'Put' && this.#batches !== null
-        ? this.#batches.put(call)
-        : new Exchange(protocolFor(call, this.#records, this.#ports));
+    const write = new Exchange<WriteResult>(protocolFor(call, this.#records, this.#ports));
     this.#writes.set(sequence, { call, write });
     return write;
   }

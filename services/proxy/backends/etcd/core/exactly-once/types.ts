@@ -55,14 +55,6 @@ export type Reply<Result> = (result: Result | Extract<CallResult, { type: 'lost'
 /** One call after the other. After a lost call, the next one waits until the write is sent again. */
 export type Protocol<Result> = Generator<Step, Result, CallResult>;
 
-/** A write of a client. */
-export interface Write {
-  /** Sends it to this member, also again. Calls `reply` once. */
-  send(member: Member, reply: Reply<WriteResult>): void;
-  /** Nobody needs its answer any more. It makes no further call. */
-  end(): void;
-}
-
 /** A record as etcd has it. etcd counts these numbers itself, so no client can set them. */
 export interface RecordState {
   readonly createRevision: number;
@@ -79,16 +71,13 @@ export interface Guard {
 
 export type Branch = 'success' | 'failure';
 
-/** The response for the write at this place of a transaction; null: it can't be rebuilt. */
-export type Responses = (place: number) => Uint8Array | null;
-
 /** etcd's response to a transaction with a guard. */
 export type GuardResult =
   | { readonly held: true; readonly revision: number }
   /** `record` null: it does not exist. */
   | { readonly held: false; readonly record: (RecordState & { readonly value: string }) | null };
 
-/** One write of a client, or a batch of puts, as a transaction. */
+/** One write of a client, in the form of a transaction. */
 export interface Transaction {
   /**
    * The transaction with a guard. It also puts the tag of the branch that it takes into the record. Unless `alwaysTags`, it
@@ -105,22 +94,22 @@ export type AttemptResult =
   | Extract<GuardResult, { held: false }>
   | (Extract<GuardResult, { held: true }> & {
       readonly isTagged: boolean;
-      readonly responses: Responses;
+      readonly response: Uint8Array | null;
     });
 
 export interface Recall {
   /** A transaction that reads the history; null: nothing has to be read, or can be. */
   readonly reads: Uint8Array | null;
-  /** `read`: the response to `reads`; null: there is none. */
-  responses(read: Uint8Array | null): Responses;
+  /**
+   * Builds the client's response from the response to `reads`, if any. Returns null if that is impossible.
+   */
+  response(read: Uint8Array | null): Uint8Array | null;
 }
 
 /** etcd's messages for the records of one session. It throws if a message is malformed. */
 export interface WriteCodec {
-  /** `messages`: one request, or several puts. Null: it is too large to get a guard. */
-  transaction(method: MethodName, messages: readonly Uint8Array[]): Transaction | null;
-  /** The key of a put, with one character for each byte. */
-  keyOf(put: Uint8Array): string;
+  /** Turns a request into a transaction. Returns null if it has too many operations to add a guard. */
+  transaction(method: MethodName, message: Uint8Array): Transaction | null;
   /** A transaction that holds if the record does not exist, and then creates it. */
   create(record: number): Uint8Array;
   /** A transaction with only this guard. If `changesRecord`, no attempt with this guard can be applied after it. */
@@ -144,6 +133,4 @@ export interface OncePorts {
   sign(text: string): string;
   /** A random integer from 0 up to `bound`, without `bound`. */
   random(bound: number): number;
-  /** Runs the task when the requests that have arrived together were all sent. */
-  later(task: () => void): void;
 }

@@ -7,7 +7,7 @@ import {
   type MessageType,
   type Rpc,
 } from '../../../core/protobuf/index.js';
-import type { UnreadResponses } from './unread-responses.js';
+import type { UnreadResponses } from './limits/unread-responses.js';
 import { apiError } from './errors.js';
 import type {
   ApiCall,
@@ -20,7 +20,7 @@ import type {
 } from './handler.js';
 import { machineHandlers, type WatchStreams } from './machines.js';
 import { REQUEST_ID } from './open-call.js';
-import { Turns } from './turns.js';
+import { Turns } from './limits/concurrency-limit.js';
 
 /** A method as the transports serve it. `handle` may reject, but does not throw. */
 export type Endpoint = { readonly method: Method } & (

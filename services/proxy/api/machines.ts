@@ -17,7 +17,7 @@ import {
 import { failureOf, WithoutStatus } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
 import { CallEnd } from './open-call.js';
-import { Turns } from './turns.js';
+import { Turns } from './limits/concurrency-limit.js';
 
 type MakeMachine = (ports: CallPorts, call: ApiCall) => CallMachine;
 

@@ -7,7 +7,7 @@ import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/session/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
 import { detached } from '../../../runtime/rpc/server/long-message.js';
 import type { Calls, CallSettings, Done, EncodedRequest, OpenWatch } from '../../client/index.js';
-import type { NeedRoom, UnreadResponses } from './unread-responses.js';
+import type { NeedRoom, UnreadResponses } from './limits/unread-responses.js';
 import type { ApiCall, Cluster } from './handler.js';
 import { timeoutOf } from './open-call.js';
 

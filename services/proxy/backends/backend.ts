@@ -10,7 +10,7 @@ import type { Int64 } from '../../../core/protobuf/index.js';
 import type { DataSize } from '../../../runtime/telemetry/index.js';
 import type { Api } from '../api/dispatch.js';
 import type { Upstream } from '../api/upstream.js';
-import type { AskLeader } from '../process/ask-leader.js';
+import type { AskLeader } from './nodes/leader-calls.js';
 import type { RouterConfig, RouterView } from '../core/types.js';
 import type { ClientSessions } from './nodes/client-sessions.js';
 

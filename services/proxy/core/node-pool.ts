@@ -1,7 +1,7 @@
 /** All nodes of the cluster: which one gets the next request, and which ones no longer answer. */
-import { CutOff } from './cut-off.js';
-import { NodeConnection } from './node-connection.js';
-import { AdaptiveSilence, FixedSilence } from './node-silence.js';
+import { CutOff } from './health.js';
+import { NodeConnection } from './requests/in-flight.js';
+import { AdaptiveSilence, FixedSilence } from './node-timeout.js';
 import type { RequestType } from './requests/request-type.js';
 import { findRoutes, NO_ROUTES, type Routes } from './routes.js';
 import type { RouterRules } from './rules.js';

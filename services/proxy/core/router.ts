@@ -24,11 +24,11 @@ import {
   timedOut,
   unknownKind,
   tooManyLongWatches,
-} from './requests/answers.js';
+} from './requests/error-replies.js';
 import { ClientCalls } from './requests/client-calls.js';
 import { FailoverMeter } from './metrics/failover-meter.js';
 import { hasLostTooOften, mustWait } from './requests/lost-attempts.js';
-import type { NodeConnection } from './node-connection.js';
+import type { NodeConnection } from './requests/in-flight.js';
 import { NodePool } from './node-pool.js';
 import { PendingRequest, readdressed, type ClientLink } from './requests/pending-request.js';
 import { REQUEST_TYPES, typeOf, type RequestType } from './requests/request-type.js';

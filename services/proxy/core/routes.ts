@@ -1,6 +1,6 @@
 /** Decides which nodes may get which requests, from the states that the nodes report. */
 import { NodeRole } from '../../../core/session/frames.js';
-import type { NodeConnection } from './node-connection.js';
+import type { NodeConnection } from './requests/in-flight.js';
 import type { RouterRules } from './rules.js';
 import type { RouterConfig } from './types.js';
 

@@ -1,4 +1,4 @@
-/** A session inside a proxy. It calls the router directly, as services/proxy/process/own-client.ts does. */
+/** A session inside a proxy. It calls the router directly, as services/proxy/process/local-transport.ts does. */
 import { errorRule } from '../../../core/api/errors.js';
 import { METHODS, type Method } from '../../../core/api/methods.js';
 import { mayOmitPairs, withPairs, type Reads } from '../../../core/api/omitted-pairs.js';

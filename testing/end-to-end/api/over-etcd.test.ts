@@ -21,7 +21,7 @@ import {
 } from '../../../proto/generated/etcd/rpc.js';
 import { loadProxyConfig } from '../../../runtime/config/index.js';
 import { notConnected } from '../../../services/proxy/backends/etcd/failures.js';
-import { recordKey } from '../../../services/proxy/backends/etcd/records.js';
+import { recordKey } from '../../../services/proxy/backends/etcd/reserved-keys.js';
 import {
   WriteSessions,
   WriteTarget,

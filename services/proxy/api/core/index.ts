@@ -1,12 +1,12 @@
 /** The calls of etcd's API that are state machines, in front of both back ends. README.md describes them. */
 import { KeepAliveStream } from './keep-alive-stream.js';
 import type { CallMachine, CallPorts } from './machine.js';
-import { OWNERSHIP } from './ownership.js';
+import { OWNERSHIP } from './locks-and-elections.js';
 import { ProcedureCall } from './procedure.js';
 import { WatchStream, type WatchDependencies } from './watches/watch-stream.js';
 
-export { CallTurns } from './call-turns.js';
-export { LoginCall, LoginTurns, type Login } from './logins.js';
+export { CallTurns } from './call-slots.js';
+export { LoginCall, LoginTurns, type Login } from '../../backends/etcd/core/logins.js';
 export type * from './machine.js';
 export type { UnreadLimit } from './watches/watch-backlog.js';
 export type { WatchConfig } from './watches/watch-stream.js';

@@ -14,7 +14,7 @@ import type { Endpoint } from '../dispatch.js';
 import { failureOf } from '../errors.js';
 import { HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
 import { requestsFrom, responsesTo } from '../streams.js';
-import { CollectedText } from './collected-text.js';
+import { CollectedText } from './text-buffer.js';
 import { deadlineIn, loginIn, metadataIn, usesCertificate } from './headers.js';
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
 import { jsonOf, jsonPiecesOf, WHOLE_BYTES_MAX } from './json-responses.js';

@@ -14,7 +14,7 @@ import { REQUEST_ID } from '../../api/open-call.js';
 import { envelopeOf, type Upstream } from '../../api/upstream.js';
 import { ONLY_ETCD } from '../backend.js';
 import type { EtcdMembers } from './members.js';
-import { cutRecords } from './records.js';
+import { cutRecords } from './reserved-keys.js';
 import { routeOverEtcd } from './routes.js';
 import { AnyResponse } from './transactions.js';
 

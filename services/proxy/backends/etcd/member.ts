@@ -37,7 +37,7 @@ import {
 } from '../../../../runtime/rpc/session/index.js';
 import { asBuffer } from '../../../../runtime/rpc/server/long-message.js';
 import { apiError } from '../../api/errors.js';
-import type { Arrivals } from './core/arrivals.js';
+import type { Arrivals } from './core/incoming-responses.js';
 import { hasOrderedProgress, type MemberWatch } from './core/member-watch.js';
 import { ProgressRounds } from './core/progress-rounds.js';
 import type { NodeEvents } from '../backend.js';

@@ -23,9 +23,9 @@ import type {
   Transaction,
   WriteCodec,
 } from './core/exactly-once/types.js';
-import { onlyIfChanged } from './changes.js';
-import { planRecall } from './recall.js';
-import { recordKey } from './records.js';
+import { onlyIfChanged } from './change-conditions.js';
+import { planRecall } from './lost-responses.js';
+import { recordKey } from './reserved-keys.js';
 import {
   AnyResponse,
   decodeTxn,

@@ -13,7 +13,7 @@ import type { Handlers, ServerStreamHandler, UnaryHandler } from '../../api/hand
 import { timeoutOf } from '../../api/open-call.js';
 import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
 import type { Upstream } from '../../api/upstream.js';
-import type { AskLeader } from '../../process/ask-leader.js';
+import type { AskLeader } from './leader-calls.js';
 import type { MachineMethodName } from '../../api/core/index.js';
 import type { ClientSessions } from './client-sessions.js';
 import type { NodeCluster } from './cluster.js';

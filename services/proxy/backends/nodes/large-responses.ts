@@ -19,7 +19,7 @@ import {
 } from '../../../client/index.js';
 import { statusError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import type { NeedRoom } from '../../api/unread-responses.js';
+import type { NeedRoom } from '../../api/limits/unread-responses.js';
 import { envelopeOf, type Upstream } from '../../api/upstream.js';
 import { SMALL_BYTES_MAX } from '../../api/core/index.js';
 

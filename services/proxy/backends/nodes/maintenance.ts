@@ -22,7 +22,7 @@ import { AdminFailed } from '../../../../runtime/rpc/admin/admin.js';
 import { decoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import type { AskLeader } from '../../process/ask-leader.js';
+import type { AskLeader } from './leader-calls.js';
 import { pairsOf } from '../../api/range-stream.js';
 import type { NodeCluster } from './cluster.js';
 import type { ClusterFacts } from './cluster-facts.js';

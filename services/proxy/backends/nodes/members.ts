@@ -16,7 +16,7 @@ import { RelevoError } from '../../../client/index.js';
 import { decoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import type { AskLeader } from '../../process/ask-leader.js';
+import type { AskLeader } from './leader-calls.js';
 import type { NodeCluster } from './cluster.js';
 
 export interface Addresses {

@@ -22,7 +22,7 @@ import {
   tooManyLongWatches,
   tooManySessions,
   tooManyWatches,
-} from './answers.js';
+} from './error-replies.js';
 import { FairShare } from './fair-share.js';
 import { ClientLink, isOwed, readdressed, type PendingRequest } from './pending-request.js';
 import type { RequestType } from './request-type.js';

@@ -4,7 +4,7 @@
  * (docs/decisions/requests-that-end-nodes.md).
  */
 import { NodeRole } from '../../../../core/session/frames.js';
-import type { NodeConnection } from '../node-connection.js';
+import type { NodeConnection } from './in-flight.js';
 import type { LostConnection, PendingRequest } from './pending-request.js';
 
 /** After this many dead nodes, a request waits for a majority. One more ends it, unless it is a watch. */

@@ -1,8 +1,8 @@
 /** Takes requests back from a node that will not answer them. They go back into the queue, or fail. */
 import { METHODS } from '../../../../core/api/methods.js';
-import { lost } from './answers.js';
+import { lost } from './error-replies.js';
 import type { ClientCalls } from './client-calls.js';
-import type { NodeConnection } from '../node-connection.js';
+import type { NodeConnection } from './in-flight.js';
 import type { NodePool } from '../node-pool.js';
 import { isOwed, type LostConnection, type PendingRequest } from './pending-request.js';
 import type { RouterRules } from '../rules.js';

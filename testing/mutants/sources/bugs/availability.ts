@@ -38,7 +38,7 @@ export const AVAILABILITY: readonly SourceBug[] = [
   {
     name: 'operators-do-not-wait',
     what: 'Calls of operators fail while an election runs.',
-    file: 'services/proxy/process/ask-leader.ts',
+    file: 'services/proxy/backends/nodes/leader-calls.ts',
     edits: [{ text: 'waiting >= WAITING_MAX', replacement: 'true' }],
     test: {
       file: 'testing/end-to-end/commands/interruptions.long.test.ts',

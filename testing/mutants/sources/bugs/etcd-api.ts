@@ -77,28 +77,28 @@ export const ETCD_API: readonly SourceBug[] = [
   {
     name: 'lock-won-out-of-turn',
     what: 'The candidates are ordered by their keys, and not by their age.',
-    file: 'services/proxy/api/core/ownership.ts',
+    file: 'services/proxy/api/core/locks-and-elections.ts',
     edits: [{ text: 'SortTarget.CREATE', replacement: 'SortTarget.KEY' }],
     test: LOCKS,
   },
   {
     name: 'cancelled-candidate-stays',
     what: 'The request that deletes the key of a cancelled candidate is cancelled too.',
-    file: 'services/proxy/api/core/ownership.ts',
+    file: 'services/proxy/api/core/locks-and-elections.ts',
     edits: [{ text: '{ key } }] }, true);', replacement: '{ key } }] });' }],
     test: LOCKS,
   },
   {
     name: 'candidate-not-woken',
     what: 'A candidate misses the first change after its read, and waits forever.',
-    file: 'services/proxy/api/core/ownership.ts',
+    file: 'services/proxy/api/core/locks-and-elections.ts',
     edits: [{ text: 'startRevision: revision + 1', replacement: 'startRevision: revision + 2' }],
     test: LOCKS,
   },
   {
     name: 'observer-misses-values',
     what: 'Observe sends each leader, but not its new values.',
-    file: 'services/proxy/api/core/ownership.ts',
+    file: 'services/proxy/api/core/locks-and-elections.ts',
     edits: [
       {
         text: 'leader !== undefined && kv?.key !== leader.key) continue;',
@@ -111,14 +111,14 @@ export const ETCD_API: readonly SourceBug[] = [
   {
     name: 'guesses-do-not-wait',
     what: 'In front of etcd, the next login does not wait after a wrong password.',
-    file: 'services/proxy/api/core/logins.ts',
+    file: 'services/proxy/backends/etcd/core/logins.ts',
     edits: [{ text: 'done(turn, wasWrong, now)', replacement: 'done(turn, false, now)' }],
     test: LOGINS,
   },
   {
     name: 'cancelled-guess-not-counted',
     what: 'A guesser can cancel a login before it counts as wrong.',
-    file: 'services/proxy/api/core/logins.ts',
+    file: 'services/proxy/backends/etcd/core/logins.ts',
     edits: [{ text: 'request, true);', replacement: 'request, false);' }],
     test: LOGINS,
   },

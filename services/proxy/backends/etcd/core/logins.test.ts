@@ -1,6 +1,6 @@
-import { WAITING_MAX } from '../../../../core/session/password-queue.js';
-import { AuthenticateRequest } from '../../../../proto/generated/messages.js';
-import { RecordedCall } from '../../testing/recorded-call.js';
+import { WAITING_MAX } from '../../../../../core/session/password-queue.js';
+import { AuthenticateRequest } from '../../../../../proto/generated/messages.js';
+import { RecordedCall } from '../../../testing/recorded-call.js';
 import { LoginCall, LoginTurns } from './logins.js';
 
 const FAILED = 'etcdserver: authentication failed, invalid user ID or password';

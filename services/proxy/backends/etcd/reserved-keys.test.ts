@@ -8,7 +8,7 @@ import {
   WatchRequest,
 } from '../../../../proto/generated/messages.js';
 import { FIRST_LEASE } from '../../../../core/api/reserved.js';
-import { cutRecords, recordKey, RECORDS } from './records.js';
+import { cutRecords, recordKey, RECORDS } from './reserved-keys.js';
 
 const key = recordKey(FIRST_LEASE, 1);
 const record = encode(RangeRequest, { key });

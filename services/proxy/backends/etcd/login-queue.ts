@@ -1,7 +1,7 @@
 /** Gives `LoginTurns` a clock and a timer. */
-import type { Attempt } from '../../../core/session/password-queue.js';
-import { RelevoError } from '../../client/index.js';
-import { LoginTurns, type Login } from '../api/core/index.js';
+import type { Attempt } from '../../../../core/session/password-queue.js';
+import { RelevoError } from '../../../client/index.js';
+import { LoginTurns, type Login } from '../../api/core/index.js';
 
 export class LoginQueue {
   readonly turns: LoginTurns;

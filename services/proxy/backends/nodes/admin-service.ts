@@ -1,13 +1,17 @@
 /** Answers the requests of operators to this proxy (relevo.v1.Admin). */
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
-import { AdminFailed, type AdminCall, type ClusterView } from '../../../runtime/rpc/admin/admin.js';
-import type { AdminServer } from '../../../proto/generated/relevo/v1/admin.js';
-import { unaryError } from '../../../runtime/rpc/errors.js';
-import { passToNode } from '../../../runtime/rpc/admin/hash-keys.js';
-import type { TlsIdentity } from '../../../runtime/tls/index.js';
-import { callOf, grpcErrorOf } from '../api/grpc.js';
-import type { AskLeader } from './ask-leader.js';
-import { ONLY_ETCD } from '../backends/backend.js';
+import {
+  AdminFailed,
+  type AdminCall,
+  type ClusterView,
+} from '../../../../runtime/rpc/admin/admin.js';
+import type { AdminServer } from '../../../../proto/generated/relevo/v1/admin.js';
+import { unaryError } from '../../../../runtime/rpc/errors.js';
+import { passToNode } from '../../../../runtime/rpc/admin/hash-keys.js';
+import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+import { callOf, grpcErrorOf } from '../../api/grpc/server.js';
+import type { AskLeader } from './leader-calls.js';
+import { ONLY_ETCD } from '../backend.js';
 
 const REFUSAL = { code: 'invalid', outcome: 'refused', message: ONLY_ETCD } as const;
 

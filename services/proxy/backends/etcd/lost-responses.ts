@@ -10,7 +10,7 @@ import {
   RangeResponse,
   TxnRequest,
 } from '../../../../proto/generated/messages.js';
-import type { Keys } from './records.js';
+import type { Keys } from './reserved-keys.js';
 import {
   AnyResponse,
   decodeTxnResult,

@@ -6,10 +6,10 @@ import {
   askNode,
   timeLeft,
   type AdminCall,
-} from '../../../runtime/rpc/admin/admin.js';
-import { CODE_TRAILER, OUTCOME_TRAILER, unaryError } from '../../../runtime/rpc/errors.js';
-import type { TlsIdentity } from '../../../runtime/tls/index.js';
-import type { ApiCall } from '../api/handler.js';
+} from '../../../../runtime/rpc/admin/admin.js';
+import { CODE_TRAILER, OUTCOME_TRAILER, unaryError } from '../../../../runtime/rpc/errors.js';
+import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+import type { ApiCall } from '../../api/handler.js';
 
 /**
  * Waits for at most ten seconds, and less than the deadline of the call. A `change` is sent again only if it was

@@ -8,7 +8,7 @@ import {
   WatchResponse,
 } from '../../../../proto/generated/messages.js';
 import { RecordedCall } from '../../testing/recorded-call.js';
-import { OWNERSHIP } from './ownership.js';
+import { OWNERSHIP } from './locks-and-elections.js';
 import { ProcedureCall } from './procedure.js';
 
 const callOf = (method: keyof typeof OWNERSHIP): RecordedCall =>

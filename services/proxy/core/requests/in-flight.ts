@@ -1,9 +1,9 @@
 /** One node as the router sees it: its state, and the requests that it has not answered. */
-import type { NodeState, Welcome } from '../../../core/session/frames.js';
-import { OutgoingCalls, type NextId } from '../../../core/session/outgoing-calls.js';
-import type { NodeSilence } from './node-silence.js';
-import { frameFor, type LostConnection, type PendingRequest } from './requests/pending-request.js';
-import type { RouterNodeView } from './types.js';
+import type { NodeState, Welcome } from '../../../../core/session/frames.js';
+import { OutgoingCalls, type NextId } from '../../../../core/session/outgoing-calls.js';
+import type { NodeSilence } from '../node-timeout.js';
+import { frameFor, type LostConnection, type PendingRequest } from './pending-request.js';
+import type { RouterNodeView } from '../types.js';
 
 export class NodeConnection implements RouterNodeView {
   readonly id: number;

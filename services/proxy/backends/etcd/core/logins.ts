@@ -1,15 +1,15 @@
 /** Slows down the guessing of passwords in front of etcd, which has no such limit, and sees only the address of the proxy. */
-import { METHODS } from '../../../../core/api/methods.js';
-import { PasswordQueue, type Attempt } from '../../../../core/session/password-queue.js';
-import { decode } from '../../../../core/protobuf/index.js';
-import { AuthenticateRequest } from '../../../../proto/generated/messages.js';
+import { METHODS } from '../../../../../core/api/methods.js';
+import { PasswordQueue, type Attempt } from '../../../../../core/session/password-queue.js';
+import { decode } from '../../../../../core/protobuf/index.js';
+import { AuthenticateRequest } from '../../../../../proto/generated/messages.js';
 import {
   failureWith,
   type CallEvent,
   type CallMachine,
   type CallPorts,
   type Failure,
-} from './machine.js';
+} from '../../../api/core/machine.js';
 
 /** etcd checks passwords on all its processors. */
 const AT_ONCE = 16;

@@ -1,5 +1,5 @@
-import { NodeRole, Outcome, RequestKind, type Request } from '../../../core/session/frames.js';
-import { Bench, codes, read, reply, sequences, trio, write } from '../testing/bench.js';
+import { NodeRole, Outcome, RequestKind, type Request } from '../../../../core/session/frames.js';
+import { Bench, codes, read, reply, sequences, trio, write } from '../../testing/bench.js';
 
 describe('bounds', () => {
   test('R50 the queue is bounded in requests, and what overflows is told so', () => {

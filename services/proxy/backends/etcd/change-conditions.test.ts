@@ -1,6 +1,6 @@
 import { encode } from '../../../../core/protobuf/index.js';
 import { DeleteRangeRequest, TxnRequest } from '../../../../proto/generated/messages.js';
-import { onlyIfChanged } from './changes.js';
+import { onlyIfChanged } from './change-conditions.js';
 import type { Operation } from './transactions.js';
 
 const TAG: Operation = { requestPut: Buffer.from('tag') };

@@ -1,9 +1,9 @@
 /** Refuses a request that etcd's gRPC server would not receive. The port itself takes larger messages, for session streams. */
-import { Status } from '../../../core/api/errors.js';
-import { receivedBytesMax } from '../../../core/api/sizes.js';
-import type { Endpoint } from './dispatch.js';
-import { statusError } from './errors.js';
-import type { DuplexHandler, ServerStreamHandler, UnaryHandler } from './handler.js';
+import { Status } from '../../../../core/api/errors.js';
+import { receivedBytesMax } from '../../../../core/api/sizes.js';
+import type { Endpoint } from '../dispatch.js';
+import { statusError } from '../errors.js';
+import type { DuplexHandler, ServerStreamHandler, UnaryHandler } from '../handler.js';
 
 /** The text of gRPC for Go. `requestBytesMax`: MAX_REQUEST_BYTES. */
 export function notReceivedText(bytes: number, requestBytesMax: number): string {

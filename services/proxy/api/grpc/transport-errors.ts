@@ -3,8 +3,8 @@
  * decode. These errors do not have our trailers, and do not say what to do.
  */
 import { status } from '@grpc/grpc-js';
-import { unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
-import { notReceivedText } from './request-size.js';
+import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
+import { notReceivedText } from '../limits/request-size.js';
 
 // As plain numbers, which is what arrives.
 const INTERNAL: number = status.INTERNAL;

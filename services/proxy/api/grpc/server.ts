@@ -6,16 +6,16 @@ import type {
   ServerUnaryCall,
   UntypedHandleCall,
 } from '@grpc/grpc-js';
-import { grpcStatus, unaryError, type UnaryError } from '../../../runtime/rpc/errors.js';
-import { StreamingCall } from '../../../runtime/rpc/http2/server-call.js';
-import { callerOf } from '../../../runtime/rpc/login.js';
-import { asBuffer, type EncodedMessage } from '../../../runtime/rpc/server/long-message.js';
-import { NotBegun } from './cut-off-calls.js';
-import type { Endpoint } from './dispatch.js';
-import { failureOf } from './errors.js';
-import type { UnaryHandler } from './handler.js';
-import { API_VERSION, HAS_LEADER, OpenCall, REQUEST_ID } from './open-call.js';
-import { requestsFrom, responsesTo } from './streams.js';
+import { grpcStatus, unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
+import { StreamingCall } from '../../../../runtime/rpc/http2/server-call.js';
+import { callerOf } from '../../../../runtime/rpc/login.js';
+import { asBuffer, type EncodedMessage } from '../../../../runtime/rpc/server/long-message.js';
+import { NotBegun } from '../cut-off-calls.js';
+import type { Endpoint } from '../dispatch.js';
+import { failureOf } from '../errors.js';
+import type { UnaryHandler } from '../handler.js';
+import { API_VERSION, HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
+import { requestsFrom, responsesTo } from '../streams.js';
 
 type UnaryCall = ServerUnaryCall<Uint8Array, Uint8Array>;
 /** It has a `request` if the client sends only one. */

@@ -1,5 +1,5 @@
-import { RequestKind, type Reply, type Request } from '../../../core/session/frames.js';
-import { read, reply, trio, type Bench } from '../testing/bench.js';
+import { RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
+import { read, reply, trio, type Bench } from '../../testing/bench.js';
 
 /** Asks for one long answer, and takes `credit` messages of it; the frame that node 2 gets. */
 function ask(bench: Bench, credit = 4): Request {

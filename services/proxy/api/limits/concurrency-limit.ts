@@ -1,9 +1,9 @@
 /** Runs requests when `CallTurns` lets them. */
-import type { Method } from '../../../core/api/methods.js';
-import { RelevoError } from '../../client/index.js';
-import { CallTurns } from './core/index.js';
-import { apiError } from './errors.js';
-import type { ApiCall } from './handler.js';
+import type { Method } from '../../../../core/api/methods.js';
+import { RelevoError } from '../../../client/index.js';
+import { CallTurns } from '../core/index.js';
+import { apiError } from '../errors.js';
+import type { ApiCall } from '../handler.js';
 
 const TOO_MANY = 'too many requests of this connection wait in the proxy; send fewer at a time';
 /** Enough to fill the batches of the leader. */

@@ -1,5 +1,5 @@
-import { Outcome, RequestKind, type Reply, type Request } from '../../../core/session/frames.js';
-import { Bench, read, reply, trio } from '../testing/bench.js';
+import { Outcome, RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
+import { Bench, read, reply, trio } from '../../testing/bench.js';
 
 const watch = (id: number, change: Partial<Request> = {}): Request =>
   read(id, { kind: RequestKind.watch, credit: 8, ...change });

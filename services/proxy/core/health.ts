@@ -4,7 +4,7 @@
  */
 import { NodeRole } from '../../../core/session/frames.js';
 import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
-import type { NodeConnection } from './node-connection.js';
+import type { NodeConnection } from './requests/in-flight.js';
 import type { Routes } from './routes.js';
 import type { CutOffReason } from './types.js';
 

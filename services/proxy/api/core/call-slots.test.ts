@@ -1,4 +1,4 @@
-import { CallTurns, WAITING_MAX } from './call-turns.js';
+import { CallTurns, WAITING_MAX } from './call-slots.js';
 
 const RUNNING_MAX = 3;
 

@@ -1,6 +1,6 @@
-import { NodeRole, Outcome } from '../../../core/session/frames.js';
-import { ROUTER_RULES } from './rules.js';
-import { Bench, codes, read, reply, sequences, trio, write } from '../testing/bench.js';
+import { NodeRole, Outcome } from '../../../../core/session/frames.js';
+import { ROUTER_RULES } from '../rules.js';
+import { Bench, codes, read, reply, sequences, trio, write } from '../../testing/bench.js';
 
 /** The followers notice that their leader is silent. */
 function missLeader(bench: Bench): void {

@@ -1,5 +1,5 @@
 /** Limits the memory for the events of watches that clients have not read. Ranges have their own, so they never end a watch. */
-import type { UnreadLimit } from './core/index.js';
+import type { UnreadLimit } from '../core/index.js';
 
 const BYTES_MAX = 64 * 1024 * 1024;
 /** The limit for one address, so that clients that read slowly do not block the others. */

@@ -1,4 +1,4 @@
-import { Arrivals } from './arrivals.js';
+import { Arrivals } from './incoming-responses.js';
 
 const MIB = 1024 * 1024;
 
